@@ -1,7 +1,8 @@
 // Sends acknowledgements to the leaders of the partitions. Only one request per broker is in flight; acknowledgements that are made meanwhile are
 // sent together.
 //
-// Contract: every acknowledgement settles, at the latest when its lock expires or the response to its last request is due.
+// Contract: the acknowledgements of a record are sent in their order. Each one settles, at the latest when its lock expires (with `outlivesLock`,
+// `MAX_LATE_MS` later) or the response to its last request is due.
 import { Backoff, sleep } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
@@ -48,6 +49,8 @@ const SPOILED: ReadonlySet<string> = new Set(['INVALID_RECORD_STATE', 'INVALID_R
 const UNKNOWN_OUTCOME: ReadonlySet<string> = new Set(['REQUEST_TIMED_OUT', 'NETWORK_EXCEPTION']);
 /** Limits the size of a request. */
 const MAX_PER_REQUEST = 10_000;
+/** How long after the end of its lock an acknowledgement waits for a broker, in ms. */
+const MAX_LATE_MS = 10 * 60_000;
 
 const wireType = (type: AcknowledgeType): ShareAcknowledgeTypeOutput =>
   `SHARE_ACKNOWLEDGE_TYPE_${type.toUpperCase() as Uppercase<AcknowledgeType>}`;
@@ -66,17 +69,10 @@ export class Acknowledger {
   readonly #retryTimer: DeadlineTimer;
   #isScheduled = false;
   #openCount = 0;
-  #memberId = '';
 
   constructor(options: AcknowledgerOptions) {
     this.#options = options;
     this.#retryTimer = new DeadlineTimer(options.clock, () => this.#flush());
-  }
-
-  /** Acknowledgements of an earlier member have no effect. */
-  set memberId(memberId: string) {
-    this.#memberId = memberId;
-    this.#schedule();
   }
 
   /** Resolves with undefined when the broker has stored the acknowledgement, otherwise with the reason why it had no effect. Never rejects. */
@@ -93,7 +89,7 @@ export class Acknowledger {
         resolve(error);
         if (this.#openCount === 0) for (const listener of [...this.#idleListeners]) listener();
       };
-      this.#wait({ records, type, details, settle });
+      this.#waitingFor(records).push({ records, type, details, settle });
       this.#schedule();
     });
   }
@@ -113,9 +109,9 @@ export class Acknowledger {
   }
 
   /** Notifies these brokers that the member reads no more, so that others get its records at once instead of when their locks expire. */
-  async leave(addresses: Iterable<string>, timeoutMs: number): Promise<void> {
+  async leave(memberId: string, addresses: Iterable<string>, timeoutMs: number): Promise<void> {
     const { calls, settings } = this.#options;
-    const request = { groupId: settings.groupId, memberId: this.#memberId, leaving: true };
+    const request = { groupId: settings.groupId, memberId, leaving: true };
     // A broker that does not respond would only delay the end of the application.
     const limitMs = Math.max(1, Math.min(timeoutMs, SLOW_RESPONSE_MS));
     await Promise.allSettled([...addresses].map((address) => calls.acknowledge(address, request, limitMs)));
@@ -128,12 +124,11 @@ export class Acknowledger {
     this.#retryTimer.cancel();
   }
 
-  #wait(acknowledgement: Acknowledgement): void {
-    const { topicId, partition } = acknowledgement.records;
+  #waitingFor({ topicId, partition }: LockedRecords): Acknowledgement[] {
     const name = partitionName(topicId, partition);
-    const waiting = this.#waiting.get(name);
-    if (waiting === undefined) this.#waiting.set(name, [acknowledgement]);
-    else waiting.push(acknowledgement);
+    let waiting = this.#waiting.get(name);
+    if (waiting === undefined) this.#waiting.set(name, (waiting = []));
+    return waiting;
   }
 
   /** At the end of the current task, so that acknowledgements made in it are sent together. */
@@ -152,7 +147,9 @@ export class Acknowledger {
       const leader = this.#leaderOf(waiting[0]!.records);
       if (leader !== undefined && this.#busy.has(leader.id)) continue;
       const valid = waiting.filter((each) => !this.#isLate(each));
-      const { part, rest } = leader === undefined ? { part: [], rest: valid } : nextPart(valid);
+      const first = (leader && byLeader.get(leader.id)?.parts[0]?.[0]) ?? valid[0];
+      const { part, rest } =
+        leader === undefined ? { part: [], rest: valid } : nextPart(valid, first?.records.memberId);
       if (rest.length === 0) this.#waiting.delete(name);
       else this.#waiting.set(name, rest);
       if (leader === undefined || part.length === 0) continue;
@@ -174,12 +171,14 @@ export class Acknowledger {
     return true;
   }
 
-  #lateness({ memberId, lockedUntilMs }: LockedRecords): string | undefined {
-    const lateMs = this.#options.clock.monotonicMs() - lockedUntilMs;
-    if (lateMs >= 0) return `the lock expired ${Math.ceil(lateMs)} ms ago`;
+  #lateness({ topic, topicId, lockedUntilMs, outlivesLock = false }: LockedRecords): string | undefined {
+    const { clock, metadata } = this.#options;
     if (this.#closing.signal.aborted) return 'the consumer is closed';
-    if (memberId === this.#memberId) return undefined;
-    return 'the group has removed this consumer, because it sent no heartbeats';
+    const lateMs = clock.monotonicMs() - lockedUntilMs;
+    if (lateMs < 0) return undefined;
+    const mayCount =
+      outlivesLock && lateMs < MAX_LATE_MS && (metadata.topic(topic)?.id ?? topicId) === topicId;
+    return mayCount ? undefined : `the lock expired ${Math.ceil(lateMs)} ms ago`;
   }
 
   #leaderOf({ topic, partition }: LockedRecords): Leader | undefined {
@@ -204,7 +203,7 @@ export class Acknowledger {
     this.#flush();
   }
 
-  /** Each part contains acknowledgements for one partition. Returns false if something must be sent again. */
+  /** Each part contains acknowledgements for one partition, and all are of the same member. Returns false if something must be sent again. */
   async #request(leader: Leader, parts: readonly Acknowledgement[][]): Promise<boolean> {
     const { settings, calls } = this.#options;
     const { groupId, requestTimeoutMs: timeoutMs } = settings;
@@ -212,7 +211,7 @@ export class Acknowledger {
       const { topic, topicId, partition } = part[0]!.records;
       return { topic, topicId, partition, acknowledgements: rangesOf(part) };
     });
-    const request = { groupId, memberId: this.#memberId, partitions };
+    const request = { groupId, memberId: parts[0]![0]!.records.memberId, partitions };
     let isDone = true;
     try {
       const sentMs = this.#options.clock.monotonicMs();
@@ -241,7 +240,7 @@ export class Acknowledger {
       if (type === 'renew') {
         records.lockMs = lockMs;
         records.lockedUntilMs = sentMs + lockMs;
-      }
+      } else if (type === 'start') records.isStarted = true;
       settle();
     }
   }
@@ -249,23 +248,32 @@ export class Acknowledger {
   /** Returns false if the acknowledgements have to be sent again. */
   #onRejected(part: readonly Acknowledgement[], error: TidemarkError): boolean {
     if (isStaleMetadataError(error.error)) this.#options.metadata.refreshSoon();
-    let isDone = true;
+    const repeated: Acknowledgement[] = [];
     for (const each of part) {
-      const { records, type, settle } = each;
-      if (error.retriable && !(type === 'release' && UNKNOWN_OUTCOME.has(error.error))) {
-        this.#wait(each);
-        isDone = false;
-      } else {
+      const { records, settle } = each;
+      if (canRepeat(each, error)) repeated.push(each);
+      else {
         const text = `${formatLockedRecords(records)}: ${error.detail}`;
         settle(new TidemarkError(error.error, text, { cause: error }));
       }
     }
-    return isDone;
+    if (repeated.length > 0) this.#waitingFor(repeated[0]!.records).unshift(...repeated);
+    return repeated.length === 0;
   }
 }
 
-/** A request can contain each record only once. Further acknowledgements are sent with the next one. */
-function nextPart(waiting: readonly Acknowledgement[]): {
+function canRepeat({ type, records }: Acknowledgement, error: TidemarkError): boolean {
+  if (type === 'release' && UNKNOWN_OUTCOME.has(error.error)) return false;
+  // The result may have reached the next leader already. After a release, a renewal would lock the record again.
+  if (type === 'renew' && records.hasResult === true) return false;
+  return error.retriable;
+}
+
+/** A request is from one member, and can contain each record only once. Further acknowledgements are sent with the next one. */
+function nextPart(
+  waiting: readonly Acknowledgement[],
+  memberId: string | undefined,
+): {
   readonly part: Acknowledgement[];
   readonly rest: Acknowledgement[];
 } {
@@ -274,7 +282,8 @@ function nextPart(waiting: readonly Acknowledgement[]): {
   const seen = new Set<number>();
   for (const each of waiting) {
     const { firstOffset } = each.records;
-    if (seen.has(firstOffset) || part.length === MAX_PER_REQUEST) rest.push(each);
+    if (seen.has(firstOffset) || part.length === MAX_PER_REQUEST || each.records.memberId !== memberId)
+      rest.push(each);
     else part.push(each);
     seen.add(firstOffset);
   }

@@ -136,6 +136,8 @@ export class JobStartReporter<K, V> {
     const starting = { suspect, isConfirmed: false, untilMs: this.#nowMs + SLOW_RESPONSE_MS };
     this.#starting = starting;
     this.#timer.setAt(starting.untilMs);
+    // The start may be stored although the broker then fails. Only a release at the next leader gives that attempt back.
+    suspect.locked.outlivesLock = true;
     const error = await acknowledger.send(suspect.locked, 'start');
     if (this.#starting !== starting) return;
     if (error === undefined && this.#nowMs < suspect.locked.lockedUntilMs) {
@@ -143,7 +145,8 @@ export class JobStartReporter<K, V> {
       starting.untilMs = this.#nowMs + TAKE_MS;
       this.#timer.setAt(starting.untilMs);
     } else {
-      // The lock is lost, so a release could only end a later delivery.
+      // After an error, the lock is lost, so a release could only end a later delivery.
+      if (error === undefined) this.#release();
       this.#starting = undefined;
       if (this.#alone === suspect.locked) this.#alone = undefined;
     }
@@ -172,5 +175,5 @@ export class JobStartReporter<K, V> {
   }
 }
 
-const isSuspect = (rule: ShareStartRuleOutput): boolean =>
+export const isSuspect = (rule: ShareStartRuleOutput): boolean =>
   rule === 'SHARE_START_RULE_CONFIRM' || rule === 'SHARE_START_RULE_ALONE';

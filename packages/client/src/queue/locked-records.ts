@@ -21,6 +21,10 @@ export interface LockedRecords extends RecordLock {
   readonly deliveryCount: number;
   /** Set when an acknowledgement that ends the lock is made. */
   hasResult?: boolean;
+  /** The broker has stored the start. If the lock is lost now, the next delivery has a higher count. */
+  isStarted?: boolean;
+  /** Acknowledgements are sent also after `lockedUntilMs`. Set only while they cannot be mistaken for those of a later delivery to this consumer. */
+  outlivesLock?: boolean;
 }
 
 /** Without a spread, which takes several times as long. */
@@ -41,6 +45,8 @@ export function lockedRecords(
     lastOffset,
     deliveryCount,
     hasResult: false,
+    isStarted: false,
+    outlivesLock: false,
   };
 }
 

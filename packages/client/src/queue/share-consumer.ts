@@ -62,9 +62,13 @@ export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
 export interface ShareCloseOptions {
   /** How long to wait for running jobs, for acknowledgements and for the coordinator. Default: 30 s. */
   readonly timeoutMs?: number | undefined;
+  /** Set this if one of the unfinished jobs may be the reason for closing. Their attempts then count, as after a crash. Default: false. */
+  readonly hasCrashed?: boolean | undefined;
 }
 
 const CLOSE_TIMEOUT_MS = 30_000;
+/** How long `close` waits for the release of unfinished jobs, also after its timeout. They would otherwise lose an attempt. */
+const RELEASE_TIMEOUT_MS = 1_000;
 const MAX_PROCESSING_MS = 60 * 60_000;
 
 /**
@@ -85,6 +89,8 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   readonly #onError: (error: unknown, job?: ShareRecord<K, V>) => void;
   /** Jobs that the application has not acknowledged yet. */
   readonly #open = new Set<ShareRecord<K, V>>();
+  /** Jobs during which the application has left its loop, for example with an exception. */
+  readonly #dropped = new WeakSet<ShareRecord<K, V>>();
   /** Most jobs end before their first renewal, and so never need a timer of their own. */
   readonly #renewals: DeadlineTimer;
   readonly #replies: ReplySender;
@@ -93,6 +99,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   /** Iterations that wait for a job. */
   readonly #waiting: (() => void)[] = [];
   #membership: ShareMembership | undefined;
+  #memberId = '';
   #isFollowing = false;
   #boundTopics: BoundTopicsOutput['topics'] = [];
   /** Thrown by the next read. */
@@ -120,6 +127,10 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       acknowledger: this.#acknowledger,
       deserializers: deserializersOf(options),
       inProgress: () => this.#open.size,
+      offsetsInProgress: (topicId, partition) =>
+        [...this.#open]
+          .filter(({ locked }) => locked.topicId === topicId && locked.partition === partition)
+          .map(({ locked }) => locked.firstOffset),
       prefetch,
       forwardsJobs: options.forwardsJobs ?? false,
       onUpdate: () => this.#wake(),
@@ -161,13 +172,16 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   > {
     const wake = (): void => this.#wake();
     signal?.addEventListener('abort', wake);
+    let job: ShareRecord<K, V> | undefined;
     try {
       while (this.#closing === undefined && signal?.aborted !== true) {
-        const job = this.#next();
+        job = this.#next();
         if (job === undefined) await this.#changed();
         else yield job;
+        job = undefined;
       }
     } finally {
+      if (job !== undefined) this.#dropped.add(job);
       signal?.removeEventListener('abort', wake);
     }
   }
@@ -204,14 +218,16 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
 
   /**
    * Returns records to the group that the application has not received, waits for the handlers of `run` and for acknowledgements, leaves the group and
-   * closes the connections. Jobs that are not acknowledged by then have their signal aborted, and others get them; these attempts count. Idempotent.
+   * closes the connections. Jobs that are not acknowledged by then have their signal aborted, and are released. That uses no attempt, except for a
+   * job during which the application has left its `for await` loop, because the job may have thrown. Idempotent.
    *
    * In a handler of `run`, call it without `await`. Otherwise, it waits for that handler until `timeoutMs` has passed.
    */
-  close({ timeoutMs = CLOSE_TIMEOUT_MS }: ShareCloseOptions = {}): Promise<void> {
+  close({ timeoutMs = CLOSE_TIMEOUT_MS, hasCrashed = false }: ShareCloseOptions = {}): Promise<void> {
     const { clock } = this.#wiring;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const leftMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
+    if (hasCrashed) for (const job of this.#open) this.#dropped.add(job);
     this.#closing ??= this.#close((work) => settledWithin(clock, work, timeoutMs), leftMs);
     return this.#closing;
   }
@@ -235,16 +251,28 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     const { metadata, connections } = this.#wiring;
     this.#wake();
     this.#unknown.want([]);
-    await wait([this.#fetcher.close(), ...this.#runs]);
-    await this.#acknowledger.idle(leftMs());
-    for (const job of this.#open) job.abandon('the consumer was closed before the job had ended');
+    const fetching = this.#fetcher.close();
+    await wait([fetching, ...this.#runs]);
     this.#renewals.cancel();
-    await this.#acknowledger.leave(this.#fetcher.usedAddresses, leftMs());
+    if (this.#open.size > 0) await this.#endOpenJobs(fetching, Math.max(leftMs(), RELEASE_TIMEOUT_MS));
+    else await this.#acknowledger.idle(leftMs());
+    await this.#acknowledger.leave(this.#memberId, this.#fetcher.usedAddresses, leftMs());
     await Promise.all([this.#membership?.close(leftMs()), this.#replies.close(leftMs())]);
     metadata.close();
     this.#calls.close();
     connections.close();
     this.#acknowledger.close();
+  }
+
+  /** A long poll of this consumer that is still open can get the released records. `fetching` resolves when it has released them again. */
+  async #endOpenJobs(fetching: Promise<void>, timeoutMs: number): Promise<void> {
+    const why = 'the consumer was closed before the job had ended';
+    for (const job of this.#open) {
+      if (this.#dropped.has(job)) job.abandon(why);
+      else job.interrupt(why);
+    }
+    const stored = fetching.then(() => this.#acknowledger.idle(timeoutMs));
+    await settledWithin(this.#wiring.clock, [stored], timeoutMs);
   }
 
   /** Joins the group when the application requests the first job, and again after an error. */
@@ -264,9 +292,9 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       onBoundTopics:
         this.#options.followsBindings === true ? (bound) => this.#followBoundTopics(bound) : undefined,
       onAssigned: (memberId, partitions) => {
-        this.#acknowledger.memberId = memberId;
+        this.#memberId = memberId;
         for (const job of this.#open) {
-          if (job.memberId !== memberId) job.abandon('the group has removed this consumer');
+          if (job.locked.memberId !== memberId) job.abandon('the group has removed this consumer');
         }
         this.#fetcher.assign(memberId, partitions);
       },

@@ -5,7 +5,7 @@
 import { Backoff, settledWithin, sleep } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
-import type { ShareFetchResultOutput, ShareStartRuleOutput } from '@tidemark/messages';
+import type { AcquiredRecordsOutput, ShareFetchResultOutput, ShareStartRuleOutput } from '@tidemark/messages';
 import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
 import type { RecordDeserializers } from '../consumer/consumer-record.ts';
 import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
@@ -15,7 +15,7 @@ import type { QueueSettings } from '../settings/queue-settings.ts';
 import type { Acknowledger } from './acknowledger.ts';
 import { ShareDelivery, type DeliveredRecord } from './delivery.ts';
 import { MAX_PREFETCH_WAIT_MS, type JobPrefetchWindow } from './job-prefetch-window.ts';
-import { JobStartReporter } from './job-start-reporter.ts';
+import { isSuspect, JobStartReporter } from './job-start-reporter.ts';
 import type { RecordLock } from './locked-records.ts';
 import type { ShareCalls } from './share-calls.ts';
 
@@ -29,6 +29,8 @@ export interface ShareFetcherOptions<K, V> {
   readonly deserializers: RecordDeserializers<K, V>;
   /** Number of records that the application has taken, but not acknowledged yet. */
   readonly inProgress: () => number;
+  /** The offsets of these records in a partition. */
+  readonly offsetsInProgress: (topicId: string, partition: number) => readonly number[];
   /** See `JobStartReporterOptions`. */
   readonly forwardsJobs: boolean;
   /** Raises an exact limit while jobs are short. */
@@ -260,7 +262,7 @@ export class ShareFetcher<K, V> {
     lock: Pick<RecordLock, 'memberId' | 'lockMs' | 'lockedUntilMs'>,
   ): void {
     const { onUpdate, onError, deserializers, acknowledger } = this.#options;
-    const { topic, topicId, partition, acquired, batches } = result;
+    const { topic, topicId, partition, batches } = result;
     const name = partitionName(topic, partition);
     const error = errorFromDetail(result.error);
     if (error !== undefined) {
@@ -268,6 +270,7 @@ export class ShareFetcher<K, V> {
       return;
     }
     this.#reportedErrors.delete(name);
+    const acquired = this.#withoutRunningJobs(result);
     if (acquired.length === 0 || lock.memberId !== this.#memberId) return;
     const locked = { topic, topicId, partition, ...lock };
     // Suspects may have to wait while the other records are taken.
@@ -296,6 +299,19 @@ export class ShareFetcher<K, V> {
         onUpdate();
       }
     }
+  }
+
+  /** A job whose lock has expired can be delivered again while it still runs here. Its next acknowledgement takes that delivery over. */
+  #withoutRunningJobs({
+    topicId,
+    partition,
+    acquired,
+  }: ShareFetchResultOutput): readonly AcquiredRecordsOutput[] {
+    if (!acquired.some(({ start }) => isSuspect(start))) return acquired;
+    const running = [...this.#options.offsetsInProgress(topicId, partition)].sort(
+      (one, other) => one - other,
+    );
+    return acquired.flatMap((range) => (isSuspect(range.start) ? splitAround(range, running) : [range]));
   }
 
   /** Suspects may have to wait for each other, and would only come back if they were released early. */
@@ -344,4 +360,15 @@ export class ShareFetcher<K, V> {
     this.#reportedErrors.set(name, error.error);
     onError(new TidemarkError(error.error, `${name}: ${error.detail}`, { cause: error }));
   }
+}
+
+/** The parts of a range without these offsets, which are in ascending order. */
+function splitAround(range: AcquiredRecordsOutput, offsets: readonly number[]): AcquiredRecordsOutput[] {
+  const parts: AcquiredRecordsOutput[] = [];
+  let { firstOffset } = range;
+  for (const offset of [...offsets.filter((each) => each <= range.lastOffset), range.lastOffset + 1]) {
+    if (offset > firstOffset) parts.push({ ...range, firstOffset, lastOffset: offset - 1 });
+    firstOffset = Math.max(firstOffset, offset + 1);
+  }
+  return parts;
 }

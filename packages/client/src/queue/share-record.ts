@@ -1,4 +1,7 @@
 // A record of a share group that this consumer has locked (KIP-932). The client renews the lock until the application has acknowledged the job.
+//
+// A lock that could not be renewed in time is only in doubt: the next leader keeps it, and the broker gives an expired one back while no other member
+// has the record. So the signal is aborted, but the renewal goes on. If it succeeds, a job whose signal nothing has seen continues, and any other is released.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageOf } from '../handler-outcome.ts';
@@ -40,8 +43,9 @@ const LOCK_MARGIN = 0.05;
 
 /**
  * A record that only this consumer processes at the moment. Call exactly one of `accept`, `fail`, `release` and `reject`. They resolve with
- * true when the broker has stored the result, and with false if the lock was lost. Others then get the record again, unless the broker had
- * stored the result and failed before it could confirm it. They never reject, but a second call throws INVALID_REQUEST.
+ * true when the broker has stored the result, and with false if it came too late. Others then get the record again, unless the broker had
+ * stored the result and failed before it could confirm it. While no broker can be reached, they wait for up to 10 minutes after the end of the lock.
+ * They never reject, but a second call throws INVALID_REQUEST.
  *
  * @example
  * for await (const job of shareConsumer) {
@@ -63,6 +67,11 @@ export class ShareRecord<K, V> {
   /** For the next renewal, and then for the end of the lock. */
   #timer: Timer | undefined;
   #renewedUntilMs: number;
+  #isRenewing = false;
+  /** The signal was aborted because of a shutdown or a failed broker, so the attempt is not to count. */
+  #isExcused = false;
+  /** The client has given up the lock. */
+  #isLost = false;
   #result: AcknowledgeType | undefined;
 
   /** @internal */
@@ -71,6 +80,7 @@ export class ShareRecord<K, V> {
     this.deliveryCount = locked.deliveryCount;
     this.#context = context;
     this.#locked = locked;
+    locked.outlivesLock = true;
     this.#startedMs = context.clock.monotonicMs();
     this.#renewedUntilMs = this.#startedMs + context.maxProcessingMs;
   }
@@ -103,9 +113,9 @@ export class ShareRecord<K, V> {
     return this.#controller !== undefined && this.#abortedBy !== undefined;
   }
 
-  /** The member that holds the lock. @internal */
-  get memberId(): string {
-    return this.#locked.memberId;
+  /** @internal */
+  get locked(): Readonly<LockedRecords> {
+    return this.#locked;
   }
 
   /** Whether `accept`, `fail`, `release` or `reject` was called. The broker may not have stored the result yet. */
@@ -119,7 +129,8 @@ export class ShareRecord<K, V> {
   }
 
   /**
-   * The attempt has failed. The record is delivered again after a delay, or becomes a dead letter if this was the last attempt. Throws
+   * The attempt has failed. The record is delivered again after a delay, or becomes a dead letter if this was the last attempt. If a shutdown
+   * or a failed broker has aborted `signal`, the job is released instead, and the call resolves with false. Throws
    * INVALID_REQUEST unless `delayMs` is a whole number of milliseconds from 0 to 7 days.
    */
   fail(options: FailOptions = {}): Promise<boolean> {
@@ -155,10 +166,23 @@ export class ShareRecord<K, V> {
     return this.#renew();
   }
 
-  /** Stops renewing the lock and aborts the signal. @internal */
+  /** Stops renewing the lock and aborts the signal. The attempt counts. @internal */
   abandon(why: string): void {
-    if (this.#result !== undefined) return;
-    this.#lose(new TidemarkError('INVALID_RECORD_STATE', `${formatLockedRecords(this.#locked)}: ${why}`));
+    if (this.#locked.hasResult === true) return;
+    this.#isExcused = false;
+    this.#lose(this.#error(why));
+  }
+
+  /** Aborts the signal and releases the record. The attempt does not count. @internal */
+  interrupt(why: string): void {
+    if (this.#locked.hasResult === true) return;
+    this.#isExcused = true;
+    this.#abort(this.#error(why));
+    this.#releaseInterrupted();
+  }
+
+  #error(why: string): TidemarkError {
+    return new TidemarkError('INVALID_RECORD_STATE', `${formatLockedRecords(this.#locked)}: ${why}`);
   }
 
   #end(type: AcknowledgeType, { retryDelayMs, reason }: FailureDetails = {}): Promise<boolean> {
@@ -169,6 +193,14 @@ export class ShareRecord<K, V> {
     // JavaScript callers may pass anything, such as an error.
     const text = reason === undefined ? undefined : errorMessageOf(reason).slice(0, MAX_REASON);
     this.#result = type;
+    // The application has stopped as it was told to. `#renew` or `interrupt` releases the record.
+    if (this.#isExcused && this.wasInterrupted && (type === 'fail' || type === 'release'))
+      return Promise.resolve(false);
+    // The record was released already.
+    if (this.#locked.hasResult === true) {
+      this.#context.onLate(this, this.#abortedBy!);
+      return Promise.resolve(false);
+    }
     this.#timer?.cancel();
     return this.#send(type, { retryDelayMs, reason: text });
   }
@@ -201,11 +233,17 @@ export class ShareRecord<K, V> {
   }
 
   async #renew(): Promise<boolean> {
+    this.#isRenewing = true;
     const error = await this.#context.acknowledger.send(this.#locked, 'renew');
+    this.#isRenewing = false;
     // The result of the job replaces the renewal.
-    if (this.#result !== undefined) return error === undefined;
+    if (this.#locked.hasResult === true) return error === undefined && this.#abortedBy === undefined;
     if (error !== undefined) this.#lose(error);
-    if (this.#abortedBy !== undefined) return false;
+    else if (this.wasInterrupted && this.#isExcused) this.#releaseInterrupted();
+    else if (this.wasInterrupted) this.#lose(this.#abortedBy!);
+    if (this.#isLost) return false;
+    this.#abortedBy = undefined;
+    this.#isExcused = false;
     this.#renewLater();
     return true;
   }
@@ -222,18 +260,43 @@ export class ShareRecord<K, V> {
 
   #expire(): void {
     const { clock, maxProcessingMs } = this.#context;
-    this.abandon(
-      clock.monotonicMs() >= this.#renewedUntilMs
-        ? `the job took longer than ${maxProcessingMs} ms (maxProcessingMs)`
-        : 'the lock could not be renewed in time: the broker did not respond, or the application blocked the event loop',
-    );
+    if (clock.monotonicMs() >= this.#renewedUntilMs) {
+      this.abandon(`the job took longer than ${maxProcessingMs} ms (maxProcessingMs)`);
+    } else if (this.#isRenewing) {
+      this.#isExcused = true;
+      this.#abort(this.#error('the lock could not be renewed in time: the broker did not respond'));
+    } else {
+      const error = this.#error(
+        'the lock could not be renewed in time: the application blocked the event loop',
+      );
+      // A job that always blocks must run out of attempts, so it is never released.
+      if (this.#controller !== undefined) this.#lose(error);
+      else {
+        this.#abort(error);
+        void this.#renew();
+      }
+    }
+  }
+
+  #abort(error: TidemarkError): void {
+    this.#timer?.cancel();
+    if (this.#abortedBy !== undefined) return;
+    this.#abortedBy = error;
+    this.#controller?.abort(error);
+  }
+
+  #releaseInterrupted(): void {
+    // A listener of the signal may have acknowledged the job.
+    if (this.#locked.hasResult !== true) void this.#context.acknowledger.send(this.#locked, 'release');
+    this.#lose(this.#abortedBy!);
   }
 
   #lose(error: TidemarkError): void {
-    if (this.#abortedBy !== undefined) return;
-    this.#timer?.cancel();
-    this.#abortedBy = error;
-    this.#controller?.abort(error);
+    if (this.#isLost) return;
+    this.#isLost = true;
+    // From now on, this consumer takes the record again. Without a stored start, that delivery has the same count.
+    if (this.#locked.hasResult !== true) this.#locked.outlivesLock = this.#locked.isStarted === true;
+    this.#abort(error);
     this.#context.onEnd(this);
   }
 }

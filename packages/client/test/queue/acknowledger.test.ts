@@ -36,7 +36,6 @@ class Fixture {
         'metadata' | 'calls'
       >),
     });
-    this.acknowledger.memberId = 'me';
   }
 
   locked(offset: number, partition = 0): LockedRecords {

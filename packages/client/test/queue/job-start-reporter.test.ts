@@ -54,6 +54,7 @@ class Fixture {
       random: seededRandom(),
       deserializers: {} as Options['deserializers'],
       inProgress: () => this.#running.size,
+      offsetsInProgress: () => [],
       forwardsJobs,
       onUpdate: () => undefined,
       onError: () => undefined,

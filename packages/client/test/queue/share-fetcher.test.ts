@@ -54,6 +54,7 @@ class Fixture {
       onUpdate: () => undefined,
       onError: ({ error }) => this.errors.push(error),
       inProgress: () => this.inProgress,
+      offsetsInProgress: () => [],
       forwardsJobs: false,
     });
     this.fetcher.assign(

@@ -135,7 +135,8 @@ describe('share groups over gRPC', () => {
   it('reject clients that are not members, and invalid values', async () => {
     await join('b');
     expect(await fetch('stranger')).to.equal('UNKNOWN_MEMBER_ID');
-    expect(await acknowledge('stranger', [one(0, 'ACCEPT')])).to.equal('UNKNOWN_MEMBER_ID');
+    // An acknowledgement needs the lock, which can outlast the membership.
+    expect(await acknowledge('stranger', [one(5, 'ACCEPT')])).to.equal('INVALID_RECORD_STATE');
     const tooLong = one(0, 'FAIL', { retryDelayMs: 8 * 24 * 3_600_000 });
     expect(await acknowledge('b', [tooLong])).to.equal('INVALID_REQUEST');
     const tooWordy = one(0, 'REJECT', { reason: '€'.repeat(1_366) });

@@ -78,7 +78,7 @@ export class ShareGroupMember implements GroupMember {
     await this.#delivering;
     // If the connection has failed, one of the records may be the cause, so they become suspects.
     if (isRegular) for (const job of this.#open.values()) this.#end(job, job.release(), false);
-    await this.#queue.close({ timeoutMs: LEAVE_TIMEOUT_MS });
+    await this.#queue.close({ timeoutMs: LEAVE_TIMEOUT_MS, hasCrashed: !isRegular });
     await Promise.all(this.#storing);
   }
 

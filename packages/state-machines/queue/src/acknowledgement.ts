@@ -2,7 +2,7 @@
 
 import { failure, type Failure } from '@tidemark/core';
 import type { OffsetRange } from './acquisition.ts';
-import { ACQUIRED, AVAILABLE, BLOCKED, type RecordStates, type StateRun } from './record-states.ts';
+import { AVAILABLE, BLOCKED, type RecordStates, type StateRun } from './record-states.ts';
 
 /**
  * - `accept`: the record is finished.
@@ -31,8 +31,8 @@ export interface AcknowledgementContext {
   /** Records before this offset were deleted from the log. */
   readonly deletedTo: number;
   readonly canRenew: boolean;
-  /** Whether the member has locked these records, which have a lock. */
-  readonly isHeld: (run: StateRun) => boolean;
+  /** Whether the member holds the lock of the delivery that it acknowledges, or can get it back. */
+  readonly isHeld: (run: StateRun, acknowledgement: Acknowledgement) => boolean;
 }
 
 /** `acknowledgements` are in the order of their offsets. */
@@ -74,10 +74,8 @@ function malformed({ firstOffset, lastOffset, types }: Acknowledgement, end: num
   );
 }
 
-function notHeld(
-  { firstOffset, lastOffset, deliveryCount }: Acknowledgement,
-  context: AcknowledgementContext,
-): Failure | undefined {
+function notHeld(acknowledgement: Acknowledgement, context: AcknowledgementContext): Failure | undefined {
+  const { firstOffset, lastOffset } = acknowledgement;
   const { states, deletedTo, isHeld } = context;
   // Deleted records need no acknowledgement, and the member could not know that they are gone.
   const first = Math.max(firstOffset, deletedTo);
@@ -87,7 +85,7 @@ function notHeld(
     if ((run.state === AVAILABLE || run.state === BLOCKED) && run.count === 0 && run.marks === 0) {
       return failure('INVALID_REQUEST', `record ${at} was not delivered`);
     }
-    if (run.state !== ACQUIRED || !isHeld(run) || (deliveryCount ?? run.count) !== run.count) return late(at);
+    if (!isHeld(run, acknowledgement)) return late(at);
     at = run.last + 1;
   }
   return undefined;

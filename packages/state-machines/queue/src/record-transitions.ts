@@ -8,6 +8,7 @@ import type { AcquisitionLocks, AcquisitionLock } from './acquisition-locks.ts';
 import type { ChangedRecords } from './changed-records.ts';
 import type { DeadLetters } from './dead-letters.ts';
 import type { LastErrors } from './last-errors.ts';
+import { LAST_ATTEMPT_GRACE_MS, mayBeLate } from './late-acknowledgements.ts';
 import type { RecordInspection } from './record-inspection.ts';
 import {
   ACKNOWLEDGED,
@@ -27,7 +28,8 @@ import type { DeadLetterReason, StateBatch, StoredAcquisitionLock } from './stat
 /**
  * How a member has gone.
  * - `lost`: it may have crashed. Only deliveries that it has started count, and its records become suspects. An expired lock has the same effect.
- * - `closed`: it has released its records, and all these deliveries count, as on Kafka.
+ * - `closed`: it has closed its session, or has given up what it got from an earlier leader. In a queue, its deliveries do not count. In other
+ *   groups, they all do, as on Kafka.
  */
 export type MemberLeaveReason = 'lost' | 'closed';
 
@@ -90,18 +92,17 @@ export class RecordTransitions {
     });
   }
 
-  acknowledge(
-    { firstOffset, lastOffset, types, retryDelayMs, reason }: Acknowledgement,
-    time: ShardTime,
-    renew: (run: StateRun) => void,
-  ): void {
+  /** `renewedLock` returns the member's lock for renewed records. */
+  acknowledge(acknowledgement: Acknowledgement, time: ShardTime, renewedLock: () => AcquisitionLock): void {
+    const { firstOffset, lastOffset, types, retryDelayMs, reason } = acknowledgement;
+    const allowsLate = mayBeLate(acknowledgement, this.#settings());
     const apply = (type: AcknowledgeType, first: number, last: number): void =>
       this.#states.eachRun(first, last, (run) => {
         if (type === 'accept') this.finish(run, ACKNOWLEDGED);
         else if (type === 'gap') this.finish(run, ARCHIVED);
         else if (type === 'reject') this.deadLetter(run, 'rejected', reason);
-        else if (type === 'renew') renew(run);
-        else if (type === 'start') this.start(run);
+        else if (type === 'renew') this.#renew(run, time.nowMs, allowsLate, renewedLock);
+        else if (type === 'start') this.start(run, allowsLate);
         else if (type === 'release') this.release(run);
         else this.#fail(run, retryDelayMs ?? this.#settings().retryDelayMs(run.count), time.nowMs, reason);
       });
@@ -118,6 +119,10 @@ export class RecordTransitions {
     for (let at = 0; at < ranges.length; at += 2) {
       this.#states.eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
         if (run.hold !== id || (run.state !== ACQUIRED && run.state !== WAITING)) return;
+        if (run.state === ACQUIRED && departure === 'closed' && this.#settings().isQueue === true) {
+          this.release(run);
+          return;
+        }
         // A member that closes must not use up the only attempt of records that it has not started.
         const isLost =
           run.state === ACQUIRED && (departure === 'lost' || this.#settings().deliveryLimit === 1);
@@ -150,9 +155,33 @@ export class RecordTransitions {
     this.#changed.add(run);
   }
 
-  start(run: StateRun): void {
-    this.#states.change(run, ACQUIRED, run.count, run.hold, run.marks & LOCK_LOST_MARK);
+  /** `allowsLate`: see `mayBeLate`. */
+  start(run: StateRun, allowsLate: boolean): void {
+    if ((run.marks & UNSTARTED_MARK) === 0) return;
+    const marks = run.marks & LOCK_LOST_MARK;
+    if (allowsLate && this.#isLastAttempt(run)) {
+      this.#lockWithGrace(run, this.#locks.get(run.hold).deadlineMs, marks);
+      return;
+    }
+    this.#states.change(run, ACQUIRED, run.count, run.hold, marks);
     this.#changed.add(run);
+  }
+
+  #renew(run: StateRun, nowMs: number, allowsLate: boolean, renewedLock: () => AcquisitionLock): void {
+    const hasGrace = allowsLate && this.#isLastAttempt(run) && (run.marks & UNSTARTED_MARK) === 0;
+    if (hasGrace) this.#lockWithGrace(run, nowMs + this.#settings().lockMs, run.marks);
+    else this.lock(run, renewedLock(), run.count, run.marks);
+  }
+
+  /** Whether a lost lock would result in a dead letter. */
+  #isLastAttempt({ count }: StateRun): boolean {
+    const { deliveryLimit, hasDeadLetters } = this.#settings();
+    return hasDeadLetters && count >= deliveryLimit;
+  }
+
+  #lockWithGrace(run: StateRun, deadlineMs: number, marks: number): void {
+    const { member } = this.#locks.get(run.hold);
+    this.lock(run, this.#locks.lock(member!, deadlineMs + LAST_ATTEMPT_GRACE_MS), run.count, marks);
   }
 
   lock(run: StateRun, hold: AcquisitionLock, count: number, marks: number): void {

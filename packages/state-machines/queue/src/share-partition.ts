@@ -12,6 +12,7 @@ import { ChangedRecords } from './changed-records.ts';
 import { DeadLetters, type DeadLetter } from './dead-letters.ts';
 import { JobStates } from './job-states.ts';
 import { LastErrors } from './last-errors.ts';
+import { mayBeLate, regainedLock } from './late-acknowledgements.ts';
 import { describeRecord, lockedRanges, type RecordDescription } from './record-description.ts';
 import { RecordInspection, recordsBefore, type InspectedRecords } from './record-inspection.ts';
 import {
@@ -280,14 +281,17 @@ export class SharePartition {
       acquired.length === 1 && only!.firstOffset === only!.lastOffset && read.hasOthers !== true;
     // Such a member is assumed to start a record if it gets no other one.
     if (isSingle && read.reportsStarts !== true)
-      this.#transitions.start(this.#states.runAt(only!.firstOffset, only!.lastOffset));
+      this.#transitions.start(
+        this.#states.runAt(only!.firstOffset, only!.lastOffset),
+        mayBeLate({}, this.settings),
+      );
     this.#advance();
     return acquired;
   }
 
   /**
-   * Applies acknowledgements of a member, or none of them: INVALID_RECORD_STATE if the member does not hold the lock of a record any more, or
-   * must not renew it, INVALID_REQUEST if a record was never delivered or the request is malformed.
+   * Applies acknowledgements of a member, or none of them: INVALID_RECORD_STATE if the member has lost the lock of a record and cannot get it back,
+   * or must not renew it, INVALID_REQUEST if a record was never delivered or the request is malformed.
    */
   acknowledge(
     member: string,
@@ -295,19 +299,27 @@ export class SharePartition {
     time: ShardTime,
   ): Failure | undefined {
     const sorted = [...acknowledgements].sort((one, other) => one.firstOffset - other.firstOffset);
+    const regained: (Pick<StateRun, 'count' | 'marks'> & { readonly run: StateRun })[] = [];
     const error = checkAcknowledgements(sorted, {
       states: this.#states,
       deletedTo: this.#deletedTo,
       canRenew: this.settings.canRenew,
-      isHeld: (run) => this.#locks.get(run.hold).member === member,
+      isHeld: (run, acknowledgement) => {
+        const isOwn = run.state === ACQUIRED && this.#locks.get(run.hold).member === member;
+        if (isOwn && (acknowledgement.deliveryCount ?? run.count) === run.count) return true;
+        if (!mayBeLate(acknowledgement, this.settings)) return false;
+        const lock = regainedLock(run, acknowledgement, isOwn);
+        if (lock !== undefined) regained.push({ run, ...lock });
+        return lock !== undefined;
+      },
     });
     if (error !== undefined) return error;
+    const deadlineMs = time.nowMs + this.settings.lockMs;
+    for (const { run, count, marks } of regained)
+      this.#transitions.lock(run, this.#locks.lock(member, deadlineMs), count, marks);
     let renewed: AcquisitionLock | undefined;
-    const renew = (run: StateRun): void => {
-      renewed ??= this.#locks.lock(member, time.nowMs + this.settings.lockMs);
-      this.#transitions.lock(run, renewed, run.count, run.marks);
-    };
-    for (const acknowledgement of sorted) this.#transitions.acknowledge(acknowledgement, time, renew);
+    const renewedLock = (): AcquisitionLock => (renewed ??= this.#locks.lock(member, deadlineMs));
+    for (const acknowledgement of sorted) this.#transitions.acknowledge(acknowledgement, time, renewedLock);
     this.#advance();
     return undefined;
   }

@@ -23,6 +23,8 @@ interface ModelRecord {
   untilMs: number;
   /** The current delivery counts if the lock is lost. */
   isStarted?: boolean;
+  /** A lock was lost, and no attempt has had a result since. */
+  isSuspect?: boolean;
   /** The record was locked when the filter changed. */
   isExempt: boolean;
   isInspected: boolean;
@@ -114,7 +116,8 @@ export class ShareModel {
     const dice = prng.below(100);
     if (dice < 15) this.#append();
     else if (dice < 45) this.#fetch(member);
-    else if (dice < 78) this.#acknowledgeSome(member);
+    else if (dice < 73) this.#acknowledgeSome(member);
+    else if (dice < 78) this.#acknowledgeLate(member);
     else if (dice < 80) this.#seek();
     else if (dice < 88) this.#pass(10 * prng.below(60));
     else if (dice < 90) this.#changeFilter();
@@ -252,8 +255,33 @@ export class ShareModel {
     else for (const record of records) this.#apply(type, record);
   }
 
+  /** Names an attempt of a record that no member holds. */
+  #acknowledgeLate(member: string): void {
+    const free = [...this.#records].filter(
+      ([, { state, isSuspect }]) => state !== 'locked' && isSuspect !== undefined,
+    );
+    if (free.length === 0) return;
+    const [at, record] = this.#prng.pick(free);
+    const type = this.#prng.pick(TYPES);
+    const deliveryCount = Math.max(1, record.count - 1 + this.#prng.below(4));
+    const isLatest = deliveryCount === record.count || deliveryCount === record.count + 1;
+    const isAvailable = record.state === 'available' && this.#partition.describe(at).state !== 'blocked';
+    const counts = isAvailable && isLatest && record.isSuspect === true && type !== 'start';
+    const acknowledgement = { firstOffset: at, lastOffset: at, types: [type], deliveryCount };
+    expect(this.#partition.acknowledge(member, [acknowledgement], this.#time) === undefined).equal(counts);
+    if (!counts) return;
+    Object.assign(record, {
+      state: 'locked',
+      member,
+      count: deliveryCount,
+      isStarted: deliveryCount === record.count,
+    });
+    this.#apply(type, record);
+  }
+
   #apply(type: AcknowledgeType, record: ModelRecord): void {
     const { count } = record;
+    if (type === 'fail') record.isSuspect = false;
     if (type === 'accept') record.state = 'accepted';
     else if (type === 'gap') record.state = 'archived';
     else if (type === 'reject') this.#deadLetter(record);
@@ -274,6 +302,7 @@ export class ShareModel {
   }
 
   #unlock(record: ModelRecord): void {
+    if (record.state === 'locked') record.isSuspect = true;
     if (record.state === 'locked' && record.isStarted !== true) record.count -= 1;
     if (record.state === 'locked' && record.count >= this.#settings.deliveryLimit) this.#deadLetter(record);
     else record.state = 'available';

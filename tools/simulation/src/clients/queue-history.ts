@@ -1,5 +1,5 @@
 // Checks what brokers send to the members of a share group, in the order in which the responses are sent: a record is locked for one member at a
-// time, exactly those deliveries are counted that were started, it is not delivered again after its acknowledgement is confirmed, and records with the same key keep
+// time, exactly those deliveries are counted that were started and not released, it is not delivered again after its acknowledgement is confirmed, and records with the same key keep
 // their order. Every record must be accepted, or have a dead letter.
 //
 // Contract: the topic is never deleted, so a partition and an offset identify a record.
@@ -28,12 +28,16 @@ interface Job {
   deliveries: number;
   /** When a response first had the record, by delivery count. */
   readonly sentMs: number[];
-  /** The highest delivery count with which a member has reported a start or a failure. */
+  /** The highest delivery count with which a member has reported a start or a failure. A confirmed release lowers it. */
   attempts: number;
+  /** Number of deliveries, and of requests that name the record. */
+  events: number;
   /** The last attempt that a broker has confirmed, and when. */
   counted: { readonly deliveryCount: number; readonly atMs: number } | undefined;
   /** The delivery counts with which members have released the record. Such a delivery may not count although it was started. */
   readonly released: Set<number>;
+  /** When a member last reported a failure. After a late one, the record is no suspect any more. */
+  failedMs: number;
   lock: Lock | undefined;
   /** When a broker confirmed that the record is accepted or rejected. */
   finishedMs: number | undefined;
@@ -119,7 +123,10 @@ export class QueueHistory implements RequestObserver {
     if (!path.endsWith('/ShareAcknowledge')) return undefined;
     const acknowledgement = request as ShareAcknowledgeRequestOutput;
     this.#onAcknowledgeRequest(acknowledgement);
-    return (response) => this.#onResponse(acknowledgement, atMs, response as ShareAcknowledgeResponseOutput);
+    const events = new Map<Job, number>();
+    this.#each(acknowledgement.partitions, (job) => events.set(job, ++job.events));
+    return (response) =>
+      this.#onResponse(acknowledgement, atMs, events, response as ShareAcknowledgeResponseOutput);
   }
 
   /** A dead letter was read. `value` is null if it has no content. */
@@ -171,8 +178,10 @@ export class QueueHistory implements RequestObserver {
         name,
         deliveries: 0,
         attempts: 0,
+        events: 0,
         counted: undefined,
         released: new Set<number>(),
+        failedMs: -Infinity,
         sentMs: [],
         lock: undefined,
         finishedMs: undefined,
@@ -222,6 +231,7 @@ export class QueueHistory implements RequestObserver {
       report('finished-record-delivered', `${name} for ${memberId}, finished at ${finishedMs} ms`);
     }
     job.deliveries += 1;
+    job.events += 1;
     const isForgotten =
       counted !== undefined &&
       counted.atMs < requestedMs &&
@@ -235,8 +245,9 @@ export class QueueHistory implements RequestObserver {
   }
 
   /** The record is no suspect, so no earlier delivery with this count was lost. */
-  #checkFirst({ name, sentMs, released }: Job, count: number, requestedMs: number): void {
-    if ((sentMs[count] ?? Infinity) >= requestedMs || released.has(count)) return;
+  #checkFirst({ name, sentMs, released, failedMs }: Job, count: number, requestedMs: number): void {
+    const firstMs = sentMs[count] ?? Infinity;
+    if (firstMs >= requestedMs || released.has(count) || failedMs > firstMs) return;
     this.#options.report(
       'delivery-not-counted',
       `${name} is no suspect, although the lock of delivery ${count} was lost`,
@@ -274,9 +285,14 @@ export class QueueHistory implements RequestObserver {
 
   #onAcknowledgeRequest({ memberId, partitions, leaving }: ShareAcknowledgeRequestOutput): void {
     this.#each(partitions, (job, type, deliveryCount) => {
+      // A late acknowledgement can replace the next delivery to the same member.
+      const replacesLock =
+        type !== 'SHARE_ACKNOWLEDGE_TYPE_START' && holds(job.lock, memberId, deliveryCount + 1);
+      if (replacesLock) job.lock = undefined;
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW') return;
       if (type !== 'SHARE_ACKNOWLEDGE_TYPE_START' && holds(job.lock, memberId, deliveryCount))
         job.lock = undefined;
+      if (type === 'SHARE_ACKNOWLEDGE_TYPE_FAIL') job.failedMs = this.#options.nowMs();
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_RELEASE') job.released.add(deliveryCount);
       if (ATTEMPTS.has(type)) job.attempts = Math.max(job.attempts, deliveryCount);
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_REJECT') job.isRejected = true;
@@ -291,6 +307,7 @@ export class QueueHistory implements RequestObserver {
   #onResponse(
     { memberId, partitions }: ShareAcknowledgeRequestOutput,
     requestedMs: number,
+    eventsAtRequest: ReadonlyMap<Job, number>,
     { error, results, lockDurationMs }: ShareAcknowledgeResponseOutput,
   ): void {
     for (const [at, partition] of partitions.entries()) {
@@ -302,12 +319,18 @@ export class QueueHistory implements RequestObserver {
           return;
         }
         this.#checkOrder(job, requestedMs);
-        if (type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW' && holds(job.lock, memberId, deliveryCount)) {
-          job.lock.untilMs = requestedMs + lockDurationMs * FAST;
+        if (type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW') {
+          const untilMs = requestedMs + lockDurationMs * FAST;
+          if (holds(job.lock, memberId, deliveryCount)) job.lock.untilMs = untilMs;
+          // A late renewal gets the lock back.
+          else if (eventsAtRequest.get(job) === job.events) job.lock = { memberId, deliveryCount, untilMs };
         }
         if (ATTEMPTS.has(type) && deliveryCount > (job.counted?.deliveryCount ?? 0)) {
           job.counted = { deliveryCount, atMs: this.#options.nowMs() };
         }
+        // Anything that has happened to the record meanwhile may belong to the next delivery.
+        if (type === 'SHARE_ACKNOWLEDGE_TYPE_RELEASE' && eventsAtRequest.get(job) === job.events)
+          job.attempts = Math.min(job.attempts, deliveryCount - 1);
         if (isAccepted) job.isAccepted = true;
         if (isAccepted || type === 'SHARE_ACKNOWLEDGE_TYPE_REJECT') job.finishedMs ??= this.#options.nowMs();
         this.#checkDead(job);

@@ -39,6 +39,20 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     expected: ['delivery-not-counted'],
   },
   {
+    name: 'a release uses an attempt of a record that was started',
+    file: 'queue/dist/record-transitions.js',
+    find: 'AVAILABLE, run.count - 1, 0,',
+    replace: 'AVAILABLE, run.count - (run.marks & UNSTARTED_MARK ? 1 : 0), 0,',
+    expected: ['attempt-not-started'],
+  },
+  {
+    name: 'a late acknowledgement takes a record from the member that holds it',
+    file: 'queue/dist/late-acknowledgements.js',
+    find: 'state === ACQUIRED && isOwn && (marks & UNSTARTED_MARK) !== 0',
+    replace: 'state === ACQUIRED',
+    expected: ['record-locked-twice', 'key-order'],
+  },
+  {
     name: 'finished records stay in an index if an earlier one is unfinished',
     file: 'queue/dist/record-inspection.js',
     find: 'this.#expirations?.finished(first, last);',

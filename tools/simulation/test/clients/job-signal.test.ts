@@ -68,7 +68,7 @@ describe('the signal of a job @extended', () => {
       await first.close({ timeoutMs: 1_000 });
       await running;
       expect(reasons!.join()).to.contain('the consumer was closed');
-      expect((await take(worker(fixture, 'second'))).deliveryCount).to.equal(2);
+      expect((await take(worker(fixture, 'second'))).deliveryCount).to.equal(1);
     }));
 
   it('is aborted before the lock expires if the worker has no contact', () =>

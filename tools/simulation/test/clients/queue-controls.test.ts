@@ -198,7 +198,7 @@ describe('a queue with one attempt @extended', () => {
       await fixture.pause(300);
       prefetching.kill();
       queueIn(fixture, 'next').process(({ data }) => started.push(data));
-      await fixture.until(() => started.length === 3);
+      await fixture.until(async () => (await fixture.values('jobs-dead')).length === 3);
       expect([started, await fixture.values('jobs-dead')]).to.deep.equal([
         [1, 2, 0],
         ['1', '2', '3'],

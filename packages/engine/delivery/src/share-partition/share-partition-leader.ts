@@ -229,8 +229,11 @@ export class SharePartitionLeader implements PartitionWatcher {
     member: string,
     acknowledgements: readonly Acknowledgement[],
   ): Promise<Failure | undefined> {
-    const error = await this.#ready(member);
+    // The sender need not be a member any more, so it is not remembered as one.
+    const error = (this.#members.has(member) ? undefined : await this.#checkState()) ?? this.#ended;
     if (error !== undefined) return error;
+    this.#usedAtMs = this.#options.clock.monotonicMs();
+    this.#records!.settings = this.#settings;
     const valid = this.#store.withoutRevoked(member, acknowledgements);
     const failed = this.#records!.acknowledge(member, valid, this.#time);
     this.#changed();
@@ -267,7 +270,7 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   /** See `ShareStateStore.seek`. */
   async seek(seek: ShareSeek): Promise<Failure | undefined> {
-    const failed = await this.#store.inTime(this.#loaded.then((error) => error ?? this.#store.check()));
+    const failed = await this.#checkState();
     return failed ?? this.#serialize(() => this.#store.seek(seek)).finally(() => this.#changed());
   }
 
@@ -301,8 +304,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Until `deadlineMs`, it inspects the records whose state is not certain without that. */
   async observe(deadlineMs: number): Promise<ObservedRecords | Failure> {
     const { clock } = this.#options;
-    const checked = this.#loaded.then((failed) => failed ?? this.#store.check());
-    const failed = await this.#store.inTime(checked);
+    const failed = await this.#checkState();
     if (failed !== undefined) return failed;
     const records = this.#records!;
     records.settings = this.#settings;
@@ -500,11 +502,15 @@ export class SharePartitionLeader implements PartitionWatcher {
     return undefined;
   }
 
-  async #ready(member: string, endsFormerLocks = false): Promise<Failure | undefined> {
+  /** Fails unless the state is loaded and has not been replaced since. */
+  #checkState(): Promise<Failure | undefined> {
+    return this.#store.inTime(this.#loaded.then((failed) => failed ?? this.#store.check()));
+  }
+
+  async #ready(member: string, endsFormerLocks: boolean): Promise<Failure | undefined> {
     this.#usedAtMs = this.#options.clock.monotonicMs();
     if (!this.#members.has(member)) {
-      const checked = this.#loaded.then((failed) => failed ?? this.#store.check());
-      const failed = await this.#store.inTime(checked);
+      const failed = await this.#checkState();
       if (failed !== undefined) return failed;
       if (endsFormerLocks && !this.#members.has(member)) this.memberGone(member, 'closed');
       this.#members.add(member);

@@ -14,7 +14,7 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkPartitionCount } from '../partition-validation.ts';
-import { checkShareMember, toSharePartitionResponse } from './share-requests.ts';
+import { checkMemberIds, checkShareMember, toSharePartitionResponse } from './share-requests.ts';
 
 interface Accepted {
   readonly address: PartitionAddress;
@@ -47,7 +47,9 @@ export const shareAcknowledge = defineRequest({
   ): Promise<ShareAcknowledgeResponseData> {
     const { groupId, memberId, partitions, leaving } = request;
     checkPartitionCount(context.config, request);
-    const rejected = await checkShareMember(context, request);
+    // Locks outlast the membership. A result must count although the group has removed its sender, or its coordinator is failing over.
+    const rejected =
+      partitions.length > 0 ? checkMemberIds(request) : await checkShareMember(context, request);
     if (rejected !== undefined) return rejected;
     const permission = topicPermission(context, call.caller, 'read');
     const results = await handlePartitions(

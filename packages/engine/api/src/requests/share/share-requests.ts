@@ -12,19 +12,34 @@ import {
 import type { BrokerContext } from '../../node-context.ts';
 import type { WirePartition } from '../partition-validation.ts';
 
+interface MemberIds {
+  readonly groupId: string;
+  readonly memberId: string;
+}
+
 /** Returns the error for the whole request if the client is not a member of the group. */
 export async function checkShareMember(
   { shareMembers }: BrokerContext,
-  { groupId, memberId }: { readonly groupId: string; readonly memberId: string },
+  ids: MemberIds,
 ): Promise<{ readonly error: ResponseError } | undefined> {
+  const invalid = checkMemberIds(ids);
+  if (invalid !== undefined) return invalid;
+  const error = await shareMembers.check(ids.groupId, ids.memberId);
+  return error && { error: failureDetail(error) };
+}
+
+/** Returns the error for the whole request if an ID is empty or too long. */
+export function checkMemberIds({
+  groupId,
+  memberId,
+}: MemberIds): { readonly error: ResponseError } | undefined {
   if (groupId === '' || exceedsMaxStringBytes(groupId)) {
     return { error: errorDetail('INVALID_GROUP_ID', `a group ID has 1 to ${MAX_STRING_BYTES} bytes`) };
   }
   if (memberId === '' || exceedsMaxStringBytes(memberId)) {
     return { error: errorDetail('INVALID_REQUEST', `a member ID has 1 to ${MAX_STRING_BYTES} bytes`) };
   }
-  const error = await shareMembers.check(groupId, memberId);
-  return error && { error: failureDetail(error) };
+  return undefined;
 }
 
 /** The response for a partition without records. */
