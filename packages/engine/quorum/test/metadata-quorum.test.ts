@@ -1,6 +1,7 @@
 // Metadata quorum of several nodes: formation, replication, and the loss of nodes and disks.
 
 import { expect } from 'chai';
+import { brokerConfigs, resolveConfig } from '@tidemark/config';
 import { topicIdFromBytes, type Failure, type LeaderEpoch } from '@tidemark/core';
 import { defaultLogConfig } from '@tidemark/log';
 import { METADATA_LOG_NAME } from '@tidemark/quorum';
@@ -76,7 +77,10 @@ describe('the metadata quorum', () => {
   });
 
   it('fences a killed broker long before its session expires, but not a paused one', async () => {
-    const group = await QuorumGroup.withBroker({ voters: 3 });
+    // Without probes, only refused connections end a session early.
+    const resolved = resolveConfig(brokerConfigs, { file: 'broker.unreachable.timeout.ms=0' });
+    if (!resolved.ok) throw new RangeError('not a configuration');
+    const group = await QuorumGroup.withBroker({ voters: 3, nodeConfig: resolved.config });
     const leader = await group.leader();
     const [killed, paused] = await group.followers();
     await group.clock.settle(group.start(7));
@@ -94,6 +98,17 @@ describe('the metadata quorum', () => {
     }
     expect(isFenced(paused!)).to.equal(false);
     expect(group.fatal).to.deep.equal([]);
+  });
+
+  it('fences a broker that froze right after its registration', async () => {
+    const group = await QuorumGroup.withBroker({ voters: 3 });
+    const leader = await group.leader();
+    const [witness] = await group.followers();
+    await group.clock.settle(group.start(7));
+    for (const id of [witness!, 7]) await group.register(id, 2);
+    group.pause(7);
+    await group.clock.advance(3_000);
+    expect(leader.image.broker(7)!.fenced).to.equal(true);
   });
 
   it('fences a broker that died together with the active controller', async () => {

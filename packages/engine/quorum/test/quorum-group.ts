@@ -35,6 +35,8 @@ export interface GroupOptions {
   readonly voters: number;
   readonly seed?: number;
   readonly controllerConfig?: typeof config;
+  /** The configuration with which nodes detect failures. */
+  readonly nodeConfig?: typeof config;
   /** The highest level of `metadata.version` that the nodes support. Default: that of this version. */
   readonly highestLevel?: number;
   /** Bytes of log to keep below the image. Default: unlimited. */
@@ -346,7 +348,7 @@ export class QuorumGroup {
     return {
       clusterId: as.clusterId ?? 'cluster',
       directory: new PeerDirectory(configuredVoters),
-      config,
+      config: this.#options.nodeConfig ?? config,
       snapshotEveryBytes: this.#options.snapshotEveryBytes ?? 1024 * 1024,
       snapshotEveryMs: 0,
       self: this.key(id),

@@ -86,10 +86,19 @@ describe('the first batches of a producer', () => {
     expect([await sent(5), await sent(5, { producerId: 8 })]).deep.equal(['ok', GAP]);
   });
 
+  /** Applies the records that the controller writes for a deletion. */
+  function deleteTopic(): void {
+    const { nextProducerId, offset: imageOffset } = node.replicas.image;
+    node.change(
+      { type: 'removeTopic', topicId },
+      { type: 'deletedTopic', name: 't' as TopicName, nextProducerId, imageOffset },
+    );
+  }
+
   it('can continue in a topic that was created again', async () => {
     await create();
     expect(await sent(0)).equal('ok');
-    node.change({ type: 'removeTopic', topicId });
+    deleteTopic();
     expect(await sent(1)).equal('UNKNOWN_TOPIC_OR_PARTITION');
     await create();
     expect([await sent(2), await sent(1), await sent(2)]).deep.equal([GAP, 'ok', 'ok']);
@@ -99,7 +108,7 @@ describe('the first batches of a producer', () => {
   it('can continue in a topic that was created again before a restart', async () => {
     await create();
     expect(await sent(0)).equal('ok');
-    node.change({ type: 'removeTopic', topicId });
+    deleteTopic();
     await create();
     await restart();
     expect([await sent(1), await sent(1, { producerId: 1_000 })]).deep.equal(['ok', GAP]);

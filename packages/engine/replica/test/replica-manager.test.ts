@@ -307,6 +307,7 @@ describe('deleting records on a new leader', () => {
       'OFFSET_OUT_OF_RANGE',
     ]);
     node.change(change(topicId, { isr: [1] }));
+    node.takesReports = true;
     await node.clock.advance(100);
     expect([await deleted(1), await deleted()]).to.deep.equal([1, 2]);
     await node.close();

@@ -97,7 +97,7 @@ export class ReplicaNode {
   readonly clock: SimClock;
   disk: SimDisk;
   readonly errors: string[] = [];
-  /** Commands submitted to the controller. It rejects all of them, except offline replica reports if `takesReports` is set. */
+  /** Commands submitted to the controller. It rejects all of them, except reports of offline replicas and missed deletions if `takesReports` is set. */
   readonly submitted: ControllerCommand[] = [];
   readonly #network: SimNetwork;
   readonly #place: NodePlace | undefined;
@@ -184,7 +184,8 @@ export class ReplicaNode {
         replication: REPLICATION,
         submit: (command) => {
           this.submitted.push(command);
-          const isTaken = this.takesReports && command.type === 'reportOfflineReplicas';
+          const isTaken =
+            this.takesReports && ['reportOfflineReplicas', 'reportMissedDeletion'].includes(command.type);
           // The compiler cannot infer the response type of this command.
           const taken = { changed: 0 } as ResponseTo<typeof command>;
           return Promise.resolve(isTaken ? taken : failure('NOT_CONTROLLER'));

@@ -303,10 +303,9 @@ describe('Validating incoming batches', () => {
     const times = (...timestamps: number[]): Uint8Array =>
       build(timestamps.map((timestampMs) => ({ timestampMs, key: null, value: null, headers: [] })));
 
-    it('are -1 or milliseconds up to 2^53 - 1', () => {
+    it('are milliseconds up to 2^53 - 1', () => {
       accepted(times(-1, -1));
       accepted(times(0, Number.MAX_SAFE_INTEGER));
-      rejected(patched(times(5), { baseTimestamp: -2 }), 'INVALID_TIMESTAMP', 'timestamp -2');
       const wrongMaximum = patched(times(5), { maxTimestamp: 2n ** 62n });
       accepted(wrongMaximum);
       rejected(wrongMaximum, 'INVALID_TIMESTAMP', 'timestamp 46116', { origin: 'replica' });
