@@ -16,6 +16,7 @@ import {
   type RateLimit,
 } from '../admin/queue-options.ts';
 import type { Binding } from '../binding.ts';
+import { partitionForKey } from '../producer/partitioner.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { MAX_PREFETCH_WAIT_MS } from '../queue/job-prefetch-window.ts';
 import {
@@ -59,7 +60,7 @@ export interface AddResult {
   readonly isDuplicate?: boolean;
 }
 
-export interface CronOptions extends Pick<AddOptions, 'headers' | 'priority' | 'routingKey'> {
+export interface CronOptions extends Pick<AddOptions, 'headers' | 'key' | 'priority' | 'routingKey'> {
   /** An IANA name, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string | undefined;
 }
@@ -118,7 +119,7 @@ const addOptions = createPropertyCheck<AddOptions>(
   },
 );
 const cronOptions = createPropertyCheck<CronOptions>(
-  { headers: true, priority: true, routingKey: true, timeZone: true },
+  { headers: true, key: true, priority: true, routingKey: true, timeZone: true },
   { tz: 'use timeZone' },
 );
 const requestOptions = createPropertyCheck<QueueRequestOptions>({
@@ -232,22 +233,34 @@ export class Queue<T = unknown, R = unknown> {
   /**
    * Adds a job each time the cron expression matches, also while no application runs. Replaces the schedule with the same name. Resolves with the
    * next time. See docs/guides/scheduled-records.md for the expressions. Rejects with INVALID_REQUEST if the expression is invalid or never matches,
-   * and with INVALID_RECORD if `data` cannot be serialized.
+   * and with INVALID_RECORD if `data` cannot be serialized. With a `key`, a run waits until the previous one has ended.
    */
   cron(name: string, expression: string, data: T, options: CronOptions = {}): Promise<Date> {
     return this.#clients.call(async () => {
       requireString('the expression', expression, 'cron(name, expression, data, options)');
       requireKnownProperties('cron', cronOptions, options);
-      const { topic, value = null, headers } = this.#record(data, options);
+      const { topic, key = null, value = null, headers } = this.#record(data, options);
       const { timeZone = 'UTC' } = options;
       const deadline = this.#clients.sendDeadline();
-      await deadline.waitForSetUp(this.name, this.#ensureExists());
+      const setUp = this.#ensureExists().then(async () => {
+        const all = await this.#partitions();
+        const own = key === null ? 0 : partitionForKey(key, all.length);
+        // The schedule may have had another key. If it were removed afterwards, two deployments could remove each other's.
+        await this.#removeCron(
+          name,
+          all.filter((each) => each !== own),
+        );
+        return own;
+      });
+      await deadline.waitForSetUp(this.name, setUp);
+      const partition = await setUp;
       const record = {
         topic,
-        partition: 0,
+        partition,
         name,
         cron: withQuartzDays(expression),
         timeZone,
+        key,
         value,
         headers,
       };
@@ -259,11 +272,7 @@ export class Queue<T = unknown, R = unknown> {
 
   /** Removes a schedule that `cron` has created. Resolves with false if the queue has no schedule with this name. */
   removeCron(name: string): Promise<boolean> {
-    const partition = { topic: this.name, partition: 0 };
-    return this.#ifExists(
-      async ({ schedules }) => (await schedules.cancelRecurring(partition, name)) === 'CANCELLED',
-      false,
-    );
+    return this.#ifExists(async () => this.#removeCron(name, await this.#partitions()), false);
   }
 
   /**
@@ -447,6 +456,20 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.call(async () =>
       (await admin.queues.find(this.name, { allowStale: true })) === undefined ? otherwise : work(admin),
     );
+  }
+
+  async #partitions(): Promise<readonly number[]> {
+    const { queues } = this.#clients.provisioner.admin;
+    return [...Array((await queues.describe(this.name, { allowStale: true })).partitions).keys()];
+  }
+
+  /** A schedule is in the partition of its key. */
+  async #removeCron(name: string, partitions: readonly number[]): Promise<boolean> {
+    const { schedules } = this.#clients.provisioner.admin;
+    const outcomes = await Promise.all(
+      partitions.map((partition) => schedules.cancelRecurring({ topic: this.name, partition }, name)),
+    );
+    return outcomes.includes('CANCELLED');
   }
 
   /** For calls that are rare enough to ask the broker each time. */

@@ -123,7 +123,10 @@ describe('the metadata of a development build', () => {
       (name as string) === 'metadata.version.initial'
         ? FIRST_METADATA_VERSION_LEVEL - 1
         : resolved.config.get(name);
-    const group = new QuorumGroup({ voters: 1, controllerConfig: new Proxy(resolved.config, { get: () => get }) });
+    const group = new QuorumGroup({
+      voters: 1,
+      controllerConfig: new Proxy(resolved.config, { get: () => get }),
+    });
     await group.clock.settle(group.start(1));
     await group.until(() => group.fatal.length > 0);
     expect(String(group.fatal[0])).to.contain('created by a development build');

@@ -237,3 +237,32 @@ describe('a deleted queue', () => {
     }),
   );
 });
+
+describe('a cron job with a key', () => {
+  it(
+    'does not overlap itself or other jobs of the key, and is replaced and removed by its name',
+    scenario(async (fixture, app) => {
+      const queue = app().queue<string>('jobs', { partitions: 4 });
+      const everySecond = '* * * * * *';
+      for (const key of [undefined, 'a', 'b', 'sync'])
+        await queue.cron('sync', everySecond, key ?? '', { key });
+      const partitions = [0, 1, 2, 3].map((partition) => ({ topic: 'jobs', partition }));
+      expect(await fixture.admin.schedules.listRecurring(partitions)).to.have.length(1);
+      await queue.drain();
+      await queue.add('added', { key: 'sync' });
+      let [running, most, runs] = [0, 0, 0];
+      const run = async (): Promise<void> => {
+        most = Math.max(most, ++running);
+        await fixture.pause(1_500);
+        [running, runs] = [running - 1, runs + 1];
+      };
+      queue.process(run, { concurrency: 4 });
+      await fixture.until(() => runs >= 3);
+      expect([most, await queue.removeCron('sync'), await queue.removeCron('sync')]).to.deep.equal([
+        1,
+        true,
+        false,
+      ]);
+    }),
+  );
+});
