@@ -7,6 +7,7 @@ import { CLIENT_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import type { SimWorld } from '../cluster/nodes/sim-world.ts';
 import type { SimPrng } from '../ports/sim-prng.ts';
 import { ClientNetwork } from './client-network.ts';
+import { ConnectLoad, type ConnectLoadOptions } from './connect-load.ts';
 import { CopyLoad, type CopyLoadOptions } from './copy-load.ts';
 import { DeliveryHistory } from './delivery-history.ts';
 import { enabledExpectations, type Expectation } from './expectations.ts';
@@ -42,6 +43,8 @@ export interface ClientLoadOptions {
   readonly later?: ScheduleLoadOptions | undefined;
   /** Groups with bindings. Undefined, also in older saved runs: none. */
   readonly routing?: RoutingLoadOptions | undefined;
+  /** Queues of `connect()` in namespaces. Undefined, also in older saved runs: none. */
+  readonly connect?: ConnectLoadOptions | undefined;
 }
 
 const PATTERN = new RegExp(`^${CLIENT_TOPIC_PREFIX}`);
@@ -64,6 +67,7 @@ export class ClientLoad {
   readonly #queue: QueueLoad | undefined;
   readonly #later: ScheduleLoad | undefined;
   readonly #routing: RoutingLoad | undefined;
+  readonly #connect: ConnectLoad | undefined;
   #faultsStopped = false;
 
   constructor(world: SimWorld, options: ClientLoadOptions, prng: SimPrng) {
@@ -104,6 +108,9 @@ export class ClientLoad {
     if (options.routing !== undefined) {
       this.#routing = new RoutingLoad(world, this.#network, options.routing, prng.fork('routing'));
     }
+    if (options.connect !== undefined) {
+      this.#connect = new ConnectLoad(world, this.#network, options.connect, prng.fork('connect'));
+    }
   }
 
   start(): void {
@@ -115,6 +122,7 @@ export class ClientLoad {
     this.#queue?.start();
     this.#later?.start();
     void this.#routing?.start();
+    this.#connect?.start();
     if (topics > 0) this.#every(changePauseMs, () => this.#change());
     if (faultPauseMs !== undefined) this.#every(faultPauseMs, () => this.#fault());
   }
@@ -132,6 +140,7 @@ export class ClientLoad {
     this.#queue?.stopFaults();
     this.#later?.stopFaults();
     this.#routing?.stopFaults();
+    this.#connect?.stopFaults();
   }
 
   /** What has not finished yet, or undefined. */
@@ -157,7 +166,8 @@ export class ClientLoad {
       this.#copies?.missing ??
       this.#queue?.missing ??
       this.#later?.missing ??
-      this.#routing?.missing
+      this.#routing?.missing ??
+      this.#connect?.missing
     );
   }
 
@@ -260,6 +270,7 @@ export class ClientLoad {
       ...(this.#queue?.clients ?? []),
       ...(this.#later?.clients ?? []),
       ...(this.#routing?.clients ?? []),
+      ...(this.#connect?.clients ?? []),
     ];
     const name = clients[prng.below(clients.length)]!;
     if (prng.chance(3)) {

@@ -13,6 +13,7 @@ import { invariantMutants } from './invariant-mutants.ts';
 import { kafkaMutants } from './kafka-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { outageMutants } from './outage-mutants.ts';
+import { connectMutants } from './connect-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
 import { reachabilityMutants } from './reachability-mutants.ts';
 import { readMutants } from './read-mutants.ts';
@@ -143,6 +144,7 @@ export const mutants: readonly Mutant[] = [
   ...clientMutants,
   ...transactionMutants,
   ...queueMutants,
+  ...connectMutants,
   ...routingMutants,
   ...scheduleMutants,
   ...tieringMutants,

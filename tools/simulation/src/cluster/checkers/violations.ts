@@ -86,6 +86,10 @@ export const checkerNames = [
   'unfinished-job-deleted',
   /** Two jobs with the same ID were accepted or started, although neither was cancelled. */
   'job-id-taken-twice',
+  /** A process with unchanged code has replaced the value that an operator has given an option of a queue. */
+  'queue-option-undone',
+  /** A queue exists although the deletion of its namespace was confirmed. */
+  'namespace-not-deleted',
   /** A job was started after its cancellation was confirmed. */
   'cancelled-job-started',
   /** A scheduled record was delivered twice, or although its cancellation was confirmed. */

@@ -2,6 +2,7 @@
 // even if the same seed produces other workloads later.
 
 import type { ClientLoadOptions } from '../../clients/client-load.ts';
+import type { ConnectLoadOptions } from '../../clients/connect-load.ts';
 import type { CopyLoadOptions } from '../../clients/copy-load.ts';
 import type { QueueLoadOptions } from '../../clients/queue-load.ts';
 import type { RoutingLoadOptions } from '../../clients/routing-load.ts';
@@ -40,7 +41,7 @@ export interface Workloads {
 }
 
 /** Work of production clients that a run can be limited to. `all`: the first three at the same time. */
-export const clientWorkloadKinds = ['copies', 'queue', 'later', 'routing', 'all'] as const;
+export const clientWorkloadKinds = ['copies', 'queue', 'later', 'routing', 'connect', 'all'] as const;
 export type ClientWorkloadKind = (typeof clientWorkloadKinds)[number];
 
 /** Which runs have production clients. A job: all, and they do little else. */
@@ -87,6 +88,7 @@ export function randomWorkloads(prng: SimPrng, share: ClientWorkloadSelection): 
       queue: drawJob('queue', drawQueue),
       later: drawJob('later', drawLater),
       routing: only === 'routing' ? drawRouting(prng.fork('routing')) : undefined,
+      connect: only === 'connect' ? drawConnect(prng.fork('connect')) : undefined,
     },
   };
 }
@@ -183,6 +185,10 @@ export function drawRouting(prng: SimPrng): RoutingLoadOptions {
     changePauseMs: prng.pick([20, 100, 400]),
     unroutable: prng.pick(['keep', 'reject', 'forward'] as const),
   };
+}
+
+function drawConnect(prng: SimPrng): ConnectLoadOptions {
+  return { partitions: 1 + prng.below(2), pauseMs: 30 + prng.below(100), workerMs: prng.pick([800, 3_000]) };
 }
 
 function drawClients(prng: SimPrng): ClientLoadOptions {
