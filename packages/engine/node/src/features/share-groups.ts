@@ -58,7 +58,9 @@ export function shareFeatureSettings(config: BrokerConfig, limits: CoordinatorLi
       const overrides = image.groupConfigs(groupId);
       const before = known.get(overrides);
       if (before !== undefined) return before;
-      const settings = shareGroupSettings(groupConfigOf(config, overrides));
+      // A queue never shares its overrides with another kind of group, because they include the defaults of queues.
+      const isQueue = image.queue(groupId) !== undefined;
+      const settings = { ...shareGroupSettings(groupConfigOf(config, overrides)), isQueue };
       known.set(overrides, settings);
       return settings;
     },
