@@ -2,15 +2,19 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { Cluster, type ClusterNode } from '../cluster.ts';
 import { processOptions, runCommand } from '../start-server.ts';
 
 const NEXT_LEVEL = METADATA_VERSION_LEVEL + 1;
-const { command: NEXT_VERSION } = processOptions({
-  nodeOptions: ['--import', new URL('next-level.js', import.meta.url).href],
-});
+/** Not the bundled command, whose modules a loader cannot change. */
+const NEXT_VERSION = [
+  '--import',
+  new URL('next-level.js', import.meta.url).href,
+  fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url)),
+];
 
 /** Every file and folder, with the time of its last change and a hash of its bytes. */
 const contents = (folder: string): readonly string[] =>

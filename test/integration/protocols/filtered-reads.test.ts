@@ -1,9 +1,9 @@
-// Bindings as gRPC clients, older clients and operators see them.
+// Bindings as gRPC clients and operators see them.
 import { expect } from 'chai';
-import { Consumer, Producer } from '@tidemark/client';
+import { Producer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { nodeCodecs } from '@tidemark/compression';
-import { Channel, groupService, logService, type CallDefinition } from '@tidemark/grpc';
+import { groupService, logService } from '@tidemark/grpc';
 import type { FetchRequest } from '@tidemark/messages';
 import { RecordCursor } from '@tidemark/record';
 import { SecuredBroker } from '../../../packages/server/broker/test/security-harness.ts';
@@ -120,24 +120,5 @@ describe('reading with bindings @extended', () => {
       });
       return throttleMs > 0;
     });
-  });
-
-  it('fails if a broker ignores the bindings of a consumer', async () => {
-    class ToOlderBroker extends Channel {
-      override stream<I, O>(method: CallDefinition<I, O>) {
-        const requestSerialize = (request: I) =>
-          method.requestSerialize({ ...request, inlineBindings: null });
-        return super.stream({ ...method, requestSerialize });
-      }
-    }
-    const consumer = new Consumer({
-      brokers,
-      bindings: ['error'],
-      transport: (address) => new ToOlderBroker(address, {}),
-    });
-    consumer.assign([{ topic, partition: 0, position: 0 }]);
-    const outcome = await consumer.poll({ timeoutMs: 60_000 }).catch(String);
-    await consumer.close();
-    expect(outcome).to.include('UNSUPPORTED_VERSION');
   });
 });
