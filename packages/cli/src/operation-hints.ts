@@ -2,7 +2,6 @@
 import type { OperationError, OperationProblem } from '@tidemark/operations';
 
 const COPY_HINT = 'copy its dead letter to the topic, but then all groups get it';
-const FORCE_HINT = 'use --force to resend records without a dead letter, even accepted ones';
 
 export const isOperationError = (error: unknown): error is OperationError =>
   error instanceof Error && error.name === 'OperationError';
@@ -79,14 +78,6 @@ export function operationErrorHint(problem: OperationProblem): Advice {
       return notFound(`list them with \`tidemark dlq list ${problem.groupId}\``);
     case 'original-deleted':
       return notFound(COPY_HINT);
-    case 'not-dead-lettered':
-      return notFound(
-        problem.hasTopic
-          ? `list them with \`tidemark dlq list ${problem.groupId}\`, or ${FORCE_HINT}`
-          : FORCE_HINT,
-      );
-    case 'dead-letter-closed':
-      return notFound('use --force to resend it anyway');
     case 'record-not-finished':
       return notFound(`list the dead letters with \`tidemark dlq list ${problem.groupId}\``);
     case 'unknown-share-group':

@@ -2,7 +2,6 @@
 import { expect } from 'chai';
 import { connect, Consumer, Producer, ShareConsumer, UnrecoverableError } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
-import { closeDeadLetters } from '@tidemark/operations';
 import { eventually } from '../../eventually.ts';
 import { startServer, type CommandResult, type ServerProcess } from '../start-server.ts';
 
@@ -116,15 +115,6 @@ describe('tidemark group and consume -g @extended', () => {
     await queue.close();
     // The broker writes the dead letter in the background, and only then finishes the record.
     await startsAt('packers', 10);
-    // Above the limit of the console, the dead letter stays open.
-    const context = {
-      admin,
-      brokerTimeoutMs: 60_000,
-      signal: new AbortController().signal,
-      clientOptions: () => ({ brokers }),
-    };
-    const limited = closeDeadLetters(context, 'packers', 'discard', 'all', { maxLetters: 0 });
-    expect(await limited.catch(String)).to.include('more than 0 open and closed dead letters');
     type Row = Readonly<Record<string, unknown>>;
     const letters = await json<readonly Row[]>(['dlq', 'list', 'packers']);
     expect(letters).to.have.length(1);
@@ -139,13 +129,16 @@ describe('tidemark group and consume -g @extended', () => {
     const topics = await json<readonly Row[]>(['dlq', 'list']);
     expect(topics).to.deep.equal([{ groupId: 'packers', topic: 'orders-dead', records: 1 }]);
     const mistyped = await cli(['dlq', 'resend', 'packers', 'orders:0:4', 'orders:0:3']);
-    expect(mistyped).to.include({ code: 4 });
-    expect(mistyped.stderr).to.include('group packers has no dead letter of orders:0:3; no record was sent');
-    const resent = await cli(['dlq', 'resend', 'packers', 'orders:0:4']);
-    expect(resent.stdout).to.equal('packers gets this record again\n');
+    expect(mistyped).to.include({ code: 4, stdout: 'resent 1 dead letter of packers\n' });
+    expect(mistyped.stderr).to.include(
+      'not a dead letter of packers, or already resent or discarded: orders:0:3\n',
+    );
     const again = await cli(['consume', 'orders', '-q', 'packers', '-n', '1', '-f', '%v\n']);
     expect(again.stdout).to.equal('v4\n');
     expect((await cli(['dlq', 'resend', 'packers', 'orders:0:4'])).stderr).to.include('already resent');
+    const forced = await cli(['dlq', 'resend', 'packers', 'orders:0:3', '--force']);
+    expect(forced).to.include({ code: 0, stdout: 'resent 1 record of packers\n' });
+    expect((await cli(['consume', 'orders', '-q', 'packers', '-n', '1', '-f', '%v'])).stdout).to.equal('v3');
     expect((await cli(['dlq', 'resend', 'packers', 'orders:4'])).stderr).to.include('TOPIC:PARTITION:OFFSET');
     const missing = await cli(['dlq', 'resend', 'packers', 'orders:0:999', '--force']);
     expect(missing).to.include({ code: 4 });
@@ -173,8 +166,12 @@ describe('tidemark group and consume -g @extended', () => {
     await produce();
     await cli(['consume', 'tasks', '-q', 'doers', '-n', '1']);
     const resent = await cli(['dlq', 'resend', 'doers', 'tasks:0:0']);
-    expect(resent).to.include({ code: 4 });
-    expect(resent.stderr).to.include('the topic of the dead letter tasks:0:0 was deleted');
+    expect(resent).to.include({ code: 1 });
+    expect(resent.stderr).to.include('stays open: its topic tasks was deleted');
+    expect(await json(['dlq', 'discard', 'doers', 'tasks:0:0'])).to.deep.equal({
+      group: 'doers',
+      discarded: 1,
+    });
     const records = [{ topic: 'tasks', topicId, partition: 0, offsets: [0] }];
     const thrown: unknown = await admin.groups
       .redeliverRecords('doers', records)

@@ -30,7 +30,7 @@ function textAt(path: string, target: Target): string {
   const values: readonly (readonly [RegExp, string])[] = [
     [/\.topicId$/, target.topicId],
     [
-      /\.(topic|topics|topicName|topicNames|queue|sourceTopic|subscribedTopicNames|names)$|^(topics|topicData)\.name$/,
+      /\.(topic|topics|topicName|topicNames|queue|targetTopic|subscribedTopicNames|names)$|^(topics|topicData)\.name$/,
       target.topic,
     ],
     [/\.(group|groups|groupId|groupIds|groupsNames)$/, target.group],

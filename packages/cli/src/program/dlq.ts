@@ -3,7 +3,7 @@ import { Argument, Option, type Command } from 'commander';
 import { countArgument, setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
 
 const load = () => import('../commands/dlq/dlq.ts');
-const loadResend = () => import('../commands/dlq/resend.ts');
+const loadClose = () => import('../commands/dlq/close.ts');
 
 export function declareDlqCommands(host: ProgramHost, program: Command): void {
   const letters = program
@@ -50,10 +50,10 @@ A group keeps dead letters if it has a topic for them:
       .addHelpText(
         'after',
         `
-The attempts are counted anew. The dead letters stay in their topic, but are not open any more. If one of the records has no open dead letter
-of this group, none is sent. Records that are no longer in their topic, have expired or do not match the filter of the group cannot be resent.`,
+The attempts are counted anew. The dead letters stay in their topic, but are not open any more. Records that are no longer in their topic, have
+expired or do not match the filter of the group cannot be resent, and their dead letters stay open.`,
       ),
-    async () => (await loadResend()).resendDeadLetters,
+    async () => (await loadClose()).resendDeadLetters,
   );
   setLazyAction(
     host,
@@ -63,6 +63,6 @@ of this group, none is sent. Records that are no longer in their topic, have exp
       .addArgument(new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of the original records, as listed'))
       .option('--all', 'all open dead letters')
       .option('-y, --yes', 'skip the confirmation of --all'),
-    async () => (await loadResend()).discardDeadLetters,
+    async () => (await loadClose()).discardDeadLetters,
   );
 }

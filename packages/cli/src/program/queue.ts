@@ -12,10 +12,11 @@ import {
 
 const load = () => import('../commands/queue/queues.ts');
 const loadJobs = () => import('../commands/queue/jobs.ts');
+const loadClose = () => import('../commands/dlq/close.ts');
 const queue = (): Argument => new Argument('<queue>', 'name of a queue');
 const jobId = (): Argument => new Argument('<id>', 'ID with which the job was added');
 const deadJobs = (): Argument =>
-  new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of dead jobs, as listed');
+  new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of dead jobs as listed, or of their original records');
 
 export function declareQueueCommands(host: ProgramHost, program: Command): void {
   const queues = program
@@ -106,7 +107,7 @@ A queue is a topic and the share group with the same name.`,
       .addArgument(deadJobs())
       .option('--id <id>', 'the dead job with this ID; repeat for more', collectRepeatedOption)
       .option('--all', 'all jobs that are dead now'),
-    async () => (await loadJobs()).resendJobs,
+    async () => (await loadClose()).resendDeadJobs,
   );
   setLazyAction(
     host,
@@ -117,7 +118,7 @@ A queue is a topic and the share group with the same name.`,
       .option('--id <id>', 'the dead job with this ID; repeat for more', collectRepeatedOption)
       .option('--all', 'all jobs that are dead now')
       .option('-y, --yes', 'skip the confirmation of --all'),
-    async () => (await loadJobs()).discardJobs,
+    async () => (await loadClose()).discardDeadJobs,
   );
   declareBindingCommands(host, queues, 'queue');
 }

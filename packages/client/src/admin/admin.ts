@@ -66,7 +66,7 @@ export class Admin {
     this.cluster = new ClusterCalls(context);
     this.configs = new ConfigCalls(any);
     this.topics = new TopicCalls(context, this.configs);
-    this.groups = new GroupCalls(context, this.configs);
+    this.groups = new GroupCalls(context, this.configs, this.topics);
     this.transactions = new TransactionCalls(context);
     this.security = new SecurityCalls(any);
     this.namespaces = new NamespaceCalls(any, options.namespace);

@@ -21,7 +21,9 @@ import type { ConfigCalls } from './configs.ts';
 import {
   DeadLetters,
   type ClosedDeadLetters,
+  type DeadLetterAction,
   type DeadLetterPartition,
+  type DeadLetterReference,
   type ListDeadLettersOptions,
 } from './dead-letters.ts';
 import { groupInfo } from './group-info.ts';
@@ -42,6 +44,7 @@ import type {
 } from './group-types.ts';
 import { partitionOutcome, type PartitionOutcome } from './partition-outcome.ts';
 import { describeShareRecordOf, type RecordReference, type ShareRecordInfo } from './share-records.ts';
+import type { TopicCalls } from './topics.ts';
 
 /**
  * Consumer groups and share groups, with their offsets, bindings and dead letters.
@@ -56,11 +59,12 @@ export class GroupCalls {
   readonly #deadLetters: DeadLetters;
 
   /** @internal */
-  constructor(context: AdminContext, configs: ConfigCalls) {
+  constructor(context: AdminContext, configs: ConfigCalls, topics: TopicCalls) {
     this.#context = context;
     this.#seeks = new GroupSeeks(context, this);
     this.#deadLetters = new DeadLetters(
       configs,
+      topics,
       context.leaders,
       context.wiring.random,
       context.settings.apiTimeoutMs,
@@ -322,17 +326,27 @@ export class GroupCalls {
     return this.#deadLetters.listOpen(letters, options);
   }
 
+  /** @internal */
+  deadLetterPartitions(groupId: string, topic: string): Promise<readonly DeadLetterPartition[]> {
+    return this.#deadLetters.partitions(groupId, topic);
+  }
+
   /**
-   * Closes those of the dead letters that are open. `resend` appends their records to `sourceTopic` again, exactly once, where all groups get them.
-   * With an empty `sourceTopic`, it appends them to the topic with the name of the group.
-   * After REQUEST_TIMED_OUT, some may be closed.
+   * Resends or discards the open dead letters of these records, or all that are open when it is called. Each one is closed only once, and brokers
+   * complete a resend that they have begun. If some must stay open, for example because their original records were deleted, it closes the others
+   * and then rejects with that error. After REQUEST_TIMED_OUT, some may be closed. Without `options.deadLetterTopic`, it first reads the
+   * settings of the group.
+   *
+   * @example
+   * await admin.groups.closeDeadLetters('mailers', { mode: 'redeliver' }, [{ topic: 'mails', partition: 0, offset: 17 }]);
    */
   closeDeadLetters(
-    letters: DeadLetterPartition,
-    action: 'discard' | 'resend',
-    offsets: readonly number[],
+    groupId: string,
+    action: DeadLetterAction,
+    records: 'all' | readonly DeadLetterReference[],
+    options: { readonly deadLetterTopic?: string } = {},
   ): Promise<ClosedDeadLetters> {
-    return this.#deadLetters.close(letters, action, offsets);
+    return this.#deadLetters.close(groupId, action, records, options.deadLetterTopic);
   }
 
   /**

@@ -20,6 +20,7 @@ export type {
 } from './admin-types.ts';
 export { Admin, type AdminOptions } from './admin.ts';
 export type { ConnectionInfo } from './client-connections.ts';
+export type { ClosedDeadLetters, DeadLetterAction, DeadLetterReference } from './dead-letters.ts';
 export type { GroupSeekTarget } from './group-seeks.ts';
 export type {
   GroupInfo,

@@ -1,7 +1,7 @@
 // Finds and cancels the jobs of a queue by their IDs. A queue is a topic and the share group with the same name.
 import { inspect } from 'node:util';
 import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
-import { type Clock, failure, isFailure, TidemarkError } from '@tidemark/core';
+import { type Clock, failure, isFailure, TidemarkError, deadLetterTopicName } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
@@ -114,7 +114,7 @@ export class JobIds {
   async #findDead(queue: string, id: string): Promise<StoredJob | undefined> {
     const selectors = [`"${JOB_ID_HEADER}" = '${id.replaceAll("'", "''")}'`];
     let latest: StoredJob | undefined;
-    for (const letters of await this.#jobs.deadLetterPartitions(queue)) {
+    for (const letters of await this.#admin.groups.deadLetterPartitions(queue, deadLetterTopicName(queue))) {
       const { offsets, endOffset } = await this.#admin.groups.listDeadLetters(letters, { maxCount: 1 });
       for (let fromOffset = offsets[0] ?? endOffset; fromOffset < endOffset;) {
         const { topic, partition } = letters;

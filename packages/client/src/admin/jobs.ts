@@ -7,7 +7,12 @@ import type { ListJobsRequest } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { Wiring } from '../settings/client-settings.ts';
-import { type DeadLetterPartition, MAX_LISTED_JOBS } from './dead-letters.ts';
+import {
+  type DeadLetterAction,
+  type DeadLetterPartition,
+  type DeadLetterReference,
+  MAX_LISTED_JOBS,
+} from './dead-letters.ts';
 import type { GroupCalls } from './groups.ts';
 import { jobStates, type JobCounts, type JobLocation, type JobState, type StoredJob } from './job-types.ts';
 import type { ScheduleCalls } from './schedules.ts';
@@ -72,7 +77,7 @@ export class Jobs {
   async status(queue: string): Promise<QueueStatus> {
     const [partitions, deadLetters] = await Promise.all([
       this.#jobPartitions(queue),
-      this.deadLetterPartitions(queue),
+      this.#admin.groups.deadLetterPartitions(queue, deadLetterTopicName(queue)),
     ]);
     const countDead = () =>
       Promise.all(deadLetters.map((each) => this.#admin.groups.listDeadLetters(each, { maxCount: 0 })));
@@ -107,7 +112,9 @@ export class Jobs {
     requireJobState(state);
     // The queue itself has dead jobs while their dead letters are paused.
     const partitions = [
-      ...(state === 'dead' ? await this.deadLetterPartitions(queue) : []),
+      ...(state === 'dead'
+        ? await this.#admin.groups.deadLetterPartitions(queue, deadLetterTopicName(queue))
+        : []),
       ...(await (state === 'delayed' ? this.#partitions(queue) : this.#jobPartitions(queue))),
     ];
     return this.listIn(queue, state, partitions, options);
@@ -156,42 +163,31 @@ export class Jobs {
           endOffset: offset + 1,
           maxCount: 1,
         })
-      : this.#dead({ groupId: queue, sourceTopic: '', topic, topicId, partition }, offset, 1));
+      : this.#dead({ groupId: queue, topic, topicId, partition }, offset, 1));
     return (await this.#withWorkers(queue, jobs)).find(({ record }) => record.offset === offset);
   }
 
   async close(queue: string, action: 'discard' | 'resend', job: JobReference): Promise<boolean> {
     const { topic, topicId, partition, offset } = locationOf(job, 'the job');
-    if (await this.#hasJobsIn(queue, topic)) {
-      const text = `${topic}:${partition}:${offset} is not in the dead-letter topic: the job is not dead, or its dead letter is paused`;
+    if (topic !== deadLetterTopicName(queue)) {
+      const text = `${topic}:${partition}:${offset} is not in the dead-letter topic of ${queue}: the job is not dead, or its dead letter is paused`;
       throw new TidemarkError('INVALID_REQUEST', text);
     }
-    const letters = { groupId: queue, sourceTopic: '', topic, topicId, partition };
-    const { closed, rejection } = await this.#admin.groups.closeDeadLetters(letters, action, [offset]);
-    if (rejection !== undefined) throw rejection;
-    return closed.length > 0;
+    return (await this.#closeDead(queue, action, [{ topic, topicId, partition, offset }])) > 0;
   }
 
-  async closeAll(queue: string, action: 'discard' | 'resend'): Promise<number> {
-    const { groups } = this.#admin;
-    const partitions = await this.deadLetterPartitions(queue);
-    const ends = await Promise.all(partitions.map((each) => groups.listDeadLetters(each, { maxCount: 0 })));
-    let count = 0;
-    let rejection: TidemarkError | undefined;
-    for (const [at, { topicId, endOffset }] of ends.entries()) {
-      const partition = { ...partitions[at]!, topicId };
-      for (let fromOffset = 0; fromOffset < endOffset;) {
-        const { offsets: open } = await groups.listDeadLetters(partition, { fromOffset });
-        const offsets = open.filter((offset) => offset < endOffset);
-        const result = await groups.closeDeadLetters(partition, action, offsets);
-        count += result.closed.length;
-        rejection ??= result.rejection;
-        fromOffset = (offsets.at(-1) ?? endOffset) + 1;
-      }
-    }
-    if (rejection === undefined) return count;
-    const text = `${count} dead jobs of ${queue} were resent, but not all: ${rejection.detail}`;
-    throw new TidemarkError(rejection.error, text, { cause: rejection });
+  closeAll(queue: string, action: 'discard' | 'resend'): Promise<number> {
+    return this.#closeDead(queue, action, 'all');
+  }
+
+  async #closeDead(
+    queue: string,
+    verb: 'discard' | 'resend',
+    records: 'all' | readonly DeadLetterReference[],
+  ): Promise<number> {
+    const action: DeadLetterAction = verb === 'resend' ? { mode: 'copy', topic: queue } : { mode: 'discard' };
+    const options = { deadLetterTopic: deadLetterTopicName(queue) };
+    return (await this.#admin.groups.closeDeadLetters(queue, action, records, options)).count;
   }
 
   async countIn(groupId: string, { topic, partition }: TopicPartition): Promise<PartitionJobCounts> {
@@ -213,7 +209,7 @@ export class Jobs {
     maxCount: number,
   ): Promise<Page> {
     if (state === 'delayed') return this.#delayed(partition, fromOffset, maxCount);
-    if ('sourceTopic' in partition) return this.#dead(partition, fromOffset, maxCount);
+    if ('groupId' in partition) return this.#dead(partition, fromOffset, maxCount);
     return this.#unfinished(queue, { ...partition, state: WIRE_JOB_STATES[state], fromOffset, maxCount });
   }
 
@@ -299,14 +295,6 @@ export class Jobs {
         ? described!
         : await this.#wiring.metadata.waitForPartition({ topic, partition: 0 }, this.#timeoutMs);
     return partitions.map((_, partition) => ({ topic, partition }));
-  }
-
-  async deadLetterPartitions(queue: string): Promise<readonly DeadLetterPartition[]> {
-    const topic = deadLetterTopicName(queue);
-    const [described] = await this.#admin.topics.describeMany([topic], { skipTopicCreation: true });
-    const { error, partitions } = described!;
-    if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
-    return partitions.map(({ partition }) => ({ groupId: queue, sourceTopic: '', topic, partition }));
   }
 }
 

@@ -182,7 +182,7 @@ export class QueueCalls {
 
   /**
    * Resends or discards a dead job. Resolves with false if it is not open, for example because another process was first. Rejects with
-   * INVALID_REQUEST if the job is not in the dead-letter topic. A resent job goes to the queue's own topic, also if it has come from a
+   * INVALID_REQUEST if the job is not in the dead-letter topic. A resent job goes to the partition of its key in the queue's own topic, also if it has come from a
    * bound topic. Rejects with that topic's error if it does not accept the job.
    */
   closeDeadJob(queue: string, action: 'discard' | 'resend', job: JobReference): Promise<boolean> {
@@ -203,11 +203,6 @@ export class QueueCalls {
    */
   drain(queue: string, options: DrainOptions = {}): Promise<void> {
     return drainQueue(this.#context, this.#admin, queue, options);
-  }
-
-  /** @internal */
-  deadLetterPartitions(queue: string): Promise<readonly DeadLetterPartition[]> {
-    return this.#jobs.deadLetterPartitions(queue);
   }
 
   async #describe(queue: string, allowStale: boolean): Promise<readonly QueueDescription[]> {

@@ -51,7 +51,7 @@ const assignment = (bytes: Uint8Array, rename: Rename) => renamedAssignment(byte
 const renamers: Readonly<Record<string, FieldRenamer>> = {
   topic: plain,
   topics: plain,
-  sourceTopic: plain,
+  targetTopic: plain,
   subscribedTopics: plain,
   queue: plain,
   group: plain,

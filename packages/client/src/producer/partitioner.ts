@@ -1,13 +1,9 @@
 // Chooses the partition of each record. Keys are hashed as in Kafka, so that all clients agree. Records without a key fill one
 // partition's batch before moving to another (KIP-480, KIP-794), which results in full batches and an even load.
 import { TidemarkError } from '@tidemark/core';
-import { murmur2 } from '@tidemark/record';
 import type { TopicInfo } from '../metadata/cluster-info.ts';
 
-/** The partition that Kafka's default partitioner assigns to a key: `toPositive(murmur2(key)) % partitionCount`. */
-export function partitionForKey(key: Uint8Array, partitionCount: number): number {
-  return (murmur2(key) & 0x7fffffff) % partitionCount;
-}
+export { partitionForKey } from '@tidemark/record';
 
 export interface PartitionerInput {
   readonly topic: string;

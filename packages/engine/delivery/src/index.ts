@@ -4,6 +4,7 @@ export type { ListedJob } from './backlog/job-page.ts';
 export { JobQueries, type JobQueriesOptions, type PartitionJobCounts } from './backlog/job-queries.ts';
 export { shareSubscriptions, type Subscribe } from './backlog/share-subscriptions.ts';
 export { WaitingJobs } from './backlog/waiting-jobs.ts';
+export type { DeadLetterAction } from './dead-letters/close-request.ts';
 export type { ClosedDeadLetters, DeadLetterIndex } from './dead-letters/dead-letter-index.ts';
 export { DeadLetterIndexes, type DeadLetterIndexesOptions } from './dead-letters/dead-letter-indexes.ts';
 export { DeadLetterWriter, type DeadLetterWriterOptions } from './dead-letters/dead-letter-writer.ts';

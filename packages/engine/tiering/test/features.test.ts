@@ -158,7 +158,6 @@ describe('other features on a tiered topic', () => {
       if (isFailure(index)) expect.fail(index.message);
       return succeed(
         index.list({
-          topic: undefined,
           fromOffset: 0,
           maxCount,
           withContent: true,

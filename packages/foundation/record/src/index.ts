@@ -85,7 +85,7 @@ export {
   readDeadLetterHeaders,
   type DeadLetterHeaders,
 } from './dead-letter-headers.ts';
-export { murmur2 } from './murmur2.ts';
+export { murmur2, partitionForKey } from './murmur2.ts';
 export { RecordCursor, type RecordCursorOptions } from './record-cursor.ts';
 export { MIN_RECORD_BYTES } from './record-frame.ts';
 export type { HeaderVisitor, RecordHeader } from './record-header.ts';

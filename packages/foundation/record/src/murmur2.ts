@@ -21,3 +21,8 @@ export function murmur2(bytes: Uint8Array): number {
   hash = Math.imul(hash ^ (hash >>> 13), M);
   return hash ^ (hash >>> 15);
 }
+
+/** The partition that Kafka's default partitioner assigns to a key: `toPositive(murmur2(key)) % partitionCount`. */
+export function partitionForKey(key: Uint8Array, partitionCount: number): number {
+  return (murmur2(key) & 0x7fffffff) % partitionCount;
+}

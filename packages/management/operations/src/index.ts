@@ -27,9 +27,9 @@ export { BACKLOG_CAUSE_TYPES, type Backlog, type BacklogCause } from './backlog/
 export { groupScope } from './backlog/group-scope.ts';
 export { listGroupJobs } from './backlog/job-list.ts';
 export { largestBacklogs } from './backlog/largest-backlogs.ts';
-export { closeDeadLetters, offsetsByPartition } from './dead-letters/close-dead-letters.ts';
 export { type PausedDeadLetters } from './dead-letters/paused-dead-letters.ts';
-export { resendRecords, type ResendOptions } from './dead-letters/resend.ts';
+export { requireDeadLetterTopic } from './dead-letters/dead-letters.ts';
+export { redeliverRecords } from './dead-letters/redeliver-records.ts';
 export { type GroupChange, type GroupRates } from './groups/group-changes.ts';
 export { deleteTopicOffsets } from './groups/offset-deletion.ts';
 export { skipGroupRecord } from './groups/record-skip.ts';
@@ -153,7 +153,6 @@ export {
   type PartitionEnd,
 } from './partitions/unstable-partitions.ts';
 export { alterQueueLimit, queueLimit, type QueueLimit } from './queues/backlog-limit.ts';
-export { closeDeadJobs } from './queues/dead-jobs.ts';
 export {
   queueOverview,
   inspectQueue,

@@ -26,8 +26,6 @@ export type OperationProblem =
   | { readonly type: 'no-dead-letter-topic'; readonly groupId: string }
   | { readonly type: 'unknown-dead-letter'; readonly groupId: string }
   | { readonly type: 'original-deleted' }
-  | { readonly type: 'not-dead-lettered'; readonly groupId: string; readonly hasTopic: boolean }
-  | { readonly type: 'dead-letter-closed' }
   | { readonly type: 'record-not-finished'; readonly groupId: string }
   | { readonly type: 'unknown-share-group' }
   | { readonly type: 'resend-failed' }

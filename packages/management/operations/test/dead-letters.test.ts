@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Admin, RecordsToRedeliver } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { deletedTopicCheck } from '../src/dead-letters/dead-letters.ts';
-import { resendRecords } from '../src/dead-letters/resend.ts';
+import { redeliverRecords } from '../src/dead-letters/redeliver-records.ts';
 
 describe('the origin of a dead letter', () => {
   it('is in a deleted topic if there is none with its name and ID', async () => {
@@ -44,8 +44,8 @@ describe('resending many records', () => {
       signal: controller.signal,
       clientOptions: () => expect.fail('needs no consumer'),
     };
-    const named = [{ topic: 'mails', partition: 0, offsets: [...offsets, 0] }];
-    const error = await resendRecords(context, 'mailers', named, { force: true }).catch(String);
+    const named = [...offsets, 0].map((offset) => ({ topic: 'mails', partition: 0, offset }));
+    const error = await redeliverRecords(context, 'mailers', named).catch(String);
     return { requests, error };
   }
 

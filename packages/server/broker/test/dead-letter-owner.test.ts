@@ -98,16 +98,22 @@ describe('the owner of a dead-letter topic', () => {
     const bob = await secured.as('bob');
     const allow = (...args: Parameters<typeof acl>) =>
       secured.allow({ ...acl(...args), principal: 'User:bob' });
-    const letters = { groupId, topic: 'dead', partition: 0, sourceTopic: 'jobs' };
-    const close = (resend: boolean) =>
-      bob.call(logService.CloseDeadLetters, { ...letters, offsets: [0], resend, requestId: `${resend}` });
+    const letters = { groupId, topic: 'dead', partition: 0 };
+    const close = (mode: 'COPY' | 'DISCARD' | 'REDELIVER') =>
+      bob.call(logService.CloseDeadLetters, {
+        ...letters,
+        mode: `DEAD_LETTER_CLOSE_MODE_${mode}`,
+        targetTopic: 'jobs',
+        offsets: [0],
+        requestId: mode,
+      });
     const errors = async (): Promise<readonly (string | undefined)[]> => {
       const responses = await Promise.all([
         bob.call(logService.CountJobs, { groupId, ...jobs }),
         bob.call(logService.ListJobs, { groupId, ...jobs, maxCount: 1 }),
         bob.call(logService.ListDeadLetters, { ...letters, maxCount: 1, includeContent: true }),
-        close(true),
-        close(false),
+        close('COPY'),
+        close('DISCARD'),
       ]);
       return responses.map(({ error }) => error?.message.replace('User:bob may not ', ''));
     };
@@ -120,7 +126,9 @@ describe('the owner of a dead-letter topic', () => {
       'read topic dead',
       'delete topic dead',
     ]);
-    for (const topic of ['jobs', 'dead']) await allow('read', 'topic', topic);
+    await allow('read', 'topic', 'dead');
+    expect((await close('REDELIVER')).error?.message).to.equal('User:bob may not read topic jobs');
+    await allow('read', 'topic', 'jobs');
     expect(await errors()).to.deep.equal([
       undefined,
       undefined,
@@ -129,7 +137,12 @@ describe('the owner of a dead-letter topic', () => {
       'delete topic dead',
     ]);
     await allow('write', 'topic', 'jobs');
-    expect((await close(true)).closedOffsets).to.deep.equal([0]);
+    // The record has died again, and that dead letter would make it open again.
+    expect((await close('COPY')).rejection?.message).to.include('another dead letter of record 0 is paused');
+    await secured.admin.call(securityService.AlterClientQuotas, {
+      alterations: [{ entity: { user: 'ann' }, changes: [{ name: 'producer_byte_rate', value: 1e9 }] }],
+    });
+    await until(async () => (await close('COPY')).closedOffsets.includes(0));
 
     await until(async () => {
       const page = await metrics();

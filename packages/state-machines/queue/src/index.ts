@@ -10,7 +10,7 @@ export type { DeadLetter } from './dead-letters.ts';
 export type { ExpiringRecords } from './expirations.ts';
 export type { InspectedRecords } from './record-inspection.ts';
 export { JobStates, type JobDescription, type JobState } from './job-states.ts';
-export { OpenDeadLetters, deadLetterSourceKey } from './open-dead-letters.ts';
+export { OpenDeadLetters, deadLetterSourceKey, type DeadLetterSource } from './open-dead-letters.ts';
 export type { KeyedRecords } from './key-order.ts';
 export { DEFAULT_PRIORITY, type PrioritizedRecords } from './prioritized-records.ts';
 export { PERMIT_TTL_MS, RateWindow, type RateLimit } from './rate-window.ts';

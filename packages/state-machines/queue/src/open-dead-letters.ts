@@ -1,7 +1,7 @@
 // The dead letters of one group in one partition of its dead-letter topic that were neither resent nor discarded.
 //
 // Contract: the caller reports dead letters and closures in the order of the log, from `rewind` on again. A record has at most one open dead letter, the
-// latest, because brokers can write one twice. At the limit, later dead letters are only counted, until earlier ones are closed.
+// latest, because brokers can write one twice. The earlier ones stand for it until it is closed. At the limit, later dead letters are only counted, until earlier ones are closed.
 
 /** The partition from which dead letters come. */
 export interface DeadLetterSource {
@@ -15,6 +15,15 @@ export interface DeadRecord extends DeadLetterSource {
   readonly offset: number;
 }
 
+interface SourceLetters {
+  readonly topic: string;
+  readonly partition: number;
+  /** The offsets of the dead letters in ascending order, by the offsets of their records. */
+  readonly letters: Map<number, number>;
+  /** For records with several dead letters since their last closure: the offset of the first. */
+  readonly firsts: Map<number, number>;
+}
+
 /** A source takes about as much memory as this number of dead letters. */
 const SOURCE_SIZE = 16;
 
@@ -23,8 +32,7 @@ export const deadLetterSourceKey = ({ topic, topicId, partition }: DeadLetterSou
 
 export class OpenDeadLetters {
   readonly #maxSize: number;
-  /** `letters` has the offsets of the dead letters in ascending order, by the offsets of their records. */
-  readonly #sources = new Map<string, { readonly topic: string; readonly letters: Map<number, number> }>();
+  readonly #sources = new Map<string, SourceLetters>();
   #count = 0;
   #startOffset = 0;
   #unindexedFrom = Infinity;
@@ -33,6 +41,11 @@ export class OpenDeadLetters {
   /** A dead letter takes up to 60 bytes. */
   constructor(maxSize: number) {
     this.#maxSize = maxSize;
+  }
+
+  /** Without `unindexedCount`. */
+  get count(): number {
+    return this.#count;
   }
 
   /** Number of dead letters beyond the limit. Some of them may be closed. */
@@ -51,18 +64,27 @@ export class OpenDeadLetters {
       return;
     }
     const key = deadLetterSourceKey(record);
-    const source = this.#sources.get(key) ?? { topic: record.topic, letters: new Map<number, number>() };
+    const source = this.#sources.get(key) ?? {
+      topic: record.topic,
+      partition: record.partition,
+      letters: new Map<number, number>(),
+      firsts: new Map<number, number>(),
+    };
     this.#sources.set(key, source);
-    if (!source.letters.delete(record.offset)) this.#count += 1;
+    const earlier = source.letters.get(record.offset);
+    if (earlier === undefined) this.#count += 1;
+    else if (!source.firsts.has(record.offset)) source.firsts.set(record.offset, earlier);
+    source.letters.delete(record.offset);
     source.letters.set(record.offset, offset);
   }
 
   /** Closes the dead letters of these records, unless they are at `endOffset` or later. */
   close(source: DeadLetterSource, recordOffsets: readonly number[], endOffset: number): void {
     const key = deadLetterSourceKey(source);
-    const letters = this.#sources.get(key)?.letters;
+    const { letters, firsts } = this.#sources.get(key) ?? {};
     if (letters === undefined) return;
     for (const each of recordOffsets) {
+      firsts!.delete(each);
       if ((letters.get(each) ?? Infinity) < endOffset && letters.delete(each)) this.#count -= 1;
     }
     if (letters.size === 0) this.#sources.delete(key);
@@ -72,10 +94,11 @@ export class OpenDeadLetters {
   logStartMoved(startOffset: number): void {
     if (startOffset <= this.#startOffset) return;
     this.#startOffset = startOffset;
-    for (const [key, { letters }] of this.#sources) {
+    for (const [key, { letters, firsts }] of this.#sources) {
       for (const [recordOffset, offset] of letters) {
         if (offset >= startOffset) break;
         letters.delete(recordOffset);
+        firsts.delete(recordOffset);
         this.#count -= 1;
       }
       if (letters.size === 0) this.#sources.delete(key);
@@ -90,19 +113,30 @@ export class OpenDeadLetters {
     return from;
   }
 
-  isOpen(record: DeadRecord, offset: number): boolean {
-    return this.#sources.get(deadLetterSourceKey(record))?.letters.get(record.offset) === offset;
+  /** Whether the dead letter at `offset` is open, or stands for an open one before `endOffset`. */
+  isOpen(record: DeadRecord, offset: number, endOffset = Infinity): boolean {
+    const source = this.#sources.get(deadLetterSourceKey(record));
+    const latest = source?.letters.get(record.offset);
+    if (latest === undefined || latest >= endOffset) return false;
+    return (source!.firsts.get(record.offset) ?? latest) <= offset && offset <= latest;
   }
 
-  /** Of the records of this topic, or of all topics. Without `unindexedCount`. */
-  count(topic: string | undefined): number {
-    return this.#lettersOf(topic).reduce((sum, { size }) => sum + size, 0);
+  /** The offset of the open dead letter of a record. If it has none, that of a record at its place in an earlier topic with the same name. */
+  find(record: DeadRecord): number | undefined {
+    const exact = this.#sources.get(deadLetterSourceKey(record))?.letters.get(record.offset);
+    if (exact !== undefined) return exact;
+    for (const { topic, partition, letters } of this.#sources.values()) {
+      const offset =
+        topic === record.topic && partition === record.partition ? letters.get(record.offset) : undefined;
+      if (offset !== undefined) return offset;
+    }
+    return undefined;
   }
 
   /** The offsets of dead letters from `from` on, in ascending order. */
-  list(topic: string | undefined, from: number, maxCount: number): readonly number[] {
+  list(from: number, maxCount: number): readonly number[] {
     const found: number[] = [];
-    for (const letters of this.#lettersOf(topic)) {
+    for (const { letters } of this.#sources.values()) {
       const limit = found.length + maxCount;
       for (const offset of letters.values()) {
         if (found.length === limit) break;
@@ -110,11 +144,5 @@ export class OpenDeadLetters {
       }
     }
     return found.sort((one, other) => one - other).slice(0, maxCount);
-  }
-
-  #lettersOf(topic: string | undefined): readonly ReadonlyMap<number, number>[] {
-    return [...this.#sources.values()]
-      .filter((source) => topic === undefined || source.topic === topic)
-      .map(({ letters }) => letters);
   }
 }

@@ -118,7 +118,7 @@ export function testGroups(test: ConsoleTest): void {
     await ui.click('Resend', ui.row('Lyon'));
     expect(await ui.submit('Resend')).to.equal(`tidemark dlq resend ${name} ${topic}:0:1`);
     await ui.click('Resend all');
-    expect(await runShownCommand(fixture)).to.include('these 2 records');
+    expect(await runShownCommand(fixture)).to.include('resent 2 dead letters');
     expect((await admin.queues.countJobsIn(name, { topic, partition: 0 })).waiting).to.equal(3);
     expect((await admin.topics.listOffsets([{ topic, partition: 0, spec: 'end' }]))[0]!.offset).to.equal(4);
 

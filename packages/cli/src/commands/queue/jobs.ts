@@ -1,8 +1,8 @@
-// Implements `tidemark queue jobs`, `find`, `cancel`, `resend` and `discard`.
+// Implements `tidemark queue jobs`, `find` and `cancel`.
 import type { JobState } from '@tidemark/client';
 import type { StoredJob } from '@tidemark/client/admin';
 import { jobStates } from '@tidemark/client/internal';
-import { closeDeadJobs, formatRecordAddress, requireQueue } from '@tidemark/operations';
+import { formatRecordAddress, requireQueue } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { terminalSize, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
@@ -11,18 +11,11 @@ import { isoTime, writeJson } from '../../format/output-format.ts';
 import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderList, type Column } from '../../output/report.ts';
 import { parseRecordAddress } from '../../partition-selection.ts';
-import { confirm } from '../confirmation.ts';
 
 interface ListOptions {
   readonly state?: JobState;
   readonly num: number;
   readonly after?: string;
-}
-
-interface CloseOptions {
-  readonly all?: boolean;
-  readonly yes?: boolean;
-  readonly id?: readonly string[];
 }
 
 /** A job in JSON. Its key, value and headers are as in `tidemark consume -o json`. */
@@ -162,46 +155,3 @@ const noSuchJob = (queue: string, id: string): CommandFailure =>
     exitCode: exitCodes.notFound,
     hint: `it may be completed or cancelled; list the jobs with \`tidemark queue jobs ${queue}\``,
   });
-
-export const resendJobs = (
-  context: CommandContext,
-  args: readonly string[],
-  options: CloseOptions,
-): Promise<undefined> => closeJobs(context, 'resend', args, options);
-
-export const discardJobs = (
-  context: CommandContext,
-  args: readonly string[],
-  options: CloseOptions,
-): Promise<undefined> => closeJobs(context, 'discard', args, options);
-
-async function closeJobs(
-  context: CommandContext,
-  action: 'discard' | 'resend',
-  [queue = '', ...records]: readonly string[],
-  { all = false, yes = false, id: ids = [] }: CloseOptions,
-): Promise<undefined> {
-  const hint = `list the dead jobs with \`tidemark queue jobs ${queue} --state dead\``;
-  if (all === records.length + ids.length > 0) throw usageFailure('give either records, --id or --all', hint);
-  const locations = [...new Set(records)].map((name) =>
-    parseRecordAddress(name, `for the ID of a job, use --id; or ${hint}`),
-  );
-  if (all && action === 'discard' && !yes) await confirm(context, `Discard all dead jobs of ${queue}?`);
-  const { count, notOpen } = await withAdmin(context.cluster, (admin) =>
-    closeDeadJobs(admin, queue, action, all ? 'all' : { locations, ids }),
-  );
-  const done = action === 'resend' ? 'resent' : 'discarded';
-  const text = `${done} ${count} dead ${count === 1 ? 'job' : 'jobs'} of ${queue}\n`;
-  await writeWithBackpressure(
-    context.io.stdout,
-    renderDocument(context.output ?? 'table', { queue, [done]: count }, () => [text]),
-  );
-  if (notOpen.length === 0) return undefined;
-  throw new CommandFailure(
-    `not a dead job of ${queue}, or already resent or discarded: ${notOpen.join(', ')}`,
-    {
-      exitCode: exitCodes.notFound,
-      hint,
-    },
-  );
-}

@@ -91,7 +91,7 @@ export class JobMetrics {
     for (const { groupId, address } of this.#deadLetterPartitions()) {
       plan(groupId, async (sum, deadlineMs) => {
         const index = deadLetters.find(groupId, address);
-        const query = { topic: undefined, fromOffset: 0, maxCount: 0, withContent: false, deadlineMs };
+        const query = { fromOffset: 0, maxCount: 0, withContent: false, deadlineMs };
         const page = isFailure(index) ? index : await index.list(query);
         if (!isFailure(page)) sum.dead += page.count;
       });

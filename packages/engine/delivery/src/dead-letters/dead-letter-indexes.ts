@@ -1,13 +1,16 @@
-// The open dead letters in the partitions that this broker leads. A partition is read when a request or the metrics first need it, and that of a
-// queue when its leadership begins.
+// The open dead letters in the partitions that this broker leads. A partition is read when its leadership begins, or else when a request or the
+// metrics first need it.
 
 import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
+import type { MetadataImage } from '@tidemark/controller';
 import { failure, isFailure, type Failure, type ProducerId } from '@tidemark/core';
 import type { LeadershipListener, Partition, ReplicaManager, PartitionAddress } from '@tidemark/replica';
 import { DeadLetterIndex, type DeadLetterIndexOptions } from './dead-letter-index.ts';
+import { OriginCalls, type OriginCallsOptions } from './origin-calls.ts';
 import { ResendProducers } from './resend-producers.ts';
 
-export interface DeadLetterIndexesOptions extends Omit<DeadLetterIndexOptions, 'producers'> {
+export interface DeadLetterIndexesOptions
+  extends Omit<DeadLetterIndexOptions, 'origins' | 'producers'>, OriginCallsOptions {
   readonly replicas: Pick<ReplicaManager, 'findPartition'>;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
 }
@@ -16,18 +19,23 @@ export class DeadLetterIndexes implements LeadershipListener {
   readonly #options: DeadLetterIndexesOptions & DeadLetterIndexOptions;
   /** By partition, and then by group. */
   readonly #indexes = new Map<Partition, Map<string, DeadLetterIndex>>();
+  /** By dead-letter topic. Many leaderships begin with the same metadata. */
+  readonly #groups = new WeakMap<MetadataImage, Map<string, string[]>>();
   #isClosed = false;
 
   constructor(options: DeadLetterIndexesOptions) {
-    this.#options = { ...options, producers: new ResendProducers(options.newProducerId) };
+    this.#options = {
+      ...options,
+      origins: new OriginCalls(options),
+      producers: new ResendProducers(options.newProducerId),
+    };
   }
 
   began(partition: Partition): void {
     const { log, topic } = partition;
     if (this.#isClosed || log.nextOffset === log.logStartOffset) return;
-    const owner = this.#options.image().queueOwning(topic);
-    if (owner?.role === 'dead-letters')
-      this.#indexOf(partition, owner.queue.name).resume().catch(this.#options.onFatal);
+    for (const groupId of this.#groupsOf(topic))
+      this.#indexOf(partition, groupId).resume().catch(this.#options.onFatal);
   }
 
   ended(partition: Partition): void {
@@ -57,6 +65,22 @@ export class DeadLetterIndexes implements LeadershipListener {
   close(): void {
     this.#isClosed = true;
     for (const partition of this.#indexes.keys()) this.ended(partition);
+  }
+
+  /** The groups with this dead-letter topic. */
+  #groupsOf(topic: string): readonly string[] {
+    const image = this.#options.image();
+    const owner = image.queueOwning(topic);
+    if (owner?.role === 'dead-letters') return [owner.queue.name];
+    let groups = this.#groups.get(image);
+    if (groups === undefined) {
+      this.#groups.set(image, (groups = new Map<string, string[]>()));
+      for (const groupId of image.configuredGroups()) {
+        const name = this.topicOf(groupId);
+        if (groups.get(name)?.push(groupId) === undefined) groups.set(name, [groupId]);
+      }
+    }
+    return groups.get(topic) ?? [];
   }
 
   #indexOf(partition: Partition, groupId: string): DeadLetterIndex {

@@ -12,8 +12,9 @@ import {
 } from './dead-letter-closures.ts';
 import { readDeadLetterOrigin } from './stored-dead-letters.ts';
 
-/** A resend whose copies may not be stored yet. */
-export interface PendingResend {
+/** A resend that has no completion yet. */
+export interface DecidedResend {
+  readonly mode: 'copy' | 'redeliver';
   readonly closure: DeadLetterClosure;
   readonly producer: ResendProducer;
 }
@@ -26,8 +27,8 @@ const REQUEST_SIZE = 16;
 
 export class DeadLetterScan {
   readonly open = new OpenDeadLetters(MAX_OPEN_DEAD_LETTERS);
-  /** By the offsets of their closures. */
-  readonly pending = new Map<number, PendingResend>();
+  /** By the offsets of their decisions. */
+  readonly pending = new Map<number, DecidedResend>();
   readonly #source: ScanSource;
   readonly #groupId: string;
   /** The dead letters that the latest requests have closed. */
@@ -79,16 +80,18 @@ export class DeadLetterScan {
     if (origin !== undefined) this.open.add(origin, cursor.offset);
     const record = cursor.isControl ? readDeadLetterClosure(cursor) : undefined;
     if (record?.type === 'completion') this.pending.delete(record.offset);
-    else if (record?.closure.groupId === this.#groupId) this.#close(record.closure, cursor);
+    else if (record?.closure.groupId === this.#groupId) {
+      const { type, closure } = record;
+      const { producerId, producerEpoch } = cursor.batch();
+      if (type === 'closure') this.#close(closure);
+      const mode = type === 'redelivery' ? 'redeliver' : closure.target && 'copy';
+      if (mode !== undefined)
+        this.pending.set(cursor.offset, { mode, closure, producer: { producerId, producerEpoch } });
+    }
   }
 
-  #close(closure: DeadLetterClosure, cursor: RecordCursor): void {
-    const { source, offsets, recordOffsets, endOffset, requestId, target } = closure;
+  #close({ source, offsets, recordOffsets, endOffset, requestId }: DeadLetterClosure): void {
     this.open.close(source, recordOffsets, endOffset);
-    const { producerId, producerEpoch } = cursor.batch();
-    if (target !== undefined) {
-      this.pending.set(cursor.offset, { closure, producer: { producerId, producerEpoch } });
-    }
     const earlier = this.closedBy(requestId);
     const closed = new Set([...earlier, ...offsets]);
     this.#remembered += closed.size - earlier.length + (earlier.length === 0 ? REQUEST_SIZE : 0);

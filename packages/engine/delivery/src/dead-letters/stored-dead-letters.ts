@@ -1,12 +1,8 @@
-// Reads dead letters from their topic, and builds the batches that send them back to their queue.
+// Reads dead letters from their topic.
 
-import { encodeUtf8, isFailure, isTopicName, type Failure, type TimestampMs } from '@tidemark/core';
+import { isFailure, isTopicName, type Failure } from '@tidemark/core';
 import {
-  BatchBuilder,
-  DEAD_LETTER_HEADER_PREFIX,
-  JOB_TOPIC_HEADER,
   readDeadLetterHeaders,
-  type BuildOptions,
   type CompressionType,
   type DeadLetterHeaders,
   type RecordHeader,
@@ -18,6 +14,10 @@ import { copyRecord, sizeOfRecord } from '../scan/scanned-records.ts';
 
 export interface StoredDeadLetter extends FoundRecord {
   readonly compression: CompressionType;
+}
+
+export interface OpenDeadLetter extends StoredDeadLetter {
+  readonly origin: DeadLetterHeaders;
 }
 
 export interface StoredDeadLetters {
@@ -65,25 +65,4 @@ export async function readStoredDeadLetters(
     return 'continue';
   });
   return isFailure(scanned) ? scanned : { ok: true, letters, nextOffset, sizeBytes };
-}
-
-/**
- * The records as they were before they died, but without a delay and a time of expiry, whose headers have the prefix, too.
- * `movedFrom` is their topic, if they go to another one.
- */
-export function buildResendBatch(
-  letters: readonly StoredDeadLetter[],
-  nowMs: TimestampMs,
-  options: BuildOptions,
-  movedFrom?: string,
-): Uint8Array {
-  const builder = new BatchBuilder({ capacityBytes: 16_384 });
-  for (const { key, value, headers } of letters) {
-    const own = headers.filter((header) => !header.key.startsWith(DEAD_LETTER_HEADER_PREFIX));
-    if (movedFrom !== undefined) own.push({ key: JOB_TOPIC_HEADER, value: encodeUtf8(movedFrom) });
-    builder.append(nowMs, key, value, own);
-  }
-  // A record may fit into its topic only with compression.
-  const compression = letters.find((letter) => letter.compression !== 'none')?.compression;
-  return builder.build({ ...options, compression, baseSequence: 0 });
 }

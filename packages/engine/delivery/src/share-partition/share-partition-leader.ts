@@ -268,6 +268,22 @@ export class SharePartitionLeader implements PartitionWatcher {
     return findUndeliverable(this.#options, this.#groupSettings, offsets);
   }
 
+  /**
+   * Resolves when no later leader will write the dead letters of these records again. Returns those whose dead letters are paused. Fails with the
+   * retriable OFFSET_NOT_AVAILABLE while one is being written.
+   */
+  async confirmArchived(offsets: readonly number[]): Promise<ReadonlyMap<number, Failure> | Failure> {
+    const failed = (await this.#store.inTime(this.#loaded)) ?? this.#ended;
+    if (failed !== undefined) return failed;
+    const dead = offsets.filter((offset) => this.#records!.jobs.describe(offset)?.state === 'dead');
+    const { error } = this.pausedDeadLetters ?? {};
+    if (dead.length > 0 && error === undefined)
+      return failure('OFFSET_NOT_AVAILABLE', `the dead letter of record ${dead[0]} is being written`);
+    const paused = (offset: number): Failure =>
+      failure('INVALID_RECORD_STATE', `another dead letter of record ${offset} is paused: ${error!.message}`);
+    return (await this.#store.stored()) ?? new Map(dead.map((offset) => [offset, paused(offset)]));
+  }
+
   /** See `ShareStateStore.seek`. */
   async seek(seek: ShareSeek): Promise<Failure | undefined> {
     const failed = await this.#checkState();

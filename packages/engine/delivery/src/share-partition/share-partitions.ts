@@ -194,17 +194,35 @@ export class SharePartitions implements LeadershipListener {
     address: PartitionAddress,
     offsets: readonly number[],
   ): Promise<Failure | undefined> {
-    if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
-    const leader = this.find(groupId, address);
+    const leader = this.#findExisting(groupId, address);
     if (isFailure(leader)) return leader;
     const first = offsets.reduce((least, offset) => Math.min(least, offset), Infinity);
     return this.retention.during(leader.partition, groupId, first, () => leader.redeliver(offsets));
   }
 
+  /** See `SharePartitionLeader.undeliverable`. */
+  async undeliverable(
+    groupId: string,
+    address: PartitionAddress,
+    offsets: readonly number[],
+  ): Promise<ReadonlyMap<number, Failure> | Failure> {
+    const leader = this.#findExisting(groupId, address);
+    return isFailure(leader) ? leader : leader.undeliverable(offsets);
+  }
+
+  /** See `SharePartitionLeader.confirmArchived`. */
+  async confirmArchived(
+    groupId: string,
+    address: PartitionAddress,
+    offsets: readonly number[],
+  ): Promise<ReadonlyMap<number, Failure> | Failure> {
+    const leader = this.#findExisting(groupId, address);
+    return isFailure(leader) ? leader : leader.confirmArchived(offsets);
+  }
+
   /** See `ShareStateStore.seek`. RESOURCE_NOT_FOUND if the group does not consume the partition. */
   async seek(groupId: string, address: PartitionAddress, seek: ShareSeek): Promise<Failure | undefined> {
-    if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
-    const leader = this.find(groupId, address);
+    const leader = this.#findExisting(groupId, address);
     if (isFailure(leader)) return leader;
     const failed = await this.retention.during(leader.partition, groupId, seek.offset, () =>
       leader.seek(seek),
@@ -227,8 +245,7 @@ export class SharePartitions implements LeadershipListener {
     address: PartitionAddress,
     offset: number,
   ): Promise<DescribedRecord | Failure> {
-    if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
-    const leader = this.find(groupId, address);
+    const leader = this.#findExisting(groupId, address);
     return isFailure(leader) ? leader : leader.describe(offset);
   }
 
@@ -238,8 +255,7 @@ export class SharePartitions implements LeadershipListener {
     address: PartitionAddress,
     deadlineMs: number,
   ): Promise<ObservedRecords | Failure> {
-    if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
-    const leader = this.find(groupId, address);
+    const leader = this.#findExisting(groupId, address);
     return isFailure(leader) ? leader : leader.observe(deadlineMs);
   }
 
@@ -340,6 +356,12 @@ export class SharePartitions implements LeadershipListener {
     this.#led.clear();
     for (const leader of leaders) leader.end(closing);
     await this.#idle.close();
+  }
+
+  /** Like `find`, but does not wait for `__share_group_state` to be created. */
+  #findExisting(groupId: string, address: PartitionAddress): SharePartitionLeader | Failure {
+    if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
+    return this.find(groupId, address);
   }
 
   #queueOf({ topic, topicId, index }: Partition): SharePartitionLeader | Failure {

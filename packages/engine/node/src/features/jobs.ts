@@ -59,6 +59,7 @@ export function openJobs(
   const queries = new JobQueries(options);
   const deadLetters = new DeadLetterIndexes({
     ...options,
+    readBarrier,
     producer: internalProducer,
     newProducerId: () => producerIds.next(),
   });

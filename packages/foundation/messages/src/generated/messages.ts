@@ -511,11 +511,10 @@ export interface CloseDeadLettersRequest {
   'topic'?: (string);
   'topicId'?: (string);
   'partition'?: (number);
-  'sourceTopic'?: (string);
+  'targetTopic'?: (string);
   'offsets'?: (number)[];
-  'resend'?: (boolean);
+  'mode'?: (DeadLetterCloseMode);
   'requestId'?: (string);
-  'isQueue'?: (boolean);
 }
 
 export interface CloseDeadLettersRequestOutput {
@@ -523,11 +522,10 @@ export interface CloseDeadLettersRequestOutput {
   'topic': (string);
   'topicId': (string);
   'partition': (number);
-  'sourceTopic': (string);
+  'targetTopic': (string);
   'offsets': (number)[];
-  'resend': (boolean);
+  'mode': (DeadLetterCloseModeOutput);
   'requestId': (string);
-  'isQueue': (boolean);
 }
 
 export interface CloseDeadLettersResponse {
@@ -1128,6 +1126,37 @@ export interface CreateTopicsResponse {
 
 export interface CreateTopicsResponseOutput {
   'results': (CreateTopicResultOutput)[];
+}
+
+export const DeadLetterCloseMode = {
+  DEAD_LETTER_CLOSE_MODE_UNSPECIFIED: 'DEAD_LETTER_CLOSE_MODE_UNSPECIFIED',
+  DEAD_LETTER_CLOSE_MODE_COPY: 'DEAD_LETTER_CLOSE_MODE_COPY',
+  DEAD_LETTER_CLOSE_MODE_REDELIVER: 'DEAD_LETTER_CLOSE_MODE_REDELIVER',
+  DEAD_LETTER_CLOSE_MODE_DISCARD: 'DEAD_LETTER_CLOSE_MODE_DISCARD',
+} as const;
+
+export type DeadLetterCloseMode =
+  | 'DEAD_LETTER_CLOSE_MODE_UNSPECIFIED'
+  | 0
+  | 'DEAD_LETTER_CLOSE_MODE_COPY'
+  | 1
+  | 'DEAD_LETTER_CLOSE_MODE_REDELIVER'
+  | 2
+  | 'DEAD_LETTER_CLOSE_MODE_DISCARD'
+  | 3
+
+export type DeadLetterCloseModeOutput = typeof DeadLetterCloseMode[keyof typeof DeadLetterCloseMode]
+
+export interface DeadLetterOrigin {
+  'topic'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+}
+
+export interface DeadLetterOriginOutput {
+  'topic': (string);
+  'partition': (number);
+  'offset': (number);
 }
 
 export interface DeclareQueueRequest {
@@ -2943,7 +2972,7 @@ export interface ListDeadLettersRequest {
   'topic'?: (string);
   'topicId'?: (string);
   'partition'?: (number);
-  'sourceTopic'?: (string);
+  'origins'?: (DeadLetterOrigin)[];
   'fromOffset'?: (number);
   'maxCount'?: (number);
   'includeContent'?: (boolean);
@@ -2954,7 +2983,7 @@ export interface ListDeadLettersRequestOutput {
   'topic': (string);
   'topicId': (string);
   'partition': (number);
-  'sourceTopic': (string);
+  'origins': (DeadLetterOriginOutput)[];
   'fromOffset': (number);
   'maxCount': (number);
   'includeContent': (boolean);
@@ -2968,6 +2997,7 @@ export interface ListDeadLettersResponse {
   'endOffset'?: (number);
   'offsets'?: (number)[];
   'records'?: (FetchedRecord)[];
+  'originOffsets'?: (number)[];
 }
 
 export interface ListDeadLettersResponseOutput {
@@ -2978,6 +3008,7 @@ export interface ListDeadLettersResponseOutput {
   'endOffset': (number);
   'offsets': (number)[];
   'records': (FetchedRecordOutput)[];
+  'originOffsets': (number)[];
 }
 
 export interface ListGroupsRequest {

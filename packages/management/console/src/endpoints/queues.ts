@@ -2,15 +2,7 @@
 
 import type { UnreachableBroker } from '@tidemark/client/admin';
 import { jobStates } from '@tidemark/client/internal';
-import {
-  closeDeadJobs,
-  closeDeadLetters,
-  groupScope,
-  listGroupJobs,
-  queueNames,
-  requireQueue,
-  setGroupPaused,
-} from '@tidemark/operations';
+import { groupScope, listGroupJobs, queueNames, requireQueue, setGroupPaused } from '@tidemark/operations';
 import * as z from 'zod';
 import { action, query } from '../endpoint.ts';
 import { HttpError } from '../errors.ts';
@@ -38,11 +30,6 @@ const job = z.object({
   ageMs: z.number(),
   dueMs: z.number().optional(),
 });
-
-/** Their addresses are held in the memory of the broker. */
-const MAX_DEAD_LETTERS = 20_000;
-
-const closeInput = { name: nameInput, action: z.enum(['resend', 'discard']) };
 
 export const queueEndpoints = {
   queues: query({
@@ -107,36 +94,22 @@ export const queueEndpoints = {
       return {};
     },
   }),
-  'queue/close-dead-jobs': action({
+  'group/close-dead-letters': action({
     summary:
-      'Resends or discards all dead jobs of a queue, or the one with this record in the dead-letter topic.',
+      'Closes all dead letters of a queue or share group, or that of one record: it copies them to the queue, redelivers the original records, or discards them.',
     input: z.object({
-      ...closeInput,
-      record: z.union([z.literal('all'), addressInput.extend({ topicId: z.string().max(64).optional() })]),
+      name: nameInput,
+      mode: z.enum(['copy', 'redeliver', 'discard']),
+      record: z
+        .union([z.literal('all'), addressInput.extend({ topicId: z.string().max(64).optional() })])
+        .describe('A record in the dead-letter topic, or its original record.'),
     }),
     output: z.object({ count: z.int() }),
     audit: (input) => input,
-    handle: ({ name, action: verb, record }, { admin }) =>
-      closeDeadJobs(admin, name, verb, record === 'all' ? record : { locations: [record], ids: [] }),
-  }),
-  'group/close-dead-letters': action({
-    summary:
-      'Resends or discards all dead letters of a share group, or that of this original record. Other groups do not get them.',
-    input: z.object({ ...closeInput, record: z.union([z.literal('all'), addressInput]) }),
-    output: z.object({ count: z.int() }),
-    audit: (input) => input,
-    async handle({ name, action: verb, record }, context) {
-      const errors: Error[] = [];
-      const count = await closeDeadLetters(context, name, verb, record === 'all' ? record : [record], {
-        maxLetters: MAX_DEAD_LETTERS,
-        onStillOpen: (_, error) => errors.push(error),
-      });
-      if (errors.length === 0) return { count };
-      throw new HttpError(
-        409,
-        'DEAD_LETTERS_STILL_OPEN',
-        `The records were resent, but are still listed as dead. Do not resend them again. ${errors[0]!.message}`,
-      );
+    async handle({ name, mode, record }, { admin }) {
+      if (mode === 'copy') await requireQueue(admin, name);
+      const chosen = mode === 'copy' ? { mode, topic: name } : { mode };
+      return admin.groups.closeDeadLetters(name, chosen, record === 'all' ? record : [record]);
     },
   }),
 };

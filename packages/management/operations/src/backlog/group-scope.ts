@@ -90,5 +90,5 @@ export async function partitionsOf(
 
 export async function deadLetterPartitions(admin: Admin, groupId: string, topic: string | undefined) {
   const partitions = await partitionsOf(admin, topic === undefined || topic === groupId ? [] : [topic]);
-  return partitions.map((each) => ({ ...each, groupId, sourceTopic: '' }));
+  return partitions.map((each) => ({ ...each, groupId }));
 }

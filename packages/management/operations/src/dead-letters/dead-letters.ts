@@ -44,8 +44,7 @@ export async function readDeadLetters(
   visit: (letter: DeadLetter) => void,
 ): Promise<void> {
   const { admin } = context;
-  const [topic] = await admin.groups.deadLetterTopics([groupId]);
-  if (topic === undefined) throw noTopic(groupId);
+  const topic = await requireDeadLetterTopic(admin, groupId);
   const { partitions: all } = await admin.topics.describe(topic);
   const partitions = all.map(({ partition }) => ({ topic, partition }));
   const consumer = new Consumer(context.clientOptions({ 'auto.offset.reset': 'earliest' }));
@@ -93,8 +92,10 @@ function letterOf(
   };
 }
 
-function noTopic(groupId: string): OperationError {
-  return new OperationError(
+export async function requireDeadLetterTopic(admin: Admin, groupId: string): Promise<string> {
+  const [topic] = await admin.groups.deadLetterTopics([groupId]);
+  if (topic !== undefined) return topic;
+  throw new OperationError(
     { type: 'no-dead-letter-topic', groupId },
     `group ${groupId} has no dead-letter topic`,
   );

@@ -17,7 +17,7 @@ export async function openDeadLetterCheck(
   }
 }
 
-export async function fetchOpenDeadLetters(
+async function fetchOpenDeadLetters(
   admin: Admin,
   groupId: string,
   letters: readonly RecordAddress[],
@@ -28,10 +28,7 @@ export async function fetchOpenDeadLetters(
   for (const letter of letters.toSorted((one, other) => one.offset - other.offset)) {
     const { topic, partition, offset: fromOffset } = letter;
     if (fromOffset < (listedTo.get(formatPartition(letter)) ?? 0)) continue;
-    const { offsets } = await admin.groups.listDeadLetters(
-      { groupId, topic, partition, sourceTopic: '' },
-      { fromOffset },
-    );
+    const { offsets } = await admin.groups.listDeadLetters({ groupId, topic, partition }, { fromOffset });
     for (const offset of offsets) open.add(`${formatPartition(letter)}:${offset}`);
     listedTo.set(formatPartition(letter), (offsets.at(-1) ?? Infinity) + 1);
   }

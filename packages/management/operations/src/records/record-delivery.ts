@@ -141,10 +141,7 @@ async function shareDelivery(
   const [topic, partition, offset] = deadLetter.record.split(':');
   const copy = { topic: topic!, partition: Number(partition), offset: Number(offset) };
   const open = await undefinedOnError(
-    admin.groups.listDeadLetters(
-      { ...copy, groupId, sourceTopic: '' },
-      { fromOffset: copy.offset, maxCount: 1 },
-    ),
+    admin.groups.listDeadLetters({ ...copy, groupId }, { fromOffset: copy.offset, maxCount: 1 }),
   );
   return {
     ...progress,

@@ -1,7 +1,7 @@
 // LogService.CloseDeadLetters: resends or discards open dead letters. A resend moves content, so it needs permission at both ends.
 
 import { failure, isFailure, type Failure } from '@tidemark/core';
-import type { ClosedDeadLetters } from '@tidemark/delivery';
+import type { ClosedDeadLetters, DeadLetterAction } from '@tidemark/delivery';
 import {
   failureDetail,
   type CloseDeadLettersRequestOutput,
@@ -41,29 +41,42 @@ async function close(
   request: CloseDeadLettersRequestOutput,
   call: ApiCall,
 ): Promise<ClosedDeadLetters | Failure> {
-  const { groupId, isQueue, resend, requestId } = request;
-  const topic = isQueue ? groupId : request.sourceTopic;
-  const address = checkJobRequest(context, call, request, resend ? 'read' : 'delete');
+  const { groupId, mode, requestId } = request;
+  const isDiscard = mode === 'DEAD_LETTER_CLOSE_MODE_DISCARD';
+  const address = checkJobRequest(context, call, request, isDiscard ? 'delete' : 'read');
   if (isFailure(address)) return address;
-  const denied = resend ? topicPermission(context, call.caller, 'write')({ topic, topicId: '' }) : undefined;
-  const error = checkFields(topic, request) ?? denied;
-  if (error !== undefined) return error;
-  if (resend) await waitForByteQuota(context, call, 'producer_byte_rate');
+  const action = checkFields(request) ?? checkAction(context, request, call);
+  if (isFailure(action)) return action;
+  if (!isDiscard) await waitForByteQuota(context, call, 'producer_byte_rate');
   const index = await findDeadLetters(context, groupId, address);
   if (isFailure(index)) return index;
-  const offsets = request.offsets.toSorted((one, other) => one - other);
-  return index.close({ topic, isQueue, offsets, requestId, resender: resend ? call.caller : undefined });
+  return index.close({ action, offsets: request.offsets.toSorted((one, other) => one - other), requestId });
 }
 
-function checkFields(
-  topic: string,
-  { offsets, requestId }: CloseDeadLettersRequestOutput,
-): Failure | undefined {
+function checkAction(
+  context: BrokerContext,
+  { mode, targetTopic }: CloseDeadLettersRequestOutput,
+  { caller }: ApiCall,
+): DeadLetterAction | Failure {
+  const check = (operation: 'read' | 'write', topic: string): Failure | undefined =>
+    topicPermission(context, caller, operation)({ topic, topicId: '' });
+  if (mode === 'DEAD_LETTER_CLOSE_MODE_DISCARD') return { mode: 'discard' };
+  if (mode === 'DEAD_LETTER_CLOSE_MODE_REDELIVER')
+    return { mode: 'redeliver', owner: caller, authorize: (topic) => check('read', topic) };
+  if (mode !== 'DEAD_LETTER_CLOSE_MODE_COPY')
+    return failure('INVALID_REQUEST', 'mode must be COPY, REDELIVER or DISCARD');
+  const topic = checkTopicName(targetTopic);
+  return isFailure(topic)
+    ? topic
+    : (check('write', targetTopic) ?? { mode: 'copy', owner: caller, topic: targetTopic });
+}
+
+function checkFields({ offsets, requestId }: CloseDeadLettersRequestOutput): Failure | undefined {
   if (requestId === '' || requestId.length > MAX_REQUEST_ID_LENGTH) {
     return failure('INVALID_REQUEST', `request_id must have 1 to ${MAX_REQUEST_ID_LENGTH} characters`);
   }
   return (
     checkCount('the number of offsets', offsets.length, 0) ??
-    [checkTopicName(topic), ...offsets.map((offset) => checkOffset(offset, 'an offset'))].find(isFailure)
+    offsets.map((offset) => checkOffset(offset, 'an offset')).find(isFailure)
   );
 }

@@ -39,19 +39,22 @@ async function list(
   request: ListDeadLettersRequestOutput,
   call: ApiCall,
 ): Promise<ListDeadLettersResponse | Failure> {
-  const { groupId, sourceTopic, maxCount, includeContent: withContent } = request;
+  const { groupId, origins, maxCount, includeContent: withContent } = request;
   const address = checkJobRequest(context, call, request, withContent ? 'read' : 'describe');
   if (isFailure(address)) return address;
   const writeOnly = withContent ? checkReadableTopic(context, address) : undefined;
   if (writeOnly !== undefined) return writeOnly;
-  const fromOffset = checkCount('max_count', maxCount, 0) ?? checkOffset(request.fromOffset, 'from_offset');
+  const fromOffset =
+    checkCount('max_count', maxCount, 0) ??
+    checkCount('the number of origins', origins.length, 0) ??
+    checkOffset(request.fromOffset, 'from_offset');
   if (isFailure(fromOffset)) return fromOffset;
   if (withContent) await waitForByteQuota(context, call, 'consumer_byte_rate');
   const index = await findDeadLetters(context, groupId, address);
   if (isFailure(index)) return index;
   const deadlineMs = context.clock.monotonicMs() + JOB_COUNT_TIMEOUT_MS;
   const page = await index.list({
-    topic: sourceTopic || undefined,
+    origins,
     fromOffset,
     maxCount,
     withContent,
@@ -65,6 +68,7 @@ async function list(
       isUpperBound: page.isUpperBound,
       endOffset: page.endOffset,
       offsets: [...page.offsets],
+      originOffsets: [...page.originOffsets],
       records: page.records.map(toWireRecord),
     }
   );

@@ -35,13 +35,14 @@ function Close({ action, group, job }: Selection & { action: keyof typeof WORDS 
   const [name, isQueue, isAll] = [group.groupId, group.kind === 'queue', job === 'all'];
   const [verb, done] = WORDS[action];
   const label = isAll ? `${verb} all` : verb;
-  // A queue resends the dead letter, and a share group the original record.
-  const record = job === 'all' ? job : isQueue ? job.record : job.origin!;
+  const mode = action === 'discard' ? action : isQueue ? 'copy' : 'redeliver';
+  // The command line lists the dead letters of a queue, and the original records of a share group.
+  const listed = job === 'all' ? '--all' : formatAddress(isQueue ? job.record : job.origin!);
   const run = async (): Promise<string> => {
-    const { count } = await post(isQueue ? 'queue/close-dead-jobs' : 'group/close-dead-letters', {
+    const { count } = await post('group/close-dead-letters', {
       name,
-      action,
-      record,
+      mode,
+      record: job === 'all' ? job : job.record,
     });
     return count === 0
       ? 'Nothing was changed: no open dead letter was found.'
@@ -57,12 +58,7 @@ function Close({ action, group, job }: Selection & { action: keyof typeof WORDS 
         submit={label}
         isDestructive={action === 'discard'}
         confirmName={isAll && action === 'discard' ? name : undefined}
-        command={[
-          isQueue ? 'queue' : 'dlq',
-          action,
-          name,
-          record === 'all' ? '--all' : formatAddress(record),
-        ]}
+        command={[isQueue ? 'queue' : 'dlq', action, name, listed]}
         run={run}
       >
         <Facts

@@ -1,0 +1,283 @@
+// The steps of one request to resend or discard dead letters. Validation, ACLs and the quota apply here, before a decision is appended.
+//
+// Contract: `select` and `decide` need the log for themselves, and read it first. `checkOrigins` runs between them and must not hold up other
+// requests, because it waits for other brokers. A dead letter that is rejected stays open, and does not keep the others from being closed.
+
+import type { Owner } from '@tidemark/codec';
+import type { MetadataImage } from '@tidemark/controller';
+import { failure, invariant, isFailure, type Failure, type TopicId } from '@tidemark/core';
+import { deadLetterSourceKey, type DeadLetterSource } from '@tidemark/queue';
+import { jobHeaders } from '@tidemark/record';
+import type { InternalProducer } from '@tidemark/replica';
+import type { JobIds } from '../job-ids/job-ids.ts';
+import { sizeOfRecord } from '../scan/scanned-records.ts';
+import type { DeadLetterClosure } from './dead-letter-closures.ts';
+import { addedHeaderBytes, buildCopyBatch, copyPartition, movedFrom } from './dead-letter-copies.ts';
+import type { DeadLetterLog } from './dead-letter-log.ts';
+import type { OriginCalls } from './origin-calls.ts';
+import { THROTTLED, type PendingResends } from './pending-resends.ts';
+import type { ResendProducers } from './resend-producers.ts';
+import { readDeadLetterOrigin, readStoredDeadLetters, type OpenDeadLetter } from './stored-dead-letters.ts';
+
+/** `owner` is the client whose `producer_byte_rate` is charged. */
+export type DeadLetterAction =
+  | { readonly mode: 'discard' }
+  /** The topic with the name of the group takes the dead letters of all topics. Any other topic takes only its own. */
+  | { readonly mode: 'copy'; readonly owner: Owner; readonly topic: string }
+  | {
+      readonly mode: 'redeliver';
+      readonly owner: Owner;
+      readonly authorize: (topic: string) => Failure | undefined;
+    };
+
+type CopyAction = Extract<DeadLetterAction, { mode: 'copy' }>;
+
+export interface CloseParameters {
+  readonly action: DeadLetterAction;
+  /** Of dead letters, in ascending order. */
+  readonly offsets: readonly number[];
+  readonly requestId: string;
+}
+
+export interface CloseRequestOptions {
+  readonly image: () => MetadataImage;
+  readonly producer: Pick<InternalProducer, 'charge' | 'check' | 'isThrottled' | 'validate'>;
+  readonly producers: ResendProducers;
+  readonly origins: OriginCalls;
+  readonly jobIds: Pick<JobIds, 'unfinished'>;
+}
+
+/** The size of the dead letters that one request reads. */
+const CLOSE_BYTES = 256 * 1024;
+const MISSING = failure('INVALID_RECORD', 'its record was deleted before it was copied');
+
+export class CloseRequest {
+  /** The latest reason why a dead letter stays open. */
+  rejection: Failure | undefined;
+  /** The first of the requested offsets that another request has to name. */
+  nextOffset: number | undefined;
+  readonly #log: DeadLetterLog;
+  readonly #resends: PendingResends;
+  readonly #options: CloseRequestOptions;
+  readonly #parameters: CloseParameters;
+  /** The dead letters that can still be closed. */
+  #letters: readonly OpenDeadLetter[] = [];
+
+  constructor(
+    log: DeadLetterLog,
+    resends: PendingResends,
+    options: CloseRequestOptions,
+    parameters: CloseParameters,
+  ) {
+    this.#log = log;
+    this.#resends = resends;
+    this.#options = options;
+    this.#parameters = parameters;
+  }
+
+  /** Reads those of the requested dead letters that are open. */
+  async select(deadlineMs: number): Promise<Failure | undefined> {
+    const { source, groupId } = this.#log;
+    const { action, offsets } = this.#parameters;
+    const read =
+      (await this.#log.readAll(deadlineMs)) ?? (await readStoredDeadLetters(source, offsets, CLOSE_BYTES));
+    if (isFailure(read)) return read;
+    this.nextOffset = read.nextOffset;
+    const onlyTopic = action.mode === 'copy' && action.topic !== groupId ? action.topic : undefined;
+    this.#letters = read.letters.flatMap((letter) => {
+      const origin = readDeadLetterOrigin(letter.headers, groupId);
+      return origin !== undefined && origin.topic === (onlyTopic ?? origin.topic)
+        ? [{ ...letter, origin }]
+        : [];
+    });
+    const busy = this.#keepOpen();
+    if (busy !== undefined || action.mode !== 'redeliver') return busy;
+    for (const topic of new Set(this.#letters.map(({ origin }) => origin.topic))) {
+      const denied = action.authorize(topic);
+      if (denied !== undefined) return denied;
+    }
+    return undefined;
+  }
+
+  /** Makes sure that no broker writes these dead letters again, after which they would be open again. */
+  async checkOrigins(): Promise<Failure | undefined> {
+    const { origins } = this.#options;
+    const { groupId } = this.#log;
+    const check = async (letters: readonly OpenDeadLetter[]): Promise<Failure | undefined> => {
+      const [source, offsets] = [letters[0]!.origin, letters.map(({ origin }) => origin.offset)];
+      const results = await Promise.all([
+        origins.confirmArchived(groupId, source, offsets),
+        ...(this.#parameters.action.mode === 'redeliver'
+          ? [origins.undeliverable(groupId, source, offsets)]
+          : []),
+      ]);
+      for (const rejected of results) {
+        if (isFailure(rejected)) return rejected;
+        const own = new Set(letters);
+        this.#reject((letter) => (own.has(letter) ? rejected.get(letter.origin.offset) : undefined));
+      }
+      return undefined;
+    };
+    return (await Promise.all(groupBy(this.#letters, sourceKey).map(check))).find(isFailure);
+  }
+
+  /** Appends the closures, or the decisions to redeliver. */
+  async decide(deadlineMs: number): Promise<Failure | undefined> {
+    const { action } = this.#parameters;
+    const error = (await this.#log.readAll(deadlineMs)) ?? this.#keepOpen();
+    if (error !== undefined || this.#letters.length === 0) return error;
+    const failed = await (action.mode === 'copy'
+      ? this.#decideCopies(action, deadlineMs)
+      : this.#decideWithoutCopies());
+    // Also after an error, so that the resends that were decided begin.
+    const unread = await this.#log.readAll(deadlineMs);
+    return failed ?? unread;
+  }
+
+  async #decideWithoutCopies(): Promise<Failure | undefined> {
+    const { producer } = this.#options;
+    const { action } = this.#parameters;
+    for (const letters of groupBy(this.#letters, sourceKey)) {
+      if (action.mode === 'redeliver') {
+        // Otherwise, a client that may only read could have brokers write the same dead letter any number of times.
+        if (producer.isThrottled(action.owner)) return THROTTLED;
+        producer.charge(
+          action.owner,
+          letters.reduce((sum, letter) => sum + sizeOfRecord(letter), 0),
+        );
+      }
+      const error = await this.#append(letters, undefined);
+      if (error !== undefined) return error;
+    }
+    return undefined;
+  }
+
+  async #decideCopies({ topic: name, owner }: CopyAction, deadlineMs: number): Promise<Failure | undefined> {
+    const { image, producer } = this.#options;
+    const { groupId, source } = this.#log;
+    const topic = image().topicByName(name);
+    if (topic === undefined) return failure('UNKNOWN_TOPIC_OR_PARTITION', `the topic ${name} does not exist`);
+    this.#reject(({ origin }) => (origin.isMissing ? MISSING : undefined));
+    const unknown = name === groupId ? await this.#rejectTakenIds(topic.id, deadlineMs) : undefined;
+    if (unknown !== undefined) return unknown;
+    const partitionOf = (letter: OpenDeadLetter) => copyPartition(letter, topic.partitions.length);
+    const batches = groupBy(this.#letters, (letter) => `${sourceKey(letter)}:${partitionOf(letter)}`);
+    for (let letters = batches.shift(); letters !== undefined; letters = batches.shift()) {
+      const first = letters[0]!;
+      const blocked = producer.check({ topicId: topic.id, owner, source: source.partition.topic });
+      if (blocked !== undefined) return blocked.type === 'throttled' ? THROTTLED : blocked.error;
+      const target = { topicId: topic.id, partition: partitionOf(first) };
+      const from = movedFrom({ groupId, source: first.origin, target });
+      const batch = buildCopyBatch(letters, source.clock.wallMs(), { codecs: source.codecs }, from);
+      const invalid = producer.validate(
+        topic.name,
+        batch,
+        letters.length === 1 ? addedHeaderBytes(first, from) : 0,
+      );
+      if (invalid === undefined) {
+        producer.charge(owner, batch.length);
+        const error = await this.#append(letters, target);
+        if (error !== undefined) return error;
+      } else if (letters.length === 1) this.rejection = rejectionOf(first.offset, invalid);
+      // Halves the batch until it fits, or the dead letters that cause the error are found.
+      else batches.unshift(letters.slice(0, letters.length >> 1), letters.slice(letters.length >> 1));
+    }
+    return undefined;
+  }
+
+  /** Of two unfinished jobs with one ID, only one could be found or cancelled. */
+  async #rejectTakenIds(topicId: TopicId, deadlineMs: number): Promise<Failure | undefined> {
+    const ids = this.#letters.flatMap(({ headers }) => jobHeaders(headers)?.id ?? []);
+    if (ids.length === 0) return undefined;
+    const areStored = (): boolean =>
+      this.#resends.running.every(({ mode, isDone }) => isDone || mode !== 'copy');
+    const unfinished =
+      (await this.#log.until(areStored, deadlineMs, 'the queue has not stored earlier resent jobs yet')) ??
+      (await this.#options.jobIds.unfinished(topicId, ids));
+    if (isFailure(unfinished)) return unfinished;
+    const taken = new Set(unfinished);
+    this.#reject(({ headers }) => {
+      const id = jobHeaders(headers)?.id;
+      if (id === undefined) return undefined;
+      if (!taken.has(id)) return void taken.add(id);
+      const message = `an unfinished job has its ID ${JSON.stringify(id)}: discard it, or wait until that job is finished`;
+      return failure('POLICY_VIOLATION', message);
+    });
+    return undefined;
+  }
+
+  /** `letters` have the same source. */
+  async #append(
+    letters: readonly OpenDeadLetter[],
+    target: DeadLetterClosure['target'],
+  ): Promise<Failure | undefined> {
+    const { producers } = this.#options;
+    const { action, requestId } = this.#parameters;
+    const { groupId, scan } = this.#log;
+    const producer = await producers.acquire();
+    if (isFailure(producer)) return producer;
+    invariant(
+      letters.every(({ origin, offset }) => scan.open.isOpen(origin, offset)),
+      'only open dead letters are resent or discarded',
+    );
+    const closure: DeadLetterClosure = {
+      groupId,
+      requestId,
+      source: letters[0]!.origin,
+      offsets: letters.map(({ offset }) => offset),
+      recordOffsets: letters.map(({ origin }) => origin.offset),
+      endOffset: scan.endOffset,
+      target,
+    };
+    const type = action.mode === 'redeliver' ? 'redelivery' : 'closure';
+    const error = await this.#log.append({ type, closure }, producer);
+    if (target === undefined) producers.release(producer);
+    else if (error === undefined) this.#resends.adopt(producer);
+    return error;
+  }
+
+  /** Drops the dead letters that are not open. Returns a retriable error while a redelivery has yet to close one of the others. */
+  #keepOpen(): Failure | undefined {
+    const { open, pending } = this.#log.scan;
+    const letters = this.#letters.filter(({ origin, offset }) => open.isOpen(origin, offset));
+    // A request can name two dead letters of one record.
+    this.#letters = groupBy(letters, ({ origin }) => recordKey(origin, origin.offset)).map(
+      (same) => same[0]!,
+    );
+    const redelivered = new Set(
+      [...pending.values()].flatMap(({ mode, closure }) =>
+        mode === 'redeliver' ? closure.recordOffsets.map((offset) => recordKey(closure.source, offset)) : [],
+      ),
+    );
+    const busy = this.#letters.find(({ origin }) => redelivered.has(recordKey(origin, origin.offset)));
+    return (
+      busy &&
+      failure('OFFSET_NOT_AVAILABLE', `the dead letter at offset ${busy.offset} is being resent: try again`)
+    );
+  }
+
+  #reject(check: (letter: OpenDeadLetter) => Failure | undefined): void {
+    this.#letters = this.#letters.filter((letter) => {
+      const error = check(letter);
+      if (error !== undefined) this.rejection = rejectionOf(letter.offset, error);
+      return error === undefined;
+    });
+  }
+}
+
+export const rejectionOf = (offset: number, { error, message }: Failure): Failure =>
+  failure(error, `the dead letter at offset ${offset} stays open: ${message}`);
+
+const sourceKey = ({ origin }: OpenDeadLetter): string => deadLetterSourceKey(origin);
+
+const recordKey = (source: DeadLetterSource, offset: number): string =>
+  `${deadLetterSourceKey(source)}:${offset}`;
+
+function groupBy<T>(items: readonly T[], keyFor: (item: T) => string): T[][] {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const key = keyFor(item);
+    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
+  }
+  return [...groups.values()];
+}

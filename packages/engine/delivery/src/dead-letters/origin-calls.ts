@@ -1,0 +1,145 @@
+// Calls from the leader of a dead-letter topic to the leaders of the partitions that have the original records.
+//
+// Contract: a call returns the records that were rejected, each with a reason that lasts until an operator changes something. Its errors are
+// retriable.
+
+import { integer, listOf, struct, text, uuid, type CodecValue } from '@tidemark/codec';
+import type { TopicImage } from '@tidemark/controller';
+import {
+  failure,
+  isFailure,
+  type ErrorName,
+  type Failure,
+  type PartitionIndex,
+  type TopicId,
+} from '@tidemark/core';
+import type { DeadLetterSource } from '@tidemark/queue';
+import { requestKinds } from '@tidemark/quorum';
+import { brokerCalls, type BrokerCalls, type CallContext } from '@tidemark/replica';
+import type { SharePartitions } from '../share-partition/share-partitions.ts';
+
+export interface OriginCallsOptions extends CallContext {
+  readonly sharePartitions: Pick<SharePartitions, 'confirmArchived' | 'redeliver' | 'undeliverable'>;
+  /** Resolves when `image` contains everything that was committed at the time of the call. */
+  readonly readBarrier: () => Promise<unknown>;
+}
+
+/** By the offsets of the records. */
+export type RejectedRecords = ReadonlyMap<number, Failure>;
+
+/** The methods of `SharePartitions`, by their codes. */
+const TYPES = ['confirmArchived', 'undeliverable', 'redeliver'] as const;
+const offsetCodec = integer<number>(Number.MAX_SAFE_INTEGER);
+const requestCodec = struct({
+  type: integer<number>(TYPES.length - 1),
+  groupId: text,
+  topicId: uuid<TopicId>(),
+  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  offsets: listOf(offsetCodec),
+});
+const responseCodec = listOf(struct({ offset: offsetCodec, error: text, message: text }));
+type Request = CodecValue<typeof requestCodec>;
+type Response = CodecValue<typeof responseCodec>;
+
+const TIMEOUT_MS = 5_000;
+/** Another attempt would end with the same error. */
+const PERMANENT: ReadonlySet<ErrorName> = new Set([
+  'CORRUPT_MESSAGE',
+  'INVALID_RECORD_STATE',
+  'INVALID_REQUEST',
+  'OFFSET_OUT_OF_RANGE',
+  'POLICY_VIOLATION',
+  'RESOURCE_NOT_FOUND',
+]);
+
+export class OriginCalls {
+  readonly #options: OriginCallsOptions;
+  readonly #calls: BrokerCalls<Request, Response>;
+
+  constructor(options: OriginCallsOptions) {
+    this.#options = options;
+    this.#calls = brokerCalls(options, {
+      kind: requestKinds.deadLetterOrigins,
+      timeoutMs: TIMEOUT_MS,
+      request: requestCodec,
+      response: () => responseCodec,
+      handle: (request) => this.#handle(request),
+    });
+  }
+
+  /** See `SharePartitionLeader.confirmArchived`. A topic or a group that was deleted writes no more dead letters. */
+  async confirmArchived(
+    groupId: string,
+    source: DeadLetterSource,
+    offsets: readonly number[],
+  ): Promise<RejectedRecords | Failure> {
+    const result = await this.#call('confirmArchived', groupId, source, offsets);
+    return isFailure(result) && PERMANENT.has(result.error) ? new Map() : result;
+  }
+
+  /** The records that `redeliver` would reject now. */
+  async undeliverable(
+    groupId: string,
+    source: DeadLetterSource,
+    offsets: readonly number[],
+  ): Promise<RejectedRecords | Failure> {
+    return rejectAllIfPermanent(await this.#call('undeliverable', groupId, source, offsets), offsets);
+  }
+
+  /** Delivers all records again, or rejects all. After an error, the outcome is unknown. */
+  async redeliver(
+    groupId: string,
+    source: DeadLetterSource,
+    offsets: readonly number[],
+  ): Promise<RejectedRecords | Failure> {
+    return rejectAllIfPermanent(await this.#call('redeliver', groupId, source, offsets), offsets);
+  }
+
+  async #call(
+    type: (typeof TYPES)[number],
+    groupId: string,
+    source: DeadLetterSource,
+    offsets: readonly number[],
+  ): Promise<RejectedRecords | Failure> {
+    // The dead letter may come from a broker with newer metadata.
+    const barrier = this.#topic(source) === undefined ? await this.#options.readBarrier() : undefined;
+    if (isFailure(barrier)) return unavailable(source, barrier);
+    const topic = this.#topic(source);
+    if (topic === undefined) return failure('OFFSET_OUT_OF_RANGE', `its topic ${source.topic} was deleted`);
+    const partition = source.partition as PartitionIndex;
+    const request = { type: TYPES.indexOf(type), groupId, topicId: topic.id, partition, offsets };
+    const response = await this.#calls.callLeader(topic, partition, request);
+    if (isFailure(response)) return PERMANENT.has(response.error) ? response : unavailable(source, response);
+    return new Map(
+      response.map(({ offset, error, message }) => [offset, failure(error as ErrorName, message)]),
+    );
+  }
+
+  /** Any producer can write a dead letter, and permissions were checked for its name. So the ID alone must not select the topic. */
+  #topic({ topic: name, topicId, partition }: DeadLetterSource): TopicImage | undefined {
+    const topic = this.#options.image().topicByName(name);
+    return topic?.id === topicId && partition < topic.partitions.length ? topic : undefined;
+  }
+
+  async #handle({ type, groupId, topicId, partition, offsets }: Request): Promise<Response | Failure> {
+    const address = { topic: undefined, topicId, partition };
+    const result = await this.#options.sharePartitions[TYPES[type]!](groupId, address, offsets);
+    if (isFailure(result)) return result;
+    return Array.from(result ?? [], ([offset, { error, message }]) => ({ offset, error, message }));
+  }
+}
+
+const rejectAllIfPermanent = (
+  result: RejectedRecords | Failure,
+  offsets: readonly number[],
+): RejectedRecords | Failure =>
+  isFailure(result) && PERMANENT.has(result.error)
+    ? new Map(offsets.map((offset) => [offset, result]))
+    : result;
+
+/** Clients do not expect the errors of coordinators and of other partitions. */
+const unavailable = ({ topic, partition }: DeadLetterSource, { message }: Failure): Failure =>
+  failure(
+    'LEADER_NOT_AVAILABLE',
+    `the original records in ${topic}-${partition} are not available: ${message}`,
+  );

@@ -1,0 +1,174 @@
+// Carries out the resends that the log of a dead-letter topic has decided, also those of former leaders.
+//
+// Contract: a resend is retried until it has an outcome, and then gets a completion. Copies are stored exactly once, and those for one partition in
+// the order of their closures. A redelivery closes its dead letters only after the group has stored it. If a broker fails in between, it is
+// repeated, because the group cannot tell it from a new one.
+
+import { retry } from '@tidemark/async';
+import { failure, isFailure, type ErrorName, type Failure } from '@tidemark/core';
+import type { InternalProducer } from '@tidemark/replica';
+import type { ResendProducer } from './dead-letter-closures.ts';
+import { buildCopyBatch, movedFrom } from './dead-letter-copies.ts';
+import type { DeadLetterLog } from './dead-letter-log.ts';
+import type { DecidedResend } from './dead-letter-scan.ts';
+import type { OriginCalls } from './origin-calls.ts';
+import type { ResendProducers } from './resend-producers.ts';
+import { readStoredDeadLetters } from './stored-dead-letters.ts';
+
+export interface PendingResendsOptions {
+  readonly producer: Pick<InternalProducer, 'write'>;
+  readonly producers: ResendProducers;
+  readonly origins: OriginCalls;
+  /** Called when an error is retried, for the process log. */
+  readonly onError: (cause: unknown, doing: string) => void;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+export interface RunningResend extends DecidedResend {
+  /** The copies are stored, or the redelivery has its completion. */
+  isDone: boolean;
+  /** Why the records were not delivered again. Their dead letters stay open. */
+  rejection: Failure | undefined;
+}
+
+export const RETRY = { firstMs: 10, maxMs: 1_000 };
+export const THROTTLED = failure(
+  'THROTTLING_QUOTA_EXCEEDED',
+  'producer_byte_rate is used up: try again later',
+);
+/** The log has the batch already, or its topic was deleted with all its jobs. */
+const WRITTEN: ReadonlySet<ErrorName> = new Set([
+  'DUPLICATE_SEQUENCE_NUMBER',
+  'INVALID_PRODUCER_EPOCH',
+  'OUT_OF_ORDER_SEQUENCE_NUMBER',
+  'UNKNOWN_TOPIC_ID',
+]);
+const BATCH_ERRORS: ReadonlySet<ErrorName> = new Set([
+  'CORRUPT_MESSAGE',
+  'INVALID_RECORD',
+  'MESSAGE_TOO_LARGE',
+  'RECORD_LIST_TOO_LARGE',
+]);
+
+export class PendingResends {
+  readonly #log: DeadLetterLog;
+  readonly #options: PendingResendsOptions;
+  /** By the offsets of their decisions. */
+  readonly #running = new Map<number, RunningResend>();
+  /** The latest write of copies to each partition, while it lasts. */
+  readonly #lastWrites = new Map<string, Promise<unknown>>();
+  /** The producers of copies that this broker has acquired, by their IDs. */
+  readonly #acquired = new Map<number, ResendProducer>();
+
+  constructor(log: DeadLetterLog, options: PendingResendsOptions) {
+    this.#log = log;
+    this.#options = options;
+  }
+
+  /** The resends that had no completion when the log was last read. */
+  get running(): readonly RunningResend[] {
+    return [...this.#running.values()];
+  }
+
+  /** The producer is released when its copies are stored. */
+  adopt(producer: ResendProducer): void {
+    this.#acquired.set(producer.producerId, producer);
+  }
+
+  /** Call this when the log has been read to its end. */
+  update(): void {
+    const { pending } = this.#log.scan;
+    for (const offset of this.#running.keys()) if (!pending.has(offset)) this.#running.delete(offset);
+    for (const [offset, decided] of pending) {
+      if (this.#running.has(offset)) continue;
+      const resend = { ...decided, isDone: false, rejection: undefined };
+      this.#running.set(offset, resend);
+      this.#run(offset, resend).catch(this.#options.onFatal);
+    }
+  }
+
+  async #run(offset: number, resend: RunningResend): Promise<void> {
+    const hasOutcome = await (resend.mode === 'copy' ? this.#copy(resend) : this.#redeliver(resend));
+    const complete = () => this.#log.append({ type: 'completion', offset }, resend.producer);
+    if (hasOutcome && (await this.#retry(complete))) resend.isDone = true;
+  }
+
+  async #copy(resend: RunningResend): Promise<boolean> {
+    const { closure, producer } = resend;
+    const key = `${closure.target!.topicId}:${closure.target!.partition}`;
+    const previous = this.#lastWrites.get(key) ?? Promise.resolve();
+    const attempt = (): Promise<Failure | undefined> => this.#writeCopies(resend);
+    const write = previous.then(() => this.#retry(attempt, ({ error }) => !BATCH_ERRORS.has(error)));
+    this.#lastWrites.set(key, write);
+    const isStored = await write;
+    if (this.#lastWrites.get(key) === write) this.#lastWrites.delete(key);
+    // A batch that the partition rejects waits for an operator, and must not hold up later ones.
+    if (!isStored && !(await this.#retry(attempt))) return false;
+    resend.isDone = true;
+    if (this.#acquired.get(producer.producerId)?.producerEpoch === producer.producerEpoch) {
+      this.#acquired.delete(producer.producerId);
+      this.#options.producers.release(producer);
+    }
+    return true;
+  }
+
+  async #writeCopies({ closure, producer }: DecidedResend): Promise<Failure | undefined> {
+    const { source } = this.#log;
+    const read = await readStoredDeadLetters(source, closure.offsets, Infinity);
+    if (isFailure(read)) return read;
+    // Retention has deleted them.
+    if (read.letters.length === 0) return undefined;
+    const options = { ...producer, codecs: source.codecs };
+    const batch = (): Promise<Uint8Array> =>
+      Promise.resolve(buildCopyBatch(read.letters, source.clock.wallMs(), options, movedFrom(closure)));
+    const outcome = await this.#options.producer.write({
+      ...closure.target!,
+      owner: undefined,
+      isAccepted: true,
+      batch,
+    });
+    if (outcome.type === 'throttled') return THROTTLED;
+    const isWritten =
+      outcome.type === 'written' || (outcome.type === 'rejected' && WRITTEN.has(outcome.error.error));
+    return isWritten ? undefined : outcome.error;
+  }
+
+  async #redeliver(resend: RunningResend): Promise<boolean> {
+    const { closure, producer } = resend;
+    const { groupId, source, offsets, recordOffsets } = closure;
+    // A former leader may have closed the dead letters, or a record may have been delivered and have died again.
+    const isOpen = recordOffsets.map((offset, at) =>
+      this.#log.scan.open.isOpen({ ...source, offset }, offsets[at]!, closure.endOffset),
+    );
+    const open = {
+      ...closure,
+      offsets: offsets.filter((_, at) => isOpen[at]),
+      recordOffsets: recordOffsets.filter((_, at) => isOpen[at]),
+    };
+    if (open.offsets.length === 0) return true;
+    const deliver = async (): Promise<Failure | undefined> => {
+      const rejected = await this.#options.origins.redeliver(groupId, source, open.recordOffsets);
+      if (isFailure(rejected)) return rejected;
+      [resend.rejection] = rejected.values();
+      return undefined;
+    };
+    if (!(await this.#retry(deliver))) return false;
+    if (resend.rejection !== undefined) return true;
+    return this.#retry(() => this.#log.append({ type: 'closure', closure: open }, producer));
+  }
+
+  /** Resolves with false if the leadership ends first, or after an error that is not retriable. */
+  async #retry(
+    attempt: () => Promise<Failure | undefined>,
+    isRetriable: (error: Failure) => boolean = () => true,
+  ): Promise<boolean> {
+    const { sleeper, name } = this.#log;
+    const onPersistentError = (error: Failure): void =>
+      this.#options.onError(error, `resending dead letters of ${name}, which is retried`);
+    return (
+      !sleeper.isClosed &&
+      (await retry(sleeper, { ...RETRY, isRetriable, onPersistentError }, attempt)) === undefined
+    );
+  }
+}
