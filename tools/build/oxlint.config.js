@@ -129,6 +129,11 @@ const restrictedEverywhere = [
     selector: 'SpreadElement > ObjectExpression',
     message: 'List the properties instead of spreading a literal.',
   },
+  {
+    selector:
+      'CallExpression[callee.object.name="AbortSignal"][callee.property.name="any"] CallExpression[callee.property.name="timeout"]',
+    message: 'Node 20 collects this timeout as garbage, so it never fires. Keep a reference to it.',
+  },
 ];
 
 export default {

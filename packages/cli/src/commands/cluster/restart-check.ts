@@ -1,6 +1,5 @@
 // Implements `tidemark cluster can-restart`: shows which nodes can be stopped now, or waits until they can. For rolling restarts and upgrades,
 // by hand or from a script. Contract: it waits only for conditions that can change by themselves, says which, and ends by `--timeout`.
-import { MAX_TIMER_MS } from '@tidemark/core';
 import { awaitRestartable, checkRestart, nodesOf, type RestartRow } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -61,13 +60,13 @@ export async function waitForRestart(
   { cluster, io, interruption }: Pick<CommandContext, 'cluster' | 'io' | 'interruption'>,
   check: RestartCheck,
 ): Promise<readonly RestartRow[]> {
-  const deadline = cluster.patient ? [AbortSignal.timeout(Math.min(cluster.timeoutMs, MAX_TIMER_MS))] : [];
-  const signal = AbortSignal.any([interruption.signal, ...deadline]);
+  const { signal } = interruption;
+  const timeoutMs = cluster.patient ? cluster.timeoutMs : Infinity;
   // `--timeout` is for the whole wait. One frozen broker must not use it up.
   const requestMs = statusTimeoutMs({ ...cluster, patient: false });
   const onWaiting = (reason: string) => io.stderr.write(`waiting: ${reason}\n`);
-  const { rows, awaited } = await awaitRestartable(() => check(requestMs), { signal, onWaiting });
-  if (awaited === undefined || deadline[0]?.aborted !== true) return rows;
+  const { rows, awaited } = await awaitRestartable(() => check(requestMs), { signal, timeoutMs, onWaiting });
+  if (awaited === undefined || signal.aborted) return rows;
   throw new CommandFailure(
     `a restart is still not safe after ${cluster.timeoutMs} ms (--timeout): ${awaited}`,
     {

@@ -56,8 +56,10 @@ async function requireSafeRoll(context: CommandContext, admin: Admin, release: R
     const rows = await checkRestart(admin, responseTimeoutMs(cluster), true);
     return rows.filter(({ nodeId }) => restarted.includes(nodeId));
   };
-  const signal = AbortSignal.any([interruption.signal, AbortSignal.timeout(cluster.timeoutMs)]);
-  const { awaited } = await awaitRestartable(check, { signal });
+  const { awaited } = await awaitRestartable(check, {
+    signal: interruption.signal,
+    timeoutMs: cluster.timeoutMs,
+  });
   if (awaited === undefined) return;
   throw new CommandFailure(`the pods cannot be restarted safely: ${awaited}`, {
     exitCode: exitCodes.unhealthy,

@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { BrokersUnreachable } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
 import { explainPartition } from '../partition-explanation/partition-explanation.ts';
-import { hostLookup, TidemarkError } from '@tidemark/core';
+import { hostLookup, MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
 import { restartRows, type RestartRow } from './restart-rules.ts';
 
 const CHECK_EVERY_MS = 1_000;
@@ -23,18 +23,25 @@ export async function checkRestart(
   return restartRows(nodeIds, situations.map(explainPartition), quorum, allowUnavailable, hostLookup(nodes));
 }
 
+interface RestartWait {
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+  readonly onWaiting?: (reason: string) => void;
+}
+
 /**
- * Repeats `check` until all of its nodes can be restarted or waiting cannot help, and returns the last rows. If `signal` ends the wait,
- * `awaited` is the remaining obstacle. `onWaiting` is called whenever the obstacle changes.
+ * Repeats `check` until all of its nodes can be restarted or waiting cannot help, and returns the last rows. If `signal` or `timeoutMs` ends
+ * the wait, `awaited` is the remaining obstacle. `onWaiting` is called whenever the obstacle changes.
  */
 export async function awaitRestartable(
   check: () => Promise<readonly RestartRow[]>,
-  { signal, onWaiting }: { readonly signal: AbortSignal; readonly onWaiting?: (reason: string) => void },
+  { signal, timeoutMs, onWaiting }: RestartWait,
 ): Promise<{ readonly rows: readonly RestartRow[]; readonly awaited?: string }> {
-  const aborted = once(signal, 'abort').then(() => undefined);
+  const ends = [signal, AbortSignal.timeout(Math.min(timeoutMs, MAX_TIMER_MS))];
+  const aborted = Promise.race(ends.map((each) => once(each, 'abort'))).then(() => undefined);
   let rows: readonly RestartRow[] = [];
   let awaited = 'the cluster has not responded';
-  for (let shown = ''; !signal.aborted; shown = awaited) {
+  for (let shown = ''; !ends.some((each) => each.aborted); shown = awaited) {
     const found = await Promise.race([check().catch(retriableError), aborted]);
     if (found === undefined) break;
     if (found instanceof TidemarkError) [rows, awaited] = [[], found.message];
