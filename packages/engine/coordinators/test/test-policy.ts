@@ -21,7 +21,7 @@ export class TestPolicy implements OwnerPolicy {
   }
 
   throttleMs(): number {
-    return this.chargedBytes < this.quotaBytes ? 0 : 60_000;
+    return this.chargedBytes < this.quotaBytes ? 0 : 300;
   }
 
   charge(_owner: Owner, bytes: number): void {

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { isFailure, type Failure, type Offset } from '@tidemark/core';
 import { BatchBuilder, JOB_ID_HEADER } from '@tidemark/record';
+import { TestPolicy } from '../../coordinators/test/test-policy.ts';
 import {
   addressOf,
   range,
@@ -153,6 +154,7 @@ describe('other features on a tiered topic', () => {
     await cluster.create();
     await cluster.create(TIERED, { name: 'dead' });
     await startGroup({ 'errors.deadletterqueue.topic.name': 'dead' });
+    cluster.leader.internalProducer.usePolicy(new TestPolicy());
     const list = (maxCount: number, waitMs: number) => {
       const index = cluster.leader.jobs.deadLetters.find('t', addressOf('dead'));
       if (isFailure(index)) expect.fail(index.message);

@@ -131,7 +131,7 @@ export const cases: Readonly<Record<string, Case>> = {
   ),
   'LogService/ShareAcknowledge': on(
     logService.ShareAcknowledge,
-    { groupId: 'payers', memberId: 'm', partitions: [partition] },
+    { groupId: 'payers', memberId: 'm' },
     group('read'),
     GROUP,
   ),
