@@ -1,16 +1,23 @@
 // Writes packages/cli/dist/bundle, a `tidemark` command for `make test`, which starts it hundreds of times. Most of a start is spent on
 // finding and compiling code, so everything behind `main.js` becomes one script with a V8 code cache (`cached-command.js`).
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
+import { createRequire, isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable, Writable } from 'node:stream';
+import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 
 const BUILT = 'packages/cli/dist';
 const BUNDLE = `${BUILT}/bundle`;
 /** Native modules and modules that load files of their own. */
 const EXTERNAL = ['@bokuweb/zstd-wasm', '@node-rs/crc32', 'classic-level', 'lz4-napi', 'snappy', 'yaml'];
+/** The entry points of worker threads, with the package that has each one in its `imports`. */
+const THREADS = {
+  'batch-thread': '@tidemark/broker',
+  'md5-thread': '@tidemark/object-store',
+  'proto-thread': '@tidemark/console',
+};
 const COMMON = { bundle: true, platform: 'node', logLevel: 'warning' };
 
 rmSync(BUNDLE, { recursive: true, force: true });
@@ -39,18 +46,15 @@ await build({
   banner: { js: `for (const name of ${JSON.stringify(builtins)}) process.getBuiltinModule(name);` },
 });
 copyFileSync(new URL('cached-command.js', import.meta.url), `${BUNDLE}/run-command-line.js`);
-const manifest = {
-  type: 'module',
-  imports: {
-    '#batch-thread': './batch-thread.js',
-    '#md5-thread': './md5-thread.js',
-    '#proto-thread': './proto-thread.js',
-  },
-};
-writeFileSync(`${BUNDLE}/package.json`, JSON.stringify(manifest));
-writeFileSync(`${BUNDLE}/batch-thread.js`, "import '../../../broker/dist/process/batch-thread-main.js';\n");
-writeFileSync(`${BUNDLE}/md5-thread.js`, "import '../../../object-store/dist/s3/md5-thread-main.js';\n");
-writeFileSync(`${BUNDLE}/proto-thread.js`, "import '../../../console/dist/payloads/proto-thread-main.js';\n");
+/** @type {Record<string, string>} */
+const imports = {};
+for (const [name, owner] of Object.entries(THREADS)) {
+  // Resolving fails the build if the file is missing.
+  const main = createRequire(import.meta.resolve(owner)).resolve(`#${name}`);
+  writeFileSync(`${BUNDLE}/${name}.js`, `import '${pathToFileURL(main).href}';\n`);
+  imports[`#${name}`] = `./${name}.js`;
+}
+writeFileSync(`${BUNDLE}/package.json`, JSON.stringify({ type: 'module', imports }));
 
 // Run a server and some commands, so that the cache contains the code that most tests need.
 const { runCommandLine, writeCache } = await import(`../../${BUNDLE}/run-command-line.js`);
