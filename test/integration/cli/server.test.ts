@@ -146,11 +146,11 @@ describe('tidemark server', () => {
     await jobs.add(1);
     expect((await runCommand(['topic', 'describe', 'jobs', ...brokers])).stdout).to.match(/^PARTITIONS +2$/m);
     const admin = new Admin({ brokers: [addresses.CLIENT] });
-    for (const use of [() => jobs.counts(), () => jobs.add(2)]) {
-      await admin.topics.delete('jobs');
-      await use();
-      expect((await admin.topics.describe('jobs')).partitions).to.have.length(2);
-    }
+    await admin.queues.delete('jobs');
+    expect(await jobs.counts()).to.include({ waiting: 0 });
+    expect(await admin.topics.listNames()).not.to.include('jobs');
+    await jobs.add(2);
+    expect(await admin.queues.describe('jobs')).to.include({ partitions: 2 });
     await admin.close();
     await tidemark.close();
     dev.process.kill('SIGINT');
