@@ -22,6 +22,7 @@ export * from './descriptor.ts';
 export * from './environment.ts';
 export * from './group/group-overrides.ts';
 export * from './group/queue-options.ts';
+export * from './group/queue-settings.ts';
 export { hostDirectoryName, hostNodeId, nodeIdsWithDirectory } from './broker/host-layout.ts';
 export { MAX_HOST_BROKERS } from './broker/host-configs.ts';
 export * from './broker/listeners.ts';

@@ -6,7 +6,9 @@ import { flag, listOf, text } from '@tidemark/codec';
 import {
   brokerConfigWith,
   DEAD_LETTER_TOPIC_CONFIG,
+  fixedGroupSettings,
   lacksRetentionGroup,
+  queueTopicSettings,
   RETENTION_GROUPS_CONFIG,
   retentionGroupsOf,
   topicConfigOf,
@@ -28,7 +30,6 @@ import type { MetadataRecord } from '../metadata-record.ts';
 import { ConfiguredGroupQuota } from '../namespaces/configured-group-quota.ts';
 import { originalReplicas } from '../partitions/reassignment.ts';
 import { alteredQueue, configChange, declaredQueue } from '../queues/queue-changes.ts';
-import { fixedGroupSettings, queueTopicSettings } from '../queues/queue-parts.ts';
 import type { QueueImage } from '../queues/queue-table.ts';
 import { commandResult, defineCommand, type CommandContext } from './command.ts';
 import { createTopics, generateTopicId } from './create-topics.ts';

@@ -8,6 +8,7 @@ import { optional, struct, text, type CodecValue } from '@tidemark/codec';
 import {
   checkGroupOverrides,
   describeProblems,
+  fixedGroupSettings,
   groupConfigs,
   plainConfigText,
   queueOptionName,
@@ -15,7 +16,6 @@ import {
 } from '@tidemark/config';
 import { failure, type Failure } from '@tidemark/core';
 import { checkGroupFilter } from '../group-filter.ts';
-import { fixedGroupSettings } from './queue-parts.ts';
 import type { OptionHistory, QueueImage } from './queue-table.ts';
 
 /** An undefined `value` removes the override. */
