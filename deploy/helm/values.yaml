@@ -69,9 +69,10 @@ auth:
 # Applied after each install and upgrade: docs/reference/manifest.md. It can also have namespaces, groups, bindings and cron.
 definitions:
   topics: []
+  queues: []
   acls: []
   quotas: []
-# Delete what `tidemark topic apply --prune` deletes, and users that are not in auth.usersSecret. Topics are never deleted.
+# Delete what `tidemark topic apply --prune` deletes, and users that are not in auth.usersSecret. Topics and queues are never deleted.
 prune: false
 # The topics whose settings may change in a way that can lose records, such as a shorter retention. Empty it after that upgrade.
 allowDataLoss: []

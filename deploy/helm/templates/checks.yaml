@@ -10,9 +10,9 @@
 {{- if and (not .controllers.separate) (lt (int .replicas) (int .controllers.replicas)) }}
   {{- fail (printf "replicas is %v, but the first %v brokers are the controllers. Raise it, or install a new cluster with controllers.replicas=1." .replicas .controllers.replicas) }}
 {{- end }}
-{{- range .definitions.topics }}
+{{- range concat (.definitions.topics | default list) (.definitions.queues | default list) }}
   {{- if gt (int .replicas) (int $.Values.replicas) }}
-    {{- fail (printf "The topic %s has %v replicas, but there are only %v brokers. Raise replicas." .name .replicas $.Values.replicas) }}
+    {{- fail (printf "definitions gives %s %v replicas, but there are only %v brokers. Raise replicas." .name .replicas $.Values.replicas) }}
   {{- end }}
 {{- end }}
 {{- range $setting, $value := .config }}

@@ -71,7 +71,8 @@ topics: [{ name: events, configs: { unroutable.topic.name: rest } }, { name: res
 
   it('applies bindings, and makes the topic keep the jobs of bound queues', async () => {
     const file = `
-topics: [{ name: logs, configs: {} }, { name: alerts, configs: { share.retention.groups: alerts } }]
+queues: [{ name: alerts }]
+topics: [{ name: logs, configs: {} }]
 bindings:
   - { group: alerts, topic: logs, patterns: ['#.error'], selectors: ["level  >  3"] }
   - { group: archive, topic: logs, fanout: true, keys: [''] }

@@ -106,6 +106,11 @@ describe('the Helm chart @extended', () => {
     expect(scaled.release.podChecksum).to.equal(full.release.podChecksum);
   });
 
+  it('passes the options of queues on, also the null that removes a limit', () => {
+    const queues = [{ name: 'mails', backoff: ['10s', '1m'], rateLimit: null, maxBacklog: { jobs: 5e6 } }];
+    expect(render({ definitions: { queues } }).release.definitions).to.deep.include({ queues });
+  });
+
   it('restricts the alerts to its own pods', () => {
     const { groups } = full.find('PrometheusRule').spec;
     for (const { expr } of groups.flatMap(({ rules }) => rules)) {
@@ -130,6 +135,8 @@ describe('the Helm chart @extended', () => {
         },
         /does not protect node ports/,
       ],
+      [{ definitions: { topics: [{ name: 'orders', replicas: 4 }] } }, /orders 4 replicas/],
+      [{ definitions: { queues: [{ name: 'mails', replicas: 4 }] } }, /mails 4 replicas/],
       [{ replicas: 2 }, /the first 3 brokers are the controllers/],
       [{ auth: { usersSecret: 'users' } }, /needs tls.secretName/],
       [{ external: ALL_OPTIONS.external }, /could administer the cluster/],

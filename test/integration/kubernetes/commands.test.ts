@@ -181,6 +181,23 @@ describe('tidemark kubernetes @extended', () => {
       expect(await reconcile({ definitions })).to.include('the cluster matches the release');
     });
 
+    it('sets the options of a queue that the release names, and keeps the others and a pause', async () => {
+      const rateLimit = { max: 5, per: 1_000 };
+      const definitions = {
+        queues: [{ name: 'mails', partitions: 1, replicas: 1, attempts: 8 }],
+        topics: [{ name: 'mails-dead', configs: { 'retention.ms': '30d' } }],
+        groups: [{ name: 'mails', configs: {} }],
+      };
+      expect(await reconcile({ definitions })).to.include('the cluster matches the release');
+      await admin.queues.alter('mails', { attempts: 2, rateLimit, paused: true });
+      expect(await reconcile({ definitions, prune: true })).to.include('queue mails attempts: 2 -> 8');
+      const shorter = { topics: [{ name: 'mails-dead', configs: { 'retention.ms': '1d' } }], queues: [] };
+      expect(await reconcile({ definitions: shorter, prune: true })).to.include('allowDataLoss');
+      const { options } = await admin.queues.describe('mails');
+      expect(options).to.deep.include({ attempts: 8, rateLimit, paused: true });
+      await admin.queues.delete('mails');
+    });
+
     it('shortens the retention of a topic only with consent, and applies the rest', async () => {
       await admin.topics.create({ name: 'ledger', replicationFactor: 1, configs: { 'retention.ms': '-1' } });
       const definitions = {

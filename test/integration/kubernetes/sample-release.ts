@@ -21,7 +21,7 @@ export const SAMPLE_RELEASE: Release = {
   requireHealthy: true,
   rebalance: true,
   throttle: '50MiB',
-  definitions: { topics: [], acls: [], quotas: [] },
+  definitions: { topics: [], queues: [], acls: [], quotas: [] },
   prune: false,
   allowDataLoss: [],
 };

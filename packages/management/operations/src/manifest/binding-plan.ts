@@ -9,6 +9,7 @@ import {
 import { bindingsIn, formatBinding, formatBindingTarget, type BindingSet } from '../groups/group-bindings.ts';
 import type { ManifestChange } from './manifest-change.ts';
 import type { Manifest, TopicManifest } from './manifest.ts';
+import { queueNamesIn } from './queue-plan.ts';
 
 /** A listed group gets exactly the listed bindings to the topic. All additions come first, so that no record is unroutable in between. */
 export function bindingChanges(
@@ -65,24 +66,26 @@ const retentionOf = (topic: TopicManifest | undefined): string | undefined =>
   topic?.configs?.[RETENTION_GROUPS_CONFIG];
 
 /**
- * The topics of `wanted`, with `share.retention.groups` as `Queue.bind` leaves it: a topic keeps the unfinished jobs of a queue that the file binds
- * to it, and does not stop that for a bound group only because the file lacks the setting.
+ * The topics of `wanted`, with the groups that the brokers add to `share.retention.groups` when they are bound. Otherwise the exact `configs`
+ * of a topic would remove them again.
  */
 export function withQueueRetention(current: Manifest, wanted: Manifest): readonly TopicManifest[] {
   const byName = ({ topics }: Manifest) => new Map(topics.map((topic) => [topic.name, topic]));
   const [now, then] = [byName(current), byName(wanted)];
   const retains = (topic: TopicManifest | undefined, group: string): boolean =>
     hasRetentionGroup(retentionOf(topic), group);
+  const queues = queueNamesIn(current, wanted);
   const bound = new Set(current.bindings?.map(formatBindingTarget));
   const retained = [
     ...(current.bindings ?? []).filter(({ group, topic }) => retains(now.get(topic), group)),
     ...(wanted.bindings ?? [])
       .filter((set) => !bound.has(formatBindingTarget(set)))
-      .filter(({ group }) => retains(then.get(group), group) || retains(now.get(group), group)),
+      .filter(({ group }) => queues.has(group)),
   ];
   for (const { group, topic: name } of retained) {
-    const configs = then.get(name)?.configs ?? now.get(name)?.configs;
-    const value = configs?.[RETENTION_GROUPS_CONFIG];
+    const configs = then.get(name)?.configs;
+    if (configs === undefined) continue;
+    const value = configs[RETENTION_GROUPS_CONFIG];
     if (!lacksRetentionGroup(value, group)) continue;
     // In the current order, because another one would show as a change.
     const groups = new Set([...retentionGroupsOf(value), group]);

@@ -1,11 +1,13 @@
 // Reads a cluster as a manifest, to export it or to compare it with a file.
 import type { Admin } from '@tidemark/client/admin';
-import { isInternalTopic, TidemarkError } from '@tidemark/core';
+import { isInternalTopic, parseQueueTopicName, TidemarkError } from '@tidemark/core';
 import { listBindings } from '../groups/group-bindings.ts';
 import { replicationFactorOf } from '../moves/reassignment-plan.ts';
 import { OperationError } from '../operation-error.ts';
+import { pickOptions } from '../queues/queue-options.ts';
 import { withoutTemporarySettings } from './config-plan.ts';
 import { formatCronTarget, toCronEntry, type CronEntry } from './cron-entry.ts';
+import { refusedChanges } from './manifest-apply.ts';
 import type { ManifestChange } from './manifest-change.ts';
 import { planManifest, topicsNamedBy } from './manifest-plan.ts';
 import {
@@ -13,9 +15,17 @@ import {
   type GroupManifest,
   type Manifest,
   type NamespaceManifest,
+  type QueueManifest,
   type TopicManifest,
 } from './manifest.ts';
 import { withNamespaceDefaults, withoutGroupDefaults } from './namespace-defaults.ts';
+import {
+  afterQueueChanges,
+  queueNamesIn,
+  topicsOfQueue,
+  withoutQueueParts,
+  withQueueSettings,
+} from './queue-plan.ts';
 
 const byName = (one: { readonly name: string }, other: { readonly name: string }): number =>
   one.name < other.name ? -1 : 1;
@@ -51,6 +61,15 @@ async function topicsOf(
     partitions: partitions.length,
     replicas: replicationFactorOf(partitions),
     configs: settings[index]!.configs,
+  }));
+}
+
+async function queuesOf(admin: Admin): Promise<readonly QueueManifest[]> {
+  return (await admin.queues.list()).map(({ name, partitions, replicationFactor: replicas, options }) => ({
+    name,
+    partitions,
+    replicas,
+    ...pickOptions(options),
   }));
 }
 
@@ -94,7 +113,7 @@ const exported = <T extends GroupManifest>(each: T): T => ({
 });
 
 /**
- * Without names, all topics except internal ones, and everything else. With names, these topics with their bindings, their cron entries and
+ * Without names, all topics except internal ones, and everything else. With names, these topics and queues with their bindings, their cron entries and
  * the settings of their groups. A section that the user may not read is left out as a whole,
  * so that the file does not manage it.
  */
@@ -104,7 +123,11 @@ export async function clusterManifest(
   onOmitted: (section: string, error: TidemarkError) => void,
 ): Promise<Manifest> {
   const isWhole = names.length === 0;
-  const topics = (await topicsOf(admin, isWhole ? undefined : new Set(names))).map(exported);
+  const allQueues = await queuesOf(admin);
+  const owners = new Set(names.map((name) => parseQueueTopicName(name).queue));
+  const queues = allQueues.filter(({ name }) => isWhole || owners.has(name));
+  const chosen = new Set([...names, ...queues.flatMap(({ name }) => topicsOfQueue(name))]);
+  const topics = (await topicsOf(admin, isWhole ? undefined : chosen)).map(exported);
   const missing = names.find((name) => !topics.some((topic) => topic.name === name));
   if (missing !== undefined) {
     throw new OperationError({ type: 'unknown-topic' }, `topic ${missing} does not exist`);
@@ -116,20 +139,31 @@ export async function clusterManifest(
       onOmitted(section, error);
     };
   const cron = await cronOf(admin, topics).catch(omit('cron'));
-  const bindings = (await listBindings(admin)).filter(({ topic }) => isWhole || names.includes(topic));
-  const related = new Set([...names, ...bindings.map(({ group }) => group)]);
+  const bindings = (await listBindings(admin)).filter(({ topic }) => isWhole || chosen.has(topic));
+  const related = new Set([...chosen, ...bindings.map(({ group }) => group)]);
+  // A bound queue is exported without its topics, so that it is a queue again where the file is applied.
+  const exportedQueues = allQueues.filter(({ name }) => isWhole || related.has(name));
   const configured = await admin.configs.listGroups().catch(omit('groups'));
-  const groupIds = configured?.filter((name) => isWhole || related.has(name));
+  const groupIds =
+    configured &&
+    [...new Set([...configured, ...queueNamesIn({ queues: exportedQueues })])]
+      .filter((name) => isWhole || related.has(name))
+      .sort();
   const { security } = admin;
   const scope = admin.namespaces.current;
   const isCluster = isWhole && scope === undefined;
   const namespaces = await namespacesOf(admin).catch(isCluster ? omit('namespaces') : ignoreUnreadable);
   const groups =
-    groupIds && withoutGroupDefaults(await settingsOf(admin, 'group', groupIds), namespaces, scope);
+    groupIds &&
+    withoutGroupDefaults(
+      await settingsOf(admin, 'group', groupIds),
+      namespaces,
+      scope,
+      queueNamesIn({ queues: allQueues }),
+    );
   return {
     ...(isCluster && namespaces && { namespaces }),
-    topics,
-    ...(groups && { groups: groups.map(exported) }),
+    ...withoutQueueParts(exportedQueues, topics, groups?.map(exported)),
     bindings,
     ...(cron && { cron }),
     ...(isCluster && {
@@ -157,10 +191,10 @@ export async function manifestChanges(
     );
   }
   const named = topicsNamedBy(wanted);
-  // The topic with the name of a group shows whether that is a queue.
+  const queues = await queuesOf(admin);
   const topics = await topicsOf(
     admin,
-    new Set([...named, ...(wanted.bindings ?? []).map(({ group }) => group)]),
+    new Set([...named, ...[...queueNamesIn(wanted)].flatMap(topicsOfQueue)]),
   );
   // Reading cron entries needs leaders and the permission to read records.
   const scheduled = new Set(wanted.cron?.map(({ topic }) => topic));
@@ -170,8 +204,9 @@ export async function manifestChanges(
   const groups = await settingsOf(admin, 'group', wanted.groups?.map(({ name }) => name) ?? []);
   const current: Manifest = {
     namespaces: namespaces ?? [],
+    queues,
     topics,
-    groups: withoutGroupDefaults(groups, namespaces, scope),
+    groups: withoutGroupDefaults(groups, namespaces, scope, queueNamesIn({ queues }, wanted)),
     bindings: (await listBindings(admin)).filter(({ topic }) => named.has(topic)),
     ...(wanted.cron && {
       cron: await cronOf(
@@ -182,11 +217,18 @@ export async function manifestChanges(
     ...(wanted.acls === undefined ? {} : { acls: await security.describeAcls() }),
     ...(wanted.quotas === undefined ? {} : { quotas: await security.describeQuotas() }),
   };
-  const { changes, conflicts } = planManifest(current, withNamespaceDefaults(current, wanted, scope), prune);
+  const withQueues = afterQueueChanges(current, wanted);
+  const complete = withNamespaceDefaults(
+    { ...current, topics: withQueues.topics },
+    withQueueSettings(current, wanted),
+    scope,
+  );
+  const { changes, conflicts } = planManifest(current, complete, prune);
   // Other commands need not load the rules of the brokers.
   const { validatePlan } = await import('./plan-validation.ts');
-  const existingTopics = (await admin.topics.list()).map(({ name }) => name);
+  const existingTopics = [...(await admin.topics.list()), ...withQueues.topics].map(({ name }) => name);
   const problems = [...conflicts, ...validatePlan(wanted, changes, existingTopics, Date.now())];
+  if (problems.length === 0) problems.push(...(await refusedChanges(admin, changes)));
   if (problems.length > 0) {
     throw new OperationError({ type: 'manifest-conflict' }, `nothing was changed: ${problems.join('; ')}`);
   }

@@ -1,5 +1,6 @@
 // Carries out a plan.
 import type { Admin } from '@tidemark/client/admin';
+import { deadLetterTopicName, TidemarkError } from '@tidemark/core';
 import { toRecurringRecord } from './cron-entry.ts';
 import type { ManifestAction, ManifestChange } from './manifest-change.ts';
 
@@ -17,6 +18,33 @@ export async function applyChanges(
   }
 }
 
+/** Asks the brokers about the changes of queues and partition counts, which do not depend on earlier changes. Returns one line for each refusal. */
+export async function refusedChanges(
+  admin: Admin,
+  changes: readonly ManifestChange[],
+): Promise<readonly string[]> {
+  const only = { validateOnly: true };
+  const refusals: string[] = [];
+  const newTopics = new Set<string>();
+  for (const action of new Set(changes.map((change) => change.action))) {
+    try {
+      if (action.type === 'createQueue') {
+        newTopics.add(deadLetterTopicName(action.name));
+        await admin.queues.create(action.name, action.options, only);
+      } else if (action.type === 'alterQueue') await admin.queues.alter(action.name, action.options, only);
+      else if (action.type === 'addPartitions' && !newTopics.has(action.name))
+        await admin.topics.createPartitions(action, only);
+    } catch (error) {
+      if (!(error instanceof TidemarkError && /^(INVALID_|POLICY_)/.test(error.error) && 'name' in action))
+        throw error;
+      refusals.push(
+        `${action.type === 'addPartitions' ? 'topic' : 'queue'} ${action.name}: ${error.message}`,
+      );
+    }
+  }
+  return refusals;
+}
+
 async function applyAction(admin: Admin, action: ManifestAction): Promise<void> {
   const { security } = admin;
   switch (action.type) {
@@ -24,6 +52,10 @@ async function applyAction(admin: Admin, action: ManifestAction): Promise<void> 
       return admin.namespaces.create(action.name, action.options);
     case 'alterNamespace':
       return admin.namespaces.alter(action.name, action.changes);
+    case 'createQueue':
+      return admin.queues.create(action.name, action.options);
+    case 'alterQueue':
+      return admin.queues.alter(action.name, action.options);
     case 'createTopic':
       await admin.topics.create(action.topic);
       return;

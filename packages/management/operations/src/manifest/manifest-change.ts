@@ -5,6 +5,7 @@ import type {
   ConfigAlteration,
   NamespaceChanges,
   NewNamespace,
+  NewQueueOptions,
   NewTopicSpec,
   QuotaDescription,
 } from '@tidemark/client/admin';
@@ -22,6 +23,7 @@ export interface ManifestChange {
 export type ManifestAction =
   | { readonly type: 'createNamespace'; readonly name: string; readonly options: NewNamespace }
   | { readonly type: 'alterNamespace'; readonly name: string; readonly changes: NamespaceChanges }
+  | { readonly type: 'createQueue' | 'alterQueue'; readonly name: string; readonly options: NewQueueOptions }
   | { readonly type: 'createTopic'; readonly topic: NewTopicSpec }
   | { readonly type: 'addPartitions'; readonly name: string; readonly totalCount: number }
   | { readonly type: 'alterConfigs'; readonly alteration: ConfigAlteration }

@@ -10,6 +10,7 @@ import { cronChanges } from './cron-plan.ts';
 import type { ManifestChange } from './manifest-change.ts';
 import { formatQuotaTarget, type Manifest, type TopicManifest } from './manifest.ts';
 import { namespaceChanges } from './namespace-plan.ts';
+import { afterQueueChanges, queueChanges } from './queue-plan.ts';
 
 export interface ManifestPlan {
   readonly changes: readonly ManifestChange[];
@@ -18,15 +19,24 @@ export interface ManifestPlan {
 }
 
 /** The topics that a manifest lists or refers to. */
-export const topicsNamedBy = ({ topics, bindings = [], cron = [] }: Manifest): ReadonlySet<string> =>
-  new Set([...topics.map(({ name }) => name), ...[...bindings, ...cron].map(({ topic }) => topic)]);
+export const topicsNamedBy = ({
+  topics,
+  queues = [],
+  bindings = [],
+  cron = [],
+}: Manifest): ReadonlySet<string> =>
+  new Set([
+    ...[...queues, ...topics].map(({ name }) => name),
+    ...[...bindings, ...cron].map(({ topic }) => topic),
+  ]);
 
 /**
- * `current` must contain the existing topics and groups that `wanted` names. With `prune`, its bindings, cron entries, ACLs and quotas that are not
- * in the file are removed. Topics precede the settings that name them. Bindings precede the settings that reject unroutable
+ * `current` must contain the existing queues, and the topics and groups that `wanted` names. With `prune`, its bindings, cron entries, ACLs and quotas that are not
+ * in the file are removed. Queues and topics precede the settings that name them. Bindings precede the settings that reject unroutable
  * records, and the cron entries whose records they route.
  */
-export function planManifest(current: Manifest, wanted: Manifest, prune: boolean): ManifestPlan {
+export function planManifest(before: Manifest, wanted: Manifest, prune: boolean): ManifestPlan {
+  const current = afterQueueChanges(before, wanted);
   const conflicts = missingTargets(current, wanted);
   const topics = new Map(current.topics.map((topic) => [topic.name, topic]));
   const groups = new Map(current.groups?.map(({ name, configs }) => [name, configs]));
@@ -34,6 +44,7 @@ export function planManifest(current: Manifest, wanted: Manifest, prune: boolean
   const namespaces = new Map(current.namespaces?.map((namespace) => [namespace.name, namespace]));
   const changes = [
     ...(wanted.namespaces ?? []).flatMap((each) => namespaceChanges(namespaces.get(each.name), each, prune)),
+    ...queueChanges(before, wanted, conflicts),
     ...inCreationOrder(wantedTopics.filter(({ name }) => !topics.has(name))).map(creation),
     ...(wanted.bindings === undefined ? [] : bindingChanges(current.bindings ?? [], wanted.bindings, prune)),
     ...wantedTopics.flatMap((topic) => {

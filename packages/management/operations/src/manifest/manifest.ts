@@ -1,9 +1,10 @@
-// The manifest, a YAML document with namespaces, topics, group settings, bindings, cron entries, ACLs and quotas. The whole document is
+// The manifest, a YAML document with namespaces, queues, topics, group settings, bindings, cron entries, ACLs and quotas. The whole document is
 // validated before anything is changed. Unknown fields are errors, because a misspelled one would otherwise be ignored.
 import type { AclEntry, NamespaceLimits, QuotaDescription } from '@tidemark/client/admin';
 import { formatSetting, groupConfigs, parseConfigValue, specOf, topicConfigs } from '@tidemark/config';
 import { formatBindingTarget, type BindingSet } from '../groups/group-bindings.ts';
 import { invalidInputError } from '../operation-error.ts';
+import { parseQueueOptions, queueOptionNames, type QueueOptions } from '../queues/queue-options.ts';
 import { checkAcl } from './acl-entry.ts';
 import { formatCronTarget, parseCronEntry, type CronEntry } from './cron-entry.ts';
 import { fieldsOf, flagOf, listOf, sectionOf, textOf, type Fields } from './manifest-fields.ts';
@@ -15,6 +16,14 @@ export interface TopicManifest {
   readonly replicas?: number;
   /** All settings that differ from the cluster's. If absent, the settings of an existing topic are not changed. */
   readonly configs?: Readonly<Record<string, string>>;
+}
+
+/** Absent options are not changed. */
+export interface QueueManifest extends QueueOptions {
+  readonly name: string;
+  /** These two cannot change. If absent, a new queue gets the cluster's default. */
+  readonly partitions?: number;
+  readonly replicas?: number;
 }
 
 export interface GroupManifest {
@@ -38,6 +47,7 @@ export interface NamespaceManifest {
 
 export interface Manifest {
   readonly namespaces?: readonly NamespaceManifest[];
+  readonly queues?: readonly QueueManifest[];
   readonly topics: readonly TopicManifest[];
   readonly groups?: readonly GroupManifest[];
   /** If absent, this file does not manage bindings. */
@@ -87,6 +97,7 @@ export async function parseManifest(text: string, source: string): Promise<Manif
   }
   const root = fieldsOf(value, source, [
     'namespaces',
+    'queues',
     'topics',
     'groups',
     'bindings',
@@ -96,6 +107,7 @@ export async function parseManifest(text: string, source: string): Promise<Manif
   ]);
   return {
     ...sectionOf(root, 'namespaces', namespaceOf, ({ name }) => name),
+    ...sectionOf(root, 'queues', queueOf, ({ name }) => name),
     topics: [],
     ...sectionOf(root, 'topics', topicOf, ({ name }) => name),
     ...sectionOf(root, 'groups', groupOf, ({ name }) => name),
@@ -164,6 +176,17 @@ function bindingSetOf(value: unknown, index: number): BindingSet {
     keys: texts('keys'),
     selectors: texts('selectors'),
     fanout: flagOf(fanout, `${where}.fanout`),
+  };
+}
+
+function queueOf(value: unknown, index: number): QueueManifest {
+  const where = `queues[${index}]`;
+  const fields = fieldsOf(value, where, ['name', 'partitions', 'replicas', ...queueOptionNames]);
+  return {
+    name: textOf(fields['name'], `${where}.name`),
+    ...countOf(fields, 'partitions', where),
+    ...countOf(fields, 'replicas', where),
+    ...parseQueueOptions(fields, `${where}.`),
   };
 }
 

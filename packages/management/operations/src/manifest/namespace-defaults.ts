@@ -1,7 +1,8 @@
 // Brokers report the defaults of a namespace as settings of its topics and groups. A file need not repeat them, so they are no differences.
-import { inheritedTopicDefaults } from '@tidemark/config';
+import { fixedGroupSettings, inheritedTopicDefaults, QUEUE_DEFAULTS } from '@tidemark/config';
 import { namespacePart } from '@tidemark/core';
 import type { GroupManifest, Manifest, NamespaceManifest } from './manifest.ts';
+import { queueNamesIn } from './queue-plan.ts';
 
 type Configs = Readonly<Record<string, string>>;
 type NamespaceLookup = (name: string) => NamespaceManifest | undefined;
@@ -21,16 +22,24 @@ function lookupIn(
   return (name) => byName.get(scope ?? namespacePart(name));
 }
 
+/** What a group has without any setting of its own. */
+function groupDefaultsOf(name: string, namespaceOf: NamespaceLookup, queues: ReadonlySet<string>): Configs {
+  const defaults = namespaceOf(name)?.groupDefaults ?? {};
+  if (!queues.has(name)) return defaults;
+  return Object.fromEntries([...QUEUE_DEFAULTS, ...Object.entries(defaults), ...fixedGroupSettings(name)]);
+}
+
 /** The groups without the settings that they inherit. */
 export function withoutGroupDefaults(
   groups: readonly GroupManifest[],
   namespaces: readonly NamespaceManifest[] | undefined,
   scope: string | undefined,
+  queues: ReadonlySet<string>,
 ): readonly GroupManifest[] {
   const namespaceOf = lookupIn(namespaces, scope);
   return groups.map(({ name, configs }) => ({
     name,
-    configs: filtered(configs, (key, value) => value !== namespaceOf(name)?.groupDefaults?.[key]),
+    configs: filtered(configs, (key, value) => value !== groupDefaultsOf(name, namespaceOf, queues)[key]),
   }));
 }
 
@@ -44,6 +53,7 @@ export function withNamespaceDefaults(
   scope: string | undefined,
 ): Manifest {
   const namespaceOf = lookupIn([...(current.namespaces ?? []), ...(wanted.namespaces ?? [])], scope);
+  const queues = queueNamesIn(current, wanted);
   const topics = new Map(current.topics.map(({ name, configs }) => [name, configs]));
   const groups = new Map(current.groups?.map(({ name, configs }) => [name, configs]));
   return {
@@ -58,7 +68,7 @@ export function withNamespaceDefaults(
     }),
     groups: (wanted.groups ?? []).map(({ name, configs }) => {
       const isNeeded = (key: string, value: string): boolean =>
-        groups.get(name)?.[key] !== undefined || value !== namespaceOf(name)?.groupDefaults?.[key];
+        groups.get(name)?.[key] !== undefined || value !== groupDefaultsOf(name, namespaceOf, queues)[key];
       return { name, ...(configs && { configs: filtered(configs, isNeeded) }) };
     }),
   };

@@ -5,7 +5,7 @@ import { describeLatestTopics } from '../partitions/partition-selection.ts';
 import { planSettingChange } from '../settings/settings.ts';
 import { manifestChanges } from './cluster-manifest.ts';
 import type { ManifestAction, ManifestChange } from './manifest-change.ts';
-import type { Manifest } from './manifest.ts';
+import type { Manifest, TopicManifest } from './manifest.ts';
 
 /**
  * Like `manifestChanges`, but the number of partitions is a minimum. A topic that is not in `allowDataLoss` keeps all of its settings if one of
@@ -19,15 +19,17 @@ export async function unattendedChanges(
   const counts = new Map(
     (await describeLatestTopics(admin)).map(({ name, partitions }) => [name, partitions.length]),
   );
-  const topics = wanted.topics.map((topic) =>
-    topic.partitions === undefined
-      ? topic
-      : { ...topic, partitions: Math.max(topic.partitions, counts.get(topic.name) ?? 0) },
-  );
-  const changes = await manifestChanges(admin, { ...wanted, topics }, { prune });
+  const atLeast = <T extends TopicManifest>(each: T): T =>
+    each.partitions === undefined
+      ? each
+      : { ...each, partitions: Math.max(each.partitions, counts.get(each.name) ?? 0) };
+  const [topics, queues] = [wanted.topics.map(atLeast), (wanted.queues ?? []).map(atLeast)];
+  const changes = await manifestChanges(admin, { ...wanted, topics, queues }, { prune });
+  // The topics of a new queue get their settings after they are created, and have no records to lose.
+  const allowed = [...allowDataLoss, ...topics.map(({ name }) => name).filter((name) => !counts.has(name))];
   const risks = new Map<ManifestAction, readonly string[]>();
   for (const { action } of changes) {
-    if (!risks.has(action)) risks.set(action, await risksOf(admin, action, allowDataLoss));
+    if (!risks.has(action)) risks.set(action, await risksOf(admin, action, allowed));
   }
   return {
     changes: changes.filter(({ action }) => risks.get(action)!.length === 0),

@@ -1,0 +1,217 @@
+// Plans the queues of a manifest. A plan never deletes one. The sections `topics` and `groups` can give the parts of a queue further settings.
+import { isDeepStrictEqual } from 'node:util';
+import {
+  fixedGroupSettings,
+  queueOptionName,
+  queueTopicSettings,
+  RETENTION_GROUPS_CONFIG,
+  retentionGroupsOf,
+} from '@tidemark/config';
+import { deadLetterTopicName, parseQueueTopicName, replyTopicName } from '@tidemark/core';
+import {
+  formatQueueOption,
+  namedOptions,
+  optionStoredAs,
+  pickOptions,
+  type QueueOptionName,
+} from '../queues/queue-options.ts';
+import type { ManifestChange } from './manifest-change.ts';
+import type { GroupManifest, Manifest, QueueManifest, TopicManifest } from './manifest.ts';
+
+type Configs = Readonly<Record<string, string>>;
+
+const BACKOFF_MAX_CONFIG = 'share.retry.backoff.max.ms';
+/** The option `backoff` resets these settings, but cannot express them. */
+const BACKOFF_DETAILS = [BACKOFF_MAX_CONFIG, 'share.retry.backoff.multiplier'];
+const HOUR_MS = 3_600_000;
+
+const byName = <T extends { readonly name: string }>(entries: readonly T[] = []): Map<string, T> =>
+  new Map(entries.map((each) => [each.name, each]));
+
+const filtered = (configs: Configs | undefined, isKept: (name: string, value: string) => boolean): Configs =>
+  Object.fromEntries(Object.entries(configs ?? {}).filter(([name, value]) => isKept(name, value)));
+
+const optionOf = (setting: string): QueueOptionName | undefined => optionStoredAs(queueOptionName(setting));
+
+export const queueNamesIn = (...manifests: readonly Pick<Manifest, 'queues'>[]): ReadonlySet<string> =>
+  new Set(manifests.flatMap(({ queues = [] }) => queues.map(({ name }) => name)));
+
+export const topicsOfQueue = (name: string): readonly string[] => [
+  name,
+  deadLetterTopicName(name),
+  replyTopicName(name),
+];
+
+/** The settings that a topic has because it belongs to one of the queues. */
+function settingsFromQueue(topic: string, queues: ReadonlySet<string>): Configs {
+  const { queue, role } = parseQueueTopicName(topic);
+  return queues.has(queue) ? Object.fromEntries(queueTopicSettings(queue, role)) : {};
+}
+
+/** `wanted` with the settings that a queue gives its topics, so that a file need not repeat them. */
+export function withQueueSettings(current: Manifest, wanted: Manifest): Manifest {
+  const queues = queueNamesIn(current, wanted);
+  const topics = wanted.topics.map((topic) =>
+    topic.configs
+      ? { ...topic, configs: { ...settingsFromQueue(topic.name, queues), ...topic.configs } }
+      : topic,
+  );
+  return { ...wanted, topics };
+}
+
+/** The changes of queues, which precede all others except those of namespaces. Adds to `conflicts`. */
+export function queueChanges(current: Manifest, wanted: Manifest, conflicts: string[]): ManifestChange[] {
+  const [queues, existing, listed] = [byName(current.queues), byName(current.topics), byName(wanted.topics)];
+  const all = queueNamesIn(current, wanted);
+  const given = byName(wanted.queues);
+  for (const group of wanted.groups ?? [])
+    if (all.has(group.name)) conflicts.push(...groupConflicts(group, given.get(group.name)));
+  return (wanted.queues ?? []).flatMap((queue) => {
+    const { name } = queue;
+    const now = queues.get(name);
+    const layout = { ...listed.get(name), ...queue };
+    const { partitions, replicas } = existing.get(name) ?? layout;
+    // The entry of its topic can add partitions to an existing queue, if the brokers allow that.
+    for (const asked of now === undefined ? [queue, listed.get(name)] : [queue]) {
+      if ((asked?.partitions ?? partitions) !== partitions)
+        conflicts.push(
+          `queue ${name} has ${partitions!} partitions, not ${asked!.partitions!}: another number would break the order of jobs with the same key, so correct the file or use a new queue`,
+        );
+    }
+    if ((queue.replicas ?? replicas) !== replicas)
+      conflicts.push(
+        `queue ${name} has ${replicas!} replicas, not ${queue.replicas!}: change them with \`tidemark reassign\`, which moves data`,
+      );
+    return now === undefined ? [creation(layout)] : alterations(now, queue);
+  });
+}
+
+function groupConflicts({ name, configs = {} }: GroupManifest, queue: QueueManifest | undefined): string[] {
+  const fixed = fixedGroupSettings(name);
+  return Object.entries(configs).flatMap(([setting, value]) => {
+    if ((fixed.get(setting) ?? value) !== value)
+      return [`${setting} of the queue ${name} is always ${fixed.get(setting)!}`];
+    const option = optionOf(setting);
+    if (option === undefined || queue?.[option] === undefined || BACKOFF_DETAILS.includes(setting)) return [];
+    return [`queue ${name} has ${option}, so remove ${setting} from its group`];
+  });
+}
+
+function creation(queue: QueueManifest): ManifestChange {
+  const { name, partitions, replicas } = queue;
+  const details = [
+    ...(partitions === undefined ? [] : [`partitions=${partitions}`]),
+    ...(replicas === undefined ? [] : [`replicas=${replicas}`]),
+    ...namedOptions(queue).map((option) => `${option}=${formatQueueOption(option, queue)}`),
+  ];
+  const options = { ...pickOptions(queue), partitions, replicationFactor: replicas };
+  return {
+    kind: 'add',
+    text: ['queue', name, ...details].join(' '),
+    action: { type: 'createQueue', name, options },
+  };
+}
+
+const changedOptions = (now: QueueManifest | undefined, wanted: QueueManifest): readonly QueueOptionName[] =>
+  namedOptions(wanted).filter((option) => !isDeepStrictEqual(now?.[option], wanted[option]));
+
+function alterations(now: QueueManifest, wanted: QueueManifest): ManifestChange[] {
+  const { name } = wanted;
+  const changed = changedOptions(now, wanted);
+  const action = { type: 'alterQueue', name, options: pickOptions(wanted, changed) } as const;
+  return changed.map((option) => ({
+    kind: 'change',
+    text: `queue ${name} ${option}: ${formatQueueOption(option, now)} -> ${formatQueueOption(option, wanted)}`,
+    action,
+  }));
+}
+
+/** `current` as the rest of a plan finds it after `queueChanges`. The groups of queues have only those options that the file lists as settings. */
+export function afterQueueChanges(current: Manifest, wanted: Manifest): Manifest {
+  const [queues, topics, listed] = [byName(current.queues), byName(current.topics), byName(wanted.topics)];
+  const all = queueNamesIn(current, wanted);
+  for (const queue of (wanted.queues ?? []).filter(({ name }) => !queues.has(name))) {
+    const [jobs, dead] = [queue.name, deadLetterTopicName(queue.name)];
+    const { partitions, replicas } = { ...listed.get(jobs), ...queue };
+    if (!topics.has(jobs))
+      topics.set(jobs, {
+        name: jobs,
+        ...(partitions && { partitions }),
+        ...(replicas && { replicas }),
+      });
+    if (!topics.has(dead))
+      topics.set(dead, { ...topics.get(jobs), ...listed.get(dead), name: dead, partitions: 1, configs: {} });
+    for (const topic of topicsOfQueue(jobs).flatMap((name) => topics.get(name) ?? [])) {
+      const groups = new Set([...retentionGroupsOf(topic.configs?.[RETENTION_GROUPS_CONFIG]), jobs]);
+      const retention = topic.name === jobs && { [RETENTION_GROUPS_CONFIG]: [...groups].join() };
+      topics.set(topic.name, {
+        ...topic,
+        configs: { ...topic.configs, ...settingsFromQueue(topic.name, all), ...retention },
+      });
+    }
+  }
+  const [given, listedGroups] = [byName(wanted.queues), byName(wanted.groups)];
+  const groups = (current.groups ?? []).map((group) => {
+    const { name, configs } = group;
+    if (!all.has(name)) return group;
+    const reset = changedOptions(queues.get(name), given.get(name) ?? { name });
+    const isManaged = (setting: string): boolean => {
+      const option = optionOf(setting);
+      return (
+        option === undefined ||
+        (listedGroups.get(name)?.configs?.[setting] !== undefined && !reset.includes(option))
+      );
+    };
+    return { name, configs: filtered(configs, isManaged) };
+  });
+  return { ...current, topics: [...topics.values()], groups };
+}
+
+/**
+ * For an export: each fact about a queue appears once. A queue keeps the options that were set for it, or all if `groups` could not be read. Its
+ * topics and its group remain only if they have something of their own.
+ */
+export function withoutQueueParts(
+  queues: readonly QueueManifest[],
+  topics: readonly TopicManifest[],
+  groups: readonly GroupManifest[] | undefined,
+): Pick<Manifest, 'groups' | 'queues' | 'topics'> {
+  const [known, names, settings] = [byName(queues), queueNamesIn({ queues }), byName(groups)];
+  const ownOptions = (queue: QueueManifest): QueueManifest => {
+    const set = new Set(Object.keys(settings.get(queue.name)?.configs ?? {}).map(optionOf));
+    const inherited = new Set<string>(
+      namedOptions(queue).filter((option) => groups !== undefined && !set.has(option)),
+    );
+    return {
+      name: queue.name,
+      ...Object.fromEntries(Object.entries(queue).filter(([key]) => !inherited.has(key))),
+    };
+  };
+  const ownTopic = (topic: TopicManifest): readonly TopicManifest[] => {
+    const { name, partitions = 1 } = topic;
+    const { queue, role } = parseQueueTopicName(name);
+    if (!names.has(queue)) return [topic];
+    const implied = settingsFromQueue(name, names);
+    const configs = filtered(topic.configs, (setting, value) => implied[setting] !== value);
+    if (role === 'dead-letters' && partitions > 1) return [{ name, partitions, configs }];
+    if (Object.keys(configs).length === 0) return [];
+    // The first request creates the topic for replies, so it may have to be created from this entry.
+    return [role === 'replies' ? { ...topic, configs } : { name, configs }];
+  };
+  const ownGroup = (group: GroupManifest): readonly GroupManifest[] => {
+    const queue = known.get(group.name);
+    if (queue === undefined) return [group];
+    const impliedMax = typeof queue.backoff === 'number' ? `${Math.max(queue.backoff, HOUR_MS)}` : undefined;
+    const configs = filtered(group.configs, (setting, value) =>
+      setting === BACKOFF_MAX_CONFIG
+        ? value !== impliedMax
+        : optionOf(setting) === undefined || BACKOFF_DETAILS.includes(setting),
+    );
+    return Object.keys(configs).length === 0 ? [] : [{ name: group.name, configs }];
+  };
+  return {
+    ...(queues.length > 0 && { queues: queues.map(ownOptions) }),
+    topics: topics.flatMap(ownTopic),
+    ...(groups && { groups: groups.flatMap(ownGroup) }),
+  };
+}

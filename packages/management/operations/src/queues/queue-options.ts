@@ -1,0 +1,125 @@
+// The options of a queue as operators write and read them, in a manifest and on the command line. The brokers check their ranges.
+import type { QueueDescription } from '@tidemark/client/admin';
+import { overflowPolicies, parseQuantity, type QueueOptionValues } from '@tidemark/config';
+import { fieldsOf, type Fields } from '../manifest/manifest-fields.ts';
+import { invalidInputError } from '../operation-error.ts';
+
+/** Without `paused`, which belongs to a running operation. */
+type Values = Omit<QueueDescription['options'], 'paused'>;
+export type QueueOptionName = keyof Values;
+/** In the form in which the brokers describe them, so that equal values are deeply equal. */
+export type QueueOptions = Partial<Values>;
+
+interface Option<Value> {
+  /** What `queueOptionName` returns for its group settings. */
+  readonly storedAs: keyof QueueOptionValues;
+  parse(value: unknown, where: string): Value;
+  format(value: Value): string;
+}
+
+const EXAMPLES = {
+  count: 'a whole number of at least 1',
+  ms: 'a duration such as 10s',
+  bytes: 'a size such as 64MiB',
+};
+
+function numberOf(unit: keyof typeof EXAMPLES, value: unknown, where: string): number {
+  const text = typeof value === 'string' || typeof value === 'number' ? `${value}`.trim() : '';
+  const parsed = /^\d+$/.test(text) ? Number(text) : unit === 'count' ? undefined : parseQuantity(text, unit);
+  if (parsed !== undefined && Number.isSafeInteger(parsed) && (parsed > 0 || unit === 'ms')) return parsed;
+  throw invalidInputError(
+    `${where} is ${value === undefined ? 'missing' : JSON.stringify(value)}, but must be ${EXAMPLES[unit]}`,
+  );
+}
+
+const UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['m', 60_000],
+  ['s', 1_000],
+] as const;
+
+/** Exact, so that it can be used as input. */
+function formatDuration(ms: number): string {
+  const [unit, size] = UNITS.find(([, each]) => ms >= each && ms % each === 0) ?? ['ms', 1];
+  return `${ms / size}${unit}`;
+}
+
+function parseMaxBacklog(value: unknown, where: string): Values['maxBacklog'] {
+  if (value === null) return null;
+  const { jobs, bytes, overflow: given = 'reject' } = fieldsOf(value, where, ['jobs', 'bytes', 'overflow']);
+  const overflow = overflowPolicies.find((each) => each === given);
+  if (overflow === undefined)
+    throw invalidInputError(`${where}.overflow must be ${overflowPolicies.join(' or ')}`);
+  if (jobs === undefined && bytes === undefined)
+    throw invalidInputError(`${where} needs a number of jobs or bytes`);
+  return {
+    ...(jobs !== undefined && { jobs: numberOf('count', jobs, `${where}.jobs`) }),
+    ...(bytes !== undefined && { bytes: numberOf('bytes', bytes, `${where}.bytes`) }),
+    overflow,
+  };
+}
+
+const options: { readonly [Name in QueueOptionName]: Option<Values[Name]> } = {
+  attempts: {
+    storedAs: 'attempts',
+    parse: (value, where) => numberOf('count', value, where),
+    format: String,
+  },
+  backoff: {
+    storedAs: 'backoff',
+    parse: (value, where) =>
+      Array.isArray(value) ? value.map((each) => numberOf('ms', each, where)) : numberOf('ms', value, where),
+    format: (value) =>
+      typeof value === 'number' ? formatDuration(value) : `[${value.map(formatDuration).join(', ')}]`,
+  },
+  rateLimit: {
+    storedAs: 'rateLimit',
+    parse(value, where) {
+      if (value === null) return null;
+      const { max, per } = fieldsOf(value, where, ['max', 'per']);
+      return { max: numberOf('count', max, `${where}.max`), per: numberOf('ms', per, `${where}.per`) };
+    },
+    format: (value) => (value === null ? 'none' : `${value.max} per ${formatDuration(value.per)}`),
+  },
+  maxBacklog: {
+    storedAs: 'maxBacklog',
+    parse: parseMaxBacklog,
+    format(value) {
+      if (value === null) return 'none';
+      const sizes = (['jobs', 'bytes'] as const).flatMap((unit) =>
+        value[unit] === undefined ? [] : [`${value[unit]} ${unit}`],
+      );
+      return `${sizes.join(' or ')} (overflow: ${value.overflow!})`;
+    },
+  },
+  deduplicationWindow: {
+    storedAs: 'deduplicationWindowMs',
+    parse: (value, where) => numberOf('ms', value, where),
+    format: formatDuration,
+  },
+};
+
+export const queueOptionNames = Object.keys(options) as readonly QueueOptionName[];
+
+/** The names of the options that have a value. Null is one. */
+export const namedOptions = (values: {
+  readonly [Name in QueueOptionName]?: unknown;
+}): readonly QueueOptionName[] => queueOptionNames.filter((name) => values[name] !== undefined);
+
+export const pickOptions = (values: QueueOptions, names = namedOptions(values)): QueueOptions =>
+  Object.fromEntries(names.map((name) => [name, values[name]]));
+
+/** Ignores other fields. Throws an `OperationError` whose text has `prefix` before the name of the option. */
+export const parseQueueOptions = (fields: Fields, prefix = ''): QueueOptions =>
+  Object.fromEntries(
+    namedOptions(fields).map((name) => [name, options[name].parse(fields[name], prefix + name)]),
+  );
+
+/** `values` must have the option. */
+export const formatQueueOption = (name: QueueOptionName, values: QueueOptions): string =>
+  (options[name] as Option<unknown>).format(values[name]);
+
+/** The option with this result of `queueOptionName`. */
+export const optionStoredAs = (stored: string): QueueOptionName | undefined =>
+  queueOptionNames.find((name) => options[name].storedAs === stored);
