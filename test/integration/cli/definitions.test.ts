@@ -41,7 +41,7 @@ topics: [{ name: events, configs: { unroutable.topic.name: rest } }, { name: res
 
   it('binds a queue, reports what has changed, and shows its jobs', async () => {
     await run('topic create orders');
-    await run('topic create billing -c share.retention.groups=billing');
+    await run('queue create billing');
     const bind = 'queue bind billing orders --pattern order.* --key refund';
     expect(await run(bind)).to.equal('added bindings of billing to orders\n');
     expect(await run(bind)).to.equal('no change: billing already has these bindings to orders\n');
@@ -61,7 +61,7 @@ topics: [{ name: events, configs: { unroutable.topic.name: rest } }, { name: res
     expect(JSON.parse(await run(unbind))).to.include({ isChanged: false });
     const failures = {
       'billing orders': 2,
-      'billing billing --fanout': 2,
+      'billing billing --fanout': 1,
       'biling orders --fanout': 4,
       'billing order --fanout': 4,
     };

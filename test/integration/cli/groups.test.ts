@@ -204,11 +204,6 @@ describe('tidemark group and consume -g @extended', () => {
       const rows = await json<readonly { readonly name: string }[]>(['queue', 'list']);
       expect(rows.find(({ name }) => name === 'letters')).to.include({ isPaused });
     }
-    expect((await cli(['queue', 'limit', 'letters', '--jobs', '5'])).stdout).to.contain('limited to 5 jobs');
-    await json(['queue', 'limit', 'letters', '--bytes', '1KiB', '--overflow', 'dead-letter']);
-    const maxBacklog = { jobs: 5, bytes: 1_024, overflow: 'dead-letter' };
-    expect(await json(['queue', 'describe', 'letters'])).to.deep.include({ maxBacklog });
-    expect(await json(['queue', 'limit', 'letters', '--remove'])).to.include({ maxBacklog: null });
     expect(await json(['queue', 'find', 'letters', 'letter-1'])).to.include({ state: 'waiting' });
     expect(await cli(['queue', 'cancel', 'letters', 'letter-1'])).to.include({ code: 0 });
     expect(await cli(['queue', 'cancel', 'letters', 'letter-1'])).to.include({ code: 4 });

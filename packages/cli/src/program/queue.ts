@@ -2,7 +2,6 @@
 import { Argument, Option, type Command } from 'commander';
 import { declareBindingCommands } from './bindings.ts';
 import {
-  bytesArgument,
   collectRepeatedOption,
   countArgument,
   setLazyAction,
@@ -13,6 +12,7 @@ import {
 const load = () => import('../commands/queue/queues.ts');
 const loadJobs = () => import('../commands/queue/jobs.ts');
 const loadClose = () => import('../commands/dlq/close.ts');
+const loadDefinition = () => import('../commands/queue/definition.ts');
 const queue = (): Argument => new Argument('<queue>', 'name of a queue');
 const jobId = (): Argument => new Argument('<id>', 'ID with which the job was added');
 const deadJobs = (): Argument =>
@@ -21,23 +21,19 @@ const deadJobs = (): Argument =>
 export function declareQueueCommands(host: ProgramHost, program: Command): void {
   const queues = program
     .command('queue')
-    .description('Inspect, pause and bind job queues, and resend or discard their dead jobs');
+    .description('Create, inspect, pause and bind job queues, and resend or discard their dead jobs');
 
   setLazyAction(
     host,
-    withClusterOptions(queues.command('list').alias('ls'))
-      .description('List the queues with the number of jobs in each state')
-      .addHelpText(
-        'after',
-        `
-A queue is a topic and the share group with the same name.`,
-      ),
+    withClusterOptions(queues.command('list').alias('ls')).description(
+      'List the queues with the number of jobs in each state',
+    ),
     async () => (await load()).listQueues,
   );
   setLazyAction(
     host,
     withClusterOptions(queues.command('describe'))
-      .description('Show the number of jobs in each state, the workers and the bindings')
+      .description('Show the options, the number of jobs in each state, the workers and the bindings')
       .addArgument(queue()),
     async () => (await load()).describeQueue,
   );
@@ -82,7 +78,7 @@ A queue is a topic and the share group with the same name.`,
       .option('-y, --yes', 'skip the confirmation'),
     async () => (await load()).drainQueue,
   );
-  declareLimitCommand(host, queues);
+  declareDefinitionCommands(host, queues);
   setLazyAction(
     host,
     withClusterOptions(queues.command('find'))
@@ -123,21 +119,59 @@ A queue is a topic and the share group with the same name.`,
   declareBindingCommands(host, queues, 'queue');
 }
 
-function declareLimitCommand(host: ProgramHost, queues: Command): void {
+/** `parseQueueOptions` reads the flags that have the name of an option. */
+const withQueueOptions = (command: Command): Command =>
+  command
+    .option('--attempts <count>', 'how often a job runs before it is dead')
+    .option(
+      '--backoff <duration,...>',
+      'first delay after a failure, which then doubles; or a list whose last delay repeats',
+      (text) => (text.includes(',') ? text.split(',') : text),
+    )
+    .option('--rate-limit <count/duration>', 'how many attempts can start, e.g. 100/1s, or none')
+    .option('--max-jobs <count>', 'maximum number of waiting and retrying jobs, or none')
+    .option('--max-bytes <size>', 'maximum size of their keys and values, or none')
+    .addOption(
+      new Option('--overflow <policy>', 'reject new jobs, or dead-letter the oldest').choices([
+        'reject',
+        'dead-letter',
+      ]),
+    )
+    .option('--deduplication-window <duration>', 'how long the ID of a finished job stays taken')
+    .option('--dry-run', 'only check whether it would succeed');
+
+function declareDefinitionCommands(host: ProgramHost, queues: Command): void {
   setLazyAction(
     host,
-    withClusterOptions(queues.command('limit'))
-      .description('Show or change how many jobs can wait in a queue')
-      .addArgument(queue())
-      .option('--jobs <count>', 'maximum number of waiting and retrying jobs', countArgument('--jobs', 1))
-      .option('--bytes <size>', 'maximum size of their keys and values', bytesArgument('--bytes'))
-      .addOption(
-        new Option('--overflow <policy>', 'reject new jobs, or dead-letter the oldest').choices([
-          'reject',
-          'dead-letter',
-        ]),
+    withQueueOptions(withClusterOptions(queues.command('create')))
+      .description('Create a queue with its topics')
+      .argument('<name>', 'name of the new queue')
+      .option(
+        '-p, --partitions <count>',
+        'number of partitions (default: num.partitions)',
+        countArgument('--partitions', 1),
       )
-      .addOption(new Option('--remove', 'remove the limit').conflicts(['jobs', 'bytes', 'overflow'])),
-    async () => (await import('../commands/queue/limit.ts')).limitQueue,
+      .option(
+        '-r, --replicas <count>',
+        'replication factor (default: default.replication.factor)',
+        countArgument('--replicas', 1),
+      )
+      .option('--if-not-exists', 'succeed without a change if the queue exists'),
+    async () => (await loadDefinition()).createQueue,
+  );
+  setLazyAction(
+    host,
+    withQueueOptions(withClusterOptions(queues.command('alter')))
+      .description('Change options of a queue; the others keep their values')
+      .addArgument(queue()),
+    async () => (await loadDefinition()).alterQueue,
+  );
+  setLazyAction(
+    host,
+    withClusterOptions(queues.command('delete'))
+      .description('Delete a queue with its bindings and all its jobs, also the dead ones')
+      .addArgument(queue())
+      .option('-y, --yes', 'skip the confirmation'),
+    async () => (await loadDefinition()).deleteQueue,
   );
 }

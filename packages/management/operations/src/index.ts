@@ -54,14 +54,7 @@ export {
   type SeekRow,
   type OffsetReset,
 } from './groups/offset-reset.ts';
-export {
-  bindGroup,
-  bindingsIn,
-  formatBinding,
-  isQueueGroup,
-  listBindings,
-  type BindingSet,
-} from './groups/group-bindings.ts';
+export { bindingsIn, formatBinding, listBindings, type BindingSet } from './groups/group-bindings.ts';
 export { formatAcl, checkAcl } from './manifest/acl-entry.ts';
 export { clusterManifest, manifestChanges } from './manifest/cluster-manifest.ts';
 export { applyChanges } from './manifest/manifest-apply.ts';
@@ -152,14 +145,18 @@ export {
   type UnstablePartition,
   type PartitionEnd,
 } from './partitions/unstable-partitions.ts';
-export { alterQueueLimit, queueLimit, type QueueLimit } from './queues/backlog-limit.ts';
+export {
+  formatQueueOption,
+  parseQueueOptions,
+  queueOptionNames,
+  type QueueOptions,
+} from './queues/queue-options.ts';
 export {
   queueOverview,
   inspectQueue,
   queueNames,
   setGroupPaused,
   setQueuePaused,
-  requireBindableQueue,
   requireQueue,
   type QueueRow,
 } from './queues/queues.ts';

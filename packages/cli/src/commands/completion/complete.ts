@@ -114,6 +114,10 @@ async function groupIds(admin: Admin): Promise<readonly Candidate[]> {
   return (await admin.groups.list()).groups.map(({ groupId, state }) => ({ word: groupId, about: state }));
 }
 
+async function queueNames(admin: Admin): Promise<readonly Candidate[]> {
+  return (await admin.queues.list({ allowStale: true })).map(({ name }) => ({ word: name }));
+}
+
 const replicaIds =
   (kind: 'voters' | 'observers') =>
   async (admin: Admin): Promise<readonly Candidate[]> => {
@@ -126,6 +130,7 @@ const replicaIds =
 const lookups: Readonly<Record<string, (admin: Admin) => Promise<readonly Candidate[]>>> = {
   topic: topicNames,
   '--topic': topicNames,
+  queue: queueNames,
   group: groupIds,
   '--group': groupIds,
   '--to-group': groupIds,

@@ -1,13 +1,6 @@
 // Implements `bind`, `unbind` and `bindings` of `tidemark group` and `tidemark queue`. A change without effect succeeds, so scripts can repeat it.
 import type { Admin } from '@tidemark/client/admin';
-import { RETENTION_GROUPS_CONFIG } from '@tidemark/config';
-import {
-  bindGroup,
-  bindingsIn,
-  listBindings,
-  requireBindableQueue,
-  type BindingSet,
-} from '@tidemark/operations';
+import { bindingsIn, listBindings, requireQueue, type BindingSet } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
@@ -43,18 +36,14 @@ const changeCommand =
     );
   };
 
-const bind = (admin: Admin, set: BindingSet, { io }: CommandContext): Promise<boolean> =>
-  bindGroup(admin, set, ({ message }) =>
-    io.stderr.write(
-      `retention can delete unfinished jobs until ${set.group} is in ${RETENTION_GROUPS_CONFIG} of ${set.topic}: ${message}\n`,
-    ),
-  );
+const bind = (admin: Admin, set: BindingSet): Promise<boolean> =>
+  admin.groups.bind(set.group, set.topic, bindingsIn(set));
 
 export const addGroupBindings = changeCommand('add', bind);
 
-export const addQueueBindings = changeCommand('add', async (admin, set, context) => {
-  await requireBindableQueue(admin, set.group, set.topic);
-  return bind(admin, set, context);
+export const addQueueBindings = changeCommand('add', async (admin, set) => {
+  await requireQueue(admin, set.group);
+  return bind(admin, set);
 });
 
 export const removeBindings = changeCommand('remove', (admin, set) =>

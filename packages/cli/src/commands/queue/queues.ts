@@ -14,7 +14,7 @@ import { terminalSize, writeWithBackpressure, type CommandContext } from '../../
 import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
-import { formatQueueLimit } from './limit.ts';
+import { optionFields } from './definition.ts';
 import { causeSection, fetchCauses } from '../group/backlog-view.ts';
 import { bindingSection } from '../group/binding-view.ts';
 
@@ -42,11 +42,7 @@ const workerColumns: readonly Column<JobWorker>[] = [
 ];
 
 export async function listQueues(context: CommandContext): Promise<undefined> {
-  const rows = await withAdmin(context.cluster, (admin) =>
-    queueOverview(admin, ({ brokerId, error }) =>
-      context.io.stderr.write(`queues of broker ${brokerId} may be missing: ${error.message}\n`),
-    ),
-  );
+  const rows = await withAdmin(context.cluster, queueOverview);
   const { width: terminalWidth } = terminalSize(context.io);
   await writeWithBackpressure(
     context.io.stdout,
@@ -63,15 +59,14 @@ export async function describeQueue(context: CommandContext, [name]: readonly st
   const sections = (wide: boolean): readonly string[] => [
     renderFields([
       ['queue', queue.name],
+      ['id', queue.id],
+      ['partitions', queue.partitions],
+      ['replicas', queue.replicationFactor],
       ...jobStates.map((state) => [state, countText(queue, state)] as const),
       ['oldest waiting', ageText(queue)],
       ['paused', queue.isPaused ? 'yes' : 'no'],
-      [
-        'rate limit',
-        queue.rateLimit === null ? '-' : `${queue.rateLimit.max} per ${formatMs(queue.rateLimit.perMs)}`,
-      ],
-      ['max backlog', queue.maxBacklog === null ? '-' : formatQueueLimit(queue.maxBacklog)],
-      ['dead-letter topic', queue.deadLetterTopic ?? '-'],
+      ...optionFields(queue.options),
+      ['dead-letter topic', queue.deadLetterTopic],
       ['workers', queue.workers.length],
     ]),
     causeSection(queue.causes),

@@ -1,17 +1,9 @@
 // The bindings of groups and queues to topics.
 
-import {
-  bindGroup,
-  bindingsIn,
-  isQueueGroup,
-  listBindings,
-  requireBindableQueue,
-  type BindingSet,
-} from '@tidemark/operations';
+import { bindingsIn, listBindings, type BindingSet } from '@tidemark/operations';
 import * as z from 'zod';
 import { action, query } from '../endpoint.ts';
-import type { ExpectedError } from '../errors.ts';
-import { errorOutput, nameInput, pageOf, pageOutput, pagingInput } from '../schemas.ts';
+import { nameInput, pageOf, pageOutput, pagingInput } from '../schemas.ts';
 
 const KINDS = ['pattern', 'key', 'selector', 'fanout'] as const;
 
@@ -72,18 +64,11 @@ export const bindingEndpoints = {
     input: binding,
     output: z.object({
       isChanged: z.boolean(),
-      retentionError: errorOutput
-        .optional()
-        .describe('Why the topic does not keep the unfinished jobs of the queue.'),
     }),
     audit: (input) => input,
-    async handle(input, { admin }) {
-      if (await isQueueGroup(admin, input.groupId))
-        await requireBindableQueue(admin, input.groupId, input.topic);
-      let retentionError: ExpectedError | undefined;
-      const isChanged = await bindGroup(admin, setOf(input), (error) => (retentionError = error));
-      return { isChanged, retentionError };
-    },
+    handle: async (input, { admin }) => ({
+      isChanged: await admin.groups.bind(input.groupId, input.topic, bindingsIn(setOf(input))),
+    }),
   }),
   'bindings/remove': action({
     summary: 'Removes a binding. Records that have matched before are still delivered.',

@@ -1,6 +1,5 @@
 // Queues, and the jobs and dead letters of all share groups.
 
-import type { UnreachableBroker } from '@tidemark/client/admin';
 import { jobStates } from '@tidemark/client/internal';
 import { groupScope, listGroupJobs, queueNames, requireQueue, setGroupPaused } from '@tidemark/operations';
 import * as z from 'zod';
@@ -37,12 +36,8 @@ export const queueEndpoints = {
     input: backlogListInput,
     output: backlogListOutput,
     async handle(paging, context) {
-      const unreachable: UnreachableBroker[] = [];
-      const names = await queueNames(context.admin, (broker) => unreachable.push(broker), {
-        timeoutMs: context.brokerTimeoutMs,
-      });
-      const page = pageOf(names, paging, String);
-      return { ...page, rows: await backlogRows(context, page.rows), unreachable };
+      const page = pageOf([...(await queueNames(context.admin))], paging, String);
+      return { ...page, rows: await backlogRows(context, page.rows), unreachable: [] };
     },
   }),
   'group/jobs': query({
@@ -80,6 +75,23 @@ export const queueEndpoints = {
           `${name} is a consumer group. To pause it, stop its consumers.`,
         );
       await setGroupPaused(admin, name, isPaused);
+      return {};
+    },
+  }),
+  'queue/id': query({
+    summary: 'Returns the ID of a queue, which differs from that of earlier queues with its name.',
+    input: z.object({ name: nameInput }),
+    output: z.object({ id: z.string() }),
+    handle: ({ name }, { admin }) => requireQueue(admin, name),
+  }),
+  'queue/delete': action({
+    summary:
+      'Deletes a queue with its bindings and all its jobs. With an ID, a newer queue with the same name stays.',
+    input: z.object({ name: nameInput, id: z.string().max(64).optional() }),
+    output: z.object({}),
+    audit: (input) => input,
+    async handle({ name, id = '' }, { admin }) {
+      await admin.queues.delete(name, { id });
       return {};
     },
   }),

@@ -53,6 +53,7 @@ const bytesOutput = z
 const delivery = z.object({
   groupId: z.string(),
   type: z.enum(['consumer', 'share']).optional(),
+  isQueue: z.boolean(),
   state: z.enum(deliveryStates),
   member: z.string().optional(),
   committedOffset: int64Output.optional(),

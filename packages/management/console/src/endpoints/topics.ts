@@ -9,6 +9,7 @@ import { errorOutput, int64Output, nameInput, pageOf, pageOutput, pagingInput } 
 const groupRow = z.object({
   groupId: z.string(),
   type: z.string(),
+  isQueue: z.boolean(),
   consumers: z.int(),
   lag: z.number().describe('-1 if unknown.'),
   isUpperBound: z.boolean(),
@@ -18,7 +19,7 @@ const topicRow = z.object({
   name: z.string(),
   topicId: z.string(),
   internal: z.boolean(),
-  isQueue: z.boolean(),
+  queue: z.string().optional().describe('The queue whose jobs or dead jobs it stores.'),
   accessMode: z.string().optional(),
   partitionCount: z.int(),
   replicationFactor: z.int(),

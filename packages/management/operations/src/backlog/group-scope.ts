@@ -1,7 +1,6 @@
 // Finds out what kind of group a name stands for, and which partitions it reads.
 import type { Admin, GroupInfo } from '@tidemark/client/admin';
 import { isTopicName, TidemarkError } from '@tidemark/core';
-import { isQueueGroup } from '../groups/group-bindings.ts';
 import { sharedTopics } from '../groups/group-status.ts';
 import { findGroup } from '../groups/offset-reset.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
@@ -22,7 +21,7 @@ export async function groupScope(admin: Admin, groupId: string): Promise<GroupSc
   const bindings =
     group === undefined || group.isFiltered === true ? await admin.groups.listBindings({ groupId }) : [];
   const own = await ownPartitions(admin, groupId);
-  if (own.length > 0 && (await readsOwnTopic(admin, groupId, group))) {
+  if (own.length > 0 && (await admin.queues.find(groupId, { allowStale: true })) !== undefined) {
     const subscribed = group?.members.flatMap(({ partitions }) => partitions) ?? [];
     const others = [...bindings, ...subscribed]
       .map(({ topic }) => topic)
@@ -45,14 +44,6 @@ export async function groupScope(admin: Admin, groupId: string): Promise<GroupSc
   }
   if (bindings.length > 0) return { groupId, group, kind: 'consumer', partitions: [] };
   throw new TidemarkError('GROUP_ID_NOT_FOUND', `no group or queue has the name ${groupId}`);
-}
-
-/** An unrelated topic can have the name of a share group, and must not get its resent jobs. */
-async function readsOwnTopic(admin: Admin, groupId: string, group: GroupInfo | undefined): Promise<boolean> {
-  const isOwn = ({ topic }: { readonly topic: string }): boolean => topic === groupId;
-  if (group?.members.some(({ partitions }) => partitions.some(isOwn)) === true) return true;
-  if (await isQueueGroup(admin, groupId)) return true;
-  return group !== undefined && (await admin.groups.listShareOffsets(groupId)).some(isOwn);
 }
 
 /** The user of a share group need not have access to a topic with its name. */

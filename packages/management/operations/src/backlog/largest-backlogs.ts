@@ -1,5 +1,6 @@
 // Selects the groups and queues that are worth a diagnosis. The number of requests depends only on the number of brokers.
 import type { ReplicaInfo, UnreachableBroker } from '@tidemark/client/admin';
+import { queueNames } from '../queues/queues.ts';
 import { offsetLag } from '../topics/topic-lags.ts';
 import type { ReadContext } from './partial-reads.ts';
 
@@ -24,8 +25,7 @@ export async function largestBacklogs(
   }
   const ranked = [...lags.keys()].sort().sort((one, other) => lags.get(other)! - lags.get(one)!);
   // Queues without a lag can still have dead jobs.
-  const queues = groups
-    .filter(({ groupId, topic }) => groupId === topic && !lags.has(groupId))
-    .map(({ groupId }) => groupId);
-  return { groupIds: [...ranked, ...queues.sort()].slice(0, limit), unreachable: incomplete };
+  const started = new Set(groups.map(({ groupId }) => groupId));
+  const queues = [...(await queueNames(admin))].filter((name) => started.has(name) && !lags.has(name));
+  return { groupIds: [...ranked, ...queues].slice(0, limit), unreachable: incomplete };
 }

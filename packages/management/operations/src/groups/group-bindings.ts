@@ -1,7 +1,5 @@
-// Adds, removes and lists the bindings of groups and queues.
+// Formats and lists the bindings of groups and queues.
 import type { Admin, TypedBinding } from '@tidemark/client/admin';
-import { hasRetentionGroup, lacksRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
-import type { TidemarkError } from '@tidemark/core';
 
 /** The bindings of a group to one topic, as options and manifests have them. Without any, the group gets no new records of the topic. */
 export interface BindingSet {
@@ -59,39 +57,3 @@ export async function listBindings(
 
 /** `mails to orders`. */
 export const formatBindingTarget = ({ group, topic }: BindingSet): string => `${group} to ${topic}`;
-
-/**
- * Resolves with false if the group already had these bindings. If the group is a queue, the topic also has to keep its unfinished jobs.
- * `onNotRetained` is called if that cannot be set.
- */
-export async function bindGroup(
-  admin: Admin,
-  set: BindingSet,
-  onNotRetained: (error: TidemarkError) => void,
-): Promise<boolean> {
-  const isChanged = await admin.groups.bind(set.group, set.topic, bindingsIn(set));
-  const error = set.group === set.topic ? undefined : await retainForQueue(admin, set);
-  if (error !== undefined) onNotRetained(error);
-  return isChanged;
-}
-
-/** Whether the topic with the name of the group keeps jobs for it. False if its settings cannot be read. */
-export async function isQueueGroup(admin: Admin, group: string): Promise<boolean> {
-  const [own] = await admin.configs.describeMany([{ type: 'topic', name: group }], [RETENTION_GROUPS_CONFIG]);
-  return hasRetentionGroup(own!.entries[0]?.value, group);
-}
-
-async function retainForQueue(
-  admin: Admin,
-  { group, topic }: BindingSet,
-): Promise<TidemarkError | undefined> {
-  const resource = { type: 'topic', name: topic } as const;
-  if (!(await isQueueGroup(admin, group))) return undefined;
-  const [bound] = await admin.configs.describeMany([resource], [RETENTION_GROUPS_CONFIG]);
-  const value = bound!.entries.find(({ source }) => source === 'dynamic-topic')?.value;
-  if (bound!.error !== undefined || !lacksRetentionGroup(value, group)) return bound!.error;
-  const [altered] = await admin.configs.alterMany([
-    { resource, changes: {}, append: { [RETENTION_GROUPS_CONFIG]: group } },
-  ]);
-  return altered!.error;
-}

@@ -1,17 +1,16 @@
 // Lists, describes, pauses and resumes queues.
 import type { JobCounts } from '@tidemark/client';
-import type { Admin, JobWorker, UnreachableBroker } from '@tidemark/client/admin';
+import type { Admin, JobWorker, QueueDescription } from '@tidemark/client/admin';
 import {
   DEAD_LETTER_TOPIC_CONFIG,
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
 } from '@tidemark/config';
-import { TidemarkError } from '@tidemark/core';
+import { deadLetterTopicName, parseQueueTopicName, TidemarkError } from '@tidemark/core';
 import type { ShareControls } from '../backlog/backlog-types.ts';
 import { listBindings, type BindingSet } from '../groups/group-bindings.ts';
-import { invalidInputError, OperationError } from '../operation-error.ts';
-import { queueLimit, type QueueLimit } from './backlog-limit.ts';
+import { OperationError } from '../operation-error.ts';
 
 export interface QueueRow extends Omit<JobCounts, 'isUpperBound'> {
   readonly name: string;
@@ -21,74 +20,47 @@ export interface QueueRow extends Omit<JobCounts, 'isUpperBound'> {
   readonly rateLimit: { readonly max: number; readonly perMs: number } | null;
 }
 
-type OnUnreachable = (broker: UnreachableBroker) => void;
-
-/** `onUnreachable` is called for each broker whose queues may be missing. */
-export async function queueOverview(
-  admin: Admin,
-  onUnreachable: OnUnreachable,
-): Promise<readonly QueueRow[]> {
+export async function queueOverview(admin: Admin): Promise<readonly QueueRow[]> {
   const found: QueueRow[] = [];
-  for (const name of await queueNames(admin, onUnreachable)) found.push(await rowOf(admin, name));
+  for (const queue of await admin.queues.list({ allowStale: true })) found.push(await rowOf(admin, queue));
   return found;
 }
 
-/** Before its first worker, a queue has no group, but its topic keeps records for it. */
-export async function queueNames(
-  admin: Admin,
-  onUnreachable: OnUnreachable,
-  options: { readonly timeoutMs?: number } = {},
-): Promise<readonly string[]> {
-  const [{ groups, incomplete }, retaining] = await Promise.all([
-    admin.groups.list([], options),
-    admin.queues.list({ allowStale: true }).then((queues) => queues.map(({ name }) => name)),
-  ]);
-  for (const broker of incomplete) onUnreachable(broker);
-  const names = new Set(retaining);
-  const others = groups.filter(({ type, groupId }) => type === 'share' && !names.has(groupId));
-  if (others.length === 0) return retaining;
-  const topics = others.map(({ groupId }) => groupId);
-  for (const { groupId, topic } of (await admin.groups.listByTopic(topics, options)).groups)
-    if (groupId === topic) names.add(topic);
-  return [...names].sort();
+/** Needs no controller, so a queue that has just been created can be missing. */
+export async function queueNames(admin: Admin): Promise<ReadonlySet<string>> {
+  return new Set((await admin.queues.list({ allowStale: true })).map(({ name }) => name));
+}
+
+/** The queue without which the topic cannot be deleted. The topic for replies can be deleted alone. */
+export function queueNeeding(topic: string, queues: ReadonlySet<string>): string | undefined {
+  const { queue, role } = parseQueueTopicName(topic);
+  return role !== 'replies' && queues.has(queue) ? queue : undefined;
 }
 
 export async function inspectQueue(
   admin: Admin,
   name: string,
 ): Promise<
-  QueueRow & {
-    readonly deadLetterTopic: string | null;
-    readonly maxBacklog: QueueLimit | null;
-    readonly workers: readonly JobWorker[];
-    readonly bindings: readonly BindingSet[];
-  }
+  QueueDescription &
+    QueueRow & {
+      readonly deadLetterTopic: string;
+      readonly workers: readonly JobWorker[];
+      readonly bindings: readonly BindingSet[];
+    }
 > {
-  await requireQueue(admin, name);
-  const [deadLetterTopic = null] = await admin.groups.deadLetterTopics([name]);
+  const queue = await requireQueue(admin, name);
   return {
-    ...(await rowOf(admin, name)),
-    deadLetterTopic,
-    maxBacklog: await queueLimit(admin, name),
+    ...queue,
+    ...(await rowOf(admin, queue)),
+    deadLetterTopic: deadLetterTopicName(name),
     bindings: await listBindings(admin, { groupId: name }),
     workers: await workersOf(admin, name),
   };
 }
 
-/** A binding to its own topic would hide jobs of the queue, and one to its dead-letter topic would repeat failed jobs without end. */
-export async function requireBindableQueue(admin: Admin, name: string, topic: string): Promise<void> {
+export async function setQueuePaused(admin: Admin, name: string, paused: boolean): Promise<void> {
   await requireQueue(admin, name);
-  if (![name, ...(await admin.groups.deadLetterTopics([name]))].includes(topic)) return;
-  throw invalidInputError(
-    `${topic} is the topic or the dead-letter topic of the queue ${name}`,
-    'bind the queue to another topic',
-  );
-}
-
-export async function setQueuePaused(admin: Admin, name: string, isPaused: boolean): Promise<void> {
-  // The settings of a group can be changed before it exists, so a misspelled name would succeed.
-  await requireQueue(admin, name);
-  await setGroupPaused(admin, name, isPaused);
+  await admin.queues.alter(name, { paused });
 }
 
 /** For any share group. It need not exist. */
@@ -120,16 +92,16 @@ export async function shareControls(admin: Admin, name: string): Promise<ShareCo
   };
 }
 
-async function rowOf(admin: Admin, name: string): Promise<QueueRow> {
+async function rowOf(admin: Admin, { name, options }: QueueDescription): Promise<QueueRow> {
   const { counts, oldestWaitingAgeMs = null } = await admin.queues.status(name);
-  const { isPaused, rateLimit } = await shareControls(admin, name);
+  const { paused: isPaused, rateLimit } = options;
   return {
     name,
     ...counts,
     isUpperBound: counts.isUpperBound ?? false,
     oldestWaitingAgeMs,
     isPaused,
-    rateLimit,
+    rateLimit: rateLimit && { max: rateLimit.max, perMs: rateLimit.per },
   };
 }
 
@@ -143,11 +115,13 @@ async function workersOf(admin: Admin, name: string): Promise<readonly JobWorker
   }
 }
 
-/** Rejects a misspelled name, also in a cluster that creates topics on first use. */
-export async function requireQueue(admin: Admin, name: string): Promise<void> {
-  const [described] = await admin.topics.describeMany([name], { skipTopicCreation: true });
-  const { error } = described!;
-  if (error === undefined) return;
-  if (error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
+/** Like `admin.queues.describe`, with the error of an operation. By default, it needs no controller, and the options can be outdated. */
+export async function requireQueue(
+  admin: Admin,
+  name: string,
+  { allowStale = true } = {},
+): Promise<QueueDescription> {
+  const queue = await admin.queues.find(name, { allowStale });
+  if (queue !== undefined) return queue;
   throw new OperationError({ type: 'unknown-queue' }, `queue ${name} does not exist`);
 }

@@ -4,10 +4,10 @@ import { SELECTOR_SETTING, TAGS_SETTING } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { undefinedOnError, type OperationContext } from '../operation-context.ts';
 import type { RecordAddress } from '../partitions/partition-names.ts';
+import { queueNames } from '../queues/queues.ts';
 import type { GroupProgress, ShareGroupProgress } from './group-progress.ts';
 import { withinBrokerTimeout } from './partition-bounds.ts';
 import { isRecordForGroup } from './read-record.ts';
-import { keepsJobs } from './record-lookup.ts';
 import type { RecordTrace } from './record-trace.ts';
 
 /** `done` includes records that were written before the group began. `filtered` is based on the filter settings that the group has now. */
@@ -26,6 +26,7 @@ type DeliveryState = (typeof deliveryStates)[number];
 export interface RecordDelivery {
   readonly groupId: string;
   readonly type?: GroupProgress['type'];
+  readonly isQueue: boolean;
   readonly state: DeliveryState;
   readonly member?: string;
   readonly committedOffset?: number | undefined;
@@ -38,6 +39,8 @@ export interface RecordDelivery {
   /** The state may be wrong. */
   readonly error?: TidemarkError;
 }
+
+type Delivery = Omit<RecordDelivery, 'isQueue'>;
 
 const STATES: Readonly<Record<GroupProgress['state'], DeliveryState>> = {
   unknown: 'not-started',
@@ -62,18 +65,15 @@ export async function recordDeliveries<Page extends { readonly rows: readonly st
 ): Promise<Omit<Page, 'rows'> & { readonly rows: readonly RecordDelivery[] }> {
   const { admin } = context;
   const { topic } = trace;
-  const [bindings, isQueue] = await Promise.all([
-    admin.groups.listBindings({ topic }),
-    keepsJobs(admin, topic),
-  ]);
+  const [bindings, queues] = await Promise.all([admin.groups.listBindings({ topic }), queueNames(admin)]);
   const bound = new Set(bindings.map(({ groupId }) => groupId));
   const started = new Map(trace.groups.map((each) => [each.groupId, each]));
   const page = select(
-    [...new Set([...started.keys(), ...bound, ...(isQueue === true ? [topic] : [])])].sort(),
+    [...new Set([...started.keys(), ...bound, ...(queues.has(topic) ? [topic] : [])])].sort(),
   );
-  const describe = async (groupId: string): Promise<RecordDelivery> => {
+  const describe = async (groupId: string): Promise<Delivery> => {
     const progress = started.get(groupId);
-    const delivery: RecordDelivery =
+    const delivery: Delivery =
       progress === undefined ? { groupId, state: 'not-started' } : await deliveryOf(context, progress);
     if (delivery.deliveryCount && (groupId === topic || bound.has(groupId))) {
       const job = await undefinedOnError(admin.queues.getJob(groupId, { record: trace }));
@@ -93,10 +93,11 @@ export async function recordDeliveries<Page extends { readonly rows: readonly st
       throw error;
     }
   };
-  const rows: RecordDelivery[] = [];
+  const rows: Delivery[] = [];
   for (let at = 0; at < page.rows.length; at += AT_ONCE)
     rows.push(...(await Promise.all(page.rows.slice(at, at + AT_ONCE).map(describe))));
-  return { ...page, rows };
+  const isQueue = ({ groupId, type }: Delivery): boolean => type !== 'consumer' && queues.has(groupId);
+  return { ...page, rows: rows.map((row) => ({ ...row, isQueue: isQueue(row) })) };
 }
 
 async function requireVisible(context: OperationContext, groupId: string): Promise<void> {
@@ -117,7 +118,7 @@ async function mayHaveFilter({ admin }: OperationContext, name: string): Promise
   return described!.error !== undefined || described!.entries.some(({ value }) => Boolean(value));
 }
 
-async function deliveryOf(context: OperationContext, progress: GroupProgress): Promise<RecordDelivery> {
+async function deliveryOf(context: OperationContext, progress: GroupProgress): Promise<Delivery> {
   if (progress.type === 'share') return shareDelivery(context, progress);
   const { state, committedOffset } = progress;
   return {
@@ -130,7 +131,7 @@ async function deliveryOf(context: OperationContext, progress: GroupProgress): P
 async function shareDelivery(
   { admin }: OperationContext,
   { deadLetter, ...progress }: ShareGroupProgress,
-): Promise<RecordDelivery> {
+): Promise<Delivery> {
   const { groupId, state, deliveryCount } = progress;
   if (deadLetter === undefined) {
     return {

@@ -1,10 +1,10 @@
 // Finds the newest records with a key or job ID, in one topic after the other. Each topic gets a limited time, so that a large one does not
 // delay the others.
 import type { Admin } from '@tidemark/client/admin';
-import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import { isInternalTopic, TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
 import type { OperationContext } from '../operation-context.ts';
+import { queueNames } from '../queues/queues.ts';
 import { mergeScans } from './merged-scan.ts';
 import { partitionBounds, withinBrokerTimeout, type PartitionBounds } from './partition-bounds.ts';
 import { PartitionScan, type ScannedRecord, type ScanOptions } from './partition-scan.ts';
@@ -105,17 +105,11 @@ async function lookUpIn<Content>(
 
 async function isDelayedJob(context: OperationContext, topic: string, id: string): Promise<boolean> {
   const { admin } = context;
-  if (validateJobId(id) !== undefined || (await keepsJobs(admin, topic)) === false) return false;
+  if (validateJobId(id) !== undefined || !(await queueNames(admin)).has(topic)) return false;
   const job = await withinBrokerTimeout(
     context,
     'the search for a delayed job',
     admin.queues.locateJob(topic, id),
   );
   return job?.isDelayed === true;
-}
-
-/** Whether the topic keeps its records for the queue with its name. Undefined if the user must not see its settings. */
-export async function keepsJobs(admin: Admin, name: string): Promise<boolean | undefined> {
-  const [described] = await admin.configs.describeMany([{ type: 'topic', name }], [RETENTION_GROUPS_CONFIG]);
-  return described!.error === undefined ? hasRetentionGroup(described!.entries[0]?.value, name) : undefined;
 }

@@ -3,6 +3,7 @@ import type { ReplicaInfo, TopicDescription, UnreachableBroker } from '@tidemark
 import { ACCESS_MODE_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
+import { queueNames, queueNeeding } from '../queues/queues.ts';
 import { partitionRow, type PartitionRow } from './topic-inspection.ts';
 import { topicGroupRows, type TopicGroupRow } from './topic-lags.ts';
 import { topicRow, type TopicRow } from './topic-overview.ts';
@@ -14,12 +15,13 @@ export interface TopicSummary extends TopicRow {
   readonly sizeBytes: number;
   /** An upper bound for the number of records. */
   readonly offsets: number;
-  readonly isQueue: boolean;
+  /** The queue whose jobs or dead jobs it stores. */
+  readonly queue: string | undefined;
   /** Undefined without the permission to read settings. */
   readonly accessMode: string | undefined;
   readonly partitions: readonly (PartitionRow & Pick<ReplicaInfo, 'retentionGroups'>)[];
   /** Unknown and large lags come first. */
-  readonly groups: readonly TopicGroupRow[];
+  readonly groups: readonly (TopicGroupRow & { readonly isQueue: boolean })[];
   readonly error: TidemarkError | undefined;
 }
 
@@ -32,7 +34,7 @@ export async function summarizeTopics(
 ): Promise<{ readonly topics: readonly TopicSummary[]; readonly unreachable: readonly UnreachableBroker[] }> {
   if (names.length === 0) return { topics: [], unreachable: [] };
   const { admin, brokerTimeoutMs: timeoutMs } = context;
-  const [described, { groups, incomplete }, { replicas, unreachable }, configs] = await Promise.all([
+  const [described, { groups, incomplete }, { replicas, unreachable }, configs, queues] = await Promise.all([
     admin.topics.describeMany(names, { skipTopicCreation: true }),
     admin.groups.listByTopic(names, { timeoutMs }),
     admin.topics.describeReplicas(names, { timeoutMs }),
@@ -41,6 +43,7 @@ export async function summarizeTopics(
       [ACCESS_MODE_CONFIG],
       { allowStale: true },
     ),
+    queueNames(admin),
   ]);
   const measured = described.map((topic) => ({
     ...topicRow(topic),
@@ -58,7 +61,10 @@ export async function summarizeTopics(
   const topics = measured.map((each, at): TopicSummary => ({
     ...each,
     accessMode: configs[at]!.entries[0]?.value,
-    groups: rows.filter(({ topic }) => topic === each.name),
+    queue: queueNeeding(each.name, queues),
+    groups: rows
+      .filter(({ topic }) => topic === each.name)
+      .map((row) => ({ ...row, isQueue: row.type === 'share' && queues.has(row.groupId) })),
   }));
   const byBroker = new Map([...incomplete, ...unreachable].map((each) => [each.brokerId, each]));
   return { topics, unreachable: [...byBroker.values()] };
@@ -76,8 +82,5 @@ function logsOf(topic: TopicDescription, replicas: readonly ReplicaInfo[]) {
     isComplete,
     sizeBytes: isComplete ? sum(replicas.map(({ sizeBytes }) => sizeBytes)) : -1,
     offsets: isComplete ? sum(partitions.map((each) => each.highWatermark - each.logStartOffset)) : -1,
-    isQueue: replicas.some(({ retentionGroups }) =>
-      retentionGroups.some(({ groupId }) => groupId === topic.name),
-    ),
   };
 }

@@ -41,11 +41,7 @@ export const AddBinding = (scope: BindingScope) => (
 );
 
 async function add(binding: Binding): Promise<string> {
-  const { isChanged, retentionError } = await post('bindings/add', binding);
-  if (retentionError !== undefined)
-    throw new Error(
-      `The binding exists, but retention can delete unfinished jobs until ${binding.groupId} is in share.retention.groups of ${binding.topic}: ${retentionError.message}`,
-    );
+  const { isChanged } = await post('bindings/add', binding);
   return isChanged ? 'Added the binding.' : 'The binding already exists.';
 }
 

@@ -9,7 +9,7 @@ import { formatCount, formatDuration, UNKNOWN } from '../../format.ts';
 import { currentRoute, href, parameter } from '../../router.ts';
 import { BindingList } from '../bindings/binding-list.tsx';
 import { JobList } from '../queues/job-list.tsx';
-import { Drain, PauseOrResume } from '../queues/queue-actions.tsx';
+import { DeleteQueue, Drain, PauseOrResume } from '../queues/queue-actions.tsx';
 import { SendRecord } from '../records/send-record.tsx';
 import { KIND_NAMES, Lag, type Group } from './backlog.tsx';
 import { Causes } from './causes.tsx';
@@ -46,6 +46,7 @@ function Actions({ group }: { group: Group }) {
       {group.controls && <PauseOrResume group={group} />}
       {exists && <Seek group={group} />}
       {isQueue ? <Drain group={group} /> : exists && <DeleteGroup group={group} />}
+      {isQueue && <DeleteQueue group={group} />}
       {isQueue && <SendRecord topic={group.groupId} label="Add a job" />}
     </>
   );

@@ -1,11 +1,13 @@
-// Pauses, resumes and drains a queue, and removes its rate limit.
+// Pauses, resumes, drains and deletes a queue, and removes its rate limit.
 
 import { useState } from 'preact/hooks';
-import { post } from '../../api.ts';
+import { post, useQuery } from '../../api.ts';
 import { Action, ActionForm } from '../../components/action.tsx';
+import { Loaded } from '../../components/feedback.tsx';
 import { Checkbox } from '../../components/form.tsx';
 import { Facts } from '../../components/layout.tsx';
 import { counted, formatCount } from '../../format.ts';
+import { href } from '../../router.ts';
 import { Lag, type Group } from '../groups/backlog.tsx';
 
 const RATE_LIMIT = 'share.rate.limit.max';
@@ -66,11 +68,58 @@ export function RemoveRateLimit({ group }: { group: Group }) {
       >
         <Affected group={group} />
         <p>
-          Workers get these jobs as fast as they can process them. An application with the option{' '}
-          <code>rateLimit</code> sets the limit again when it starts.
+          Workers get these jobs as fast as they can process them. An application sets a limit again only if
+          it is deployed with another <code>rateLimit</code>.
         </p>
       </ActionForm>
     </Action>
+  );
+}
+
+export const DeleteQueue = ({ group }: { group: Group }) => (
+  <Action label="Delete" title={`Delete ${group.groupId}?`}>
+    <DeleteForm group={group} />
+  </Action>
+);
+
+function DeleteForm({ group }: { group: Group }) {
+  const { groupId: name, jobs } = group;
+  const latest = useQuery('queue/id', { name }, Infinity);
+  // A failed attempt repeats all queries. The next one must not delete a newer queue with this name.
+  const [confirmed, setConfirmed] = useState<typeof latest>();
+  const queue = confirmed ?? latest;
+  const remove = async (): Promise<string> => {
+    setConfirmed(queue);
+    await post('queue/delete', { name, id: queue.data!.id });
+    location.assign(href('queues'));
+    return `Deleted ${name}.`;
+  };
+  return (
+    <ActionForm
+      submit="Delete queue"
+      confirmName={name}
+      isReady={queue.data !== undefined}
+      command={['queue', 'delete', name]}
+      run={remove}
+    >
+      <p>
+        This deletes the queue with its topics, its bindings and all its jobs. It cannot be undone. An
+        application that still uses the queue creates it again.
+      </p>
+      <Loaded query={queue}>
+        {() => (
+          <Facts
+            items={{
+              'Waiting jobs': <Lag count={jobs?.waiting} of={group} />,
+              'Active jobs': formatCount(jobs?.active),
+              'Retrying jobs': formatCount(jobs?.retrying),
+              'Delayed jobs': formatCount(jobs?.delayed),
+              'Dead jobs': formatCount(jobs?.dead),
+            }}
+          />
+        )}
+      </Loaded>
+    </ActionForm>
   );
 }
 

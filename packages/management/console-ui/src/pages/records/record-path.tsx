@@ -28,11 +28,10 @@ const OUTCOMES = {
   aborted: ['bad', 'Consumers with read_committed skip this record.'],
 } as const;
 
-const columnsFor = (topic: string, isAborted: boolean): readonly Column<Delivery>[] => [
+const columnsFor = (isAborted: boolean): readonly Column<Delivery>[] => [
   {
     title: 'Group',
-    cell: ({ groupId, type }) =>
-      groupId === topic && type !== 'consumer' ? <QueueLink name={groupId} /> : <GroupLink name={groupId} />,
+    cell: ({ groupId, isQueue }) => (isQueue ? <QueueLink name={groupId} /> : <GroupLink name={groupId} />),
   },
   {
     title: 'State',
@@ -66,7 +65,7 @@ export function RecordPath({ address }: { address: Input<'record'> }) {
           <PagedTable
             label="Groups"
             data={path.groups}
-            columns={columnsFor(address.topic, path.transaction?.outcome === 'aborted')}
+            columns={columnsFor(path.transaction?.outcome === 'aborted')}
             keyOf={({ groupId }) => groupId}
             errorOf={({ error }) => error}
             empty={path.gaps.length === 0 && <Empty title="No group reads this partition" />}

@@ -59,7 +59,7 @@ function EmptyForm({ topic }: { topic: Topic }) {
           <Facts items={{ Records: recordsText(offsets), Partitions: formatCount(partitions.length) }} />
         )}
       </Loaded>
-      <AffectedGroups name={name} groups={groups} />
+      <AffectedGroups groups={groups} />
     </ActionForm>
   );
 }
@@ -92,12 +92,12 @@ function DeleteForm({ topic }: { topic: Topic }) {
           ...(topic.remoteBytes > 0 && { 'In the object store': formatBytes(topic.remoteBytes) }),
         }}
       />
-      <AffectedGroups name={name} groups={groups} />
+      <AffectedGroups groups={groups} />
     </ActionForm>
   );
 }
 
-const AffectedGroups = ({ name, groups }: { name: string; groups: Query<Output<'topic/groups'>> }) => (
+const AffectedGroups = ({ groups }: { groups: Query<Output<'topic/groups'>> }) => (
   <Loaded query={groups}>
     {({ rows, total, unreachable }) => (
       <>
@@ -106,7 +106,7 @@ const AffectedGroups = ({ name, groups }: { name: string; groups: Query<Output<'
         <Table
           label="Affected groups"
           rows={rows}
-          columns={groupColumns(name)}
+          columns={groupColumns}
           keyOf={({ groupId }) => groupId}
           empty={null}
         />

@@ -16,13 +16,13 @@ export function TopicHealth({ topic: { leaderless, underReplicated, isComplete }
 }
 
 export const TopicTraits = ({
-  topic: { name, internal, isQueue, accessMode = 'read-write' },
+  topic: { name, internal, queue, accessMode = 'read-write' },
 }: {
   topic: Topic;
 }) => (
   <>
     {internal && <Badge>internal</Badge>}
-    {isQueue && (
+    {queue === name && (
       <a class="badge info" href={href('queue', { name })}>
         queue
       </a>
@@ -38,8 +38,8 @@ export function formatBacklog({ lag, isUpperBound }: TopicGroup): string {
 
 export const isUnattended = ({ lag, consumers }: TopicGroup): boolean => lag > 0 && consumers === 0;
 
-export const ReaderLink = ({ group: { groupId, type }, topic }: { group: TopicGroup; topic: string }) =>
-  type === 'share' && groupId === topic ? <QueueLink name={groupId} /> : <GroupLink name={groupId} />;
+export const ReaderLink = ({ group: { groupId, isQueue } }: { group: TopicGroup }) =>
+  isQueue ? <QueueLink name={groupId} /> : <GroupLink name={groupId} />;
 
 export const MissingBrokers = ({ unreachable }: Pick<Output<'topic'>, 'unreachable'>) => (
   <>

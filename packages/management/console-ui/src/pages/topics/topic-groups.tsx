@@ -7,8 +7,8 @@ import { Command } from '../../components/values.tsx';
 import { formatCount } from '../../format.ts';
 import { formatBacklog, isUnattended, ReaderLink, type TopicGroup } from './topic-figures.tsx';
 
-export const groupColumns = (topic: string): readonly Column<TopicGroup>[] => [
-  { title: 'Group', cell: (group) => <ReaderLink group={group} topic={topic} /> },
+export const groupColumns: readonly Column<TopicGroup>[] = [
+  { title: 'Group', cell: (group) => <ReaderLink group={group} /> },
   { title: 'Type', cell: ({ type }) => (type === 'share' ? 'Share group' : 'Consumer group') },
   {
     title: 'Consumers',
@@ -29,7 +29,7 @@ export function TopicGroups({ name }: { name: string }) {
           <PagedTable
             label="Groups"
             data={data}
-            columns={groupColumns(name)}
+            columns={groupColumns}
             keyOf={({ groupId }) => groupId}
             empty={
               data.unreachable.length === 0 && (

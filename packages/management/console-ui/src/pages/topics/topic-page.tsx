@@ -42,7 +42,13 @@ export function TopicPage() {
         topic?.internal === false && (
           <>
             <EmptyTopic topic={topic} />
-            <DeleteTopic topic={topic} />
+            {topic.queue === undefined ? (
+              <DeleteTopic topic={topic} />
+            ) : (
+              <a class="button" href={href('queue', { name: topic.queue })}>
+                Open its queue
+              </a>
+            )}
             <SendRecord topic={name} />
           </>
         )
@@ -71,7 +77,7 @@ export function TopicPage() {
 }
 
 const TopicStats = ({
-  topic: { name, partitionCount, replicationFactor, sizeBytes, remoteBytes, consumers, groupCount, slowest },
+  topic: { partitionCount, replicationFactor, sizeBytes, remoteBytes, consumers, groupCount, slowest },
 }: {
   topic: Topic;
 }) => (
@@ -91,7 +97,7 @@ const TopicStats = ({
       {
         label: 'Largest backlog',
         value: slowest ? formatBacklog(slowest) : UNKNOWN,
-        note: slowest && slowest.lag !== 0 && <ReaderLink group={slowest} topic={name} />,
+        note: slowest && slowest.lag !== 0 && <ReaderLink group={slowest} />,
         tone: slowest && isUnattended(slowest) ? 'warning' : undefined,
       },
     ]}

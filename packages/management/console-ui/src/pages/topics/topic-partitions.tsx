@@ -7,7 +7,7 @@ import { Badge, Loaded, Notice } from '../../components/feedback.tsx';
 import { TextField } from '../../components/form.tsx';
 import { Facts } from '../../components/layout.tsx';
 import { PagedTable, paging, type Column } from '../../components/table.tsx';
-import { GroupLink } from '../../components/values.tsx';
+import { GroupLink, QueueLink } from '../../components/values.tsx';
 import { counted, formatBytes, formatDuration, UNKNOWN } from '../../format.ts';
 import type { Topic } from './topic-figures.tsx';
 
@@ -121,6 +121,13 @@ function AddPartitionsForm({ topic }: { topic: Topic }) {
       command={['topic', 'add-partitions', name, '--num', added]}
       run={() => post('topic/add-partitions', { name, totalCount }).then(() => `${name} has ${total}.`)}
     >
+      {topic.queue === name && (
+        <p>
+          This topic stores the jobs of the queue <QueueLink name={name} />. More partitions would break the
+          order of jobs with the same key, so they are refused unless the queue has{' '}
+          <code>share.order=none</code>.
+        </p>
+      )}
       <TextField label="Partitions to add" type="number" value={added} onChange={setAdded} required />
       <Facts items={{ Now: counted(partitionCount, 'partition'), Afterwards: total }} />
       <Notice tone="warning" title="Partitions cannot be removed">

@@ -48,11 +48,11 @@ const columns: readonly Column<Topic>[] = [
   { title: 'Backlog', kind: 'number', cell: ({ slowest }) => (slowest ? formatBacklog(slowest) : UNKNOWN) },
   {
     title: 'Furthest behind',
-    cell: ({ name, slowest }) =>
+    cell: ({ slowest }) =>
       slowest &&
       slowest.lag !== 0 && (
         <div class="row">
-          <ReaderLink group={slowest} topic={name} />
+          <ReaderLink group={slowest} />
           {isUnattended(slowest) && <Badge tone="warning">no consumers</Badge>}
         </div>
       ),

@@ -1,0 +1,115 @@
+// Queues as operators define them: `tidemark queue create`, `alter` and `delete`, and the manifest.
+import { expect } from 'chai';
+import { startServer, type ServerProcess } from '../start-server.ts';
+
+const UNCHANGED = 'No changes: the cluster matches the file.\n';
+
+describe('queues on the command line @extended', () => {
+  let server: ServerProcess;
+  beforeEach(async () => {
+    server = await startServer();
+  });
+  afterEach(() => server.dispose());
+
+  const cli = (command: string, input?: string) => server.cli(command.split(' '), input);
+
+  async function run(command: string, input?: string): Promise<string> {
+    const { code, stdout, stderr } = await cli(command, input);
+    expect(code, stderr).to.equal(0);
+    return stdout;
+  }
+
+  const optionsOf = async (name: string): Promise<object> =>
+    (JSON.parse(await run(`queue describe ${name} -o json`)) as { options: object }).options;
+
+  /** Returns the plan, and checks that a second run changes nothing. */
+  async function apply(file: string): Promise<string> {
+    const plan = await run('topic apply -f - -y --prune', file);
+    expect(await run('topic apply -f - -y --prune', file)).to.equal(UNCHANGED);
+    return plan;
+  }
+
+  it('creates a queue, and changes only the given options', async () => {
+    await run('queue create mails -p 2 --attempts 3 --backoff 1s,1m --rate-limit 10/s --max-jobs 5');
+    expect((await cli('queue create mails')).stderr).to.include('already exists');
+    expect(await run('queue create mails --attempts 9 --if-not-exists')).to.equal('queue mails exists\n');
+    await run('queue alter mails --max-bytes 1KiB --overflow dead-letter --deduplication-window 2m');
+    await run('queue alter mails --attempts 7 --dry-run');
+    expect(await optionsOf('mails')).to.deep.equal({
+      attempts: 3,
+      backoff: [1_000, 60_000],
+      rateLimit: { max: 10, per: 1_000 },
+      maxBacklog: { jobs: 5, bytes: 1_024, overflow: 'dead-letter' },
+      deduplicationWindow: 120_000,
+      paused: false,
+    });
+    await run('queue alter mails --rate-limit none --max-jobs none --max-bytes none');
+    expect(await run('queue describe mails')).to.match(
+      /BACKOFF +\[1s, 1m]\nRATE LIMIT +none\nMAX BACKLOG +none/,
+    );
+    for (const flags of ['', ' --backoff soon', ' --rate-limit 5', ' --overflow reject'])
+      expect(await cli(`queue alter mails${flags}`), flags).to.include({ code: 2 });
+    expect(await cli('queue alter mail --attempts 2')).to.include({ code: 4 });
+  });
+
+  it('deletes a queue only as a whole, and says what is lost', async () => {
+    await run('queue create mails');
+    await run('produce mails', '1\n2\n');
+    for (const command of ['topic delete mails', 'topic delete mails-dead', 'group delete mails']) {
+      const { code, stdout, stderr } = await cli(`${command} -y`);
+      expect(code, command).to.equal(1);
+      expect(stdout + stderr).to.include('tidemark queue delete mails');
+    }
+    expect((await cli('topic add-partitions mails --num 1')).stderr).to.include('The queue mails');
+    expect((await cli('queue delete mails')).stderr).to.match(/2 waiting.* 0 dead/);
+    await run('queue delete mails -y');
+    expect(await run('topic list')).not.to.include('mails');
+  });
+
+  it('restores queues from an export that has each fact once', async () => {
+    await apply(`
+queues:
+  - { name: mails, partitions: 2, attempts: 3, backoff: 5s, maxBacklog: { bytes: 1MiB } }
+  - { name: plain }
+topics:
+  - { name: events, configs: { unroutable.topic.name: plain } }
+  - { name: mails, configs: { retention.ms: 1d } }
+  - { name: mails-dead, partitions: 2, configs: { retention.ms: 30d } }
+groups: [{ name: mails, configs: { share.order: none, share.retry.backoff.multiplier: 3 } }]
+bindings: [{ group: mails, topic: events, fanout: true }]
+cron: [{ topic: plain, name: daily, cron: '@daily', value: x }]`);
+    const exported = await run('topic export');
+    expect(exported)
+      .to.include('multiplier')
+      .and.include('2592000000')
+      .and.not.match(/cleanup|plain-dead|count\.limit|backoff\.ma?[xs]|isolation|priority|deduplication/);
+    await server.dispose();
+    server = await startServer();
+    await apply(exported);
+    expect(await run('topic export')).to.equal(exported);
+  });
+
+  it('changes only the options that a manifest names, and refuses what cannot work before any change', async () => {
+    await run('queue create mails -p 2 --attempts 3 --rate-limit 10/1s --max-jobs 5');
+    const parts = 'topics: [{ name: mails, configs: {} }], groups: [{ name: mails, configs: {} }]';
+    expect(await apply(`{ queues: [{ name: mails, attempts: 4, maxBacklog: null }], ${parts} }`)).to.equal(
+      '~ queue mails attempts: 3 -> 4\n~ queue mails maxBacklog: 5 jobs (overflow: reject) -> none\n',
+    );
+    expect(await apply(`{ queues: [], ${parts} }`)).to.equal(UNCHANGED);
+    expect(await optionsOf('mails')).to.deep.include({ attempts: 4, rateLimit: { max: 10, per: 1_000 } });
+    const refusals = {
+      ', { name: mails, partitions: 3 }]': 'has 2 partitions, not 3',
+      '], topics: [{ name: mails, partitions: 3 }]': 'would break that order',
+      ', { name: mails, attempts: 101 }]': 'attempts',
+      ', { name: a-dead }]': 'is reserved',
+      '], groups: [{ name: mails, configs: { share.isolation.level: read_uncommitted } }]': 'is always',
+      ', { name: mails, attempts: 2 }], groups: [{ name: mails, configs: { share.delivery.count.limit: 3 } }]':
+        'so remove',
+    };
+    for (const [rest, text] of Object.entries(refusals)) {
+      const { stderr } = await cli('topic apply -f - -y', `{ queues: [{ name: first }${rest} }`);
+      expect(stderr).to.include('nothing was changed').and.include(text);
+    }
+    expect(await run('queue list')).not.to.include('first');
+  });
+});
