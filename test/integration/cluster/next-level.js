@@ -1,4 +1,5 @@
 // For `node --import`: the process supports one more level of `metadata.version`, like a future version.
+import { Buffer } from 'node:buffer';
 import { register } from 'node:module';
 
 /** @type {import('node:module').LoadHook} */

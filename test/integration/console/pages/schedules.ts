@@ -53,7 +53,7 @@ export function testSchedules(test: ConsoleTest): void {
       const record = await stored();
       return record.nextAtMs > Date.now() + 2_000 ? record : undefined;
     });
-    expect([String(content!.value), content!.headers.length]).to.deep.equal([value, 1]);
+    expect([String(content.value), content.headers.length]).to.deep.equal([value, 1]);
     const lastRun = new Date(lastAtMs!).toISOString();
     await ui.open('schedules');
     await ui.see(lastRun.slice(11, 19), ui.row(/closing.*01-01 01:30:00/));
