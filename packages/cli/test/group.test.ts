@@ -69,7 +69,7 @@ const ranges = new Map([
   ['orders:2', { startOffset: 0, endOffset: 7 }],
 ]);
 
-function situation(info: GroupInfo, committed: readonly CommittedOffset[]): GroupStatus {
+function groupStatus(info: GroupInfo, committed: readonly CommittedOffset[]): GroupStatus {
   const partitions = groupRows(info, committed, ranges);
   const totalLag = partitions.reduce((sum, { lag }) => sum + Math.max(0, lag), 0);
   return { ...info, partitions, totalLag, blocked: [] };
@@ -158,7 +158,7 @@ describe('group describe', () => {
   });
 
   it('shows a summary and a table of partitions', () => {
-    const [head, table] = groupView(situation(group(), [commit(0, 4)]), false, NOW);
+    const [head, table] = groupView(groupStatus(group(), [commit(0, 4)]), false, NOW);
     expect(head)
       .to.match(/^STATE {8}Stable, for 4.00 s$/m)
       .and.to.match(/^TOTAL LAG {4}26$/m);
@@ -169,7 +169,7 @@ orders          1          -   25   20  two
   });
 
   it('explains the last rebalances, the assignment and the next step', () => {
-    const explanation = explainGroup(situation(group(), [commit(0, 4), commit(2, 3)]));
+    const explanation = explainGroup(groupStatus(group(), [commit(0, 4), commit(2, 3)]));
     expect(
       explanation.members.map(({ name, lag }) => [name, lag]),
       'sorted by lag',
@@ -194,7 +194,7 @@ orders          1          -   25   20  two
       sessionRemainingMs: 38_000,
     });
     const info = group({ state: 'PreparingRebalance', members: [member('one', [0]), slow] });
-    const { meaning, awaited, next } = explainGroup(situation(info, []));
+    const { meaning, awaited, next } = explainGroup(groupStatus(info, []));
     expect(awaited).to.deep.equal(['till-7 (10.0.0.1)']);
     expect(meaning).to.equal(
       'a rebalance is in progress: members are joining; waiting for till-7 (10.0.0.1)',
@@ -212,7 +212,7 @@ orders          1          -   25   20  two
       sinceTimestampMs: NOW - 5000,
     };
     const blocked = [{ topic: 'orders', partition: 0, lastStableOffset: 4, highWatermark: 10, transaction }];
-    const reading = { ...situation(group(), [commit(0, 4), commit(1, 25)]), blocked };
+    const reading = { ...groupStatus(group(), [commit(0, 4), commit(1, 25)]), blocked };
     const head = groupView(reading, false, NOW)[0]!.replace(/\n +/g, ' ');
     expect(head).to.match(
       /^BLOCKED {6}orders 0: 6 records are waiting behind the last stable offset \(4\), because the transaction of copy-1 /m,
@@ -242,7 +242,7 @@ orders          1          -   25   20  two
 });
 
 describe('group watch', () => {
-  const before = situation(group(), [commit(0, 4), commit(1, 15), commit(2, 7)]);
+  const before = groupStatus(group(), [commit(0, 4), commit(1, 15), commit(2, 7)]);
   const twoLeft = group({
     state: 'PreparingRebalance',
     stateTimestampMs: NOW,
@@ -256,7 +256,7 @@ describe('group watch', () => {
   it('lists changes since the last poll, including members that left', () => {
     const watch = new GroupWatch();
     expect(watch.seen(before, NOW).changes, 'first poll').to.deep.equal([]);
-    const left = situation(twoLeft, [commit(0, 8), commit(1, 15), commit(2, 7)]);
+    const left = groupStatus(twoLeft, [commit(0, 8), commit(1, 15), commit(2, 7)]);
     expect(watch.seen(left, NOW + 2000).changes.map(({ text }) => text)).to.deep.equal([
       'rebalance: two (10.0.0.1) left: closed',
       'state: Stable -> PreparingRebalance',
@@ -270,7 +270,7 @@ describe('group watch', () => {
       members: [member('one', [0, 1], { isLeader: true }), member('three', [2])],
       rebalances: twoLeft.rebalances,
     });
-    const after = situation(settled, [commit(0, 8), commit(1, 15), commit(2, 1)]);
+    const after = groupStatus(settled, [commit(0, 8), commit(1, 15), commit(2, 1)]);
     expect(watch.seen(after, NOW + 4000).changes).to.deep.equal([
       { type: 'coordinator', text: 'coordinator: broker 1 -> 2 (10.0.0.8:9290)' },
       { type: 'state', text: 'state: PreparingRebalance -> Stable' },
@@ -329,7 +329,7 @@ describe('group watch', () => {
       lag: partition,
     }));
     watch.seen(before, NOW);
-    const observation = watch.seen({ ...situation(twoLeft, []), partitions }, NOW + 2000);
+    const observation = watch.seen({ ...groupStatus(twoLeft, []), partitions }, NOW + 2000);
     const text = groupWatchScreen(observation, watch.remembered, false, 40);
     expect(text.split('\n').length).to.be.at.most(40);
     expect(text).to.match(/^orders +39 +4 +10 +39 +one$/m);

@@ -155,7 +155,7 @@ export interface FollowerInfo {
 }
 
 /** Role-specific state of a replica. `refusal` is a readable sentence. */
-export type ReplicaStanding =
+export type ReplicaRoleState =
   | {
       readonly role: 'leader';
       /** Start offset of the current leader epoch. */
@@ -194,7 +194,7 @@ export interface ReplicaInfo extends TopicPartition {
   readonly leaderEpoch: number;
   /** Leader epochs in the log and their start offsets, oldest first. */
   readonly leaderEpochs: readonly { readonly leaderEpoch: number; readonly startOffset: number }[];
-  readonly standing: ReplicaStanding;
+  readonly roleState: ReplicaRoleState;
   /** A damaged batch in the log and the state of its repair. Empty if none is known. */
   readonly damage: string;
   /** The groups in `share.retention.groups`. */

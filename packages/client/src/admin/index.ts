@@ -12,7 +12,7 @@ export type {
   RecordsToRedeliver,
   ReplicaInfo,
   ReplicasDescription,
-  ReplicaStanding,
+  ReplicaRoleState,
   ReplicaTiers,
   RetentionGroupInfo,
   TopicDescription,
@@ -40,7 +40,7 @@ export type {
   NewNamespace,
 } from './namespaces.ts';
 export type { PartitionOutcome } from './partition-outcome.ts';
-export type { PartitionSituation, ReplicaAnswer } from './partition-situation.ts';
+export type { PartitionStatus, ReplicaResponse } from './partition-status.ts';
 export type {
   ClusterHealth,
   MetadataUpgrade,

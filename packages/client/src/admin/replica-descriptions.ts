@@ -4,7 +4,7 @@ import { adminService, errorFromDetail } from '@tidemark/grpc';
 import type { FollowingStateOutput, ReplicaDescriptionOutput } from '@tidemark/messages';
 import type { Connections } from '../connection/connections.ts';
 import type { BrokerInfo } from '../metadata/cluster-info.ts';
-import type { ReplicaInfo, ReplicasDescription, ReplicaStanding } from './admin-types.ts';
+import type { ReplicaInfo, ReplicasDescription, ReplicaRoleState } from './admin-types.ts';
 import { callAllBrokers } from './call-all-brokers.ts';
 
 const STATES: Readonly<
@@ -44,7 +44,7 @@ function replicaInfo({ error, leader, follower, tiers, ...rest }: ReplicaDescrip
   return {
     ...rest,
     ...(tiers && { tiers }),
-    standing: roleStateOf({ leader, follower }),
+    roleState: roleStateOf({ leader, follower }),
     error: errorFromDetail(error),
   };
 }
@@ -52,7 +52,7 @@ function replicaInfo({ error, leader, follower, tiers, ...rest }: ReplicaDescrip
 function roleStateOf({
   leader,
   follower,
-}: Pick<ReplicaDescriptionOutput, 'leader' | 'follower'>): ReplicaStanding {
+}: Pick<ReplicaDescriptionOutput, 'leader' | 'follower'>): ReplicaRoleState {
   if (leader !== null) {
     const { acksAllRefusal, ...known } = leader;
     return { role: 'leader', ...known, refusal: acksAllRefusal?.message };

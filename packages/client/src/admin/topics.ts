@@ -28,7 +28,7 @@ import type {
 } from './admin-types.ts';
 import type { ConfigCalls } from './configs.ts';
 import { onlyResult, throwFirstError } from './item-results.ts';
-import { partitionSituations, type PartitionSituation } from './partition-situation.ts';
+import { partitionStatuses, type PartitionStatus } from './partition-status.ts';
 import { countRecordsOf, type RecordCount, type RecordsToCount } from './record-counts.ts';
 import { searchRecordsOf, type FoundRecords, type RecordSearchOptions } from './record-search.ts';
 import { describeReplicasOf } from './replica-descriptions.ts';
@@ -183,7 +183,7 @@ export class TopicCalls {
   async describePartitions(
     topics: readonly string[] = [],
     { timeoutMs = this.#context.settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
-  ): Promise<readonly PartitionSituation[]> {
+  ): Promise<readonly PartitionStatus[]> {
     const found = topics.length === 0 ? await this.list() : await this.describeMany(topics);
     throwFirstError(found);
     const brokers = await this.#context.brokers();
@@ -199,7 +199,7 @@ export class TopicCalls {
             ['min.insync.replicas', 'unclean.leader.election.enable'],
           ),
     ]);
-    return partitionSituations(found, requested, described, configs);
+    return partitionStatuses(found, requested, described, configs);
   }
 
   /**

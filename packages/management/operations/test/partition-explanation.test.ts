@@ -1,13 +1,13 @@
 // Partition explanations for operators. Each test has one situation with replicas on brokers 1, 2 and 3 and min.insync.replicas=2.
-import type { PartitionSituation, ReplicaAnswer, ReplicaInfo, ReplicaStanding } from '@tidemark/client/admin';
+import type { PartitionStatus, ReplicaResponse, ReplicaInfo, ReplicaRoleState } from '@tidemark/client/admin';
 import { explainPartition } from '@tidemark/operations';
 import { expect } from 'chai';
 
 const described = (
   brokerId: number,
   end: number,
-  parts: Partial<ReplicaInfo> & { readonly standing: ReplicaStanding },
-): ReplicaAnswer => ({
+  parts: Partial<ReplicaInfo> & { readonly roleState: ReplicaRoleState },
+): ReplicaResponse => ({
   kind: 'described',
   brokerId,
   replica: {
@@ -15,7 +15,7 @@ const described = (
     topicId: 'id',
     partition: 0,
     brokerId,
-    isLeader: parts.standing.role === 'leader',
+    isLeader: parts.roleState.role === 'leader',
     inSync: true,
     logStartOffset: 0,
     highWatermark: end,
@@ -40,36 +40,36 @@ const follower = (brokerId: number, logEndOffset: number, inSync = true) => ({
   lagMs: inSync ? 0 : 45_000,
 });
 
-type Leader = Extract<ReplicaStanding, { role: 'leader' }>;
+type Leader = Extract<ReplicaRoleState, { role: 'leader' }>;
 const leads = (
   end: number,
   highWatermark: number,
   followers: Leader['followers'],
   rest: Partial<Leader> = {},
-): ReplicaAnswer =>
+): ReplicaResponse =>
   described(1, end, {
     highWatermark,
-    standing: { role: 'leader', epochStartOffset: 0, isolated: false, followers, ...rest },
+    roleState: { role: 'leader', epochStartOffset: 0, isolated: false, followers, ...rest },
   });
 
 const follows = (
   brokerId: number,
   end: number,
   highWatermark = end,
-  rest: Partial<Extract<ReplicaStanding, { role: 'follower' }>> = {},
-): ReplicaAnswer =>
+  rest: Partial<Extract<ReplicaRoleState, { role: 'follower' }>> = {},
+): ReplicaResponse =>
   described(brokerId, end, {
     highWatermark,
-    standing: { role: 'follower', leaderId: 1, state: 'fetching', ...rest },
+    roleState: { role: 'follower', leaderId: 1, state: 'fetching', ...rest },
   });
 
-const dead = (brokerId: number): ReplicaAnswer => ({
+const dead = (brokerId: number): ReplicaResponse => ({
   kind: 'unknown',
   brokerId,
   cause: 'connection refused',
 });
 
-const situation = (parts: Partial<PartitionSituation>): PartitionSituation => ({
+const status = (parts: Partial<PartitionStatus>): PartitionStatus => ({
   topic: 'orders',
   topicId: 'id',
   partition: 0,
@@ -86,11 +86,11 @@ const situation = (parts: Partial<PartitionSituation>): PartitionSituation => ({
   recovering: false,
   minInsyncReplicas: 2,
   uncleanElection: false,
-  answers: [leads(100, 100, [follower(2, 100), follower(3, 100)]), follows(2, 100), follows(3, 100)],
+  responses: [leads(100, 100, [follower(2, 100), follower(3, 100)]), follows(2, 100), follows(3, 100)],
   ...parts,
 });
 
-const explain = (parts: Partial<PartitionSituation>) => explainPartition(situation(parts));
+const explain = (parts: Partial<PartitionStatus>) => explainPartition(status(parts));
 const textOf = (steps: readonly { readonly text: string }[]) => steps.map(({ text }) => text).join('\n');
 
 describe('partition explanation', () => {
@@ -110,7 +110,7 @@ describe('partition explanation', () => {
   });
 
   it('unwritable partition: never reported as healthy', () => {
-    const reported = explain({ answers: [dead(1), follows(2, 100), follows(3, 100)] });
+    const reported = explain({ responses: [dead(1), follows(2, 100), follows(3, 100)] });
     expect(reported.writableAcksAll.possible).to.equal(false);
     expect(reported.state).to.equal('not-writable');
   });
@@ -119,7 +119,7 @@ describe('partition explanation', () => {
     const reported = explain({
       inSyncReplicas: [1, 2],
       offlineReplicas: [3],
-      answers: [leads(130, 130, [follower(2, 130), follower(3, 100, false)]), follows(2, 130), dead(3)],
+      responses: [leads(130, 130, [follower(2, 130), follower(3, 100, false)]), follows(2, 130), dead(3)],
     });
     expect(reported.state).to.equal('at-min-isr');
     expect(reported.writableAcksAll.possible).to.equal(true);
@@ -141,7 +141,7 @@ describe('partition explanation', () => {
       inSyncReplicas: [1],
       offlineReplicas: [2, 3],
       eligibleLeaderReplicas: [2],
-      answers: [leads(150, 120, [follower(2, 120, false), follower(3, 90, false)]), dead(2), dead(3)],
+      responses: [leads(150, 120, [follower(2, 120, false), follower(3, 90, false)]), dead(2), dead(3)],
     });
     expect(reported.state).to.equal('under-min-isr');
     expect(reported.writableAcksAll.reasons).to.deep.equal([
@@ -170,7 +170,7 @@ describe('partition explanation', () => {
       inSyncReplicas: [],
       offlineReplicas: [1, 2],
       eligibleLeaderReplicas: [2, 1],
-      answers: [dead(1), dead(2), follows(3, 80, 75, { leaderId: -1, state: 'idle' })],
+      responses: [dead(1), dead(2), follows(3, 80, 75, { leaderId: -1, state: 'idle' })],
     });
     expect(reported.state).to.equal('offline');
     expect(reported.writableAcksOne.reasons).to.deep.equal(['the partition has no leader']);
@@ -190,7 +190,7 @@ describe('partition explanation', () => {
       leaderId: -1,
       inSyncReplicas: [1],
       offlineReplicas: [1],
-      answers: [
+      responses: [
         dead(1),
         follows(2, 80, 75, { leaderId: -1, state: 'idle' }),
         follows(3, 95, 95, { leaderId: -1, state: 'idle' }),
@@ -224,7 +224,7 @@ describe('partition explanation', () => {
       inSyncReplicas: [],
       offlineReplicas: [1, 2],
       eligibleLeaderReplicas: [1, 2],
-      answers: [dead(1), dead(2), follows(3, 1000, 0, { leaderId: -1, state: 'idle' })],
+      responses: [dead(1), dead(2), follows(3, 1000, 0, { leaderId: -1, state: 'idle' })],
     });
     const { loss } = reported.candidates[2]!;
     expect(loss).to.deep.include({ committed: null, uncommitted: null, mayBeMore: true });
@@ -234,10 +234,10 @@ describe('partition explanation', () => {
   });
 
   it('replica without a leader: is not reported as changing roles', () => {
-    const replica = described(3, 9, { standing: { role: 'changing' } });
-    const orphan = { leaderId: -1, inSyncReplicas: [], answers: [dead(1), dead(2), replica] };
+    const replica = described(3, 9, { roleState: { role: 'changing' } });
+    const orphan = { leaderId: -1, inSyncReplicas: [], responses: [dead(1), dead(2), replica] };
     expect(explain(orphan).replicas[2]!.note).to.equal('has no leader to follow');
-    const changing = explain({ answers: [leads(9, 9, []), follows(2, 9), replica] });
+    const changing = explain({ responses: [leads(9, 9, []), follows(2, 9), replica] });
     expect(changing.replicas[2]!.note).to.equal('changing roles');
   });
 
@@ -246,7 +246,7 @@ describe('partition explanation', () => {
       leaderId: -1,
       inSyncReplicas: [1],
       offlineReplicas: [1],
-      answers: [
+      responses: [
         dead(1),
         follows(2, 80, 75, { leaderId: -1, state: 'idle' }),
         follows(3, 99, 90, { leaderId: -1, state: 'idle' }),
@@ -263,7 +263,7 @@ describe('partition explanation', () => {
     const reported = explain({
       inSyncReplicas: [1, 2],
       offlineReplicas: [3],
-      answers: [
+      responses: [
         leads(130, 130, [follower(2, 130), { ...follower(3, 120, false), acknowledgedOffset: 100 }]),
         follows(2, 130),
         dead(3),
@@ -279,7 +279,7 @@ describe('partition explanation', () => {
       inSyncReplicas: [],
       offlineReplicas: [1, 2, 3],
       lastKnownLeaderReplicas: [2],
-      answers: [dead(1), dead(2), dead(3)],
+      responses: [dead(1), dead(2), dead(3)],
     });
     expect(reported.highWatermark).to.equal(null);
     expect(reported.candidates[0]).to.include({ brokerId: 2, by: 'last-known-leader', automatic: true });
@@ -289,7 +289,7 @@ describe('partition explanation', () => {
 
   it('isolated leader: not writable, with the reason and the next step', () => {
     const reported = explain({
-      answers: [
+      responses: [
         leads(100, 100, [follower(2, 100), follower(3, 100)], { isolated: true, refusal: 'isolated' }),
         follows(2, 100),
         follows(3, 100),
@@ -304,7 +304,7 @@ describe('partition explanation', () => {
   it('leader that rejects writes: reports its reason', () => {
     const followers = [follower(2, 100), follower(3, 100)];
     const reported = explain({
-      answers: [
+      responses: [
         leads(100, 100, followers, { refusal: 'the disk is full' }),
         follows(2, 100),
         follows(3, 100),
@@ -318,7 +318,7 @@ describe('partition explanation', () => {
     const error = 'the leader epoch 5 is fenced';
     const reported = explain({
       inSyncReplicas: [1, 2],
-      answers: [
+      responses: [
         leads(100, 100, [follower(2, 100), follower(3, 40, false)]),
         follows(2, 100),
         follows(3, 40, 40, { state: 'waiting', refusal: error }),
@@ -333,7 +333,7 @@ describe('partition explanation', () => {
     const reported = explain({
       inSyncReplicas: [1, 2],
       addingReplicas: [3],
-      answers: [
+      responses: [
         leads(100, 100, [follower(2, 100), follower(3, -1, false)]),
         follows(2, 100),
         { kind: 'absent', brokerId: 3 },
@@ -348,7 +348,7 @@ describe('partition explanation', () => {
   it('leader whose log cannot be opened: not writable, and may lose records', () => {
     const cause = 'the log of orders-0 could not be opened: the disk is full';
     const reported = explain({
-      answers: [{ kind: 'unopened', brokerId: 1, cause }, follows(2, 100), follows(3, 100)],
+      responses: [{ kind: 'unopened', brokerId: 1, cause }, follows(2, 100), follows(3, 100)],
     });
     expect(reported.state).to.equal('offline');
     expect(textOf(reported.next)).to.contain(
@@ -366,7 +366,8 @@ describe('partition explanation', () => {
 
   it('last replica has lost records: accepting the loss is the last step, and only then', () => {
     const stepsFor = (cause: string) =>
-      explain({ answers: [{ kind: 'unopened', brokerId: 1, cause }, follows(2, 100), follows(3, 100)] }).next;
+      explain({ responses: [{ kind: 'unopened', brokerId: 1, cause }, follows(2, 100), follows(3, 100)] })
+        .next;
     expect(stepsFor('create the file orders-0/accept-data-loss').at(-1)?.command).to.equal(
       'mkdir -p LOG_DIR/orders-0 && touch LOG_DIR/orders-0/accept-data-loss',
     );
@@ -374,9 +375,9 @@ describe('partition explanation', () => {
   });
 
   it('replica with a damaged batch: writable, with the state of the repair', () => {
-    const standing = { role: 'follower', leaderId: 1, state: 'fetching' } as const;
-    const damaged = described(2, 100, { standing, damage: 'Offset 5 cannot be read.' });
-    const reported = explain({ answers: [leads(100, 100, []), damaged, follows(3, 100)] });
+    const roleState = { role: 'follower', leaderId: 1, state: 'fetching' } as const;
+    const damaged = described(2, 100, { roleState, damage: 'Offset 5 cannot be read.' });
+    const reported = explain({ responses: [leads(100, 100, []), damaged, follows(3, 100)] });
     expect(reported.state).to.equal('damaged');
     expect(reported.replicas[1]!.note).to.equal('has a damaged batch');
     expect(textOf(reported.next)).to.contain('Check the disk of broker 2. Offset 5 cannot be read.');
@@ -384,13 +385,13 @@ describe('partition explanation', () => {
 
   it('in-sync replica missing on its broker: may lose records', () => {
     const reported = explain({
-      answers: [leads(100, 100, []), { kind: 'absent', brokerId: 2 }, follows(3, 100)],
+      responses: [leads(100, 100, []), { kind: 'absent', brokerId: 2 }, follows(3, 100)],
     });
     expect(reported.candidates[1]!.loss.mayBeMore).to.equal(true);
   });
 
   it('unresponsive leader: not writable, and the known offsets are marked as outdated', () => {
-    const reported = explain({ answers: [dead(1), follows(2, 100, 95), follows(3, 100, 90)] });
+    const reported = explain({ responses: [dead(1), follows(2, 100, 95), follows(3, 100, 90)] });
     expect(reported.writableAcksAll.reasons[0]).to.contain('does not respond: connection refused');
     expect(reported.highWatermark).to.deep.equal({ offset: 95, brokerId: 2, fromLeader: false });
     expect(reported.replicas.map(({ lag }) => lag)).to.deep.equal([-1, -1, -1]);

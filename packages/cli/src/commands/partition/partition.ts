@@ -45,7 +45,7 @@ export async function listPartitions(
   options: ListOptions,
 ): Promise<number | undefined> {
   const timeoutMs = statusTimeoutMs(context.cluster);
-  const situations = await withAdmin(context.cluster, (admin) =>
+  const statuses = await withAdmin(context.cluster, (admin) =>
     admin.topics.describePartitions(options.topic === undefined ? [] : [options.topic], { timeoutMs }),
   );
   const filters: ((row: PartitionExplanation) => boolean)[] = [
@@ -58,7 +58,7 @@ export async function listPartitions(
       ? [(row: PartitionExplanation) => row.inSyncReplicas.length === row.minInsyncReplicas]
       : []),
   ];
-  const rows = situations
+  const rows = statuses
     .map(explainPartition)
     .filter((row) => filters.length === 0 || filters.some((takes) => takes(row)));
   await writeWithBackpressure(

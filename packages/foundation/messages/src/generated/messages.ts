@@ -2443,13 +2443,13 @@ export interface FollowerProgressOutput {
   'lagMs': (number);
 }
 
-export interface FollowerStanding {
+export interface FollowerRoleState {
   'leaderId'?: (number);
   'state'?: (FollowingState);
   'refusal'?: (ErrorDetail | null);
 }
 
-export interface FollowerStandingOutput {
+export interface FollowerRoleStateOutput {
   'leaderId': (number);
   'state': (FollowingStateOutput);
   'refusal': (ErrorDetailOutput | null);
@@ -2875,14 +2875,14 @@ export interface LeaderHintOutput {
   'leaderEpoch': (number);
 }
 
-export interface LeaderStanding {
+export interface LeaderRoleState {
   'epochStartOffset'?: (number);
   'isolated'?: (boolean);
   'followers'?: (FollowerProgress)[];
   'acksAllRefusal'?: (ErrorDetail | null);
 }
 
-export interface LeaderStandingOutput {
+export interface LeaderRoleStateOutput {
   'epochStartOffset': (number);
   'isolated': (boolean);
   'followers': (FollowerProgressOutput)[];
@@ -4409,8 +4409,8 @@ export interface ReplicaDescription {
   'flushedOffset'?: (number);
   'leaderEpoch'?: (number);
   'leaderEpochs'?: (LeaderEpochStart)[];
-  'leader'?: (LeaderStanding | null);
-  'follower'?: (FollowerStanding | null);
+  'leader'?: (LeaderRoleState | null);
+  'follower'?: (FollowerRoleState | null);
   'damage'?: (string);
   'retentionGroups'?: (RetentionGroup)[];
   'tiers'?: (ReplicaTiers | null);
@@ -4433,8 +4433,8 @@ export interface ReplicaDescriptionOutput {
   'flushedOffset': (number);
   'leaderEpoch': (number);
   'leaderEpochs': (LeaderEpochStartOutput)[];
-  'leader': (LeaderStandingOutput | null);
-  'follower': (FollowerStandingOutput | null);
+  'leader': (LeaderRoleStateOutput | null);
+  'follower': (FollowerRoleStateOutput | null);
   'damage': (string);
   'retentionGroups': (RetentionGroupOutput)[];
   'tiers': (ReplicaTiersOutput | null);

@@ -17,10 +17,10 @@ export async function checkRestart(
   allowUnavailable: boolean,
 ): Promise<readonly RestartRow[]> {
   const { nodes } = await admin.cluster.describe({ timeoutMs });
-  const situations = await admin.topics.describePartitions([], { timeoutMs });
+  const statuses = await admin.topics.describePartitions([], { timeoutMs });
   const quorum = await admin.cluster.describeQuorum({ timeoutMs });
   const nodeIds = nodes.map(({ id }) => id);
-  return restartRows(nodeIds, situations.map(explainPartition), quorum, allowUnavailable, hostLookup(nodes));
+  return restartRows(nodeIds, statuses.map(explainPartition), quorum, allowUnavailable, hostLookup(nodes));
 }
 
 interface RestartWait {

@@ -279,10 +279,10 @@ export async function inspectGroup(admin: Admin, groupId: string): Promise<Group
     if (isUnknown && bindings.length > 0) return { groupId, ...NEVER_JOINED };
     throw error;
   });
-  const situation = { ...status, bindings };
-  return situation.type === 'share'
-    ? { ...situation, pausedDeadLetters: await pausedDeadLetters(admin, groupId, situation.partitions) }
-    : situation;
+  const withBindings = { ...status, bindings };
+  return withBindings.type === 'share'
+    ? { ...withBindings, pausedDeadLetters: await pausedDeadLetters(admin, groupId, withBindings.partitions) }
+    : withBindings;
 }
 
 /** A group can be bound before its first member joins. Until then, its coordinator does not know it. */

@@ -1,5 +1,5 @@
 // What is known about each replica of a partition, with remarks for the operator. Pure.
-import type { PartitionSituation, ReplicaAnswer } from '@tidemark/client/admin';
+import type { PartitionStatus, ReplicaResponse } from '@tidemark/client/admin';
 
 export interface ExplainedReplica {
   readonly brokerId: number;
@@ -30,12 +30,9 @@ export interface KnownHighWatermark {
   readonly fromLeader: boolean;
 }
 
-export function knownHighWatermark({
-  answers,
-  leaderId,
-}: PartitionSituation): KnownHighWatermark | undefined {
+export function knownHighWatermark({ responses, leaderId }: PartitionStatus): KnownHighWatermark | undefined {
   let known: KnownHighWatermark | undefined;
-  for (const response of answers) {
+  for (const response of responses) {
     if (response.kind !== 'described') continue;
     const { brokerId, replica } = response;
     const fromLeader = brokerId === leaderId && replica.isLeader;
@@ -47,20 +44,20 @@ export function knownHighWatermark({
   return known;
 }
 
-export function leaderOf({ answers, leaderId }: PartitionSituation) {
-  const response = answers.find(({ brokerId }) => brokerId === leaderId);
+export function leaderOf({ responses, leaderId }: PartitionStatus) {
+  const response = responses.find(({ brokerId }) => brokerId === leaderId);
   return response?.kind === 'described' && response.replica.isLeader ? response.replica : undefined;
 }
 
-export function explainReplica(situation: PartitionSituation, response: ReplicaAnswer): ExplainedReplica {
+export function explainReplica(status: PartitionStatus, response: ReplicaResponse): ExplainedReplica {
   const { brokerId } = response;
-  const leader = leaderOf(situation);
-  const followers = leader?.standing.role === 'leader' ? leader.standing.followers : [];
+  const leader = leaderOf(status);
+  const followers = leader?.roleState.role === 'leader' ? leader.roleState.followers : [];
   const reported = followers.find((follower) => follower.brokerId === brokerId);
-  const fenced = situation.offlineReplicas.includes(brokerId);
-  const membership = situation.inSyncReplicas.includes(brokerId)
+  const fenced = status.offlineReplicas.includes(brokerId);
+  const membership = status.inSyncReplicas.includes(brokerId)
     ? 'in-sync'
-    : situation.eligibleLeaderReplicas.includes(brokerId)
+    : status.eligibleLeaderReplicas.includes(brokerId)
       ? 'eligible'
       : 'out-of-sync';
   const replica = response.kind === 'described' ? response.replica : undefined;
@@ -80,47 +77,47 @@ export function explainReplica(situation: PartitionSituation, response: ReplicaA
     leaderEpochs: replica?.leaderEpochs ?? [],
     // The two end offsets were read at different times, so a follower may appear to be ahead.
     lag: leader !== undefined && logEndOffset >= 0 ? Math.max(0, behind) : -1,
-    lagMs: brokerId === situation.leaderId ? 0 : (reported?.lagMs ?? -1),
-    note: noteOf(situation, response, fenced),
+    lagMs: brokerId === status.leaderId ? 0 : (reported?.lagMs ?? -1),
+    note: noteOf(status, response, fenced),
   };
 }
 
-function roleOf({ standing, isLeader }: Extract<ReplicaAnswer, { kind: 'described' }>['replica']) {
-  return standing.role === 'changing' && isLeader ? 'leader' : standing.role;
+function roleOf({ roleState, isLeader }: Extract<ReplicaResponse, { kind: 'described' }>['replica']) {
+  return roleState.role === 'changing' && isLeader ? 'leader' : roleState.role;
 }
 
-function noteOf(situation: PartitionSituation, response: ReplicaAnswer, fenced: boolean): string {
+function noteOf(status: PartitionStatus, response: ReplicaResponse, fenced: boolean): string {
   const notes: string[] = [];
   if (fenced) {
     const mayBeFull = response.kind === 'unknown' ? '' : ', or its disk is full';
     notes.push(`fenced: the controller receives no heartbeats from it${mayBeFull}`);
   }
-  if (situation.addingReplicas.includes(response.brokerId)) notes.push('being added by a reassignment');
-  if (situation.removingReplicas.includes(response.brokerId)) notes.push('being removed by a reassignment');
+  if (status.addingReplicas.includes(response.brokerId)) notes.push('being added by a reassignment');
+  if (status.removingReplicas.includes(response.brokerId)) notes.push('being removed by a reassignment');
   if (response.kind === 'unknown') notes.push(`state unknown: ${response.cause}`);
   if (response.kind === 'absent') {
     notes.push('its broker does not have the replica: it is still being created, or its directory was lost');
   }
   if (response.kind === 'unopened') notes.push(`log not opened: ${response.cause}`);
   if (response.kind === 'described') {
-    const { standing, isLeader, damage } = response.replica;
+    const { roleState, isLeader, damage } = response.replica;
     if (damage !== '') notes.push('has a damaged batch');
-    if (standing.role === 'leader' && standing.isolated) {
+    if (roleState.role === 'leader' && roleState.isolated) {
       notes.push('isolated: it has lost its connection to the controller and rejects writes');
     }
-    if (standing.role === 'follower') {
-      if (standing.state === 'waiting') notes.push(`waiting: ${standing.refusal ?? 'reason unknown'}`);
-      else if (standing.state !== 'fetching') notes.push(standing.state);
-      if (standing.leaderId !== situation.leaderId) {
+    if (roleState.role === 'follower') {
+      if (roleState.state === 'waiting') notes.push(`waiting: ${roleState.refusal ?? 'reason unknown'}`);
+      else if (roleState.state !== 'fetching') notes.push(roleState.state);
+      if (roleState.leaderId !== status.leaderId) {
         notes.push(
-          standing.leaderId < 0 ? 'does not know the leader' : `still follows broker ${standing.leaderId}`,
+          roleState.leaderId < 0 ? 'does not know the leader' : `still follows broker ${roleState.leaderId}`,
         );
       }
     }
-    if (standing.role === 'changing' && !isLeader) {
-      notes.push(situation.leaderId < 0 ? 'has no leader to follow' : 'changing roles');
+    if (roleState.role === 'changing' && !isLeader) {
+      notes.push(status.leaderId < 0 ? 'has no leader to follow' : 'changing roles');
     }
-    if (isLeader && response.brokerId !== situation.leaderId) {
+    if (isLeader && response.brokerId !== status.leaderId) {
       notes.push('acts as leader, but is not the leader in the cluster metadata');
     }
   }

@@ -1,7 +1,7 @@
 // Replicas that can become leader, in the controller's order of preference, and the offsets that their election would lose. In-sync and
 // eligible replicas have all committed records, so records acknowledged with acks=all are safe. Any other replica loses the records
 // between its end and the high watermark. Records above the high watermark may have been acknowledged with acks=1. Pure.
-import type { PartitionSituation } from '@tidemark/client/admin';
+import type { PartitionStatus } from '@tidemark/client/admin';
 import type { ExplainedReplica, KnownHighWatermark } from './explained-replica.ts';
 
 /** Offsets `from` (inclusive) to `to` (exclusive). */
@@ -38,11 +38,11 @@ export interface LeaderCandidate {
  * first available replica, not the one with the most records.
  */
 export function leaderCandidatesOf(
-  situation: PartitionSituation,
+  status: PartitionStatus,
   replicas: readonly ExplainedReplica[],
   highWatermark: KnownHighWatermark | undefined,
 ): readonly LeaderCandidate[] {
-  const { inSyncReplicas: isr, eligibleLeaderReplicas: elr, lastKnownLeaderReplicas, leaderId } = situation;
+  const { inSyncReplicas: isr, eligibleLeaderReplicas: elr, lastKnownLeaderReplicas, leaderId } = status;
   const clean = isr.length > 0 ? isr : elr;
   const lastKnown = isr.length === 0 && elr.length === 0 ? lastKnownLeaderReplicas[0] : undefined;
   const rank = (id: number): number =>
@@ -63,8 +63,8 @@ export function leaderCandidatesOf(
         brokerId,
         by,
         available: !replica.fenced,
-        automatic: by !== 'unclean' || situation.uncleanElection,
-        loss: isClean ? cleanLoss(replica) : lossOf(situation, replica, replicas, highWatermark),
+        automatic: by !== 'unclean' || status.uncleanElection,
+        loss: isClean ? cleanLoss(replica) : lossOf(status, replica, replicas, highWatermark),
       };
     });
 }
@@ -81,7 +81,7 @@ function cleanLoss({ role }: ExplainedReplica): CandidateLoss {
 }
 
 function lossOf(
-  { leaderId }: PartitionSituation,
+  { leaderId }: PartitionStatus,
   candidate: ExplainedReplica,
   replicas: readonly ExplainedReplica[],
   highWatermark: KnownHighWatermark | undefined,

@@ -1,5 +1,5 @@
 // Suggests fixes for a partition, safest first. Each step has a sentence and an optional command. Pure.
-import type { PartitionSituation } from '@tidemark/client/admin';
+import type { PartitionStatus } from '@tidemark/client/admin';
 import type { ExplainedReplica } from './explained-replica.ts';
 import type { LeaderCandidate } from './leader-candidates.ts';
 import type { PartitionState } from './partition-state.ts';
@@ -14,16 +14,16 @@ export interface NextStep {
 const ACCEPT_LOSS_FILE = 'accept-data-loss';
 
 export function nextSteps(
-  situation: PartitionSituation,
+  status: PartitionStatus,
   replicas: readonly ExplainedReplica[],
   candidates: readonly LeaderCandidate[],
   state: PartitionState,
 ): readonly NextStep[] {
   const steps: NextStep[] = [];
   const addStep = (text: string, command = ''): void => void steps.push({ text, command });
-  const name = `${situation.topic}:${situation.partition}`;
-  const leader = replicas.find(({ brokerId }) => brokerId === situation.leaderId);
-  if (state === 'offline' && situation.leaderId < 0) offlineSteps(situation, candidates, name, addStep);
+  const name = `${status.topic}:${status.partition}`;
+  const leader = replicas.find(({ brokerId }) => brokerId === status.leaderId);
+  if (state === 'offline' && status.leaderId < 0) offlineSteps(status, candidates, name, addStep);
   else if (leader?.note.includes('isolated') === true) {
     addStep(
       `Broker ${leader.brokerId} is the leader, but cannot reach the controller. Check its network. When its session expires, the controller elects another in-sync replica.`,
@@ -39,12 +39,12 @@ export function nextSteps(
     addStep(
       `Broker ${brokerId} could not open the log. If its disk is full, free up space. Otherwise, check the file permissions, or restore lost files. The broker retries automatically; after any other repair, restart it.`,
     );
-    if (brokerId === situation.leaderId) {
+    if (brokerId === status.leaderId) {
       addStep(
         `Broker ${brokerId} remains the leader, because no other available replica is known to have all committed records. Start the brokers of the other in-sync or eligible replicas, if there are any.`,
       );
       if (note.includes(ACCEPT_LOSS_FILE)) {
-        const directory = `LOG_DIR/${situation.topic}-${situation.partition}`;
+        const directory = `LOG_DIR/${status.topic}-${status.partition}`;
         addStep(
           `Accept the loss only if neither another replica nor a backup has the records. Run this on broker ${brokerId}, with the value of log.dirs for LOG_DIR. The broker then serves the remaining records, and may use the offsets of lost ones again.`,
           `mkdir -p ${directory} && touch ${directory}/${ACCEPT_LOSS_FILE}`,
@@ -52,7 +52,7 @@ export function nextSteps(
       }
     }
   }
-  for (const response of situation.answers) {
+  for (const response of status.responses) {
     if (response.kind !== 'described' || response.replica.damage === '') continue;
     addStep(`Check the disk of broker ${response.brokerId}. ${response.replica.damage}`);
   }
@@ -60,10 +60,10 @@ export function nextSteps(
   for (const replica of state === 'offline' ? [] : behind) stepFor(replica, addStep);
   if (state === 'under-min-isr') {
     addStep(
-      `Writes with acks=all are rejected until ${situation.minInsyncReplicas} replicas are in sync. Lowering min.insync.replicas would allow them, but new records would be stored on fewer brokers.`,
+      `Writes with acks=all are rejected until ${status.minInsyncReplicas} replicas are in sync. Lowering min.insync.replicas would allow them, but new records would be stored on fewer brokers.`,
     );
   }
-  if (state !== 'offline' && situation.replicas[0] !== situation.leaderId) {
+  if (state !== 'offline' && status.replicas[0] !== status.leaderId) {
     const preferred = replicas[0];
     if (preferred?.membership === 'in-sync' && !preferred.fenced) {
       addStep(
@@ -97,7 +97,7 @@ function stepFor({ brokerId, role, fenced, note }: ExplainedReplica, addStep: Ad
 }
 
 function offlineSteps(
-  { inSyncReplicas, eligibleLeaderReplicas, lastKnownLeaderReplicas }: PartitionSituation,
+  { inSyncReplicas, eligibleLeaderReplicas, lastKnownLeaderReplicas }: PartitionStatus,
   candidates: readonly LeaderCandidate[],
   name: string,
   addStep: AddStep,

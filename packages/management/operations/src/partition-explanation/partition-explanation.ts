@@ -1,7 +1,7 @@
 // Explains a partition's state to an operator: whether it is writable, which replicas can become leader, what would be lost, and what to
 // do next. Pure. Reports missing information as unknown and makes no assumptions about brokers that do not respond. Candidates are in the
 // controller's order (packages/state-machines/controller/src/partitions/partition-change.ts).
-import type { PartitionSituation } from '@tidemark/client/admin';
+import type { PartitionStatus } from '@tidemark/client/admin';
 import {
   explainReplica,
   knownHighWatermark,
@@ -51,36 +51,36 @@ export interface PartitionExplanation {
 }
 
 /** Explains a result of `Admin.topics.describePartitions`: whether the partition accepts writes, which replicas can lead it, and what to do next. */
-export function explainPartition(situation: PartitionSituation): PartitionExplanation {
-  const highWatermark = knownHighWatermark(situation);
-  const replicas = situation.answers.map((response) => explainReplica(situation, response));
-  const candidates = leaderCandidatesOf(situation, replicas, highWatermark);
-  const acksOne = acksOneBlockers(situation);
-  const acksAll = acksAllBlockers(situation, acksOne);
-  const state = partitionState(situation, acksAll.length === 0);
-  const { inSyncReplicas, replicas: replicaIds } = situation;
+export function explainPartition(status: PartitionStatus): PartitionExplanation {
+  const highWatermark = knownHighWatermark(status);
+  const replicas = status.responses.map((response) => explainReplica(status, response));
+  const candidates = leaderCandidatesOf(status, replicas, highWatermark);
+  const acksOne = acksOneBlockers(status);
+  const acksAll = acksAllBlockers(status, acksOne);
+  const state = partitionState(status, acksAll.length === 0);
+  const { inSyncReplicas, replicas: replicaIds } = status;
   return {
-    topic: situation.topic,
-    topicId: situation.topicId,
-    partition: situation.partition,
+    topic: status.topic,
+    topicId: status.topicId,
+    partition: status.partition,
     state,
     underReplicated: inSyncReplicas.length < replicaIds.length,
-    leaderId: situation.leaderId,
-    leaderEpoch: situation.leaderEpoch,
-    partitionEpoch: situation.partitionEpoch,
-    minInsyncReplicas: situation.minInsyncReplicas,
-    uncleanElection: situation.uncleanElection,
+    leaderId: status.leaderId,
+    leaderEpoch: status.leaderEpoch,
+    partitionEpoch: status.partitionEpoch,
+    minInsyncReplicas: status.minInsyncReplicas,
+    uncleanElection: status.uncleanElection,
     replicaIds,
     inSyncReplicas,
-    eligibleLeaderReplicas: situation.eligibleLeaderReplicas,
-    lastKnownLeaderReplicas: situation.lastKnownLeaderReplicas,
-    addingReplicas: situation.addingReplicas,
-    removingReplicas: situation.removingReplicas,
+    eligibleLeaderReplicas: status.eligibleLeaderReplicas,
+    lastKnownLeaderReplicas: status.lastKnownLeaderReplicas,
+    addingReplicas: status.addingReplicas,
+    removingReplicas: status.removingReplicas,
     highWatermark: highWatermark ?? null,
     replicas,
     writableAcksAll: { possible: acksAll.length === 0, reasons: acksAll },
     writableAcksOne: { possible: acksOne.length === 0, reasons: acksOne },
     candidates,
-    next: nextSteps(situation, replicas, candidates, state),
+    next: nextSteps(status, replicas, candidates, state),
   };
 }

@@ -1,5 +1,5 @@
 // The state of a partition, and why it rejects writes. Pure.
-import type { PartitionSituation } from '@tidemark/client/admin';
+import type { PartitionStatus } from '@tidemark/client/admin';
 import { leaderOf } from './explained-replica.ts';
 
 /** The most severe state that applies. */
@@ -20,24 +20,24 @@ export interface Writability {
 }
 
 export function partitionState(
-  { leaderId, inSyncReplicas: isr, replicas, minInsyncReplicas: minimum, answers }: PartitionSituation,
+  { leaderId, inSyncReplicas: isr, replicas, minInsyncReplicas: minimum, responses }: PartitionStatus,
   isWritable: boolean,
 ): PartitionState {
   // A broker that cannot open its log remains leader only if no other replica can lead without data loss.
-  const isUnopened = answers.some(({ kind, brokerId }) => kind === 'unopened' && brokerId === leaderId);
+  const isUnopened = responses.some(({ kind, brokerId }) => kind === 'unopened' && brokerId === leaderId);
   if (leaderId < 0 || isUnopened) return 'offline';
   if (isr.length < minimum) return 'under-min-isr';
   if (!isWritable) return 'not-writable';
-  if (answers.some((response) => response.kind === 'described' && response.replica.damage !== ''))
+  if (responses.some((response) => response.kind === 'described' && response.replica.damage !== ''))
     return 'damaged';
   if (isr.length === replicas.length) return 'healthy';
   return isr.length === minimum ? 'at-min-isr' : 'under-replicated';
 }
 
-export function acksOneBlockers(situation: PartitionSituation): string[] {
-  const { leaderId, answers } = situation;
+export function acksOneBlockers(status: PartitionStatus): string[] {
+  const { leaderId, responses } = status;
   if (leaderId < 0) return ['the partition has no leader'];
-  const response = answers.find(({ brokerId }) => brokerId === leaderId);
+  const response = responses.find(({ brokerId }) => brokerId === leaderId);
   if (response === undefined) return [`the leader, broker ${leaderId}, is not one of the replicas`];
   if (response.kind === 'unknown')
     return [`the leader, broker ${leaderId}, does not respond: ${response.cause}`];
@@ -46,20 +46,20 @@ export function acksOneBlockers(situation: PartitionSituation): string[] {
   if (response.kind === 'absent' || !response.replica.isLeader) {
     return [`broker ${leaderId} was elected, but does not lead yet`];
   }
-  const { standing } = response.replica;
-  if (standing.role !== 'leader' || !standing.isolated) return [];
+  const { roleState } = response.replica;
+  if (roleState.role !== 'leader' || !roleState.isolated) return [];
   return [`the leader, broker ${leaderId}, has lost its connection to the controller`];
 }
 
-export function acksAllBlockers(situation: PartitionSituation, acksOne: readonly string[]): string[] {
+export function acksAllBlockers(status: PartitionStatus, acksOne: readonly string[]): string[] {
   const reasons = [...acksOne];
-  const { inSyncReplicas: isr, minInsyncReplicas: minimum } = situation;
-  if (situation.leaderId >= 0 && isr.length < minimum) {
+  const { inSyncReplicas: isr, minInsyncReplicas: minimum } = status;
+  if (status.leaderId >= 0 && isr.length < minimum) {
     reasons.push(`${isr.length} of ${minimum} required replicas in sync (min.insync.replicas)`);
   }
-  const standing = leaderOf(situation)?.standing;
-  if (standing?.role === 'leader' && standing.refusal !== undefined && reasons.length === 0) {
-    reasons.push(`the leader rejects writes: ${standing.refusal}`);
+  const roleState = leaderOf(status)?.roleState;
+  if (roleState?.role === 'leader' && roleState.refusal !== undefined && reasons.length === 0) {
+    reasons.push(`the leader rejects writes: ${roleState.refusal}`);
   }
   return reasons;
 }

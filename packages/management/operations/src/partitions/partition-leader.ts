@@ -13,10 +13,10 @@ export async function diagnosePartition(
   { topic, partition }: TopicPartition,
   timeoutMs: number,
 ): Promise<PartitionExplanation> {
-  const situations = await admin.topics.describePartitions([topic], { timeoutMs });
-  const situation = situations.find((each) => each.partition === partition);
-  if (situation === undefined) throw noSuchPartition(topic, partition, situations.length);
-  return explainPartition(situation);
+  const statuses = await admin.topics.describePartitions([topic], { timeoutMs });
+  const status = statuses.find((each) => each.partition === partition);
+  if (status === undefined) throw noSuchPartition(topic, partition, statuses.length);
+  return explainPartition(status);
 }
 
 /** Returns the leader after the election, or -1 if there is none yet. An unclean election can lose records. */

@@ -9,7 +9,7 @@ import type {
 } from './admin-types.ts';
 import type { BrokerInfo } from '../metadata/cluster-info.ts';
 
-export type ReplicaAnswer =
+export type ReplicaResponse =
   | { readonly kind: 'described'; readonly brokerId: number; readonly replica: ReplicaInfo }
   /** The broker responds, but does not have the replica (yet). */
   | { readonly kind: 'absent'; readonly brokerId: number }
@@ -17,7 +17,7 @@ export type ReplicaAnswer =
   | { readonly kind: 'unopened'; readonly brokerId: number; readonly cause: string }
   | { readonly kind: 'unknown'; readonly brokerId: number; readonly cause: string };
 
-export interface PartitionSituation extends PartitionDescription {
+export interface PartitionStatus extends PartitionDescription {
   readonly topic: string;
   readonly topicId: string;
   /** Number of in-sync replicas that acks=all requires, including the leader. */
@@ -25,16 +25,16 @@ export interface PartitionSituation extends PartitionDescription {
   /** `unclean.leader.election.enable`. */
   readonly uncleanElection: boolean;
   /** One entry per replica, in assignment order. */
-  readonly answers: readonly ReplicaAnswer[];
+  readonly responses: readonly ReplicaResponse[];
 }
 
 /** Combines metadata, replica states and topic configs into one entry per partition. `brokers` contains the brokers that were queried. */
-export function partitionSituations(
+export function partitionStatuses(
   topics: readonly TopicDescription[],
   brokers: readonly BrokerInfo[],
   { replicas, unreachable }: ReplicasDescription,
   configs: readonly ConfigDescription[],
-): readonly PartitionSituation[] {
+): readonly PartitionStatus[] {
   const described = new Map(
     replicas.map((replica) => [
       `${partitionName(replica.topic, replica.partition)}@${replica.brokerId}`,
@@ -43,7 +43,7 @@ export function partitionSituations(
   );
   const causes = new Map(unreachable.map(({ brokerId, error }) => [brokerId, error.message]));
   const requested = new Set(brokers.map(({ id }) => id));
-  const responseOf = (topic: string, partition: number, brokerId: number): ReplicaAnswer => {
+  const responseOf = (topic: string, partition: number, brokerId: number): ReplicaResponse => {
     const replica = described.get(`${partitionName(topic, partition)}@${brokerId}`);
     if (replica?.brokerId === brokerId) {
       if (replica.error === undefined) return { kind: 'described', brokerId, replica };
@@ -58,7 +58,7 @@ export function partitionSituations(
   };
   return topics.flatMap(({ name, topicId, partitions }) => {
     const entries = configs.find(({ resource }) => resource.name === name)?.entries ?? [];
-    return partitions.map((partition): PartitionSituation => ({
+    return partitions.map((partition): PartitionStatus => ({
       ...partition,
       topic: name,
       topicId,
@@ -66,7 +66,7 @@ export function partitionSituations(
       uncleanElection: entries.some(
         (entry) => entry.name === 'unclean.leader.election.enable' && entry.value === 'true',
       ),
-      answers: partition.replicas.map((brokerId) => responseOf(name, partition.partition, brokerId)),
+      responses: partition.replicas.map((brokerId) => responseOf(name, partition.partition, brokerId)),
     }));
   });
 }
