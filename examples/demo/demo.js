@@ -81,12 +81,12 @@ async function produce(nodes, admin, lines) {
   }
   await producer.flush();
   await killing;
-  const { batchesRetried, duplicatesAnswered } = producer.metrics;
+  const { batchesRetried, duplicateBatches } = producer.metrics;
   await producer.close();
   if (failure !== undefined) throw failure;
   if (victim === undefined) throw new Error('no node was killed, because too few records were acknowledged');
   const takeOverMs = nextMs === undefined ? undefined : nextMs - killedMs;
-  return { receipts, victim, takeOverMs, batchesRetried, duplicatesAnswered };
+  return { receipts, victim, takeOverMs, batchesRetried, duplicateBatches };
 }
 
 /** Returns the leader of each partition. */
@@ -194,7 +194,7 @@ try {
   await admin.topics.create({ name: TOPIC, partitions: PARTITIONS, replicationFactor: NODES });
   say(`topic "${TOPIC}": ${PARTITIONS} partitions with ${NODES} replicas, acks=all, file names as keys`);
   const producingMs = performance.now();
-  const { receipts, victim, takeOverMs, batchesRetried, duplicatesAnswered } = await produce(
+  const { receipts, victim, takeOverMs, batchesRetried, duplicateBatches } = await produce(
     nodes,
     admin,
     input.lines,
@@ -204,7 +204,7 @@ try {
     say(`the new leader acknowledged the first record ${Math.round(takeOverMs)} ms after the kill`);
   }
   say(
-    `all ${number(input.lines.length)} lines acknowledged after ${seconds.toFixed(2)} s; ${batchesRetried} batches retried, ${duplicatesAnswered} of them detected as duplicates`,
+    `all ${number(input.lines.length)} lines acknowledged after ${seconds.toFixed(2)} s; ${batchesRetried} batches retried, ${duplicateBatches} of them detected as duplicates`,
   );
   const backMs = performance.now();
   await victim.restart();

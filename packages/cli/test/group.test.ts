@@ -318,7 +318,7 @@ describe('group watch', () => {
     const texts = [watch.unanswered(error, NOW), watch.unanswered(error, NOW), watch.seen(before, NOW)].map(
       (observation) => observation!.changes.map(({ type }) => type),
     );
-    expect(texts).to.deep.equal([['no-answer'], [], ['answers-again']]);
+    expect(texts).to.deep.equal([['no-response'], [], ['responds-again']]);
   });
 
   it('fits the screen: shows the partitions with the largest lag and counts the others', () => {

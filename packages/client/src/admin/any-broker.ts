@@ -29,11 +29,11 @@ export class AnyBroker {
   }
 
   /** `timeoutMs` covers the whole call including retries. Default: `default.api.timeout.ms`. */
-  async read<Request, Answer>(
-    method: CallDefinition<Request, Answer>,
+  async read<Request, Response>(
+    method: CallDefinition<Request, Response>,
     request: Request,
     timeoutMs?: number,
-  ): Promise<Answer> {
+  ): Promise<Response> {
     return (await this.#call('read', method, request, timeoutMs)).response;
   }
 
@@ -51,7 +51,10 @@ export class AnyBroker {
       .response;
   }
 
-  async change<Request, Answer>(method: CallDefinition<Request, Answer>, request: Request): Promise<Answer> {
+  async change<Request, Response>(
+    method: CallDefinition<Request, Response>,
+    request: Request,
+  ): Promise<Response> {
     return (await this.#call('change', method, request)).response;
   }
 

@@ -63,7 +63,13 @@ export type {
   ScheduledRecord,
   ScheduleList,
 } from './schedules.ts';
-export type { AccessAnswer, AclEntry, QuotaDescription, QuotaTarget, UserCredential } from './security.ts';
+export type {
+  AccessExplanation,
+  AclEntry,
+  QuotaDescription,
+  QuotaTarget,
+  UserCredential,
+} from './security.ts';
 export type { ShareRecordInfo, ShareRecordState } from './share-records.ts';
 export type { TransactionFilter, TransactionInfo, TransactionListing } from './transactions.ts';
 export type {

@@ -45,7 +45,7 @@ export interface AclEntry {
 }
 
 /** An operation by a principal on a resource. */
-export interface AccessQuestion {
+export interface AccessQuery {
   /** `User:name`. */
   readonly principal: string;
   /** The client's address. Default: an address that no ACL names. */
@@ -55,7 +55,7 @@ export interface AccessQuestion {
   readonly resourceName: string;
 }
 
-export interface AccessAnswer {
+export interface AccessExplanation {
   readonly allowed: boolean;
   /** no-authorizer, super-user, allowed-by-acl, denied-by-acl, no-acl-allows, no-acl-found, internal-topic, own-namespace, outside-namespace or locked-user. */
   readonly reason: string;
@@ -168,10 +168,10 @@ export class SecurityCalls {
    * Returns whether the cluster would allow the operation, and the ACL that decides. Rejects with INVALID_REQUEST for an unknown operation or
    * resource type.
    */
-  async explainAccess(question: AccessQuestion): Promise<AccessAnswer> {
+  async explainAccess(query: AccessQuery): Promise<AccessExplanation> {
     const response = await this.#any.read(securityService.ExplainAccess, {
-      ...question,
-      host: question.host ?? '',
+      ...query,
+      host: query.host ?? '',
     });
     throwFromDetail(response.error);
     const { allowed, reason, acl, aclsWouldAllow, aclsReason } = response;

@@ -59,17 +59,17 @@ export class Connections {
    * Sends a request that any broker can serve. Rejects with `BrokersUnreachable` if the client has found that it cannot reach any
    * broker.
    */
-  async ask<Request, Answer>(
+  async ask<Request, Response>(
     address: string,
-    method: CallDefinition<Request, Answer>,
+    method: CallDefinition<Request, Response>,
     request: Request,
     options: CallOptions = {},
-  ): Promise<Answer> {
+  ): Promise<Response> {
     const connection = this.channel(address);
     if (this.firstContact.isMade || connection.probe === undefined) {
       return connection.unary(method, request, options);
     }
-    const call = (signal: AbortSignal): Promise<Answer> =>
+    const call = (signal: AbortSignal): Promise<Response> =>
       connection.unary(method, request, { ...options, signal });
     return this.firstContact.attempt(address, call, options.signal);
   }

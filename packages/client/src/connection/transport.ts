@@ -12,9 +12,9 @@ import {
 } from '@tidemark/grpc';
 
 /** A bidirectional stream. Ends with exactly one 'error' or 'end' event. It has no deadline, so the caller must monitor it. */
-export interface CallStream<Request, Answer> {
+export interface CallStream<Request, Response> {
   /** Receives each response, in order. */
-  on(event: 'data', listener: (answer: Answer) => void): unknown;
+  on(event: 'data', listener: (response: Response) => void): unknown;
   /** Receives the cause if the stream fails. */
   on(event: 'error', listener: (cause: unknown) => void): unknown;
   /** Called if the server ends the stream without an error. */
@@ -31,13 +31,13 @@ export interface Connection {
   /** `host:port`. */
   readonly address: string;
   /** Sends one request and returns its response. Rejects with REQUEST_TIMED_OUT at the deadline, and with the signal's reason on abort. */
-  unary<Request, Answer>(
-    method: CallDefinition<Request, Answer>,
+  unary<Request, Response>(
+    method: CallDefinition<Request, Response>,
     request: Request,
     options?: CallOptions,
-  ): Promise<Answer>;
+  ): Promise<Response>;
   /** Throws NETWORK_EXCEPTION if the connection is closed. */
-  stream<Request, Answer>(method: CallDefinition<Request, Answer>): CallStream<Request, Answer>;
+  stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response>;
   /** Checks what listens at the address. Never rejects. Without a probe, first contact is limited only by the timeouts of the calls. */
   probe?(): Promise<AddressFinding>;
   /** Cancels every call. Idempotent. */

@@ -18,7 +18,7 @@ import {
 import { MetadataWatch } from './metadata-watch.ts';
 import {
   TopicMetadataCache,
-  type AnsweredPartition,
+  type ResponsePartition,
   type LeaderHint,
   type TopicMetadataResponse,
 } from './topic-metadata-cache.ts';
@@ -273,8 +273,8 @@ export class ClusterMetadata {
   }
 
   /** Applies a leader hint from a response. Returns true if the hint is newer than the metadata and the leader's address is known. */
-  learnLeader(answered: AnsweredPartition, hint: LeaderHint): boolean {
-    if (!this.#topics.learnLeader(answered, hint)) return false;
+  learnLeader(partition: ResponsePartition, hint: LeaderHint): boolean {
+    if (!this.#topics.learnLeader(partition, hint)) return false;
     this.#notify();
     return this.#addresses.of(hint.leaderId) !== undefined;
   }

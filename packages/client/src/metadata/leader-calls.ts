@@ -11,7 +11,7 @@ import type { TopicPartition } from './cluster-info.ts';
 import type { ClusterMetadata } from './cluster-metadata.ts';
 import { isStaleMetadataError } from './stale-metadata.ts';
 
-interface PartitionAnswer extends TopicPartition {
+interface PartitionResponse extends TopicPartition {
   readonly error: ErrorDetailOutput | null;
 }
 
@@ -47,7 +47,7 @@ export class LeaderCalls {
    * Returns the responses in the order of `targets`. Rejects with the first non-retriable error, or with REQUEST_TIMED_OUT after
    * `timeoutMs`.
    */
-  async call<T extends TopicPartition, A extends PartitionAnswer>(
+  async call<T extends TopicPartition, A extends PartitionResponse>(
     targets: readonly T[],
     request: LeaderRequest<T, A>,
     timeoutMs: number,
@@ -80,7 +80,7 @@ export class LeaderCalls {
   }
 
   /** `call` for a request that names one partition. */
-  async callOne<A extends Pick<PartitionAnswer, 'error'>>(
+  async callOne<A extends Pick<PartitionResponse, 'error'>>(
     { topic, partition }: TopicPartition,
     request: (channel: Connection, timeoutMs: number) => Promise<A>,
     timeoutMs: number,
@@ -121,7 +121,7 @@ export class LeaderCalls {
   }
 
   /** Sends one request to each leader in parallel. Returns a retriable error if one occurred. */
-  async #round<T extends TopicPartition, A extends PartitionAnswer>(
+  async #round<T extends TopicPartition, A extends PartitionResponse>(
     targets: readonly T[],
     request: LeaderRequest<T, A>,
     responses: Map<T, A>,

@@ -7,7 +7,7 @@ import type { TopicInfo } from './cluster-info.ts';
 export type TopicMetadataResponse = ResponseOf<typeof clusterService.GetMetadata>['topics'][number];
 
 /** The partition that a response refers to. `topicId` is empty if the response lacks it. */
-export interface AnsweredPartition {
+export interface ResponsePartition {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
@@ -73,7 +73,7 @@ export class TopicMetadataCache {
 
   /** Returns true if the hint is newer than the metadata. */
   learnLeader(
-    { topic, topicId, partition }: AnsweredPartition,
+    { topic, topicId, partition }: ResponsePartition,
     { leaderId, leaderEpoch }: LeaderHint,
   ): boolean {
     const info = this.#topics.get(topic);

@@ -220,7 +220,7 @@ export class ProduceResponseHandler {
   }
 
   #succeed({ queue, batch }: SentBatch, receipt: BatchReceipt): void {
-    if (receipt.duplicate) this.#options.metrics.duplicatesAnswered += 1;
+    if (receipt.duplicate) this.#options.metrics.duplicateBatches += 1;
     queue.backoff.reset();
     queue.stored(batch);
     // The batch may have timed out earlier. Its callbacks have then already received an error.

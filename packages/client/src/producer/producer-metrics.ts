@@ -12,7 +12,7 @@ export interface ProducerMetrics {
   /** Batches split because they exceeded max.request.size after compression or the broker's limit. */
   batchesSplit: number;
   /** Responses that reported a batch as a duplicate. */
-  duplicatesAnswered: number;
+  duplicateBatches: number;
   /** Number of times a partition's producer epoch was raised. */
   epochBumps: number;
   requestsSent: number;
@@ -37,7 +37,7 @@ export function newProducerMetrics(): ProducerMetrics {
     batchesSent: 0,
     batchesRetried: 0,
     batchesSplit: 0,
-    duplicatesAnswered: 0,
+    duplicateBatches: 0,
     epochBumps: 0,
     requestsSent: 0,
     bytesSent: 0,

@@ -52,7 +52,7 @@ describe('producer fault handling', () => {
     const receipt = await producer.send({ topic: 'orders', value: 'a' });
     expect(receipt).to.include({ offset: 0, duplicate: true });
     expect(log().values()).to.deep.equal(['a']);
-    expect(producer.metrics).to.include({ duplicatesAnswered: 1, connectionsLost: 1 });
+    expect(producer.metrics).to.include({ duplicateBatches: 1, connectionsLost: 1 });
   });
 
   it('keeps the order if the connection breaks with five batches in flight', async () => {

@@ -14,8 +14,8 @@ export interface GroupChange {
     | 'rebalance'
     | 'partitions-moved'
     | 'offset-went-back'
-    | 'no-answer'
-    | 'answers-again';
+    | 'no-response'
+    | 'responds-again';
   readonly text: string;
 }
 

@@ -32,7 +32,7 @@ export class GroupWatch {
   seen(group: GroupStatus, atMs: number): GroupObservation {
     const last = this.#last;
     const changes: GroupChange[] = last === undefined ? [] : [...groupChanges(last.group, group)];
-    if (this.#isSilent) changes.unshift({ type: 'answers-again', text: 'the coordinator responds again' });
+    if (this.#isSilent) changes.unshift({ type: 'responds-again', text: 'the coordinator responds again' });
     this.#isSilent = false;
     const rates = last === undefined ? undefined : groupRates(last.group, group, atMs - last.atMs);
     this.#last = { atMs, group };
@@ -45,7 +45,7 @@ export class GroupWatch {
     if (this.#last === undefined) return undefined;
     const changes: GroupChange[] = this.#isSilent
       ? []
-      : [{ type: 'no-answer', text: `no response: ${message}` }];
+      : [{ type: 'no-response', text: `no response: ${message}` }];
     this.#isSilent = true;
     this.#remember(changes, atMs);
     return { atMs, group: this.#last.group, rates: undefined, changes };

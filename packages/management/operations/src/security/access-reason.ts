@@ -1,5 +1,5 @@
 // Explains the result of `explainAccess` in words.
-import type { AccessAnswer } from '@tidemark/client/admin';
+import type { AccessExplanation } from '@tidemark/client/admin';
 
 const REASONS: Readonly<Record<string, string>> = {
   'no-authorizer': 'everything is allowed, because no authorizer is configured',
@@ -14,7 +14,7 @@ const REASONS: Readonly<Record<string, string>> = {
   'internal-topic': 'the records of an internal topic need an ACL with its exact name',
 };
 
-export const formatAccessReason = ({ reason, aclsWouldAllow, aclsReason }: AccessAnswer): string => {
+export const formatAccessReason = ({ reason, aclsWouldAllow, aclsReason }: AccessExplanation): string => {
   const text = REASONS[reason] ?? reason;
   if (aclsReason === undefined) return text;
   const verb = aclsWouldAllow === true ? 'allow' : 'deny';
