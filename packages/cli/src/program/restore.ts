@@ -37,7 +37,7 @@ export function declareRestoreCommand(host: ProgramHost, program: Command): void
       .option('--take-over', "let this cluster delete the source's objects; the source must never run again")
       .option(
         '--accept-loss <id>',
-        'take over although it deletes the records that a refusal has named; repeat for more',
+        'take over although it deletes the records that an earlier error listed; repeat for more',
         collectRepeatedOption,
       )
       .addOption(

@@ -154,7 +154,7 @@ export interface FollowerInfo {
   readonly lagMs: number;
 }
 
-/** Role-specific state of a replica. `refusal` is a readable sentence. */
+/** Role-specific state of a replica. `rejection` is a readable sentence. */
 export type ReplicaRoleState =
   | {
       readonly role: 'leader';
@@ -164,7 +164,7 @@ export type ReplicaRoleState =
       readonly isolated: boolean;
       readonly followers: readonly FollowerInfo[];
       /** Why the leader would reject acks=all now. */
-      readonly refusal?: string | undefined;
+      readonly rejection?: string | undefined;
     }
   | {
       readonly role: 'follower';
@@ -172,7 +172,7 @@ export type ReplicaRoleState =
       readonly leaderId: number;
       readonly state: 'idle' | 'fetching' | 'truncating' | 'waiting' | 'unknown';
       /** Why the follower is waiting. */
-      readonly refusal?: string | undefined;
+      readonly rejection?: string | undefined;
     }
   | { readonly role: 'changing' };
 

@@ -54,12 +54,12 @@ function roleStateOf({
   follower,
 }: Pick<ReplicaDescriptionOutput, 'leader' | 'follower'>): ReplicaRoleState {
   if (leader !== null) {
-    const { acksAllRefusal, ...known } = leader;
-    return { role: 'leader', ...known, refusal: acksAllRefusal?.message };
+    const { acksAllRejection, ...known } = leader;
+    return { role: 'leader', ...known, rejection: acksAllRejection?.message };
   }
   if (follower !== null) {
-    const { leaderId, state, refusal } = follower;
-    return { role: 'follower', leaderId, state: STATES[state], refusal: refusal?.message };
+    const { leaderId, state, rejection } = follower;
+    return { role: 'follower', leaderId, state: STATES[state], rejection: rejection?.message };
   }
   return { role: 'changing' };
 }

@@ -97,7 +97,7 @@ export interface DoubtfulFolder {
   /** Their records, each range without its `endOffset`. The last of eight ranges can include gaps. */
   readonly offsets: readonly { readonly baseOffset: number; readonly endOffset: number }[];
   /** Why they cannot be deleted. Empty if they can. */
-  readonly refusal: string;
+  readonly keepReason: string;
   /** Whether this call has deleted them. */
   readonly isDeleted: boolean;
 }

@@ -292,7 +292,7 @@ export class TopicCalls {
   }
 
   /**
-   * Permanently deletes the folders that `listDoubtfulObjects` has returned with these IDs, unless they have changed or have a `refusal`. Their
+   * Permanently deletes the folders that `listDoubtfulObjects` has returned with these IDs, unless they have changed or have a `keepReason`. Their
    * partitions then resume. Resolves with all doubtful folders, of which the deleted ones have `isDeleted`.
    */
   deleteDoubtfulObjects(storedTopic: string, ids: readonly string[]): Promise<DoubtfulObjects> {

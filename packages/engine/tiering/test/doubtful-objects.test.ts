@@ -70,7 +70,7 @@ describe('doubtful objects', () => {
     expect(seen[0]).to.deep.include({
       reason: 'conflict',
       offsets: [{ baseOffset: 200, endOffset: 204 }],
-      refusal: '',
+      keepReason: '',
       isDeleted: false,
     });
     expect(cluster.keys('/')).to.deep.equal(keys);
@@ -87,7 +87,9 @@ describe('doubtful objects', () => {
       const cluster = await onOlderVolumes(lost !== 'manifest');
       if (lost === 'page') for (const key of cluster.keys('/pages/')) cluster.store.bucket.delete(key);
       const keys = cluster.keys('/');
-      expect((await resolve(cluster, await resolve(cluster)))[0]!.refusal).to.include('restore t --detach');
+      expect((await resolve(cluster, await resolve(cluster)))[0]!.keepReason).to.include(
+        'restore t --detach',
+      );
       expect(cluster.keys('/')).to.deep.equal(keys);
     });
   }
@@ -144,7 +146,7 @@ describe('doubtful objects', () => {
       const segments = cluster.keys('/segments/');
       const [folder] = await resolve(cluster, await resolve(cluster));
       expect(folder).to.include({ isDeleted: false });
-      expect(folder!.refusal).to.include('The topic in new/u/');
+      expect(folder!.keepReason).to.include('The topic in new/u/');
       expect(cluster.keys('/segments/')).to.deep.equal(segments);
     });
   }

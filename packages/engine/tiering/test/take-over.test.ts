@@ -6,21 +6,21 @@ import { CLEANUP_DELAY_MS, range, TIERED, TieredCluster, withRemoteRecords } fro
 const TAKE_OVER = { takeOver: true };
 const SAVE = { topic: 'saved', finishUploads: true, configs: { 'retention.ms': '-1' } };
 
-const accepting = (refusal: string): Partial<RestoreRequest> => ({
+const accepting = (rejection: string): Partial<RestoreRequest> => ({
   ...TAKE_OVER,
-  acceptedLosses: [/--accept-loss=(\w+)/.exec(refusal)![1]!],
+  acceptedLosses: [/--accept-loss=(\w+)/.exec(rejection)![1]!],
 });
 
-/** Expects a refusal after which no segment is deleted, however much time passes. */
-async function refusalOf(
+/** Expects a rejection after which no segment is deleted, however much time passes. */
+async function expectRejection(
   cluster: TieredCluster,
   request: Partial<RestoreRequest> = TAKE_OVER,
 ): Promise<string> {
   const segments = cluster.keys('test/').filter((key) => key.includes('/segments/'));
-  const refusal = await errorOf(cluster, request);
+  const rejection = await errorOf(cluster, request);
   await cluster.clock.advance(3 * CLEANUP_DELAY_MS);
   expect(cluster.keys('/segments/')).to.include.members(segments);
-  return refusal;
+  return rejection;
 }
 
 /** The source stores the segments of 10 to 199, and is lost before their manifest. */
@@ -42,15 +42,15 @@ describe('a take-over', () => {
     await restore(cluster);
     await cluster.upload(100, 110);
     await source.upload(10, 14);
-    const first = await refusalOf(cluster);
+    const first = await expectRejection(cluster);
     expect(first).to.include('that t does not use: partition 0: 10 to 13.');
     await source.upload(14, 16);
     await source.stopNode(1);
-    const second = await refusalOf(cluster, accepting(first));
+    const second = await expectRejection(cluster, accepting(first));
     expect(second).to.include('partition 0: 10 to 15.');
 
     expect((await restore(cluster, SAVE)).partitions[0]).to.include({ startOffset: 0, endOffset: 16 });
-    expect(await refusalOf(cluster, accepting(second))).to.include('Topic saved also reads');
+    expect(await expectRejection(cluster, accepting(second))).to.include('Topic saved also reads');
     await cluster.deleteTopic('saved');
     expect((await restore(cluster, accepting(second))).result).to.equal('taken-over');
     await cluster.clock.advance(3 * CLEANUP_DELAY_MS);
@@ -62,7 +62,7 @@ describe('a take-over', () => {
     const cluster = await startBeside(await lostDuringRound());
     const planned = await restore(cluster, { validateOnly: true, finishUploads: true });
     expect(planned.warnings.join()).to.include('not restored: partition 0: 10 to 199.');
-    expect(await refusalOf(cluster)).to.include('does not use: partition 0: 10 to 199.');
+    expect(await expectRejection(cluster)).to.include('does not use: partition 0: 10 to 199.');
     expect((await restore(cluster, { ...TAKE_OVER, finishUploads: true })).warnings).to.deep.equal([]);
     await cluster.upload(200, 210);
     await cluster.clock.advance(3 * CLEANUP_DELAY_MS);
@@ -91,7 +91,7 @@ describe('a take-over', () => {
     await restore(cluster);
     const [key] = source.keys('test/t/').filter((each) => each.includes('/segments/'));
     bucket.put(key!.replace('/0/', '/1/'), bucket.get(key!)!);
-    expect(await refusalOf(cluster)).to.include('does not use: partition 1: 0 to 9.');
+    expect(await expectRejection(cluster)).to.include('does not use: partition 1: 0 to 9.');
   });
 
   it('needs consent for a partition whose manifests are lost, although --allow-incomplete restores it empty', async () => {
@@ -101,7 +101,7 @@ describe('a take-over', () => {
     await source.stopNode(1);
     for (const key of source.keys('/0/manifests/')) source.store.bucket.delete(key);
     const cluster = await startBeside(source);
-    expect(await refusalOf(cluster, { ...TAKE_OVER, allowIncomplete: true })).to.include(
+    expect(await expectRejection(cluster, { ...TAKE_OVER, allowIncomplete: true })).to.include(
       'partition 0: 0 to 9.',
     );
     await restore(cluster, { ...TAKE_OVER, finishUploads: true });
@@ -119,10 +119,10 @@ describe('a take-over', () => {
       await restore(cluster, { configs });
       await cluster.clock.advance(20_000);
       await cluster.upload(10, 12);
-      const refusal = await refusalOf(cluster);
-      expect(refusal).to.include('or expire at once: partition 0: 0 to 9.');
+      const rejection = await expectRejection(cluster);
+      expect(rejection).to.include('or expire at once: partition 0: 0 to 9.');
       expect((await restore(cluster, { ...SAVE, validateOnly: true })).warnings).to.deep.equal([]);
-      expect((await restore(cluster, accepting(refusal))).warnings.join()).to.include('Accepted loss');
+      expect((await restore(cluster, accepting(rejection))).warnings.join()).to.include('Accepted loss');
     });
   }
 
@@ -149,7 +149,7 @@ describe('a take-over', () => {
     const key = source.keys('/segments/')[0]!;
     bucket.put(key.replace('.', 'x.'), bucket.get(key)!);
     bucket.put(key.replace(/segments.*/, 'commits/conflict'), new Uint8Array(1));
-    expect(await refusalOf(await startBeside(source))).to.include('does not use: partition 0: 0 to 9.');
+    expect(await expectRejection(await startBeside(source))).to.include('does not use: partition 0: 0 to 9.');
   });
 
   it('needs consent after that of a topic with another name', async () => {
@@ -159,7 +159,7 @@ describe('a take-over', () => {
     await restore(first, { ...TAKE_OVER, topic: 'u' });
     await first.stopNode(1);
     const second = await startBeside(first, { 'cluster.id': 'third' });
-    expect(await refusalOf(second)).to.include('has already taken over');
+    expect(await expectRejection(second)).to.include('has already taken over');
   });
 
   it('works for a detached topic, names the other history, and ends the conflict', async () => {
@@ -176,9 +176,9 @@ describe('a take-over', () => {
     await cluster.upload(100, 106);
     await restore(cluster, { detach: true });
     await cluster.clock.advance(1_500);
-    const refusal = await refusalOf(cluster);
-    expect(refusal).to.include('does not use: partition 0: 10 to 13.');
-    await restore(cluster, accepting(refusal));
+    const rejection = await expectRejection(cluster);
+    expect(rejection).to.include('does not use: partition 0: 10 to 13.');
+    await restore(cluster, accepting(rejection));
     await cluster.clock.advance(3 * CLEANUP_DELAY_MS);
     expect(cluster.problems()).to.equal('');
     expect(await cluster.consume()).to.deep.equal([...range(0, 10), ...range(100, 106)]);

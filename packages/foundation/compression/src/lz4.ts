@@ -31,7 +31,7 @@ export function lz4Codec(): CompressionCodec {
     },
     decompressBorrowed: (bytes, maxBytes) =>
       (scratch ??= new Lz4ScratchDecoder()).decompress(bytes, maxBytes),
-    kafkaRefusal: (bytes) =>
+    kafkaIncompatibility: (bytes) =>
       hasLinkedBlocks(bytes) ? 'its blocks are linked. Write frames with independent blocks.' : undefined,
   };
 }

@@ -27,7 +27,7 @@ export function zstdCodec(): CompressionCodec {
       const frames = narrowed(bytes, measured.wideWindowsAt, windowLog);
       return zstd().decompress(frames, measured.bounds, Math.min(measured.maxBytes, maxBytes), maxBytes);
     },
-    kafkaRefusal(bytes) {
+    kafkaIncompatibility(bytes) {
       const measured = measureZstd(bytes, 2 ** KAFKA_WINDOW_LOG);
       if (measured.kind === 'broken' || measured.widestWindowBytes <= 2 ** KAFKA_WINDOW_LOG) return undefined;
       return `it needs a window of ${measured.widestWindowBytes} bytes, and the limit is 2^${KAFKA_WINDOW_LOG}. Compress without --long.`;

@@ -38,9 +38,11 @@ describe('LZ4 frames', () => {
     const back = packed(0x04, 8, 0, 0x50, 118, 119, 120, 121, 122);
     expect(inflate(lz4, [...linked, ...back, ...end])).to.equal('21: abcdefghabcdefghvwxy');
     // Kafka's clients reject the flag even if no block refers to an earlier one.
-    expect(lz4.kafkaRefusal!(Buffer.from([...linked, ...end]))).to.match(/independent blocks/);
-    expect(lz4.kafkaRefusal!(Buffer.from([...header, ...stored('abcdefgh'), ...end]))).to.equal(undefined);
-    expect(lz4.kafkaRefusal!(lz4.compress(new Uint8Array(100_000)))).to.equal(undefined);
+    expect(lz4.kafkaIncompatibility!(Buffer.from([...linked, ...end]))).to.match(/independent blocks/);
+    expect(lz4.kafkaIncompatibility!(Buffer.from([...header, ...stored('abcdefgh'), ...end]))).to.equal(
+      undefined,
+    );
+    expect(lz4.kafkaIncompatibility!(lz4.compress(new Uint8Array(100_000)))).to.equal(undefined);
   });
 
   it('are rejected if the declared content size exceeds the limit or is wrong', () => {
@@ -113,7 +115,7 @@ describe('Zstandard frames', () => {
     for (const log of [11, 17, 20, 27, 30, 31, 41]) {
       const frame = [...magic, 0x00, (log - 10) << 3, ...text('wide')];
       expect(inflate(zstd, frame), `2^${log}`).to.equal('4: wide');
-      const error = zstd.kafkaRefusal!(Buffer.from(frame));
+      const error = zstd.kafkaIncompatibility!(Buffer.from(frame));
       expect(error?.includes('window'), `2^${log}`).to.equal(log > 27 ? true : undefined);
     }
   });

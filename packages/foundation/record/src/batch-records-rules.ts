@@ -44,7 +44,7 @@ export function validateRecords(
       : { ok: true as const, bytes: records };
   if (!inflated.ok) return compressionFault(inflated, batch);
   // Kafka's clients would fail to read the log at this batch.
-  const error = rules.origin === 'replica' ? undefined : codec.kafkaRefusal?.(packed);
+  const error = rules.origin === 'replica' ? undefined : codec.kafkaIncompatibility?.(packed);
   if (error !== undefined)
     return invalid(`(${batch.compression}) could not be read by Kafka's clients: ${error}`);
   const plain = byteView(inflated.bytes, 0, inflated.bytes.length);

@@ -34,7 +34,7 @@ export interface CompressionCodec {
   /** A cheaper `decompress`, whose result is valid only until the next call. Undefined if `decompress` must decide about the data. */
   decompressBorrowed?(bytes: Uint8Array, maxBytes: number): Uint8Array | undefined;
   /** For data that `decompress` accepts but Kafka's clients reject: the reason and the remedy. Undefined if they accept it. */
-  kafkaRefusal?(bytes: Uint8Array): string | undefined;
+  kafkaIncompatibility?(bytes: Uint8Array): string | undefined;
 }
 
 /** Decompresses in the cheapest way. The result is valid only until the codec decompresses again. */

@@ -290,7 +290,7 @@ describe('partition explanation', () => {
   it('isolated leader: not writable, with the reason and the next step', () => {
     const reported = explain({
       responses: [
-        leads(100, 100, [follower(2, 100), follower(3, 100)], { isolated: true, refusal: 'isolated' }),
+        leads(100, 100, [follower(2, 100), follower(3, 100)], { isolated: true, rejection: 'isolated' }),
         follows(2, 100),
         follows(3, 100),
       ],
@@ -305,7 +305,7 @@ describe('partition explanation', () => {
     const followers = [follower(2, 100), follower(3, 100)];
     const reported = explain({
       responses: [
-        leads(100, 100, followers, { refusal: 'the disk is full' }),
+        leads(100, 100, followers, { rejection: 'the disk is full' }),
         follows(2, 100),
         follows(3, 100),
       ],
@@ -321,7 +321,7 @@ describe('partition explanation', () => {
       responses: [
         leads(100, 100, [follower(2, 100), follower(3, 40, false)]),
         follows(2, 100),
-        follows(3, 40, 40, { state: 'waiting', refusal: error }),
+        follows(3, 40, 40, { state: 'waiting', rejection: error }),
       ],
     });
     expect(reported.replicas[2]!.note).to.equal(`waiting: ${error}`);

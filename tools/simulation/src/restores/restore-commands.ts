@@ -55,10 +55,10 @@ export class RestoreCommands {
     if (partition === undefined) return;
     const { prefixes } = partition.remote!.source!;
     const options = { topic: partition.topic, takeOver: true };
-    const refusal = await this.#request(prefixes[0]!, options);
-    const id = /--accept-loss=(\w+)/.exec(refusal)?.[1];
+    const rejection = await this.#request(prefixes[0]!, options);
+    const id = /--accept-loss=(\w+)/.exec(rejection)?.[1];
     if (id === undefined || !this.#isAlone || this.#prng.chance(2)) return;
-    for (const [, index, text] of refusal.matchAll(/partition (\d+): ([^;.]*)/g)) {
+    for (const [, index, text] of rejection.matchAll(/partition (\d+): ([^;.]*)/g)) {
       const ranges = [...text!.matchAll(/(\d+)(?: to (\d+))?/g)].map(([, first, last = first]) => ({
         baseOffset: Number(first),
         endOffset: Number(last) + 1,
@@ -76,7 +76,7 @@ export class RestoreCommands {
       clock.settle(restores.resolveDoubtfulObjects('id', { storedTopic, deleteIds }, WAIT_MS));
     const listing = await resolve([]);
     if (listing === undefined || isFailure(listing)) return;
-    const folders = listing.folders.filter(({ refusal }) => refusal === '');
+    const folders = listing.folders.filter(({ keepReason }) => keepReason === '');
     for (const { prefix, partition, offsets } of folders) this.#giveUp(`${prefix}${partition}/`, offsets);
     clock.trace.note('DOUBTFUL', JSON.stringify(folders));
     await resolve(folders.map(({ id }) => id));

@@ -45,7 +45,7 @@ export async function deleteDoubtful(
     if (rows.length === 0) return;
     // A new cluster with the ID of a lost one would otherwise delete all its topics at once.
     const isSelected = ({ reason }: Row): boolean => reason === 'conflict' || names.length > 0;
-    const wanted = rows.filter((row) => row.refusal === '' && isSelected(row));
+    const wanted = rows.filter((row) => row.keepReason === '' && isSelected(row));
     if (!rows.every(isSelected))
       context.io.stderr.write('Objects without a topic are deleted only if you name the topic.\n');
     if (wanted.length > 0 && !yes)
@@ -82,7 +82,9 @@ async function show(
     for (const folder of folders) {
       rows.push({ topic, ...folder });
       notes.add(
-        folder.refusal === '' ? REASONS[folder.reason] : `${topic} cannot be cleaned up: ${folder.refusal}`,
+        folder.keepReason === ''
+          ? REASONS[folder.reason]
+          : `${topic} cannot be cleaned up: ${folder.keepReason}`,
       );
     }
     if (isTruncated) notes.add(`${topic} has more doubtful partitions than are shown.`);

@@ -153,7 +153,7 @@ export class ActiveController {
    * and THROTTLING_QUOTA_EXCEEDED (nothing happened), REQUEST_TIMED_OUT (the outcome is unknown).
    */
   submit<C extends ControllerCommand>(command: C): Promise<ResponseTo<C> | Failure> {
-    const refused = this.#refusal(command.type);
+    const refused = this.#rejection(command.type);
     if (refused !== undefined) return Promise.resolve(refused);
     const { controller, quorum, prng, clock } = this.#options;
     const image = this.pendingImage;
@@ -177,7 +177,7 @@ export class ActiveController {
     return this.#wait(nextOffset + records.length, response, nextOffset, after);
   }
 
-  #refusal(type: ControllerCommand['type']): Failure | undefined {
+  #rejection(type: ControllerCommand['type']): Failure | undefined {
     // Leadership may have ended before this class was notified. No command may be decided in between.
     this.update();
     if (this.#term === undefined || this.#isClosing) {

@@ -56,7 +56,7 @@ interface Contents {
   readonly startOffset: number;
   /** Whether the leader may still commit the object. If it does not, it deletes the object itself. */
   readonly isPending: (object: StoredObject) => boolean;
-  readonly refusal: string;
+  readonly keepReason: string;
 }
 
 const MAX_FOLDERS = 1_000;
@@ -80,11 +80,11 @@ export async function resolveDoubtfulObjects(
     const { prefix, partition, owner } = folder;
     const { objects, markerKeys, isPending } = contents;
     const user = users.get(prefix);
-    const refusal =
+    const keepReason =
       user === undefined
-        ? contents.refusal
+        ? contents.keepReason
         : `The topic in ${user} was restored from ${prefix}, and may need these objects. ${owner === undefined ? 'They stay while it exists.' : detachAdvice(storedTopic)}`;
-    const isDeleted = refusal === '' && deleteIds.some((id) => isListedAs(id, folder, contents));
+    const isDeleted = keepReason === '' && deleteIds.some((id) => isListedAs(id, folder, contents));
     if (isDeleted) {
       // Manifests go first, so that a restore does not find one without its segments.
       for (const kind of OBJECT_KINDS) {
@@ -106,7 +106,7 @@ export async function resolveDoubtfulObjects(
       objectCount: objects.length + markerKeys.length,
       sizeBytes: objects.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
       offsets: summarizeRanges(objects.flatMap(({ offsets }) => offsets ?? [])),
-      refusal,
+      keepReason,
       isDeleted,
     });
   }
@@ -189,7 +189,7 @@ async function readContents(context: RestoreContext, folder: Folder): Promise<Co
   if (owner === undefined) {
     const markerKeys = [...markers.commits.map(({ key }) => key), ...conflict];
     if (objects.length + markerKeys.length === 0 || isInUse(image, prefix)) return undefined;
-    return { objects, markerKeys, startOffset: 0, isPending: () => false, refusal: '' };
+    return { objects, markerKeys, startOffset: 0, isPending: () => false, keepReason: '' };
   }
 
   const rivals = rivalsOf(image, folder, owner, markers);
@@ -208,7 +208,7 @@ async function readContents(context: RestoreContext, folder: Folder): Promise<Co
     markerKeys: [...rivals.map(({ key }) => key), ...conflict],
     startOffset: state.startOffset,
     isPending,
-    refusal:
+    keepReason:
       unreadable === undefined
         ? ''
         : `${unreadable} is missing or damaged, so these objects may have the records of the partition. ${detachAdvice(name)}`,

@@ -53,7 +53,7 @@ export interface DoubtfulFolder {
   readonly objectCount: number;
   readonly sizeBytes: number;
   readonly offsets: OffsetRange[];
-  readonly refusal: string;
+  readonly keepReason: string;
   readonly isDeleted: boolean;
 }
 

@@ -1991,7 +1991,7 @@ export interface DoubtfulFolder {
   'objectCount'?: (number);
   'sizeBytes'?: (number);
   'offsets'?: (StoredOffsets)[];
-  'refusal'?: (string);
+  'keepReason'?: (string);
   'isDeleted'?: (boolean);
 }
 
@@ -2003,7 +2003,7 @@ export interface DoubtfulFolderOutput {
   'objectCount': (number);
   'sizeBytes': (number);
   'offsets': (StoredOffsetsOutput)[];
-  'refusal': (string);
+  'keepReason': (string);
   'isDeleted': (boolean);
 }
 
@@ -2446,13 +2446,13 @@ export interface FollowerProgressOutput {
 export interface FollowerRoleState {
   'leaderId'?: (number);
   'state'?: (FollowingState);
-  'refusal'?: (ErrorDetail | null);
+  'rejection'?: (ErrorDetail | null);
 }
 
 export interface FollowerRoleStateOutput {
   'leaderId': (number);
   'state': (FollowingStateOutput);
-  'refusal': (ErrorDetailOutput | null);
+  'rejection': (ErrorDetailOutput | null);
 }
 
 export const FollowingState = {
@@ -2879,14 +2879,14 @@ export interface LeaderRoleState {
   'epochStartOffset'?: (number);
   'isolated'?: (boolean);
   'followers'?: (FollowerProgress)[];
-  'acksAllRefusal'?: (ErrorDetail | null);
+  'acksAllRejection'?: (ErrorDetail | null);
 }
 
 export interface LeaderRoleStateOutput {
   'epochStartOffset': (number);
   'isolated': (boolean);
   'followers': (FollowerProgressOutput)[];
-  'acksAllRefusal': (ErrorDetailOutput | null);
+  'acksAllRejection': (ErrorDetailOutput | null);
 }
 
 export interface LeaveGroupRequest {

@@ -106,7 +106,7 @@ function noteOf(status: PartitionStatus, response: ReplicaResponse, fenced: bool
       notes.push('isolated: it has lost its connection to the controller and rejects writes');
     }
     if (roleState.role === 'follower') {
-      if (roleState.state === 'waiting') notes.push(`waiting: ${roleState.refusal ?? 'reason unknown'}`);
+      if (roleState.state === 'waiting') notes.push(`waiting: ${roleState.rejection ?? 'reason unknown'}`);
       else if (roleState.state !== 'fetching') notes.push(roleState.state);
       if (roleState.leaderId !== status.leaderId) {
         notes.push(

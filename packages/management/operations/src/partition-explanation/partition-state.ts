@@ -58,8 +58,8 @@ export function acksAllBlockers(status: PartitionStatus, acksOne: readonly strin
     reasons.push(`${isr.length} of ${minimum} required replicas in sync (min.insync.replicas)`);
   }
   const roleState = leaderOf(status)?.roleState;
-  if (roleState?.role === 'leader' && roleState.refusal !== undefined && reasons.length === 0) {
-    reasons.push(`the leader rejects writes: ${roleState.refusal}`);
+  if (roleState?.role === 'leader' && roleState.rejection !== undefined && reasons.length === 0) {
+    reasons.push(`the leader rejects writes: ${roleState.rejection}`);
   }
   return reasons;
 }

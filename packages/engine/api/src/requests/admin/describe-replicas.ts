@@ -101,7 +101,7 @@ function roleStateOf({ roleState }: HostedReplica): Pick<ReplicaDescription, 'le
         follower: {
           leaderId: roleState.leader,
           state: FOLLOWING_STATES[roleState.state],
-          refusal: roleState.rejection === undefined ? null : failureDetail(roleState.rejection),
+          rejection: roleState.rejection === undefined ? null : failureDetail(roleState.rejection),
         },
       };
     case 'leader':
@@ -116,7 +116,7 @@ function roleStateOf({ roleState }: HostedReplica): Pick<ReplicaDescription, 'le
             inSync: follower.isInSync,
             lagMs: Number.isFinite(follower.lagMs) ? Math.round(follower.lagMs) : -1,
           })),
-          acksAllRefusal: roleState.rejection === undefined ? null : failureDetail(roleState.rejection),
+          acksAllRejection: roleState.rejection === undefined ? null : failureDetail(roleState.rejection),
         },
       };
   }
