@@ -28,7 +28,7 @@ interface Request {
   readonly leader: PartitionLeader;
   readonly proposal: IsrProposal;
   /** The leader was notified that the outcome is unknown. */
-  isGivenUp: boolean;
+  isAbandoned: boolean;
 }
 
 interface Waiter {
@@ -119,7 +119,7 @@ export class ModelCluster implements ModelWorld {
       brokerEpoch: broker.brokerEpoch!,
       leader: broker.leader!,
       proposal,
-      isGivenUp: false,
+      isAbandoned: false,
     };
     this.#requests.push(request);
     this.#note(`${broker.id} proposes ${proposal.newIsr.map(({ brokerId }) => brokerId).join()}`);
@@ -220,8 +220,8 @@ export class ModelCluster implements ModelWorld {
       return;
     const { broker, brokerEpoch, leader, proposal } = request;
     const unknown = failure(prng.chance(50) ? 'REQUEST_TIMED_OUT' : 'NETWORK_EXCEPTION');
-    if (!this.#faultsStopped && !request.isGivenUp && prng.chance(15)) {
-      request.isGivenUp = true;
+    if (!this.#faultsStopped && !request.isAbandoned && prng.chance(15)) {
+      request.isAbandoned = true;
       this.#count('proposals of unknown outcome');
       broker.onResponse(proposal, unknown, leader);
       return;
@@ -239,7 +239,7 @@ export class ModelCluster implements ModelWorld {
     const outcome = 'error' in response ? response : response.partitions[0]!;
     this.#count(outcome.ok ? 'proposals taken' : `proposals ${outcome.error}`);
     this.#note(`${broker.id} is answered ${outcome.ok ? outcome.isr.join() : outcome.error}`);
-    if (request.isGivenUp) return;
+    if (request.isAbandoned) return;
     broker.onResponse(proposal, !this.#faultsStopped && prng.chance(15) ? unknown : outcome, leader);
   }
 
@@ -405,7 +405,7 @@ export class ModelCluster implements ModelWorld {
     this.#faultsStopped = true;
     this.#soup = [];
     for (const request of this.#requests.splice(0)) {
-      if (!request.isGivenUp)
+      if (!request.isAbandoned)
         request.broker.onResponse(request.proposal, failure('REQUEST_TIMED_OUT'), request.leader);
     }
     for (const broker of this.brokers) {

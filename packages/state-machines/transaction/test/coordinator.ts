@@ -37,7 +37,7 @@ export class Coordinator {
   readonly log: EncodedRecord[];
   readonly decided: ListedTransaction[] = [];
   /** Prepared transactions that were aborted because of their age. */
-  readonly givenUp: string[] = [];
+  readonly abandoned: string[] = [];
   shard: TransactionShard;
   nowMs = 0;
   nextDeadlineMs = Infinity;
@@ -63,7 +63,7 @@ export class Coordinator {
     };
     this.shard = new TransactionShard(settings, {
       onDecided: (decided) => this.decided.push(decided),
-      onAbandoned: ({ transactionalId }) => this.givenUp.push(transactionalId),
+      onAbandoned: ({ transactionalId }) => this.abandoned.push(transactionalId),
     });
     log.forEach((encoded, offset) => this.shard.replay(decoded(encoded), offset));
     this.shard.committed(log.length);

@@ -82,19 +82,19 @@ describe('a prepared transaction', () => {
     const coordinator = prepared();
     coordinator.nowMs += PREPARED_MAX_AGE_MS;
     expect(coordinator.responseText(end(producer(0), 'commit'))).to.equal(CONCURRENT);
-    expect(coordinator.givenUp).to.deep.equal([id]);
+    expect(coordinator.abandoned).to.deep.equal([id]);
     coordinator.writeMarkers();
     expect(coordinator.responseText(end(producer(0), 'commit'))).to.equal(INVALID);
     coordinator.pass(0);
-    expect(coordinator.givenUp).to.deep.equal([id]);
+    expect(coordinator.abandoned).to.deep.equal([id]);
   });
 
   it('is aborted and reported when it is older than transaction.prepared.max.age.ms', () => {
     const coordinator = prepared();
     coordinator.pass(PREPARED_MAX_AGE_MS - 1);
-    expect(coordinator.givenUp).to.deep.equal([]);
+    expect(coordinator.abandoned).to.deep.equal([]);
     coordinator.pass(1);
-    expect(coordinator.givenUp).to.deep.equal([id]);
+    expect(coordinator.abandoned).to.deep.equal([id]);
     expect(coordinator.state.state).to.equal('PrepareAbort');
     expect(coordinator.responseText(end(producer(0), 'commit'))).to.equal(INVALID);
   });
@@ -103,10 +103,10 @@ describe('a prepared transaction', () => {
     const dayMs = 24 * 3_600_000;
     const next = new Coordinator(prepared().log, 0, EPOCH_MS + 2 * dayMs);
     next.pass(3_600_000 - 1);
-    expect(next.givenUp).to.deep.equal([]);
+    expect(next.abandoned).to.deep.equal([]);
     expect(next.checkBacks('pay')).to.have.lengthOf(1);
     next.pass(1);
-    expect(next.givenUp).to.deep.equal([id]);
+    expect(next.abandoned).to.deep.equal([id]);
   });
 });
 

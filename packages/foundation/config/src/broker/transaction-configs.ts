@@ -18,7 +18,7 @@ export const transactionSpecs = {
     own: true,
     min: 1,
     unit: 'ms',
-    doc: 'How long a prepared transaction waits for its outcome. Afterwards, it is aborted, which the broker logs as a warning and counts in tidemark_prepared_transactions_given_up. Consumers with isolation.level=read_committed wait for prepared transactions.',
+    doc: 'How long a prepared transaction waits for its outcome. Afterwards, it is aborted, which the broker logs as a warning and counts in tidemark_prepared_transactions_abandoned. Consumers with isolation.level=read_committed wait for prepared transactions.',
   }),
   'transactional.id.expiration.ms': int(168 * HOUR_MS, {
     min: 1,

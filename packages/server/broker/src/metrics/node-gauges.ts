@@ -48,7 +48,7 @@ export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
     ],
   );
   add(
-    'tidemark_requests_given_up',
+    'tidemark_requests_abandoned',
     'Number of calls ended since the start because the requests being received exceeded queued.max.request.bytes.',
     ['of'],
     () => [

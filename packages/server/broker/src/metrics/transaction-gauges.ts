@@ -27,7 +27,7 @@ export function addTransactionGauges(add: AddGauge, context: NodeContext): void 
     },
   );
   add(
-    'tidemark_prepared_transactions_given_up',
+    'tidemark_prepared_transactions_abandoned',
     'Number of prepared transactions aborted since the start because of transaction.prepared.max.age.ms. Their applications may have committed their part.',
     [],
     () => singleSample(transactions.abandonedCount),
