@@ -116,16 +116,21 @@ describe('share groups over the Kafka protocol', () => {
 
   it('has offsets that can be changed and deleted while it has no members', async () => {
     const states = new Map<string, { stateEpoch: number; startOffset: number }>();
-    const keyOf = ({ groupId, partition }: { groupId: string; partition: number }) =>
+    const groupPartitionKey = ({ groupId, partition }: { groupId: string; partition: number }) =>
       `${groupId} ${partition}`;
     context.groups.useShareStates({
       initialize: ({ stateEpoch, startOffset, ...id }) => {
-        states.set(keyOf(id), { stateEpoch, startOffset });
+        states.set(groupPartitionKey(id), { stateEpoch, startOffset });
         return Promise.resolve(undefined);
       },
-      delete: (id) => Promise.resolve(void states.delete(keyOf(id))),
+      delete: (id) => Promise.resolve(void states.delete(groupPartitionKey(id))),
       summary: (id) =>
-        Promise.resolve({ ok: true, ...states.get(keyOf(id))!, leaderEpoch: 3, completeCount: 1 }),
+        Promise.resolve({
+          ok: true,
+          ...states.get(groupPartitionKey(id))!,
+          leaderEpoch: 3,
+          completeCount: 1,
+        }),
     });
     await broker.produce({ topic: 'orders', partition: 0, batches: batchOf(['a', 'b', 'c', 'd']) });
     const client = await connect();

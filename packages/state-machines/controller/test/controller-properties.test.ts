@@ -98,7 +98,7 @@ class Life {
       },
     );
     for (const { topic, partition } of this.partitions()) {
-      this.#held.set(keyOf(topic, partition), {
+      this.#held.set(partitionKey(topic, partition), {
         committed: 0,
         by: new Map(BROKERS.map((id) => [id, 0])),
       });
@@ -178,7 +178,7 @@ class Life {
   #at(index: number) {
     const topic = this.cluster.image.topicByName(index < 2 ? 'a' : 'b')!;
     const partition = topic.partitions[index % 2]!;
-    return { topic, partition, held: this.#held.get(keyOf(topic, partition))! };
+    return { topic, partition, held: this.#held.get(partitionKey(topic, partition))! };
   }
 
   #minInSync(topic: TopicImage, replicaCount: number): number {
@@ -275,7 +275,7 @@ class Life {
     for (const { topic, partition } of this.partitions()) {
       const old = before.topicById(topic.id)!.partitions[partition.partition]!;
       if (partition.leader === -1 || partition.leaderEpoch === old.leaderEpoch) continue;
-      const held = this.#held.get(keyOf(topic, partition))!;
+      const held = this.#held.get(partitionKey(topic, partition))!;
       const has = held.by.get(partition.leader)!;
       if (partition.leaderRecoveryState === 'recovered') {
         expect(has, `leader ${partition.leader} of ${topic.name}`).to.equal(held.committed);
@@ -288,7 +288,7 @@ class Life {
 
   #check(step: Step): void {
     for (const { topic, partition } of this.partitions()) {
-      const { committed, by } = this.#held.get(keyOf(topic, partition))!;
+      const { committed, by } = this.#held.get(partitionKey(topic, partition))!;
       for (const id of [...partition.isr, ...partition.elr]) {
         expect(by.get(id), `${step.do}: ${id} may lead ${topic.name}-${partition.partition}`).to.equal(
           committed,
@@ -298,7 +298,7 @@ class Life {
   }
 }
 
-const keyOf = (topic: TopicImage, { partition }: PartitionImage) => `${topic.name}-${partition}`;
+const partitionKey = (topic: TopicImage, { partition }: PartitionImage) => `${topic.name}-${partition}`;
 
 const plain = ({ brokers, ...lists }: ReplicaIndex) => ({
   brokers: [...brokers]

@@ -49,7 +49,7 @@ export class ModelRules {
   /** What the caller of the partition would find out. */
   inspect(from: number, endOffset: number, isPresent: (at: number) => boolean): InspectedRecords {
     const all = Array.from({ length: endOffset - from }, (_, at) => from + at);
-    const keyed = all.filter((at) => keyOf(at) > 0);
+    const keyed = all.filter((at) => recordKeyAt(at) > 0);
     const expiring = all.filter((at) => this.expiresAtMs(at) < Infinity);
     const prioritized = all.filter((at) => isPresent(at) && levelOf(at) !== 4);
     const absent = all.filter((at) => !isPresent(at)).map(rangeOf);
@@ -57,7 +57,7 @@ export class ModelRules {
       inspection: this.inspection!,
       endOffset,
       skipped: all.filter((at) => !isPresent(at) || !this.matches(at)).map(rangeOf),
-      keyed: this.#isOrdered ? { offsets: keyed, hashes: keyed.map(keyOf) } : undefined,
+      keyed: this.#isOrdered ? { offsets: keyed, hashes: keyed.map(recordKeyAt) } : undefined,
       expiring: { offsets: expiring, timestampsMs: expiring.map((at) => START_MS + this.expiresAtMs(at)) },
       prioritized: this.hasPriorities
         ? {
@@ -81,9 +81,9 @@ export class ModelRules {
     const keys = new Set<number>();
     let highest = 0;
     for (const [at, { state, isInspected }] of records) {
-      const isBlocked = this.#isOrdered && keys.has(keyOf(at));
+      const isBlocked = this.#isOrdered && keys.has(recordKeyAt(at));
       if (isBlocked && taken.has(at)) throw new Error(`record ${at} overtakes another one with its key`);
-      if (keyOf(at) > 0 && OPEN.has(state)) keys.add(keyOf(at));
+      if (recordKeyAt(at) > 0 && OPEN.has(state)) keys.add(recordKeyAt(at));
       if (state === 'available' && isInspected && !isBlocked) highest = Math.max(highest, levelOf(at));
     }
     if (!this.hasPriorities) return;
@@ -95,7 +95,7 @@ export class ModelRules {
 }
 
 /** 0: none. */
-const keyOf = (at: number): number => (at * 7) % 11;
+const recordKeyAt = (at: number): number => (at * 7) % 11;
 
 const rangeOf = (at: number): OffsetRange => ({ firstOffset: at, lastOffset: at });
 

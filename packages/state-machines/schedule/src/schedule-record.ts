@@ -148,11 +148,11 @@ function encodeWithoutOrigin(record: ScheduleRecord): EncodedRecord {
     case 'forgotten':
       return { key: encode(keyTypes.progress, destinationCodec, record.destination), value: null };
     case 'waiting':
-      return { key: keyOf(record), value: encode(valueVersions.waiting, waitingCodec, record) };
+      return { key: encodeRecordKey(record), value: encode(valueVersions.waiting, waitingCodec, record) };
     case 'cancelled':
-      return { key: keyOf(record), value: encode(valueVersions.cancelled) };
+      return { key: encodeRecordKey(record), value: encode(valueVersions.cancelled) };
     case 'removed':
-      return { key: keyOf(record), value: null };
+      return { key: encodeRecordKey(record), value: null };
     case 'recurring':
       return {
         key: encode(keyTypes.recurring, recurringKey, record),
@@ -227,7 +227,7 @@ function decode(type: number, keys: FieldReader, values?: FieldReader): Schedule
   }
 }
 
-const keyOf = (record: OfRecord): Uint8Array => encode(keyTypes.record, recordKey, record);
+const encodeRecordKey = (record: OfRecord): Uint8Array => encode(keyTypes.record, recordKey, record);
 
 /** A byte, and the value if there is a codec. */
 function encode(first: number): Uint8Array;

@@ -132,9 +132,9 @@ function render(results: readonly Measurement[]): string {
 
 function tableOf(results: readonly Measurement[], columns: readonly Column[]): string {
   if (results.length === 0) return '';
-  const keyOf = ({ load, system, client }: Measurement): string => `${load} ${system} ${client}`;
-  const rows = [...new Set(results.map(keyOf))].sort().map((key) => {
-    const group = results.filter((each) => keyOf(each) === key);
+  const measurementKey = ({ load, system, client }: Measurement): string => `${load} ${system} ${client}`;
+  const rows = [...new Set(results.map(measurementKey))].sort().map((key) => {
+    const group = results.filter((each) => measurementKey(each) === key);
     const rangeOf = ({ name, text }: Column): string => {
       const values = group.map(({ figures }) => figures[name]!);
       return range(values, text);

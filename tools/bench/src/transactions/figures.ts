@@ -39,8 +39,10 @@ export function parseLoad(system: string, output: string): readonly Measurement[
 
 /** One row for each size and system. The overhead is the median time of a transaction compared with the same records without one. */
 export function renderTransactions(results: readonly Measurement[]): string {
-  const keyOf = ({ records, system }: Measurement): string => `${records} ${system}`;
-  const groups = [...new Set(results.map(keyOf))].map((key) => results.filter((each) => keyOf(each) === key));
+  const measurementKey = ({ records, system }: Measurement): string => `${records} ${system}`;
+  const groups = [...new Set(results.map(measurementKey))].map((key) =>
+    results.filter((each) => measurementKey(each) === key),
+  );
   const rows = groups.sort(([one], [other]) => one!.records - other!.records).map(row);
   return alignedTable([HEADERS, ...rows]);
 }

@@ -58,7 +58,7 @@ export class PartitionOwnerHistory implements RequestObserver {
     member.instanceId = groupInstanceId;
     member.heardMs = this.#nowMs();
     if (ownedPartitions !== null) {
-      const reported = new Set(ownedPartitions.partitions.map(keyOf));
+      const reported = new Set(ownedPartitions.partitions.map(partitionKey));
       for (const name of [...member.owned.keys()]) if (!reported.has(name)) member.owned.delete(name);
     }
     return (response) => {
@@ -70,7 +70,7 @@ export class PartitionOwnerHistory implements RequestObserver {
 
   #assigned(groupId: string, member: Member, partitions: Partitions): void {
     const nowMs = this.#nowMs();
-    const assigned = new Set(partitions.map(keyOf));
+    const assigned = new Set(partitions.map(partitionKey));
     for (const name of member.owned.keys()) if (!assigned.has(name)) member.owned.set(name, nowMs);
     for (const name of assigned) {
       member.owned.set(name, Infinity);
@@ -84,5 +84,5 @@ export class PartitionOwnerHistory implements RequestObserver {
   }
 }
 
-const keyOf = ({ topic, topicId, partition }: Partitions[number]): string =>
+const partitionKey = ({ topic, topicId, partition }: Partitions[number]): string =>
   `${partitionName(topic, partition)} ${topicId}`;

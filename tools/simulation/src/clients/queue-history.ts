@@ -60,7 +60,7 @@ export interface QueueHistoryOptions {
   readonly deliveryLimit: number;
   /** `share.order` is `key`. */
   readonly isOrdered: boolean;
-  readonly keyOf: (value: string) => string;
+  readonly recordKey: (value: string) => string;
 }
 
 type AcknowledgeType = ShareAcknowledgementOutput['types'][number];
@@ -106,7 +106,7 @@ export class QueueHistory implements RequestObserver {
     const job = this.#job(partition, offset);
     this.positions.add(`${partition}:${offset}`);
     this.#values.set(job.name, { value, job });
-    const key = `${partition} ${this.#options.keyOf(value)}`;
+    const key = `${partition} ${this.#options.recordKey(value)}`;
     const known = this.#keys.get(key);
     if (known === undefined) this.#keys.set(key, [{ offset, job }]);
     else known.push({ offset, job });
@@ -267,10 +267,10 @@ export class QueueHistory implements RequestObserver {
    * may have expired. So `#checkOrder` and `missing` decide later.
    */
   #overtake(partition: number, offset: number, job: Job): void {
-    const { isOrdered, keyOf, nowMs } = this.#options;
+    const { isOrdered, recordKey, nowMs } = this.#options;
     const value = this.#values.get(job.name)?.value;
     if (!isOrdered || value === undefined) return;
-    for (const earlier of this.#keys.get(`${partition} ${keyOf(value)}`)!) {
+    for (const earlier of this.#keys.get(`${partition} ${recordKey(value)}`)!) {
       const { isAccepted, acceptances, isRejected, hasDeadLetter } = earlier.job;
       const isFinished = isAccepted || acceptances > 0 || isRejected || hasDeadLetter;
       if (earlier.offset < offset && !isFinished) earlier.job.overtaken ??= { by: job.name, atMs: nowMs() };

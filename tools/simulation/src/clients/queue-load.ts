@@ -80,12 +80,12 @@ export class QueueLoad {
     this.#network = network;
     this.#options = options;
     this.#prng = prng;
-    const keyOf = (value: string): string => `${Number(value.split('/')[1]) % Math.max(1, keys)}`;
+    const recordKey = (value: string): string => `${Number(value.split('/')[1]) % Math.max(1, keys)}`;
     this.#history = new QueueHistory({
       topic: JOBS,
       groupId: GROUP,
       deliveryLimit,
-      keyOf,
+      recordKey,
       isOrdered: keys > 0,
       report: world.violations.report,
       nowMs: () => world.clock.monotonicMs(),
@@ -93,7 +93,14 @@ export class QueueLoad {
     network.observers.push(this.#history);
     this.#topics = new TopicChanges(world, network, [JOBS, DEAD], partitions, prng.fork('topics'));
     const writer = prng.fork('writer');
-    this.#writer = new TopicWriter(world, network, this.#history, JOBS, writer, keys > 0 ? keyOf : undefined);
+    this.#writer = new TopicWriter(
+      world,
+      network,
+      this.#history,
+      JOBS,
+      writer,
+      keys > 0 ? recordKey : undefined,
+    );
     if (options.hasJobIds === true) this.#jobIds = new JobIdLoad(world, network, prng.fork('job IDs'));
     const { largeOneIn } = options;
     if (largeOneIn !== undefined)

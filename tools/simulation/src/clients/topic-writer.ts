@@ -14,7 +14,7 @@ export class TopicWriter {
   readonly #world: SimWorld;
   readonly #history: Pick<DeliveryHistory, 'acknowledge'>;
   readonly #prng: SimPrng;
-  readonly #keyOf: (value: string) => string | undefined;
+  readonly #recordKey: (value: string) => string | undefined;
   readonly #process: ClientProcess;
   readonly #producer: Producer<Uint8Array, string>;
   #written = 0;
@@ -32,14 +32,14 @@ export class TopicWriter {
     history: Pick<DeliveryHistory, 'acknowledge'>,
     topic: string,
     prng: SimPrng,
-    keyOf: (value: string) => string | undefined = () => undefined,
+    recordKey: (value: string) => string | undefined = () => undefined,
   ) {
     this.topic = topic;
     this.name = `writer-${topic}`;
     this.#world = world;
     this.#history = history;
     this.#prng = prng;
-    this.#keyOf = keyOf;
+    this.#recordKey = recordKey;
     this.#process = new ClientProcess(world, network, this.name, prng.fork('process'));
     this.#producer = new Producer<Uint8Array, string>({
       ...this.#process.options,
@@ -72,7 +72,7 @@ export class TopicWriter {
     const value = `${this.topic}/${++this.#written}${this.padding(this.#written)}`;
     this.#underWay++;
     try {
-      const key = this.#keyOf(value);
+      const key = this.#recordKey(value);
       const record = { topic: this.topic, value, partition };
       const receipt = await this.#producer.send(
         key === undefined ? record : { ...record, key: encodeUtf8(key) },

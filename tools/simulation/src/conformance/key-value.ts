@@ -37,7 +37,7 @@ const bytesOf = (...bytes: readonly number[]): Uint8Array => Uint8Array.from(byt
 const put = (key: Uint8Array, value: Uint8Array): KeyValueWrite => ({ key, value });
 const removal = (key: Uint8Array): KeyValueWrite => ({ key, value: undefined });
 /** A key for a number below 65,536. The keys sort like their numbers. */
-const keyOf = (index: number): Uint8Array => bytesOf(0x6b, index >> 8, index & 0xff);
+const numberedKey = (index: number): Uint8Array => bytesOf(0x6b, index >> 8, index & 0xff);
 const hex = (bytes: Uint8Array | undefined): string =>
   bytes === undefined ? 'absent' : [...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 
@@ -74,24 +74,28 @@ function onStore(
 
 const reading: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
   onStore('reads written values, and distinguishes an empty value from a missing key', async (store) => {
-    await store.write([put(keyOf(1), testPatternBytes(100)), put(keyOf(2), bytesOf())], { sync: true });
-    assertSameBytes((await store.get(keyOf(1)))!, testPatternBytes(100), 'value');
-    assert.equal(hex(await store.get(keyOf(2))), '');
-    for (const absent of [keyOf(3), keyOf(1).subarray(0, 2), bytesOf(...keyOf(1), 0)]) {
+    await store.write([put(numberedKey(1), testPatternBytes(100)), put(numberedKey(2), bytesOf())], {
+      sync: true,
+    });
+    assertSameBytes((await store.get(numberedKey(1)))!, testPatternBytes(100), 'value');
+    assert.equal(hex(await store.get(numberedKey(2))), '');
+    for (const absent of [numberedKey(3), numberedKey(1).subarray(0, 2), bytesOf(...numberedKey(1), 0)]) {
       assert.equal(await store.get(absent), undefined, `nothing under ${hex(absent)}`);
     }
   }),
   onStore('replaces and removes values, and ignores the removal of a missing key', async (store) => {
-    await store.write([put(keyOf(1), bytesOf(1)), put(keyOf(2), bytesOf(2))], { sync: false });
-    await store.write([put(keyOf(1), bytesOf(9)), removal(keyOf(2)), removal(keyOf(3))], { sync: false });
-    assert.equal(hex(await store.get(keyOf(1))), '09');
-    assert.equal(await store.get(keyOf(2)), undefined);
+    await store.write([put(numberedKey(1), bytesOf(1)), put(numberedKey(2), bytesOf(2))], { sync: false });
+    await store.write([put(numberedKey(1), bytesOf(9)), removal(numberedKey(2)), removal(numberedKey(3))], {
+      sync: false,
+    });
+    assert.equal(hex(await store.get(numberedKey(1))), '09');
+    assert.equal(await store.get(numberedKey(2)), undefined);
     assert.deepEqual(await dump(store), ['6b0001=09']);
-    await store.write([put(keyOf(2), bytesOf(3))], { sync: false });
+    await store.write([put(numberedKey(2), bytesOf(3))], { sync: false });
     assert.deepEqual(await dump(store), ['6b0001=09', '6b0002=03']);
   }),
   onStore('applies the last write if a batch writes a key twice', async (store) => {
-    const [a, b, c] = [keyOf(1), keyOf(2), keyOf(3)];
+    const [a, b, c] = [numberedKey(1), numberedKey(2), numberedKey(3)];
     await store.write([put(b, bytesOf(1)), put(c, bytesOf(1))], { sync: false });
     await store.write(
       [
@@ -134,22 +138,22 @@ const reading: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
   }),
   onStore('includes the lower bound of a range and excludes the upper bound', async (store) => {
     await store.write(
-      Array.from({ length: 10 }, (_, at) => put(keyOf(at), bytesOf(at))),
+      Array.from({ length: 10 }, (_, at) => put(numberedKey(at), bytesOf(at))),
       { sync: false },
     );
     const values = async (from: Uint8Array, to: Uint8Array): Promise<string> =>
       (await rest(store.iterate({ from, to }))).map(({ value }) => String(value[0])).join();
-    assert.equal(await values(keyOf(3), keyOf(6)), '3,4,5');
-    assert.equal(await values(bytesOf(...keyOf(3), 0), bytesOf(...keyOf(6), 0)), '4,5,6');
-    assert.equal(await values(keyOf(8), bytesOf(0x6c)), '8,9');
-    assert.equal(await values(bytesOf(), keyOf(1)), '0');
-    assert.equal(await values(keyOf(5), keyOf(5)), '');
-    assert.equal(await values(keyOf(6), keyOf(3)), '');
+    assert.equal(await values(numberedKey(3), numberedKey(6)), '3,4,5');
+    assert.equal(await values(bytesOf(...numberedKey(3), 0), bytesOf(...numberedKey(6), 0)), '4,5,6');
+    assert.equal(await values(numberedKey(8), bytesOf(0x6c)), '8,9');
+    assert.equal(await values(bytesOf(), numberedKey(1)), '0');
+    assert.equal(await values(numberedKey(5), numberedKey(5)), '');
+    assert.equal(await values(numberedKey(6), numberedKey(3)), '');
     assert.equal(await values(bytesOf(0x6c), bytesOf(0xff)), '');
   }),
   onStore('returns chunks of at most maxBytes, but at least one entry', async (store) => {
     const entries = Array.from({ length: 3_000 }, (_, at) =>
-      put(keyOf(at), testPatternBytes(at % 97 === 0 ? 5_000 : at % 50, at)),
+      put(numberedKey(at), testPatternBytes(at % 97 === 0 ? 5_000 : at % 50, at)),
     );
     await store.write(entries, { sync: false });
     for (const maxBytes of [1, 100, 5_000, 100_000, 10_000_000]) {
@@ -164,7 +168,7 @@ const reading: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
           `returned ${bytes} bytes, above the limit of ${maxBytes}`,
         );
         for (const { key, value } of chunk) {
-          assert.equal(hex(key), hex(keyOf(at)), `entry ${at}`);
+          assert.equal(hex(key), hex(numberedKey(at)), `entry ${at}`);
           assertSameBytes(value, entries[at]!.value!, `value ${at}`);
           at++;
         }
@@ -175,51 +179,57 @@ const reading: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     }
   }),
   onStore('stores large values', async (store) => {
-    await store.write([put(keyOf(1), testPatternBytes(3_000_000)), put(keyOf(2), testPatternBytes(10))], {
-      sync: true,
-    });
-    assertSameBytes((await store.get(keyOf(1)))!, testPatternBytes(3_000_000), 'value');
+    await store.write(
+      [put(numberedKey(1), testPatternBytes(3_000_000)), put(numberedKey(2), testPatternBytes(10))],
+      {
+        sync: true,
+      },
+    );
+    assertSameBytes((await store.get(numberedKey(1)))!, testPatternBytes(3_000_000), 'value');
     const [first, second] = await rest(store.iterate(FULL_KEY_RANGE), 1);
     assertSameBytes(first!.value, testPatternBytes(3_000_000), 'iterated');
     assertSameBytes(second!.value, testPatternBytes(10), 'the next value');
   }),
   onStore('does not share memory with its callers after a call has finished', async (store) => {
-    const key = keyOf(1);
+    const key = numberedKey(1);
     const value = testPatternBytes(100);
     await store.write([put(key, value)], { sync: false });
     key.fill(0);
     value.fill(0);
-    (await store.get(keyOf(1)))!.fill(1);
+    (await store.get(numberedKey(1)))!.fill(1);
     for (const entry of await rest(store.iterate(FULL_KEY_RANGE))) {
       entry.key.fill(2);
       entry.value.fill(2);
     }
     const [entry] = await rest(store.iterate(FULL_KEY_RANGE));
-    assertSameBytes(entry!.key, keyOf(1), 'key');
+    assertSameBytes(entry!.key, numberedKey(1), 'key');
     assertSameBytes(entry!.value, testPatternBytes(100), 'value');
   }),
 ];
 
 const ordering: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
   onStore('iterates over a snapshot, regardless of later writes', async (store) => {
-    const entries = Array.from({ length: 100 }, (_, at) => put(keyOf(at), bytesOf(at)));
+    const entries = Array.from({ length: 100 }, (_, at) => put(numberedKey(at), bytesOf(at)));
     await store.write(entries, { sync: false });
     const before = await dump(store);
     const iterator = store.iterate(FULL_KEY_RANGE);
     const late = store.iterate(FULL_KEY_RANGE);
     await store.write(
       [
-        put(keyOf(0), bytesOf(200)),
-        removal(keyOf(1)),
-        put(keyOf(500), bytesOf(1)),
-        put(bytesOf(...keyOf(2), 1), bytesOf(1)),
+        put(numberedKey(0), bytesOf(200)),
+        removal(numberedKey(1)),
+        put(numberedKey(500), bytesOf(1)),
+        put(bytesOf(...numberedKey(2), 1), bytesOf(1)),
       ],
       { sync: false },
     );
     const seen = [...(await iterator.next(1))];
-    await store.write([removal(keyOf(50)), put(keyOf(51), bytesOf(201)), put(keyOf(501), bytesOf(1))], {
-      sync: true,
-    });
+    await store.write(
+      [removal(numberedKey(50)), put(numberedKey(51), bytesOf(201)), put(numberedKey(501), bytesOf(1))],
+      {
+        sync: true,
+      },
+    );
     seen.push(...(await rest(iterator, 40)));
     assert.deepEqual(inHex(seen), before);
     assert.deepEqual(inHex(await rest(late)), before, 'an iterator that was first read after the writes');
@@ -227,7 +237,7 @@ const ordering: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
   }),
   onStore('applies batches atomically, and readers see all earlier writes', async (store) => {
     const batch = (version: number): KeyValueWrite[] =>
-      Array.from({ length: 50 }, (_, at) => put(keyOf(at), bytesOf(version)));
+      Array.from({ length: 50 }, (_, at) => put(numberedKey(at), bytesOf(version)));
     const work: Promise<void>[] = [];
     const check = async (iterator: KeyValueIterator, version: number): Promise<void> => {
       const versions = (await rest(iterator)).map(({ value }) => value[0]);
@@ -237,7 +247,7 @@ const ordering: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
       if (version > 0) work.push(store.write(batch(version), { sync: version % 3 === 0 }));
       work.push(check(store.iterate(FULL_KEY_RANGE), version));
       work.push(
-        store.get(keyOf(49)).then((value) => {
+        store.get(numberedKey(49)).then((value) => {
           assert.equal(hex(value), version === 0 ? 'absent' : hex(bytesOf(version)));
         }),
       );
@@ -249,21 +259,25 @@ const ordering: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     for (let at = 0; at < 200; at++) {
       // Mix long and short, synced and unsynced writes, because a short write would be the one to overtake others.
       const value = bytesOf(at, ...testPatternBytes(at % 5 === 0 ? 20_000 : 1));
-      work.push(store.write([put(keyOf(1), value), put(keyOf(at + 2), bytesOf(1))], { sync: at % 7 === 0 }));
+      work.push(
+        store.write([put(numberedKey(1), value), put(numberedKey(at + 2), bytesOf(1))], {
+          sync: at % 7 === 0,
+        }),
+      );
     }
     await Promise.all(work);
-    assert.equal((await store.get(keyOf(1)))?.[0], 199);
+    assert.equal((await store.get(numberedKey(1)))?.[0], 199);
     assert.equal((await dump(store)).length, 201);
   }),
   onStore('rejects a batch with an empty key, and accepts later writes', async (store) => {
-    const batch = [put(keyOf(1), bytesOf(1)), put(bytesOf(), bytesOf(1))];
+    const batch = [put(numberedKey(1), bytesOf(1)), put(bytesOf(), bytesOf(1))];
     await assertDiskError(store.write(batch, { sync: false }), ['EINVAL'], 'a batch with an empty key');
     await assertDiskError(
       store.write([removal(bytesOf())], { sync: true }),
       ['EINVAL'],
       'removing the empty key',
     );
-    await store.write([put(keyOf(2), bytesOf(2))], { sync: true });
+    await store.write([put(numberedKey(2), bytesOf(2))], { sync: true });
     assert.deepEqual(await dump(store), ['6b0002=02']);
     assert.equal(await store.get(bytesOf()), undefined);
   }),
@@ -280,10 +294,12 @@ const ending: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     run: async (make) => {
       const world = await make();
       const { store } = world;
-      await store.write([put(keyOf(1), testPatternBytes(100)), put(keyOf(2), bytesOf(1))], { sync: false });
+      await store.write([put(numberedKey(1), testPatternBytes(100)), put(numberedKey(2), bytesOf(1))], {
+        sync: false,
+      });
       let done = 0;
       const work = Array.from({ length: 20 }, async (_, at) => {
-        await store.write([put(keyOf(10 + at), bytesOf(at))], { sync: at === 0 });
+        await store.write([put(numberedKey(10 + at), bytesOf(at))], { sync: at === 0 });
         done++;
       });
       const closing = store
@@ -292,9 +308,9 @@ const ending: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
       await Promise.all([...work, closing]);
       await store.close();
       const again = await world.reopened();
-      assertSameBytes((await again.get(keyOf(1)))!, testPatternBytes(100), 'a value');
+      assertSameBytes((await again.get(numberedKey(1)))!, testPatternBytes(100), 'a value');
       assert.equal((await dump(again)).length, 22);
-      await again.write([removal(keyOf(2))], { sync: true });
+      await again.write([removal(numberedKey(2))], { sync: true });
       assert.equal((await dump(again)).length, 21);
       await again.close();
     },
@@ -303,18 +319,22 @@ const ending: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     name: 'rejects all operations after close, including those of open iterators',
     run: async (make) => {
       const { store } = await make();
-      await store.write([put(keyOf(1), bytesOf(1))], { sync: false });
+      await store.write([put(numberedKey(1), bytesOf(1))], { sync: false });
       const iterator = store.iterate(FULL_KEY_RANGE);
       await store.close();
       await assertDiskError(iterator.next(100), ['EINVAL'], 'next');
       await iterator.close();
-      await assertDiskError(store.write([put(keyOf(1), bytesOf(1))], { sync: false }), ['EINVAL'], 'write');
-      await assertDiskError(store.get(keyOf(1)), ['EINVAL'], 'get');
+      await assertDiskError(
+        store.write([put(numberedKey(1), bytesOf(1))], { sync: false }),
+        ['EINVAL'],
+        'write',
+      );
+      await assertDiskError(store.get(numberedKey(1)), ['EINVAL'], 'get');
       await assertDiskError(store.iterate(FULL_KEY_RANGE).next(100), ['EINVAL'], 'iterate');
     },
   },
   onStore('can close an iterator twice, and then rejects reads from it', async (store) => {
-    await store.write([put(keyOf(1), bytesOf(1)), put(keyOf(2), bytesOf(1))], { sync: false });
+    await store.write([put(numberedKey(1), bytesOf(1)), put(numberedKey(2), bytesOf(1))], { sync: false });
     const iterator = store.iterate(FULL_KEY_RANGE);
     assert.equal((await iterator.next(1)).length, 1);
     await iterator.close();
@@ -324,30 +344,30 @@ const ending: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     assert.equal((await dump(store)).length, 2);
   }),
   onStore('rejects all writes after one has failed', async (store, world) => {
-    await store.write([put(keyOf(0), bytesOf(1))], { sync: true });
+    await store.write([put(numberedKey(0), bytesOf(1))], { sync: true });
     await world.breakWrites();
     const value = testPatternBytes(256 * 1024);
     const fails = async (work: Promise<void>, what: string): Promise<void> =>
       assertDiskError(work, ['EIO', 'ENOSPC', 'ENOENT', 'EACCES', 'EROFS', 'EMFILE'], what);
     let broken = false;
     for (let at = 1; at <= 64 && !broken; at++) {
-      const write = store.write([put(keyOf(at), value)], { sync: at % 2 === 0 });
+      const write = store.write([put(numberedKey(at), value)], { sync: at % 2 === 0 });
       broken = await write.then(
         () => false,
         () => true,
       );
     }
     assert(broken, 'no write failed');
-    const behind = [store.write([put(keyOf(100), bytesOf(1))], { sync: false })];
-    behind.push(store.write([put(keyOf(101), bytesOf(1))], { sync: true }));
+    const behind = [store.write([put(numberedKey(100), bytesOf(1))], { sync: false })];
+    behind.push(store.write([put(numberedKey(101), bytesOf(1))], { sync: true }));
     for (const work of behind) await fails(work, 'a write after the failed one');
     await world.clearFaults();
     await fails(
-      store.write([put(keyOf(102), bytesOf(1))], { sync: false }),
+      store.write([put(numberedKey(102), bytesOf(1))], { sync: false }),
       'a write after the cause of the failure was removed',
     );
     await fails(store.write([], { sync: true }), 'an empty batch');
-    for (const at of [100, 101, 102]) assert.equal(await store.get(keyOf(at)), undefined, `key ${at}`);
+    for (const at of [100, 101, 102]) assert.equal(await store.get(numberedKey(at)), undefined, `key ${at}`);
   }),
   onStore('rejects the writes that are queued behind a failed one', async (store, world) => {
     await world.breakWrites();
@@ -355,7 +375,7 @@ const ending: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     const outcomes: boolean[] = [];
     await Promise.all(
       Array.from({ length: 70 }, async (_, at) => {
-        outcomes[at] = await store.write([put(keyOf(at), value)], { sync: at % 2 === 0 }).then(
+        outcomes[at] = await store.write([put(numberedKey(at), value)], { sync: at % 2 === 0 }).then(
           () => true,
           () => false,
         );
@@ -375,9 +395,9 @@ export const keyValueConformance: readonly ConformanceCase<KeyValueStoreUnderTes
 
 /** Batch `at` of the crash cases. Every batch changes one key, adds one and removes one. */
 const scenarioBatch = (at: number): KeyValueWrite[] => [
-  put(keyOf(0), bytesOf(at)),
-  put(keyOf(at + 10), bytesOf(at)),
-  removal(keyOf(at + 5)),
+  put(numberedKey(0), bytesOf(at)),
+  put(numberedKey(at + 10), bytesOf(at)),
+  removal(numberedKey(at + 5)),
 ];
 
 /** The expected state after each number of batches, from none to all. */

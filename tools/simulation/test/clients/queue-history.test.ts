@@ -38,7 +38,7 @@ describe('QueueHistory with two records of the same key', () => {
       groupId: 'g',
       deliveryLimit: 4,
       isOrdered: true,
-      keyOf: () => 'key',
+      recordKey: () => 'key',
       report: (checker) => void found.push(checker),
       nowMs: () => nowMs,
     });

@@ -112,7 +112,7 @@ class ToyImage implements ImageView {
   }
 }
 
-const keyOf = (prefix: string, offset = 0): Uint8Array => {
+const storeKey = (prefix: string, offset = 0): Uint8Array => {
   const key = new Uint8Array(9);
   key[0] = prefix.charCodeAt(0);
   new DataView(key.buffer).setBigUint64(1, BigInt(offset));
@@ -204,17 +204,17 @@ class RaftNode implements SimulatedNode {
   async open(): Promise<void> {
     const env = this.#env;
     const { store } = env;
-    const hard = await store.get(keyOf('h'));
-    const stored = await store.get(keyOf('s'));
+    const hard = await store.get(storeKey('h'));
+    const stored = await store.get(storeKey('s'));
     this.#snapshot = stored === undefined ? undefined : (unpacked(stored) as Snapshot);
-    const initial = await store.get(keyOf('v'));
+    const initial = await store.get(storeKey('v'));
     let voters: VoterSet = initial === undefined ? [] : votersOf(initial);
     if (initial === undefined && env.isFounder) {
       voters = env.initialVoters;
-      await store.write([{ key: keyOf('v'), value: encodeVoters(voters) }], { sync: true });
+      await store.write([{ key: storeKey('v'), value: encodeVoters(voters) }], { sync: true });
     }
     const entries: Entry[] = [];
-    const iterator = store.iterate({ from: keyOf('e'), to: keyOf('f') });
+    const iterator = store.iterate({ from: storeKey('e'), to: storeKey('f') });
     for (let batch = await iterator.next(1e6); batch.length > 0; batch = await iterator.next(1e6)) {
       for (const { value } of batch) entries.push(entryOf(unpacked(value) as StoredEntry));
     }
@@ -448,7 +448,7 @@ class RaftNode implements SimulatedNode {
   async #do(ready: Ready): Promise<void> {
     if (ready.hardState !== undefined) {
       const sync = this.#faults.votesUnsynced !== true;
-      const writing = this.#write([{ key: keyOf('h'), value: packed(ready.hardState) }], sync);
+      const writing = this.#write([{ key: storeKey('h'), value: packed(ready.hardState) }], sync);
       if (this.#faults.votesUnsynced !== true) await writing;
     }
     this.#sendAll(ready.messages);
@@ -489,8 +489,8 @@ class RaftNode implements SimulatedNode {
     const writes: { key: Uint8Array; value: Uint8Array | undefined }[] = [];
     if (install !== undefined) {
       const bytes = Buffer.concat(install.chunks);
-      writes.push({ key: keyOf('s'), value: new Uint8Array(bytes) });
-      for (const offset of this.#stored) writes.push({ key: keyOf('e', offset), value: undefined });
+      writes.push({ key: storeKey('s'), value: new Uint8Array(bytes) });
+      for (const offset of this.#stored) writes.push({ key: storeKey('e', offset), value: undefined });
       this.#stored = [];
       this.#snapshot = unpacked(bytes) as Snapshot;
       const { offset, topics } = this.#snapshot.image;
@@ -501,12 +501,12 @@ class RaftNode implements SimulatedNode {
     }
     if (truncateTo !== undefined) {
       for (const offset of this.#stored) {
-        if (offset >= truncateTo) writes.push({ key: keyOf('e', offset), value: undefined });
+        if (offset >= truncateTo) writes.push({ key: storeKey('e', offset), value: undefined });
       }
       this.#stored = this.#stored.filter((offset) => offset < truncateTo);
     }
     for (const entry of entries) {
-      writes.push({ key: keyOf('e', entry.baseOffset), value: packed(storedEntry(entry)) });
+      writes.push({ key: storeKey('e', entry.baseOffset), value: packed(storedEntry(entry)) });
       this.#stored.push(entry.baseOffset);
     }
     return writes;
@@ -570,9 +570,9 @@ class RaftNode implements SimulatedNode {
     const start = end - KEEP_ENTRIES;
     const writes = this.#stored
       .filter((at) => at < start)
-      .map((at) => ({ key: keyOf('e', at), value: undefined }));
+      .map((at) => ({ key: storeKey('e', at), value: undefined }));
     this.#stored = this.#stored.filter((at) => at >= start);
-    await this.#write([{ key: keyOf('s'), value: packed(this.#snapshot) }, ...writes]);
+    await this.#write([{ key: storeKey('s'), value: packed(this.#snapshot) }, ...writes]);
     this.#raft.snapshotTaken(end as Offset);
     if (writes.length > 0 && this.#stored.length > 0) this.#raft.logRemovedBefore(this.#stored[0]! as Offset);
   }
@@ -580,7 +580,7 @@ class RaftNode implements SimulatedNode {
   async #readEntries({ to, from, upTo, maxBytes }: Ready['reads'][number]): Promise<void> {
     const found: Entry[] = [];
     let bytes = 0;
-    const iterator = this.#env.store.iterate({ from: keyOf('e', from), to: keyOf('e', upTo) });
+    const iterator = this.#env.store.iterate({ from: storeKey('e', from), to: storeKey('e', upTo) });
     for (let batch = await iterator.next(1e5); batch.length > 0; batch = await iterator.next(1e5)) {
       for (const { value } of batch) {
         const entry = entryOf(unpacked(value) as StoredEntry);

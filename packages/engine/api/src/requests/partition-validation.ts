@@ -122,7 +122,7 @@ export async function handlePartitions<Wire extends WirePartition, Domain, Resul
 const MAX_COMPARED = 16;
 
 const topicOf = ({ topic, topicId }: WirePartition): string => (topicId === '' ? topic : topicId);
-const keyOf = (wire: WirePartition): string => `${topicOf(wire)}/${wire.partition}`;
+const partitionKey = (wire: WirePartition): string => `${topicOf(wire)}/${wire.partition}`;
 
 /** False only if all partitions are different. Always true for long lists. */
 export function mayRepeatPartition(wires: readonly WirePartition[]): boolean {
@@ -139,7 +139,7 @@ export function mayRepeatPartition(wires: readonly WirePartition[]): boolean {
 
 function countByPartition(wires: readonly WirePartition[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
-  for (const key of wires.map(keyOf)) counts.set(key, (counts.get(key) ?? 0) + 1);
+  for (const key of wires.map(partitionKey)) counts.set(key, (counts.get(key) ?? 0) + 1);
   return counts;
 }
 
@@ -150,7 +150,7 @@ function checkOne<Wire extends WirePartition, Domain>(
 ): CheckResult<Domain> {
   const address = checkPartitionAddress(wire);
   if ('ok' in address) return address;
-  if ((counts?.get(keyOf(wire)) ?? 1) > 1) {
+  if ((counts?.get(partitionKey(wire)) ?? 1) > 1) {
     return failure(
       'INVALID_REQUEST',
       `the request contains partition ${wire.partition} of ${wire.topic || wire.topicId} more than once`,

@@ -31,7 +31,7 @@ export class DeletedTopics {
   }
 
   add(topic: DeletedTopic): void {
-    this.#topics.set(keyOf(topic), topic);
+    this.#topics.set(topicKey(topic), topic);
     this.start();
   }
 
@@ -76,4 +76,4 @@ export class DeletedTopics {
   }
 }
 
-const keyOf = ({ name, id }: DeletedTopic): string => `${id ?? ''}:${name}`;
+const topicKey = ({ name, id }: DeletedTopic): string => `${id ?? ''}:${name}`;

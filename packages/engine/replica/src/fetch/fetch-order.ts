@@ -34,7 +34,7 @@ interface Response {
 }
 
 const nameOf = ({ partition }: FetchPosition): string => `${partition.topicId}-${partition.index}`;
-const keyOf = (name: string, offset: Offset): string => `${name}@${offset}`;
+const positionKey = (name: string, offset: Offset): string => `${name}@${offset}`;
 
 /**
  * Requests do not identify their reader, so it is recognized by its positions. Readers can share some of them, so the order always comes from a
@@ -82,7 +82,7 @@ export class FetchOrder {
     this.#responses.add(response);
     this.#positionCount += response.next.size;
     for (const [name, offset] of response.next) {
-      const key = keyOf(name, offset);
+      const key = positionKey(name, offset);
       const earlier = this.#byPosition.get(key)?.slice(1 - MAX_RESPONSES_PER_POSITION) ?? [];
       this.#byPosition.set(key, [...earlier, response]);
     }
@@ -98,7 +98,7 @@ export class FetchOrder {
     for (const position of positions) {
       // Most partitions of a fetch have nothing new.
       if (position.offset >= position.partition.highWatermark) continue;
-      for (const response of this.#byPosition.get(keyOf(nameOf(position), position.offset)) ?? []) {
+      for (const response of this.#byPosition.get(positionKey(nameOf(position), position.offset)) ?? []) {
         matches.set(response, (matches.get(response) ?? 0) + 1);
       }
     }
@@ -109,7 +109,7 @@ export class FetchOrder {
     this.#responses.delete(response);
     this.#positionCount -= response.next.size;
     for (const [name, offset] of response.next) {
-      const key = keyOf(name, offset);
+      const key = positionKey(name, offset);
       const others = this.#byPosition.get(key)?.filter((each) => each !== response) ?? [];
       if (others.length > 0) this.#byPosition.set(key, others);
       else this.#byPosition.delete(key);

@@ -167,20 +167,20 @@ export class FetchSession {
     const partition = this.#find(address);
     if (isFailure(partition)) {
       this.#reject(this.#reader.missing(request, partition, request.location), request.positionId);
-    } else if (this.#entries.size >= this.#maxPartitions && !this.#entries.has(keyOf(partition))) {
+    } else if (this.#entries.size >= this.#maxPartitions && !this.#entries.has(partitionKey(partition))) {
       const message = `the limit is ${this.#maxPartitions} partitions per stream; open another stream`;
       this.#reject(fetchFailure(address, failure('INVALID_REQUEST', message)), request.positionId);
     } else {
-      this.#forget(this.#entries.get(keyOf(partition)));
+      this.#forget(this.#entries.get(partitionKey(partition)));
       const entry = new Entry(request, partition, (woken, bytes) => this.#markReady(woken, bytes));
-      this.#entries.set(keyOf(partition), entry);
+      this.#entries.set(partitionKey(partition), entry);
       this.#markReady(entry, Infinity);
     }
   }
 
   remove(address: PartitionAddress): void {
     const partition = this.#find(address);
-    if (!isFailure(partition)) this.#forget(this.#entries.get(keyOf(partition)));
+    if (!isFailure(partition)) this.#forget(this.#entries.get(partitionKey(partition)));
     else {
       // The topic is deleted, so match the entry by name or id.
       for (const entry of this.#entries.values()) {
@@ -298,7 +298,7 @@ export class FetchSession {
       let outcome = await this.#reader.read(entry.partition, range, entry.request.filter);
       if (isBeyondLogEnd(outcome, entry.offset)) outcome = await beyondEnd.confirm(entry.partition, outcome);
       if (this.#closed) break;
-      if (this.#entries.get(keyOf(entry.partition)) !== entry) continue;
+      if (this.#entries.get(partitionKey(entry.partition)) !== entry) continue;
       left -= Math.max(outcome.sizeBytes, outcome.scannedBytes ?? 0);
       if (endsReading(outcome)) {
         this.#forget(entry);
@@ -325,7 +325,7 @@ export class FetchSession {
     if (read.download !== undefined && read.download !== entry.download) {
       entry.download = read.download;
       void read.download.then(() => {
-        if (this.#entries.get(keyOf(entry.partition)) === entry) this.#markReady(entry, Infinity);
+        if (this.#entries.get(partitionKey(entry.partition)) === entry) this.#markReady(entry, Infinity);
       });
     }
     if (read.sizeBytes > 0) {
@@ -360,7 +360,7 @@ export class FetchSession {
     entry.partition.unwatch(entry);
     entry.progressTimer?.cancel();
     this.#ready.delete(entry);
-    const key = keyOf(entry.partition);
+    const key = partitionKey(entry.partition);
     if (this.#entries.get(key) === entry) this.#entries.delete(key);
   }
 
@@ -371,4 +371,4 @@ export class FetchSession {
   }
 }
 
-const keyOf = (partition: Partition): string => `${partition.topicId}-${partition.index}`;
+const partitionKey = (partition: Partition): string => `${partition.topicId}-${partition.index}`;

@@ -87,7 +87,7 @@ export class FirstSequenceValidator {
     if (bytes.length < BATCH_HEADER_BYTES || batchMagic(bytes) !== BATCH_MAGIC) return;
     const [producerId, baseSequence] = [batchProducerId(bytes), batchBaseSequence(bytes)];
     if (producerId < 0 || baseSequence < 0 || partition?.log.producers.get(producerId) !== undefined) return;
-    const key = keyOf(address, producerId, batchProducerEpoch(bytes));
+    const key = producerKey(address, producerId, batchProducerEpoch(bytes));
     if (baseSequence > (this.#recent(key)?.baseSequence ?? Infinity)) return;
     setNewest(this.#rejected, key, { baseSequence, atMs: this.#clock.monotonicMs() });
   }
@@ -97,7 +97,7 @@ export class FirstSequenceValidator {
     address: PartitionAddress,
     { producerId, producerEpoch, baseSequence }: ValidatedBatch,
   ): number | undefined {
-    const key = keyOf(address, producerId, producerEpoch);
+    const key = producerKey(address, producerId, producerEpoch);
     const rejected = this.#recent(key);
     if (rejected === undefined) return undefined;
     const times = rejected.later?.baseSequence === baseSequence ? rejected.later.times + 1 : 1;
@@ -115,7 +115,11 @@ export class FirstSequenceValidator {
 }
 
 /** By the name that the client uses, because this broker may not know the topic yet. */
-function keyOf({ topic, topicId, partition }: PartitionAddress, producerId: number, epoch: number): string {
+function producerKey(
+  { topic, topicId, partition }: PartitionAddress,
+  producerId: number,
+  epoch: number,
+): string {
   return `${topic ?? topicId}-${partition} ${producerId} ${epoch}`;
 }
 

@@ -24,7 +24,7 @@ const HOLD_MS = 2_000;
 /** Bounds the linear searches. */
 const MAX_BLOCKS = 2_048;
 
-const keyOf = (logId: string, { key, position }: LocatedBlock): string => `${logId} ${key} ${position}`;
+const cacheKey = (logId: string, { key, position }: LocatedBlock): string => `${logId} ${key} ${position}`;
 
 interface Watcher {
   readonly offset: number;
@@ -61,7 +61,7 @@ export class BlockCache {
   find(logId: string, offset: number): LoadedBlock | undefined {
     for (const block of this.#byLog.get(logId) ?? []) {
       if (offset < block.baseOffset || offset >= block.endOffset) continue;
-      this.#cache.touch(keyOf(logId, block));
+      this.#cache.touch(cacheKey(logId, block));
       return block;
     }
     return undefined;
@@ -72,7 +72,7 @@ export class BlockCache {
     const download = (): Promise<LoadedBlock> =>
       this.#downloads.run(() => this.#download(logId, block), !isPrefetch);
     const sizeBytes = Math.max(block.sizeBytes, this.#minBlockBytes);
-    return this.#cache.get(keyOf(logId, block), sizeBytes, download).then((loaded) => {
+    return this.#cache.get(cacheKey(logId, block), sizeBytes, download).then((loaded) => {
       for (const { offset, onLoaded } of this.#watchers.get(logId) ?? [])
         if (offset >= block.baseOffset && offset < block.endOffset) onLoaded();
       return loaded;
@@ -90,12 +90,12 @@ export class BlockCache {
   }
 
   canPrefetch(logId: string, block: LocatedBlock): boolean {
-    return this.#cache.canPrefetch(keyOf(logId, block), block.sizeBytes);
+    return this.#cache.canPrefetch(cacheKey(logId, block), block.sizeBytes);
   }
 
   /** Called when a reader is finished with the block. */
   release(block: LoadedBlock): void {
-    this.#cache.release(keyOf(block.logId, block));
+    this.#cache.release(cacheKey(block.logId, block));
   }
 
   close(): void {

@@ -24,7 +24,7 @@ export class Sessions {
   }
 
   principalOf(request: IncomingMessage): string | undefined {
-    const session = this.#sessions.get(this.#keyOf(request));
+    const session = this.#sessions.get(this.#sessionKey(request));
     const isValid =
       session !== undefined && this.#clock.monotonicMs() < session.endMs && session.login.isValid();
     return isValid ? session.login.principal : undefined;
@@ -46,11 +46,11 @@ export class Sessions {
 
   /** Returns the value of Set-Cookie. */
   end(request: IncomingMessage): string {
-    this.#sessions.delete(this.#keyOf(request));
+    this.#sessions.delete(this.#sessionKey(request));
     return `${this.cookieName}=; Max-Age=0`;
   }
 
-  #keyOf({ headers: { cookie = '' } }: IncomingMessage): string {
+  #sessionKey({ headers: { cookie = '' } }: IncomingMessage): string {
     const prefix = `${this.cookieName}=`;
     return digestOf(
       cookie

@@ -25,7 +25,7 @@ type PartitionOffsets = Pick<PartitionRow, 'highWatermark' | 'logStartOffset' | 
 
 const MAX_COUNTED = { offsets: 1_000, ranges: 200, rangesPerPartition: 4 };
 
-const keyOf = (range: RecordsToCount): string => `${formatPartition(range)}@${range.fromOffset}`;
+const rangeKey = (range: RecordsToCount): string => `${formatPartition(range)}@${range.fromOffset}`;
 
 /** Unknown and large lags come first. */
 export async function topicGroupRows(
@@ -40,13 +40,13 @@ export async function topicGroupRows(
       const counted = await undefinedOnError(
         withinBrokerTimeout(context, 'a leader', context.admin.topics.countRecords(ranges)),
       );
-      for (const [at, count] of counted?.entries() ?? []) counts.set(keyOf(ranges[at]!), count);
+      for (const [at, count] of counted?.entries() ?? []) counts.set(rangeKey(ranges[at]!), count);
     }),
   );
   const rows = groups.map(({ groupId, topic, type, memberCount, isFiltered }, at): TopicGroupRow => {
     const parts = unread[at]?.map(
       (range) =>
-        (range.hasGaps ? undefined : counts.get(keyOf(range))) ?? {
+        (range.hasGaps ? undefined : counts.get(rangeKey(range))) ?? {
           count: range.offsets,
           isUpperBound: true,
         },
@@ -98,7 +98,7 @@ function countRequests(ranges: readonly UnreadRange[]): readonly (readonly Recor
   const short = ranges
     .filter(({ offsets, hasGaps }) => !hasGaps && offsets <= MAX_COUNTED.offsets)
     .sort((one, other) => one.offsets - other.offsets);
-  const distinct = [...new Map(short.map((range) => [keyOf(range), range])).values()];
+  const distinct = [...new Map(short.map((range) => [rangeKey(range), range])).values()];
   const requests = Array.from(
     { length: MAX_COUNTED.rangesPerPartition },
     () => new Map<string, RecordsToCount>(),

@@ -17,7 +17,7 @@ interface Window {
   failures: number;
 }
 
-const keyOf = (address: string, user: string): string => `${address}\0${user}`;
+const loginKey = (address: string, user: string): string => `${address}\0${user}`;
 
 export class AuthenticationThrottle {
   readonly #clock: Clock;
@@ -45,7 +45,7 @@ export class AuthenticationThrottle {
 
   /** Records a failure. Resolves when the error may be returned to the client. */
   failed(address: string, user: string): Promise<void> {
-    const key = keyOf(address, user);
+    const key = loginKey(address, user);
     const nowMs = this.#clock.monotonicMs();
     const window = this.#windowOf(address, user, nowMs) ?? {
       endsAtMs: nowMs + WINDOW_MS,
@@ -61,7 +61,7 @@ export class AuthenticationThrottle {
 
   /** Returns the current window. Undefined if it has expired or the user's credentials have changed. */
   #windowOf(address: string, user: string, nowMs: number): Window | undefined {
-    const window = this.#windows.get(keyOf(address, user));
+    const window = this.#windows.get(loginKey(address, user));
     if (window === undefined || window.endsAtMs <= nowMs) return undefined;
     const credentials = this.#credentialsOf(user);
     return window.credentials.every((each, at) => each === credentials[at]) ? window : undefined;

@@ -28,7 +28,7 @@ export interface TokenSessionsOptions {
 /** Maximum number of sessions. The least recently used ones are removed first. A client has one session for each connection. */
 const MAX_SESSIONS = 100_000;
 
-const keyOf = (token: string): string => createHash('sha256').update(token).digest('base64');
+const hashToken = (token: string): string => createHash('sha256').update(token).digest('base64');
 
 export class TokenSessions {
   readonly #options: TokenSessionsOptions;
@@ -61,7 +61,7 @@ export class TokenSessions {
 
   /** Makes a session available to `find`. */
   remember(token: string, session: TokenSession): void {
-    this.#sessions.set(keyOf(token), session);
+    this.#sessions.set(hashToken(token), session);
     if (this.#sessions.size > MAX_SESSIONS) this.#sessions.delete(this.#sessions.keys().next().value!);
   }
 
@@ -73,7 +73,7 @@ export class TokenSessions {
 
   /** Returns undefined if the token is unknown or no longer valid. */
   find(token: string): TokenSession | undefined {
-    const key = keyOf(token);
+    const key = hashToken(token);
     const session = this.#sessions.get(key);
     if (session === undefined) return undefined;
     this.#sessions.delete(key);

@@ -10,8 +10,8 @@ export const partitionKey = (topicPartition: {
 }): string => `${topicPartition.topicId || topicPartition.topic}/${topicPartition.partition}`;
 
 /** Keeps the last item with each key, at the position of the first. For APIs in which Kafka returns one result for each key. */
-export const dedupeKeepingLast = <Item>(items: readonly Item[], keyOf: (item: Item) => string): Item[] => [
-  ...new Map(items.map((item) => [keyOf(item), item])).values(),
+export const dedupeKeepingLast = <Item>(items: readonly Item[], itemKey: (item: Item) => string): Item[] => [
+  ...new Map(items.map((item) => [itemKey(item), item])).values(),
 ];
 
 export interface DedupedItems<Item> {
@@ -23,13 +23,13 @@ export interface DedupedItems<Item> {
 /** For APIs in which Kafka returns a result each time that the request has the key. */
 export function dedupeItems<Item>(
   requested: readonly Item[],
-  keyOf: (item: Item) => string,
+  itemKey: (item: Item) => string,
 ): DedupedItems<Item> {
   const items: Item[] = [];
   const positions = new Map<string, number>();
   const order: number[] = [];
   for (const item of requested) {
-    const key = keyOf(item);
+    const key = itemKey(item);
     const known = positions.get(key);
     if (known === undefined) {
       positions.set(key, items.length);

@@ -13,7 +13,7 @@ interface SessionPartition extends FetchedPartition {
 /** A partition by topic ID or, in old versions, by topic name. */
 export type PartitionReference = Pick<FetchPartitionOutput, 'topic' | 'topicId' | 'partition'>;
 
-const keyOf = ({ topic, topicId, partition }: PartitionReference): string =>
+const partitionKey = ({ topic, topicId, partition }: PartitionReference): string =>
   `${topicId === '' ? topic : topicId}/${partition}`;
 
 export interface FetchedPartition extends FetchPartitionOutput {
@@ -55,10 +55,10 @@ export class FetchSession {
 
   update(changed: readonly FetchedPartition[], forgotten: readonly PartitionReference[]): void {
     for (const wanted of changed) {
-      const key = keyOf(wanted);
+      const key = partitionKey(wanted);
       this.#partitions.set(key, newPartition(key, wanted, this.#partitions.get(key)));
     }
-    for (const reference of forgotten) this.#partitions.delete(keyOf(reference));
+    for (const reference of forgotten) this.#partitions.delete(partitionKey(reference));
   }
 
   /**

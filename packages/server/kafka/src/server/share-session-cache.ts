@@ -74,8 +74,8 @@ export class ShareSessionCache {
     const isFinal = request.epoch === FINAL_EPOCH;
     if (isFinal) return { partitions: [], isFinal, isNew: false };
     const before = session.partitions.size;
-    for (const partition of request.added) session.partitions.set(keyOf(partition), partition);
-    for (const partition of request.forgotten) session.partitions.delete(keyOf(partition));
+    for (const partition of request.added) session.partitions.set(partitionKey(partition), partition);
+    for (const partition of request.forgotten) session.partitions.delete(partitionKey(partition));
     const growth = session.partitions.size - before;
     if (growth <= 0) this.#partitionSlots.release(session.namespace, -growth);
     else if (!this.#partitionSlots.acquire(session.namespace, growth)) {
@@ -148,5 +148,5 @@ export class ShareSessionCache {
   }
 }
 
-const keyOf = ({ topicId, partition }: PartitionRefOutput): string => `${topicId}/${partition}`;
+const partitionKey = ({ topicId, partition }: PartitionRefOutput): string => `${topicId}/${partition}`;
 const memberKey = ({ groupId, memberId }: ShareMember): string => `${groupId.length}:${groupId}${memberId}`;

@@ -82,32 +82,33 @@ export const alterConfigs = defineCommand({
   handle: ({ resources, validateOnly, listChanges = [], replaced = [], owner }, context) => {
     const { image } = context;
     const records: MetadataRecord[] = [];
-    const keyOf = ({ type, name }: ConfigResource) => `${type}:${name}`;
+    const resourceKey = ({ type, name }: ConfigResource) => `${type}:${name}`;
     const times = new Map<string, number>();
-    for (const { resource } of resources) times.set(keyOf(resource), (times.get(keyOf(resource)) ?? 0) + 1);
-    const emptied = new Set(replaced.map(keyOf));
+    for (const { resource } of resources)
+      times.set(resourceKey(resource), (times.get(resourceKey(resource)) ?? 0) + 1);
+    const emptied = new Set(replaced.map(resourceKey));
     const edits = new Map<string, ListChange[]>();
     for (const edit of listChanges) {
-      const known = edits.get(keyOf(edit.resource));
-      if (known === undefined) edits.set(keyOf(edit.resource), [edit]);
+      const known = edits.get(resourceKey(edit.resource));
+      if (known === undefined) edits.set(resourceKey(edit.resource), [edit]);
       else known.push(edit);
     }
     const unroutable = new UnroutableTopicChanges(image);
     const groupQuota = new ConfiguredGroupQuota(image);
     const results = resources.map(({ resource, changes }): CodecValue<typeof resourceResult> => {
-      if (times.get(keyOf(resource))! > 1) {
+      if (times.get(resourceKey(resource))! > 1) {
         const message = `The request contains ${resource.type} ${resource.name} more than once.`;
         return { ...failure('INVALID_REQUEST', message), resource };
       }
       const target = findTarget(resource, image);
       if ('error' in target) return { ...target, resource };
       const all = [...changes];
-      for (const edit of edits.get(keyOf(resource)) ?? []) {
+      for (const edit of edits.get(resourceKey(resource)) ?? []) {
         const change = editedList(target, edit);
         if ('error' in change) return { ...change, resource };
         all.push(change);
       }
-      if (emptied.has(keyOf(resource))) all.push(...unnamed(target, all));
+      if (emptied.has(resourceKey(resource))) all.push(...unnamed(target, all));
       const queue = resource.type === 'group' ? image.queue(resource.name) : undefined;
       if (queue !== undefined) {
         const altered = alteredQueue(queue, all, context.wallMs);

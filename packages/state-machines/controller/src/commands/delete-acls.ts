@@ -44,7 +44,7 @@ const FIELDS = Object.keys(aclFields) as readonly Field[];
  * set, so the time per ACL does not grow with their number.
  */
 function firstMatchOf(filters: readonly AclFilter[]): (binding: AclBinding) => number {
-  const keyOf = (fields: readonly Field[], acl: AclFilter): string =>
+  const indexKey = (fields: readonly Field[], acl: AclFilter): string =>
     JSON.stringify(fields.map((field) => acl[field]));
   const byFields = new Map<
     string,
@@ -54,12 +54,12 @@ function firstMatchOf(filters: readonly AclFilter[]): (binding: AclBinding) => n
     const fields = FIELDS.filter((field) => filter[field] !== undefined);
     const index = byFields.get(fields.join()) ?? { fields, first: new Map<string, number>() };
     byFields.set(fields.join(), index);
-    const key = keyOf(fields, filter);
+    const key = indexKey(fields, filter);
     if (!index.first.has(key)) index.first.set(key, at);
   });
   const indexes = [...byFields.values()];
   return (binding) =>
-    Math.min(...indexes.map(({ fields, first }) => first.get(keyOf(fields, binding)) ?? Infinity));
+    Math.min(...indexes.map(({ fields, first }) => first.get(indexKey(fields, binding)) ?? Infinity));
 }
 
 /** Whether the ACL matches the filter. */

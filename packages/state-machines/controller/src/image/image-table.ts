@@ -7,12 +7,12 @@ export type ImageTables = Readonly<Record<string, PersistentMap<string, object>>
 
 export class ImageTable<V extends object> {
   readonly #name: string;
-  readonly #keyOf: (value: V) => string;
+  readonly #valueKey: (value: V) => string;
 
   /** `name` must be unique. Each value determines its key. */
-  constructor(name: string, keyOf: (value: V) => string) {
+  constructor(name: string, valueKey: (value: V) => string) {
     this.#name = name;
-    this.#keyOf = keyOf;
+    this.#valueKey = valueKey;
   }
 
   of({ tables }: { readonly tables: ImageTables }): PersistentMap<string, V> {
@@ -20,7 +20,7 @@ export class ImageTable<V extends object> {
   }
 
   put(draft: { tables: ImageTables }, value: V): void {
-    this.#replace(draft, this.of(draft).set(this.#keyOf(value), value));
+    this.#replace(draft, this.of(draft).set(this.#valueKey(value), value));
   }
 
   delete(draft: { tables: ImageTables }, key: string): void {

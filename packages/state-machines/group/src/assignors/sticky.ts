@@ -6,7 +6,7 @@
 
 import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';
-import { offsetKey as keyOf } from '../offset-key.ts';
+import { offsetKey } from '../offset-key.ts';
 import {
   compareStrings,
   sortedMembers,
@@ -40,7 +40,7 @@ export const cooperativeStickyAssignor: Assignor = {
     const claims = claimsOf(members);
     const assigned = assignSticky(counts, members, claims);
     const mayHave = (memberId: MemberId, topicPartition: TopicPartition): boolean => {
-      const key = keyOf(topicPartition);
+      const key = offsetKey(topicPartition);
       if (claims.keeper.get(key) === memberId) return true;
       const claimants = claims.claimants.get(key);
       // If two members claim a partition in the same generation, both revoke it.
@@ -60,7 +60,7 @@ function claimsOf(members: readonly AssignorMember[]): Claims {
   const newest = new Map<string, number>();
   const claimants = new Map<string, Set<MemberId>>();
   for (const { memberId, ownedPartitions, generation } of members) {
-    for (const key of new Set(ownedPartitions.map(keyOf))) {
+    for (const key of new Set(ownedPartitions.map(offsetKey))) {
       const others = claimants.get(key);
       if (others === undefined) claimants.set(key, new Set([memberId]));
       else others.add(memberId);
@@ -95,7 +95,7 @@ function assignSticky(
   for (const topic of takers.keys()) {
     for (let partition = 0; partition < counts.get(topic)!; partition++) {
       const topicPartition = { topic, partition: partition as PartitionIndex };
-      const owner = byMember.get(keeper.get(keyOf(topicPartition)) ?? ('' as MemberId));
+      const owner = byMember.get(keeper.get(offsetKey(topicPartition)) ?? ('' as MemberId));
       if (owner?.topics.has(topic) === true) owner.partitions.push(topicPartition);
       else free.push(topicPartition);
     }
@@ -136,7 +136,7 @@ function move(from: MemberAssignment, to: MemberAssignment, keeper: ReadonlyMap<
   if (from.partitions.length <= to.partitions.length + 1) return false;
   const canMove = ({ topic }: TopicPartition): boolean => to.topics.has(topic);
   const isNew = (topicPartition: TopicPartition): boolean =>
-    keeper.get(keyOf(topicPartition)) !== from.memberId;
+    keeper.get(offsetKey(topicPartition)) !== from.memberId;
   const topicPartition =
     from.partitions.findLast((each) => canMove(each) && isNew(each)) ?? from.partitions.findLast(canMove);
   if (topicPartition === undefined) return false;

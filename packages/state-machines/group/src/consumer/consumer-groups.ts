@@ -103,7 +103,7 @@ export class ConsumerGroups {
   replay(record: ConsumerGroupRecord, offset: number): void {
     const { groupId } = record;
     const value = record.value === undefined ? undefined : record;
-    this.#records.set(offset, groupId, keyOf(record), value);
+    this.#records.set(offset, groupId, recordKey(record), value);
     this.#live.get(groupId)?.state.apply(record);
     this.#uncommitted.set(groupId, offset);
     if (!this.has(groupId)) this.#forget(groupId);
@@ -379,7 +379,7 @@ export class ConsumerGroups {
   /** Tombstones for all records of the group, including those that are about to be `written`. */
   tombstones(groupId: GroupId, written: readonly ConsumerGroupRecord[] = []): readonly ConsumerGroupRecord[] {
     const records = [...this.#records.latest(groupId).values(), ...written];
-    const last = new Map(records.map((record) => [keyOf(record), record]));
+    const last = new Map(records.map((record) => [recordKey(record), record]));
     return [...last.values()].map((record) => ({ ...record, value: undefined }));
   }
 
@@ -414,7 +414,7 @@ function errorOf(
   return failure('GROUP_ID_NOT_FOUND', `Group ${groupId} not found.`);
 }
 
-function keyOf(record: ConsumerGroupRecord): string {
+function recordKey(record: ConsumerGroupRecord): string {
   const owner: MemberId | string =
     'memberId' in record ? record.memberId : record.type === 'topicPattern' ? record.pattern : '';
   return `${record.type}:${owner}`;

@@ -54,8 +54,8 @@ class Coordinator {
 
   /** What remains after compaction: the last record of each key. */
   compacted(): readonly ShareStateRecord[] {
-    const last = new Map(this.log.map((record) => [keyOf(record), record]));
-    return this.log.filter((record) => last.get(keyOf(record)) === record);
+    const last = new Map(this.log.map((record) => [recordKey(record), record]));
+    return this.log.filter((record) => last.get(recordKey(record)) === record);
   }
 
   #append(record: ShareStateRecord): void {
@@ -64,7 +64,7 @@ class Coordinator {
   }
 }
 
-const keyOf = (record: ShareStateRecord): string => `${record.type} ${shareStateKey(record.id)}`;
+const recordKey = (record: ShareStateRecord): string => `${record.type} ${shareStateKey(record.id)}`;
 const available = (firstOffset: number, lastOffset: number, deliveryCount = 1): StateBatch => ({
   firstOffset,
   lastOffset,

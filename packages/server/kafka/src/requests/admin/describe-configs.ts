@@ -52,23 +52,25 @@ export const describeConfigs = defineApi({
   },
 });
 
-const keyOf = (resource: { resourceType: number; resourceName: string }): string =>
+const resourceKey = (resource: { resourceType: number; resourceName: string }): string =>
   `${resource.resourceType} ${resource.resourceName}`;
 
 export const describeConfigsHandler = defineHandler(describeConfigs, {
   async handle({ run }, { resources, includeSynonyms, includeDocumentation }) {
-    const wanted = dedupeKeepingLast(resources, keyOf);
+    const wanted = dedupeKeepingLast(resources, resourceKey);
     const { results = [] } = await run(requests.describeConfigs, {
       resources: wanted.map(configResource),
       keys: [],
       allowStale: false,
       includeSynonyms,
     });
-    const described = new Map(wanted.map((resource, at) => [keyOf(resource), results[at]!]));
-    const mentions = dedupeItems(resources, (each) => JSON.stringify([keyOf(each), each.configurationKeys]));
+    const described = new Map(wanted.map((resource, at) => [resourceKey(resource), results[at]!]));
+    const mentions = dedupeItems(resources, (each) =>
+      JSON.stringify([resourceKey(each), each.configurationKeys]),
+    );
     return {
       results: mentions.repeat(mentions.items).map((resource) => {
-        const { error, entries = [] } = described.get(keyOf(resource))!;
+        const { error, entries = [] } = described.get(resourceKey(resource))!;
         const keys = new Set(resource.configurationKeys);
         // Tools describe client metrics. There are none, which is no error.
         const isEmpty =

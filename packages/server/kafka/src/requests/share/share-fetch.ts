@@ -214,16 +214,20 @@ function resultsOf(
   isNew: boolean,
 ): readonly Result[] {
   const results = new Map<string, Result>();
-  const keyOf = ({ topicId, partition }: ShareAcknowledgePartitionResponse): string =>
+  const responseKey = ({ topicId, partition }: ShareAcknowledgePartitionResponse): string =>
     `${topicId}/${partition}`;
   for (const { error, ...response } of acknowledged) {
     const nothing = { acquired: [], parts: [], sizeBytes: 0 };
-    results.set(keyOf(response), { ...response, ...nothing, ...(error && { acknowledgeError: error }) });
+    results.set(responseKey(response), {
+      ...response,
+      ...nothing,
+      ...(error && { acknowledgeError: error }),
+    });
   }
   for (const response of fetched) {
-    const known = results.get(keyOf(response));
+    const known = results.get(responseKey(response));
     if (known !== undefined || isNew || response.error !== undefined || response.acquired.length > 0) {
-      results.set(keyOf(response), { ...known, ...response });
+      results.set(responseKey(response), { ...known, ...response });
     }
   }
   return [...results.values()];
