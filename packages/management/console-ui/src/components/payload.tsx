@@ -108,7 +108,7 @@ export function HeaderTable({ headers, headerCount }: Pick<RecordContent, 'heade
       <Table
         label="Headers"
         rows={[...headers.entries()]}
-        keyOf={([at]) => at}
+        rowKey={([at]) => at}
         columns={[
           { title: 'Header', cell: ([, { key }]) => <code>{key}</code> },
           { title: 'Value', cell: ([, { value }]) => <PayloadLine payload={value} wraps /> },

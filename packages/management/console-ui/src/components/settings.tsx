@@ -73,7 +73,7 @@ export function Settings({ type, name }: { type: 'topic' | 'group' | 'broker'; n
             label="Settings"
             data={data}
             columns={[...columns, ...actions]}
-            keyOf={(row) => row.name}
+            rowKey={(row) => row.name}
             empty={<Empty title="No settings" />}
           />
         )}

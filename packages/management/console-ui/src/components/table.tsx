@@ -18,7 +18,7 @@ export interface Column<Row> {
 interface TableProps<Row> {
   label: string;
   columns: readonly Column<Row>[];
-  keyOf: (row: Row) => string | number;
+  rowKey: (row: Row) => string | number;
   /** A row with an error shows it after its first cell. */
   errorOf?: (row: Row) => ApiError | undefined;
   /** An `Empty` that says how rows come to exist. */
@@ -29,7 +29,7 @@ export function Table<Row>({
   label,
   rows,
   columns,
-  keyOf,
+  rowKey,
   errorOf,
   empty,
 }: TableProps<Row> & { rows: readonly Row[] }) {
@@ -50,7 +50,7 @@ export function Table<Row>({
           {rows.map((row) => {
             const error = errorOf?.(row);
             return (
-              <tr key={keyOf(row)}>
+              <tr key={rowKey(row)}>
                 {columns.slice(0, error && 1).map(({ title, kind, cell }) => (
                   <td key={title} class={kind}>
                     {cell(row)}

@@ -18,7 +18,7 @@ const commandOf = (verb: string, acl: Acl) => [
   ...accessOptions(acl),
   ...(acl.patternType === 'prefixed' ? ['--prefixed'] : []),
 ];
-const keyOf = (acl: Acl): string => JSON.stringify(commandOf('add', acl));
+const aclKey = (acl: Acl): string => JSON.stringify(commandOf('add', acl));
 
 const columns: readonly Column<Acl>[] = [
   {
@@ -51,7 +51,7 @@ export const AclList = () => (
           label="ACLs"
           data={data}
           columns={columns}
-          keyOf={keyOf}
+          rowKey={aclKey}
           empty={
             <Empty title="No ACLs">
               <p>A producer needs write on its topic. A consumer needs read on its topic and on its group.</p>
@@ -97,7 +97,7 @@ function AclForm({ replaces }: { replaces?: Acl }) {
   const change = (changes: Partial<Acl>): void => setDraft((before) => ({ ...before, ...changes }));
   const isNamed = draft.resourceType !== 'cluster' && draft.resourceName !== '*';
   const acl = { ...draft, host: draft.host || '*', patternType: isNamed ? draft.patternType : 'literal' };
-  const isChanged = replaces !== undefined && keyOf(replaces) !== keyOf(acl);
+  const isChanged = replaces !== undefined && aclKey(replaces) !== aclKey(acl);
   return (
     <ActionForm
       submit={replaces ? 'Change ACL' : 'Add ACL'}

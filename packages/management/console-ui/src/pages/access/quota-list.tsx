@@ -79,7 +79,7 @@ export const QuotaList = () => (
           label="Quotas"
           data={data}
           columns={columns}
-          keyOf={({ user, clientId, ip }) => JSON.stringify([user, clientId, ip])}
+          rowKey={({ user, clientId, ip }) => JSON.stringify([user, clientId, ip])}
           empty={
             <Empty title="No quotas">
               <p>A quota keeps one client from slowing down the others.</p>

@@ -66,7 +66,7 @@ export const UserList = () => (
             label="Users"
             data={data}
             columns={columns}
-            keyOf={({ user }) => user}
+            rowKey={({ user }) => user}
             empty={
               <Empty title="No users">
                 <p>

@@ -51,7 +51,7 @@ export function BindingList({ groupId, topic }: BindingScope) {
             label="Bindings"
             data={data}
             columns={[...(groupId ? [] : [groupColumn]), ...(topic ? [] : [topicColumn]), ...ruleColumns]}
-            keyOf={(row) => JSON.stringify([row.groupId, row.topic, row.kind, row.expression])}
+            rowKey={(row) => JSON.stringify([row.groupId, row.topic, row.kind, row.expression])}
             empty={
               <Empty title="No bindings">
                 <p>

@@ -69,7 +69,7 @@ export function ClientsPage() {
               label="Clients"
               data={data}
               columns={columns}
-              keyOf={({ id }) => id}
+              rowKey={({ id }) => id}
               empty={
                 data.unreachable.length === 0 && (
                   <Empty title="No client is connected">

@@ -119,7 +119,7 @@ export function BacklogList({
             label={label}
             data={data}
             columns={columns}
-            keyOf={({ name }) => name}
+            rowKey={({ name }) => name}
             errorOf={({ error }) => error}
             empty={data.unreachable.length === 0 && empty}
           />

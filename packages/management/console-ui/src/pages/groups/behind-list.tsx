@@ -20,7 +20,7 @@ export function BehindList() {
               label="Groups and queues that are behind"
               rows={rows}
               columns={groupColumns}
-              keyOf={({ name }) => name}
+              rowKey={({ name }) => name}
               errorOf={({ error }) => error}
               empty={unreachable.length === 0 && <p class="card muted">No backlog was found.</p>}
             />

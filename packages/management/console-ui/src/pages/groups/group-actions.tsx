@@ -120,7 +120,7 @@ function DeleteOffsetsForm({
           <Table
             label="Offsets to delete"
             rows={rows.filter(({ fromOffset }) => fromOffset !== '-1')}
-            keyOf={({ partition }) => partition}
+            rowKey={({ partition }) => partition}
             columns={[
               { title: 'Partition', cell: ({ partition }) => partition },
               { title: 'Offset', kind: 'number', cell: ({ fromOffset }) => fromOffset },

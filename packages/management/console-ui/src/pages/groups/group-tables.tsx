@@ -54,7 +54,7 @@ export const Partitions = ({ group }: { group: Group }) => (
       label="Partitions"
       data={group.partitions}
       columns={group.jobs ? partitionColumns : consumerColumns(group)}
-      keyOf={({ topic, partition }) => `${topic}:${partition}`}
+      rowKey={({ topic, partition }) => `${topic}:${partition}`}
       errorOf={({ error }) => error}
       empty={
         <Empty title="No partitions yet">
@@ -91,7 +91,7 @@ export const Members = ({ group: { members, rebalances }, label }: { group: Grou
       label={label}
       data={members}
       columns={memberColumns}
-      keyOf={({ memberId }) => memberId}
+      rowKey={({ memberId }) => memberId}
       empty={
         <Empty title={`No ${label.toLowerCase()}`}>
           <p>They appear here while they are connected.</p>
@@ -103,7 +103,7 @@ export const Members = ({ group: { members, rebalances }, label }: { group: Grou
         <Table
           label="Rebalances"
           rows={[...rebalances.entries()]}
-          keyOf={([at]) => at}
+          rowKey={([at]) => at}
           columns={[
             { title: 'Cause', cell: ([, { text }]) => text },
             { title: 'Time', kind: 'number', cell: ([, { timestampMs }]) => <Time ms={timestampMs} /> },

@@ -115,7 +115,7 @@ function SeekForm({ group: { groupId: name, topics, memberCount, jobs } }: { gro
       {isComplete && (
         <Loaded query={plan}>
           {({ rows }) => (
-            <Table label="Preview" rows={rows} columns={columns} keyOf={partitionOf} empty={null} />
+            <Table label="Preview" rows={rows} columns={columns} rowKey={partitionOf} empty={null} />
           )}
         </Loaded>
       )}

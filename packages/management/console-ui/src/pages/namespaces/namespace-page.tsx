@@ -90,7 +90,7 @@ export function NamespacePage() {
               <PagedTable
                 label="Members"
                 data={namespace.users}
-                keyOf={String}
+                rowKey={String}
                 columns={[
                   {
                     title: 'User',

@@ -56,7 +56,7 @@ export function NamespacesPage() {
             label="Namespaces"
             data={data}
             columns={columns}
-            keyOf={({ name }) => name}
+            rowKey={({ name }) => name}
             empty={
               <Empty title="No namespaces">
                 <p>Create one to give a team its own part of the cluster, without writing ACLs.</p>

@@ -52,7 +52,7 @@ export function Brokers({ hasFenced }: { hasFenced: boolean }) {
             label="Brokers"
             rows={rows}
             columns={columns}
-            keyOf={({ id }) => id}
+            rowKey={({ id }) => id}
             errorOf={({ error }) => error}
             empty={
               <Empty title="No broker has registered">

@@ -54,7 +54,7 @@ export function Quorum() {
             label="Controller quorum"
             rows={membersOf(description)}
             columns={columnsOf(description)}
-            keyOf={({ nodeId, directoryId }) => `${nodeId} ${directoryId}`}
+            rowKey={({ nodeId, directoryId }) => `${nodeId} ${directoryId}`}
             empty={<Empty title="The voters are not known yet" />}
           />
         )}

@@ -93,7 +93,7 @@ function JobPage({
         label={`${STATES[state].title} jobs`}
         rows={jobs}
         columns={jobColumns(group, state)}
-        keyOf={({ record }) => formatAddress(record)}
+        rowKey={({ record }) => formatAddress(record)}
         empty={
           offlinePartitions === 0 && (
             <Empty title={`No ${isFirst ? '' : 'more '}${state} jobs`}>

@@ -66,7 +66,7 @@ export function RecordPath({ address }: { address: Input<'record'> }) {
             label="Groups"
             data={path.groups}
             columns={columnsFor(path.transaction?.outcome === 'aborted')}
-            keyOf={({ groupId }) => groupId}
+            rowKey={({ groupId }) => groupId}
             errorOf={({ error }) => error}
             empty={path.gaps.length === 0 && <Empty title="No group reads this partition" />}
           />

@@ -75,7 +75,7 @@ export function RecordTable({
         label="Records"
         rows={rows}
         columns={columnsFor(showsTopic)}
-        keyOf={({ topic, partition, offset }) => `${topic}:${partition}:${offset}`}
+        rowKey={({ topic, partition, offset }) => `${topic}:${partition}:${offset}`}
         empty={empty}
       />
     </>

@@ -123,7 +123,7 @@ const RecurringList = () => (
           label="Recurring records"
           data={data}
           columns={recurringColumns}
-          keyOf={recurringAddress}
+          rowKey={recurringAddress}
           empty={
             data.incomplete.length === 0 && (
               <Empty title="No recurring records in the topics that you may read">
@@ -151,7 +151,7 @@ const DelayedList = () => (
           label="Delayed records"
           data={data}
           columns={delayedColumns}
-          keyOf={({ topicId, partition, offset }) => `${topicId}:${partition}:${offset}`}
+          rowKey={({ topicId, partition, offset }) => `${topicId}:${partition}:${offset}`}
           empty={
             data.incomplete.length === 0 && (
               <Empty title="No delayed records in the topics that you may read">

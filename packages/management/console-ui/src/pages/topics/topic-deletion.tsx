@@ -107,7 +107,7 @@ const AffectedGroups = ({ groups }: { groups: Query<Output<'topic/groups'>> }) =
           label="Affected groups"
           rows={rows}
           columns={groupColumns}
-          keyOf={({ groupId }) => groupId}
+          rowKey={({ groupId }) => groupId}
           empty={null}
         />
         {total > rows.length && <p class="muted">And {counted(total - rows.length, 'more group')}.</p>}

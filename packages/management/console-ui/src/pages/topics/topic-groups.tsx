@@ -30,7 +30,7 @@ export function TopicGroups({ name }: { name: string }) {
             label="Groups"
             data={data}
             columns={groupColumns}
-            keyOf={({ groupId }) => groupId}
+            rowKey={({ groupId }) => groupId}
             empty={
               data.unreachable.length === 0 && (
                 <Empty title="No groups">

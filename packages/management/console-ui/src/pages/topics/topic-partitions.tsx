@@ -99,7 +99,7 @@ export function TopicPartitions({ topic }: { topic: Topic }) {
             label="Partitions"
             data={data}
             columns={data.rows.some(({ tiers }) => tiers) ? tieredColumns : columns}
-            keyOf={({ partition }) => partition}
+            rowKey={({ partition }) => partition}
             empty={null}
           />
         )}

@@ -88,7 +88,7 @@ export function TopicsPage() {
               label="Topics"
               data={data}
               columns={columns}
-              keyOf={({ name }) => name}
+              rowKey={({ name }) => name}
               errorOf={({ error }) => error}
               empty={
                 <Empty title="No topics">

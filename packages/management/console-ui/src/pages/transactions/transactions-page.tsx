@@ -74,7 +74,7 @@ export const TransactionsPage = () => (
             label="Transactions"
             data={data}
             columns={columns}
-            keyOf={({ transactionalId }) => transactionalId}
+            rowKey={({ transactionalId }) => transactionalId}
             errorOf={({ error }) => error}
             empty={
               data.incomplete.length === 0 && (
