@@ -7,6 +7,8 @@ const REQUIREMENTS = {
   helm: 'Helm: micromamba install -c conda-forge kubernetes-helm, or see https://helm.sh/docs/intro/install',
   kcat: 'kcat: apt-get install kcat',
   'kafka-python': 'kafka-python: apt-get install python3-kafka',
+  'grpc-go':
+    'Go 1.26, protoc and gRPC for Go: apt-get install protobuf-compiler; go -C test/clients/go build tool google.golang.org/grpc',
   'grpc-python':
     'gRPC for Python: apt-get install python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc',
   minio: 'MinIO: micromamba install -c conda-forge minio-server',

@@ -10,7 +10,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const PROTOS = join(root, 'proto');
 const FILES = ['records', 'log', 'error'].map((name) => join(PROTOS, `tidemark/v1/${name}.proto`));
 /** Debian's, which finds the packages that were installed with apt. */
-const PYTHON = '/usr/bin/python3';
+export const PYTHON = '/usr/bin/python3';
 
 interface Example {
   /** Commands that must succeed. The example is skipped if one of them does not. */

@@ -32,6 +32,8 @@ describe('the option namespace', () => {
   it('knows every text field of every request and response', () => {
     const messages = methodSchemas()
       .filter(({ path }) => path.startsWith('/tidemark'))
+      // The library does not call it, and its references to jobs contain full names.
+      .filter(({ path }) => !path.includes('.QueueService/'))
       .flatMap(({ request, response }) => [request, response]);
     expect(
       [...new Set(messages.flatMap(unknownFields))],

@@ -55,7 +55,10 @@ function numberAt(path: string, { subject, producerId }: Target): number {
     [/timeout|bytes$/i, 30_000],
     [/\.(generationId\w*|replicaId|currentLeaderEpoch|lastFetchedEpoch|timestamp|durationFilter)$/, -1],
     [/\.acks$/, -1],
-    [/\.(types?|acknowledgeTypes|endpointType|numPartitions|replicationFactor|offset|beforeOffset)$/, 1],
+    [
+      /\.(types?|state|acknowledgeTypes|endpointType|numPartitions|replicationFactor|offset|beforeOffset)$/,
+      1,
+    ],
     [/\.(count|totalCount|maxCount|maxRecords|batchSize|responsePartitionLimit)$/, 50],
   ];
   return values.find(([pattern]) => pattern.test(path))?.[1] ?? 0;
@@ -78,7 +81,7 @@ function scalarAt(path: string, type: string, target: Target): unknown {
 
 /** They exclude other fields, or contradict them. */
 const OMITTED =
-  /^(partitions\.records|records\.delayMs|topics\.assignments|\.(acknowledge|remove|ownedPartitions|forgottenTopicsData|cursor|inlineBindings)|\w*\.acknowledgementBatches)$/;
+  /^(partitions\.records|(records|jobs)\.delayMs|topics\.assignments|\.(acknowledge|results|remove|ownedPartitions|forgottenTopicsData|cursor|inlineBindings)|\w*\.acknowledgementBatches)$/;
 const childPath = (path: string, name: string): string => `${path.split('.').at(-1)!}.${name}`;
 const listOf = (item: unknown): unknown[] => (item === '' ? [] : [item]);
 

@@ -42,6 +42,8 @@ export interface ListJobsOptions {
   readonly limit?: number | undefined;
   /** The last job of the previous page. */
   readonly after?: JobReference | undefined;
+  /** The list ends at most about 1 MiB after this size. Default: 32 MiB. */
+  readonly maxBytes?: number | undefined;
 }
 
 interface Page {
@@ -124,7 +126,7 @@ export class Jobs {
     queue: string,
     state: JobState,
     partitions: readonly (DeadLetterPartition | TopicPartition)[],
-    { limit = 100, after, maxBytes = MAX_LIST_BYTES }: ListJobsOptions & { readonly maxBytes?: number },
+    { limit = 100, after, maxBytes = MAX_LIST_BYTES }: ListJobsOptions,
   ): Promise<StoredJob[]> {
     const last = after && locationOf(after, 'after');
     const first = last
@@ -167,13 +169,14 @@ export class Jobs {
     return (await this.#withWorkers(queue, jobs)).find(({ record }) => record.offset === offset);
   }
 
-  async close(queue: string, action: 'discard' | 'resend', job: JobReference): Promise<boolean> {
-    const { topic, topicId, partition, offset } = locationOf(job, 'the job');
-    if (topic !== deadLetterTopicName(queue)) {
+  async close(queue: string, action: 'discard' | 'resend', jobs: readonly JobReference[]): Promise<number> {
+    const letters = jobs.map((job) => {
+      const { topic, topicId, partition, offset } = locationOf(job, 'the job');
+      if (topic === deadLetterTopicName(queue)) return { topic, topicId, partition, offset };
       const text = `${topic}:${partition}:${offset} is not in the dead-letter topic of ${queue}: the job is not dead, or its dead letter is paused`;
       throw new TidemarkError('INVALID_REQUEST', text);
-    }
-    return (await this.#closeDead(queue, action, [{ topic, topicId, partition, offset }])) > 0;
+    });
+    return await this.#closeDead(queue, action, letters);
   }
 
   closeAll(queue: string, action: 'discard' | 'resend'): Promise<number> {

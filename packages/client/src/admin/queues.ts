@@ -140,14 +140,13 @@ export class QueueCalls {
   }
 
   /**
-   * Like `listJobs`, for any share group and only in these partitions. The list ends at most about 1 MiB after `maxBytes`. Rejects with
-   * INVALID_REQUEST if `after` is in another partition.
+   * Like `listJobs`, for any share group and only in these partitions. Rejects with INVALID_REQUEST if `after` is in another partition.
    */
   listJobsIn(
     queue: string,
     state: JobState,
     partitions: readonly (DeadLetterPartition | TopicPartition)[],
-    options: ListJobsOptions & { readonly maxBytes?: number } = {},
+    options: ListJobsOptions = {},
   ): Promise<StoredJob[]> {
     return this.#jobs.listIn(queue, state, partitions, options);
   }
@@ -185,8 +184,17 @@ export class QueueCalls {
    * INVALID_REQUEST if the job is not in the dead-letter topic. A resent job goes to the partition of its key in the queue's own topic, also if it has come from a
    * bound topic. Rejects with that topic's error if it does not accept the job.
    */
-  closeDeadJob(queue: string, action: 'discard' | 'resend', job: JobReference): Promise<boolean> {
-    return this.#jobs.close(queue, action, job);
+  async closeDeadJob(queue: string, action: 'discard' | 'resend', job: JobReference): Promise<boolean> {
+    return (await this.#jobs.close(queue, action, [job])) > 0;
+  }
+
+  /** Like `closeDeadJobs`, but only for these jobs. Closes none if one of them is not in the dead-letter topic. @internal */
+  closeListedJobs(
+    queue: string,
+    action: 'discard' | 'resend',
+    jobs: readonly JobReference[],
+  ): Promise<number> {
+    return this.#jobs.close(queue, action, jobs);
   }
 
   /**

@@ -11,6 +11,7 @@ import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { errorReply, resultReply, type JobReply } from './job-results.ts';
+import { JobReleased, type RemoteOptions, type RemoteProcessing } from './remote-worker.ts';
 import { UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
@@ -69,9 +70,11 @@ export interface QueueWorkerOptions<T> {
   readonly setUp: () => Promise<void>;
   /** Called with the ID of the queue's topic whenever the worker gets its partitions. Must not reject. */
   readonly onTopic: (topicId: string) => unknown;
+  /** Set if the handler passes its jobs on to another process. */
+  readonly remote?: RemoteOptions;
 }
 
-export class QueueWorker<T> implements WorkerLoop {
+export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
   readonly #clients: SharedClients;
   readonly #options: QueueWorkerOptions<T>;
   readonly #consumer: ShareConsumer<string>;
@@ -79,7 +82,7 @@ export class QueueWorker<T> implements WorkerLoop {
   readonly #limit: TimeLimit;
 
   constructor(clients: SharedClients, options: QueueWorkerOptions<T>) {
-    const { queue, concurrency, maxProcessingMs } = options;
+    const { queue, concurrency, maxProcessingMs, remote } = options;
     this.#clients = clients;
     this.#options = options;
     this.#queue = { groupId: queue, namespace: clients.options.namespace };
@@ -93,8 +96,10 @@ export class QueueWorker<T> implements WorkerLoop {
         ...clients.options.config,
         'max.poll.records': concurrency,
         'share.acquire.mode': 'record_limit',
+        ...(remote && { 'fetch.max.bytes': remote.fetchBytes }),
       },
-      prefetchesShortJobs: true,
+      prefetchesShortJobs: remote === undefined,
+      demand: remote?.worker,
       keyDeserializer: stringDeserializer,
       maxProcessingMs,
       onError: (error, job) => clients.onError(error, job?.record),
@@ -109,14 +114,26 @@ export class QueueWorker<T> implements WorkerLoop {
   async run(): Promise<void> {
     const { setUp, concurrency } = this.#options;
     await setUp();
-    await this.#consumer.run((job) => (this.#isRequest(job) ? this.#respond(job) : this.#process(job)), {
-      concurrency,
-    });
+    await this.#consumer.run((job) => this.#handle(job), { concurrency });
   }
 
   async close(timeout: AbortSignal): Promise<void> {
     await this.#consumer.closeAfter(timeout, CLEANUP_TIMEOUT_MS);
     this.#limit.close();
+  }
+
+  slotsChanged(): void {
+    this.#consumer.demandChanged();
+  }
+
+  abandon(): Promise<void> {
+    return this.#consumer.closeAfter(AbortSignal.abort(), CLEANUP_TIMEOUT_MS, { hasCrashed: true });
+  }
+
+  #handle(job: LockedJob): Promise<void> {
+    const handling = this.#isRequest(job) ? this.#respond(job) : this.#process(job);
+    const { remote } = this.#options;
+    return remote === undefined ? handling : handling.finally(() => remote.worker.onHandled(job.record));
   }
 
   #callHandler(job: LockedJob): unknown {
@@ -127,7 +144,10 @@ export class QueueWorker<T> implements WorkerLoop {
   async #process(job: LockedJob): Promise<void> {
     try {
       await this.#callHandler(job);
+      // Unlike a local handler, a remote one does not also return when it stops early.
+      if (this.#options.remote !== undefined) void job.accept();
     } catch (error) {
+      if (error instanceof JobReleased) return void job.release();
       if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
       if (error instanceof UnrecoverableError) void job.reject({ reason: errorMessageWithCauses(error) });
       throw error;
@@ -141,6 +161,7 @@ export class QueueWorker<T> implements WorkerLoop {
       const result = await this.#callHandler(job);
       if (!job.wasInterrupted) await this.#reply(job, resultReply(queue, result));
     } catch (error) {
+      if (error instanceof JobReleased) return void job.release();
       if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
       else if (job.wasInterrupted) throw error;
       this.#clients.onError(error, job.record);

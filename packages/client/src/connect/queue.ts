@@ -36,8 +36,9 @@ import { durationMs, type Duration } from './duration.ts';
 import { jobInfo, type JobInfo } from './job-info.ts';
 import { decodeJobResult } from './job-results.ts';
 import type { Declare, QueueDeclaration } from './queue-declaration.ts';
-import { QueueWorker, type QueueJob } from './queue-worker.ts';
+import { QueueWorker, type QueueJob, type QueueWorkerOptions } from './queue-worker.ts';
 import { toProducerRecord, type SendOptions } from './record-options.ts';
+import type { RemoteOptions, RemoteProcessing } from './remote-worker.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
 import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
 import type { BufferedWrite } from './transaction-buffer.ts';
@@ -129,7 +130,7 @@ const requestOptions = createPropertyCheck<QueueRequestOptions>({
   routingKey: true,
   timeout: true,
 });
-const listOptions = createPropertyCheck<ListJobsOptions>({ limit: true, after: true });
+const listOptions = createPropertyCheck<ListJobsOptions>({ limit: true, after: true, maxBytes: true });
 const processOptions = createPropertyCheck<ProcessOptions>(
   { concurrency: true, maxProcessingTime: true },
   {
@@ -309,23 +310,21 @@ export class Queue<T = unknown, R = unknown> {
   process(handler: (job: QueueJob<T>) => R | PromiseLike<R>, options: ProcessOptions = {}): Worker {
     requireHandler(handler, 'process(handler, options)');
     requireKnownProperties('process', processOptions, options);
-    const { concurrency = 1 } = options;
-    requireInteger('concurrency', concurrency, 1);
-    const maxProcessingMs = timeLimitMs(options);
-    const worker = {
-      queue: this.name,
-      format: this.#format,
-      handler,
-      concurrency,
-      maxProcessingMs,
-      setUp: async () => {
-        // A process that only adds jobs can share its options with the workers, so only they report this.
-        const denied = await this.#declare();
-        if (denied !== undefined) this.#clients.onError(denied);
-      },
-      onTopic: this.#onTopic,
-    };
+    const worker = this.#workerOptions(handler, options);
     return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker));
+  }
+
+  /** See `processRemotely` in internal-queue-calls.ts. @internal */
+  processRemotely(
+    handler: (job: QueueJob<T>) => unknown,
+    options: ProcessOptions & RemoteOptions,
+  ): RemoteProcessing {
+    const worker = new QueueWorker(this.#clients, {
+      ...this.#workerOptions(handler, options),
+      remote: options,
+    });
+    this.#clients.startWorker(() => worker);
+    return worker;
   }
 
   /**
@@ -412,11 +411,12 @@ export class Queue<T = unknown, R = unknown> {
     return this.#ifExists(async ({ queues }) => (await queues.status(this.name)).counts, none);
   }
 
-  /** Lists jobs by topic and partition, the oldest first. A list also ends after about 32 MiB: continue with `after` until it is empty. */
+  /** Lists jobs by topic and partition, the oldest first. A list also ends after `maxBytes`: continue with `after` until it is empty. */
   async list(state: JobState, options: ListJobsOptions = {}): Promise<JobInfo<T>[]> {
     requireJobState(state);
     requireKnownProperties('list', listOptions, options);
     requireInteger('limit', options.limit, 1);
+    requireInteger('maxBytes', options.maxBytes, 1);
     const listed = await this.#ifExists(({ queues }) => queues.listJobs(this.name, state, options), []);
     return listed.map((job) => jobInfo(job, this.#format));
   }
@@ -448,6 +448,11 @@ export class Queue<T = unknown, R = unknown> {
   /** Discards the jobs that are dead now, and resolves with their number. */
   discardAll(): Promise<number> {
     return this.#ifExists(({ queues }) => queues.closeDeadJobs(this.name, 'discard'), 0);
+  }
+
+  /** See `closeDeadJobs` in internal-queue-calls.ts. @internal */
+  closeDeadJobs(action: 'discard' | 'resend', jobs: readonly JobReference[]): Promise<number> {
+    return this.#ifExists(({ queues }) => queues.closeListedJobs(this.name, action, jobs), 0);
   }
 
   /** Neither creates the queue nor stores its options: the name may be misspelled, and the process may only be meant to look. */
@@ -494,6 +499,25 @@ export class Queue<T = unknown, R = unknown> {
 
   readonly #onTopic = (topicId: string): Promise<void> | undefined =>
     this.#declaration.usesTopic(topicId)?.catch((error: unknown) => this.#clients.onError(error));
+
+  #workerOptions(handler: (job: QueueJob<T>) => unknown, options: ProcessOptions): QueueWorkerOptions<T> {
+    const { concurrency = 1 } = options;
+    requireInteger('concurrency', concurrency, 1);
+    const maxProcessingMs = timeLimitMs(options);
+    return {
+      queue: this.name,
+      format: this.#format,
+      handler,
+      concurrency,
+      maxProcessingMs,
+      setUp: async () => {
+        // A process that only adds jobs can share its options with the workers, so only they report this.
+        const denied = await this.#declare();
+        if (denied !== undefined) this.#clients.onError(denied);
+      },
+      onTopic: this.#onTopic,
+    };
+  }
 
   #record(data: T, options: AddOptions): BufferedWrite['record'] {
     const { priority, id } = options;

@@ -22,7 +22,7 @@ import { JobPrefetchWindow } from './job-prefetch-window.ts';
 import { ShareRecord, type JobContext } from './share-record.ts';
 import { runJobs, type ShareRecordHandler, type ShareRunOptions } from './queue-run.ts';
 import { ShareCalls } from './share-calls.ts';
-import { ShareFetcher } from './share-fetcher.ts';
+import { ShareFetcher, type JobDemand } from './share-fetcher.ts';
 import { ShareMembership } from './share-membership.ts';
 
 export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientOptions {
@@ -53,6 +53,8 @@ export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
    * beyond that limit. Records that have not started after 50 ms are released. Default: false.
    */
   readonly prefetchesShortJobs?: boolean | undefined;
+  /** Call `demandChanged` when it may have risen. @internal */
+  readonly demand?: JobDemand | undefined;
   /** The consumer also reads the topics to which its group is bound. @internal */
   readonly followsBindings?: boolean;
   /** See `ShareMembershipOptions`. @internal */
@@ -132,6 +134,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
           .filter(({ locked }) => locked.topicId === topicId && locked.partition === partition)
           .map(({ locked }) => locked.firstOffset),
       prefetch,
+      demand: options.demand,
       forwardsJobs: options.forwardsJobs ?? false,
       onUpdate: () => this.#wake(),
       onError: this.#onError,
@@ -206,6 +209,11 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     await run.finally(() => this.#runs.delete(run));
   }
 
+  /** The option `demand` may allow more jobs. @internal */
+  demandChanged(): void {
+    this.#wake();
+  }
+
   /** See `Consumer.reply`. The job must still be accepted. */
   reply({ record }: ShareRecord<K, V>, value: Bytes | null, options: ReplyOptions = {}): Promise<boolean> {
     return this.#replies.send(record, value, options);
@@ -233,7 +241,8 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   }
 
   /** Like `close`, but waits for jobs until `timeout` is aborted. Each further step may take `stepMs`. @internal */
-  closeAfter(timeout: AbortSignal, stepMs: number): Promise<void> {
+  closeAfter(timeout: AbortSignal, stepMs: number, { hasCrashed = false } = {}): Promise<void> {
+    if (hasCrashed) for (const job of this.#open) this.#dropped.add(job);
     const wait = async (work: readonly Promise<void>[]): Promise<void> => {
       await settledUntil(work, timeout);
       if (!timeout.aborted) await settledUntil([this.#acknowledger.idle(Infinity)], timeout);

@@ -19,6 +19,14 @@ import { isSuspect, JobStartReporter } from './job-start-reporter.ts';
 import type { RecordLock } from './locked-records.ts';
 import type { ShareCalls } from './share-calls.ts';
 
+/** Replaces `max.poll.records` of an exact limit, for an application whose capacity changes. */
+export interface JobDemand {
+  /** How many more jobs the application can start now. */
+  readonly freeSlots: number;
+  /** The application has no memory for another job at the moment, so fetched records have to wait. */
+  readonly isBehind: boolean;
+}
+
 export interface ShareFetcherOptions<K, V> {
   readonly settings: QueueSettings;
   readonly clock: Clock;
@@ -35,6 +43,7 @@ export interface ShareFetcherOptions<K, V> {
   readonly forwardsJobs: boolean;
   /** Raises an exact limit while jobs are short. */
   readonly prefetch?: JobPrefetchWindow | undefined;
+  readonly demand?: JobDemand | undefined;
   readonly onUpdate: () => void;
   /** Called once for each error of a partition that cannot be retried, and for unreadable records. */
   readonly onError: (error: TidemarkError) => void;
@@ -98,6 +107,8 @@ export class ShareFetcher<K, V> {
 
   /** Returns the next record that is available. */
   take(): DeliveredRecord<K, V> | undefined {
+    const { demand } = this.#options;
+    if (demand !== undefined && (demand.freeSlots === 0 || demand.isBehind)) return undefined;
     const wasPaused = this.#isPaused;
     this.#isPaused = false;
     const taken = this.#starts.takeConfirmed() ?? (this.#starts.isConfirming ? undefined : this.#next());
@@ -124,6 +135,12 @@ export class ShareFetcher<K, V> {
   jobEnded(): void {
     this.#starts.jobEnded();
     if (this.#options.settings.isExact && this.#polls.size < this.#leaderCount) this.#poll();
+  }
+
+  /** With an exact limit, the number of jobs that the application can start now. */
+  get #freeSlots(): number {
+    const { demand, settings, inProgress } = this.#options;
+    return demand?.freeSlots ?? settings.maxRecords - inProgress();
   }
 
   get #recordCount(): number {
@@ -201,10 +218,10 @@ export class ShareFetcher<K, V> {
     { id }: Leader,
     leaderCount: number,
   ): { readonly maxRecords: number; readonly maxBytes: number } | undefined {
-    const { settings, inProgress, prefetch } = this.#options;
+    const { settings, prefetch } = this.#options;
     const { maxRecords, isExact } = settings;
     const ahead = Math.ceil((prefetch?.size ?? 0) / leaderCount);
-    const mostRecords = isExact ? maxRecords - inProgress() + ahead : Math.ceil(maxRecords / leaderCount);
+    const mostRecords = isExact ? this.#freeSlots + ahead : Math.ceil(maxRecords / leaderCount);
     const mostBytes = Math.ceil(settings.maxBytes / leaderCount);
     let records = isExact ? this.#recordCount : 0;
     let bytes = 0;
@@ -327,9 +344,9 @@ export class ShareFetcher<K, V> {
 
   /** Another broker was faster. Other consumers should get these records at once, unless this one finishes them within moments. */
   #isSurplus({ recordCount }: ShareDelivery<K, V>): boolean {
-    const { settings, inProgress, prefetch } = this.#options;
+    const { settings, prefetch } = this.#options;
     if (!settings.isExact) return false;
-    const free = settings.maxRecords - inProgress() - this.#recordCount;
+    const free = this.#freeSlots - this.#recordCount;
     const ahead = prefetch?.size ?? 0;
     return ahead === 0 ? recordCount > free : free + ahead <= 0;
   }

@@ -32,6 +32,7 @@ const properties = {
   onGroupEvent: true,
   onPreparedTransaction: true,
   forwardsJobs: true,
+  demand: true,
   followsBindings: true,
   onTopic: true,
   prefetchesShortJobs: true,

@@ -1,3 +1,4 @@
+export { allowAuthenticated } from './access/access-rule.ts';
 export { type Authorizer, AclAuthorizer, aclAuthorizerOf, allowAllAuthorizer } from './access/authorizer.ts';
 export { ANONYMOUS_CALLER, type Caller } from './access/caller.ts';
 export { NamespaceAuthorizer, namespaceOfCaller } from './access/namespace-authorizer.ts';
@@ -14,7 +15,7 @@ export {
 export * from './node-context.ts';
 export type * from './ports.ts';
 export { ClientQuotas, maxThrottledBytes } from './quotas/client-quotas.ts';
-export type { ApiCall, RequestDefinition } from './request.ts';
+export { defineRequest, type ApiCall, type RequestDefinition } from './request.ts';
 export * as requests from './generated/requests.ts';
 export { FetchReaders } from './requests/log/fetch-readers.ts';
 export * as streams from './generated/streams.ts';

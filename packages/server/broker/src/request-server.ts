@@ -15,7 +15,7 @@ import {
   type OnDenied,
 } from '@tidemark/api';
 import { VERSION } from '@tidemark/core';
-import { streamSlots, type GatewayContext } from '@tidemark/gateway';
+import { GatewayMemory, QueueGateway, type GatewayContext } from '@tidemark/gateway';
 import type { HealthRegistry } from '@tidemark/grpc';
 import type { BrokerServices, OpenNode } from '@tidemark/node';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
@@ -91,6 +91,7 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     if (access.quotas !== previous.access.quotas || access.namespaces !== previous.access.namespaces)
       quotas.changed();
   });
+  const gateway = gatewayOf(node, process);
   const shared: ProcessContext = {
     ...process,
     self,
@@ -98,7 +99,8 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     metadata,
     closing,
     disk: node.disk,
-    gateway: gatewayOf(node, process),
+    gateway,
+    queueGateway: new QueueGateway({ clock, gateway }),
     replicas: undefined,
     authorizer: authorizerOf({ config, metadata }),
     quotas,
@@ -126,7 +128,9 @@ function gatewayOf(
         ? undefined
         : (caller) => ({ brokers: [address], transport: peerCalls!.transport(caller) }),
     brokerCount: () => metadata.image.brokers().length,
-    slots: streamSlots(config.get('record.streams.max.bytes')),
-    namespaceOf: (caller) => namespaceOfCaller(metadata.image.access, caller) ?? undefined,
+    memory: new GatewayMemory(
+      config.get('record.streams.max.bytes'),
+      (caller) => namespaceOfCaller(metadata.image.access, caller) ?? undefined,
+    ),
   };
 }

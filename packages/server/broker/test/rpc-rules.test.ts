@@ -11,6 +11,7 @@ import {
   groupService,
   healthService,
   logService,
+  queueService,
   quorumService,
   recordService,
   reflectionService,
@@ -42,6 +43,7 @@ const definitions = {
   groupService,
   healthService,
   logService,
+  queueService,
   quorumService,
   recordService,
   reflectionService,
@@ -71,6 +73,12 @@ const elsewhere: Readonly<Record<string, string>> = {
   'TransactionService/AddOffsetsToTxn': 'two questions, below',
   'TransactionService/TxnOffsetCommit': 'three questions, below',
   'TransactionService/PollPreparedTransactions': 'returns each transaction once, below',
+  ...Object.fromEntries(
+    Object.keys(queueService).map((name) => [
+      `QueueService/${name}`,
+      'requests to other services: queue-service.test.ts',
+    ]),
+  ),
   'RecordService/ProduceRecords': 'requests to other services: record-service.test.ts',
   'RecordService/ConsumeRecords': 'requests to other services: record-service.test.ts',
   'ClusterService/DescribeCluster': 'known: authentication.test.ts',

@@ -10,8 +10,7 @@ import { parseGroupJoin } from './group-join.ts';
 import type { GroupMember } from './group-member.ts';
 import { Outbox, type ConsumeStream } from './outbox.ts';
 import { ShareGroupMember } from './share-group-member.ts';
-import { connectStream, shuttingDownError } from './stream-connection.ts';
-import { MEMORY_PER_STREAM_BYTES } from './stream-slots.ts';
+import { connectCaller, fetchBytesPerBroker, shuttingDownError } from './caller-connection.ts';
 
 export const consumeRecords = defineStream({
   name: 'ConsumeRecords',
@@ -74,11 +73,10 @@ class ConsumingClient implements StreamHandler {
     }
     const join = parseGroupJoin(request);
     const { caller } = this.#stream;
-    const { connection, release } = connectStream(this.#context, caller);
+    const { connection, release } = connectCaller(this.#context, caller);
     this.#release = release;
     this.#isPeek = join.isPeek;
     caller.connection?.addGroup(join.groupId);
-    const brokerCount = Math.max(1, this.#context.gateway.brokerCount());
     const Member = join.isShared ? ShareGroupMember : ConsumerGroupMember;
     this.#member = new Member({
       join,
@@ -88,7 +86,7 @@ class ConsumingClient implements StreamHandler {
       credit: new FlowControlCredit(join.maxRecords, () => {
         if (join.isPeek) void this.#end();
       }),
-      fetchBytes: Math.ceil(MEMORY_PER_STREAM_BYTES / 2 / brokerCount),
+      fetchBytes: fetchBytesPerBroker(this.#context),
       onEnd: (error) => void this.#end(error),
       onFatal: (thrown) => this.#stream.fail(thrown),
     });

@@ -1,8 +1,9 @@
-// What the streams of RecordService need of their node.
+// What RecordService and QueueService need of their node.
 
 import type { Caller } from '@tidemark/api';
 import type { Transport } from '@tidemark/client/internal';
-import type { Clock, SharedCapacity } from '@tidemark/core';
+import type { Clock } from '@tidemark/core';
+import type { GatewayMemory } from './gateway-memory.ts';
 
 /** Options of a client in this process. */
 export interface ClusterAccess {
@@ -21,7 +22,6 @@ export interface GatewayContext {
     readonly connect: ((caller: Caller) => ClusterAccess) | undefined;
     /** The number of brokers, which share the memory of a stream. */
     readonly brokerCount: () => number;
-    readonly slots: SharedCapacity;
-    readonly namespaceOf: (caller: Caller) => string | undefined;
+    readonly memory: GatewayMemory;
   };
 }

@@ -1,7 +1,7 @@
 // Flow control: decides whether a client gets another record. Both limits can be exceeded by one record, so that large ones are delivered.
 
 import { RetainedMemory, type RetainedRecord } from './retained-memory.ts';
-import { MEMORY_PER_STREAM_BYTES } from './stream-slots.ts';
+import { MEMORY_PER_STREAM_BYTES } from './gateway-memory.ts';
 
 const MAX_HELD_BYTES = MEMORY_PER_STREAM_BYTES / 2;
 

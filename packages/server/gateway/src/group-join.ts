@@ -2,6 +2,7 @@
 
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumeJoinOutput } from '@tidemark/messages';
+import { fieldInRange } from './field-range.ts';
 
 export interface GroupJoin {
   readonly groupId: string;
@@ -32,8 +33,8 @@ export function parseGroupJoin(request: ConsumeJoinOutput): GroupJoin {
     const text = 'join.skip_existing has no effect on a share group; use its setting share.auto.offset.reset';
     throw new TidemarkError('INVALID_REQUEST', text);
   }
-  const peek = within('peek', request.peek, MAX_RECORDS);
-  if (isShared && peek > 0) {
+  const peek = fieldInRange('join.peek', request.peek, 1, MAX_RECORDS);
+  if (isShared && peek !== undefined) {
     const text = 'join.peek would lock the records of a share group; leave out join.shared';
     throw new TidemarkError('INVALID_REQUEST', text);
   }
@@ -43,17 +44,13 @@ export function parseGroupJoin(request: ConsumeJoinOutput): GroupJoin {
     topics,
     isShared,
     skipsExisting,
-    isPeek: peek > 0,
+    isPeek: peek !== undefined,
     maxRecords:
-      peek || within('max_unacknowledged', request.maxUnacknowledged, MAX_RECORDS) || DEFAULT_RECORDS,
+      peek ??
+      fieldInRange('join.max_unacknowledged', request.maxUnacknowledged, 1, MAX_RECORDS) ??
+      DEFAULT_RECORDS,
     processingMs:
-      within('processing_timeout_ms', request.processingTimeoutMs, MAX_PROCESSING_MS) ||
+      fieldInRange('join.processing_timeout_ms', request.processingTimeoutMs, 1, MAX_PROCESSING_MS) ??
       DEFAULT_PROCESSING_MS,
   };
-}
-
-function within(name: string, value: number, max: number): number {
-  if (value >= 0 && value <= max) return value;
-  const text = `join.${name} is ${value}; use 1 to ${max}, or 0 for the default`;
-  throw new TidemarkError('INVALID_REQUEST', text);
 }

@@ -6,7 +6,7 @@ import type { ConsumeAcknowledgeOutput } from '@tidemark/messages';
 import type { FlowControlCredit } from './flow-control-credit.ts';
 import type { GroupJoin } from './group-join.ts';
 import type { Outbox } from './outbox.ts';
-import type { StreamConnection } from './stream-connection.ts';
+import type { CallerConnection } from './caller-connection.ts';
 
 export interface GroupMember {
   /** Throws INVALID_REQUEST if the request is invalid. */
@@ -20,7 +20,7 @@ export interface GroupMember {
 
 export interface MemberOptions {
   readonly join: GroupJoin;
-  readonly connection: StreamConnection['connection'];
+  readonly connection: CallerConnection['connection'];
   readonly caller: Caller;
   /** How much data each broker may send ahead, in bytes. */
   readonly fetchBytes: number;

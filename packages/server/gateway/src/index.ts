@@ -1,4 +1,15 @@
 export { consumeRecords } from './consume-records.ts';
 export type { GatewayContext } from './context.ts';
+export { GatewayMemory } from './gateway-memory.ts';
 export { produceRecords } from './produce-records.ts';
-export { MEMORY_PER_STREAM_BYTES, streamSlots } from './stream-slots.ts';
+export { addJobs } from './queues/add-jobs.ts';
+export {
+  cancelJob,
+  discardJobs,
+  findJob,
+  getJobCounts,
+  listQueueJobs,
+  resendJobs,
+} from './queues/manage-jobs.ts';
+export { processJobs } from './queues/process-jobs.ts';
+export { QueueGateway } from './queues/queue-gateway.ts';

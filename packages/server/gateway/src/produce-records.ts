@@ -11,8 +11,8 @@ import {
   type RecordReceipt,
 } from '@tidemark/messages';
 import type { GatewayContext } from './context.ts';
-import { connectStream, shuttingDownError } from './stream-connection.ts';
-import { MEMORY_PER_STREAM_BYTES } from './stream-slots.ts';
+import { connectCaller, shuttingDownError } from './caller-connection.ts';
+import { MEMORY_PER_STREAM_BYTES } from './gateway-memory.ts';
 
 type Stream = MessageStream<ProduceRecordsRequestOutput, ProduceRecordsResponse>;
 
@@ -139,7 +139,7 @@ class ProducingClient implements StreamHandler {
 
   #connect(acks: Acks): Producer {
     const { caller } = this.#stream;
-    const { connection, release } = connectStream(this.#context, caller);
+    const { connection, release } = connectCaller(this.#context, caller);
     this.#release = release;
     return new Producer({
       ...connection,

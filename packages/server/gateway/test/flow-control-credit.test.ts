@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { FlowControlCredit } from '../src/flow-control-credit.ts';
-import { MEMORY_PER_STREAM_BYTES } from '../src/stream-slots.ts';
+import { MEMORY_PER_STREAM_BYTES } from '../src/gateway-memory.ts';
 
 const recordOf = (buffer: ArrayBuffer) => ({
   keyBytes: null,

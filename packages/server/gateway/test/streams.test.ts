@@ -1,8 +1,8 @@
 // How the streams of RecordService use their connection, without a cluster.
 import { expect } from 'chai';
 import { TidemarkError } from '@tidemark/core';
-import { connectStream } from '../src/stream-connection.ts';
-import { MEMORY_PER_STREAM_BYTES, streamSlots } from '../src/stream-slots.ts';
+import { connectCaller } from '../src/caller-connection.ts';
+import { GatewayMemory, MEMORY_PER_STREAM_BYTES } from '../src/gateway-memory.ts';
 import type { GatewayContext } from '../src/context.ts';
 
 const caller = { principal: 'User:ann', host: '10.0.0.1', clientId: '' };
@@ -14,8 +14,7 @@ function contextOf(streams: number, hasPeer = true): GatewayContext {
     gateway: {
       connect: hasPeer ? () => access : undefined,
       brokerCount: () => 1,
-      namespaceOf: ({ clientId }) => clientId || undefined,
-      slots: streamSlots(streams * MEMORY_PER_STREAM_BYTES),
+      memory: new GatewayMemory(streams * MEMORY_PER_STREAM_BYTES, ({ clientId }) => clientId || undefined),
     },
   };
 }
@@ -23,25 +22,25 @@ function contextOf(streams: number, hasPeer = true): GatewayContext {
 describe('streams of RecordService', () => {
   it('are limited by record.streams.max.bytes', () => {
     const context = contextOf(2);
-    const first = connectStream(context, caller);
-    connectStream(context, caller);
-    expect(() => connectStream(context, caller))
-      .to.throw(TidemarkError, /has 2 streams .* record\.streams\.max\.bytes .* another broker/)
+    const first = connectCaller(context, caller);
+    connectCaller(context, caller);
+    expect(() => connectCaller(context, caller))
+      .to.throw(TidemarkError, /used up record\.streams\.max\.bytes \(1048576\).* another broker/)
       .with.property('retriable', true);
     first.release();
-    connectStream(context, caller);
+    connectCaller(context, caller);
   });
 
   it('of one namespace leave room for others', () => {
     const context = contextOf(4);
-    const open = (namespace: string) => connectStream(context, { ...caller, clientId: namespace });
+    const open = (namespace: string) => connectCaller(context, { ...caller, clientId: namespace });
     const [first] = [open('shop'), open('shop')];
-    expect(() => open('shop')).to.throw('namespace shop has its share of the 4 streams');
+    expect(() => open('shop')).to.throw('namespace shop has used up its share');
     first.release();
     for (const namespace of ['shop', 'bank', '']) open(namespace);
   });
 
   it('need a PEER listener', () => {
-    expect(() => connectStream(contextOf(1, false), caller)).to.throw(/add PEER:\/\//);
+    expect(() => connectCaller(contextOf(1, false), caller)).to.throw(/add PEER:\/\//);
   });
 });

@@ -9,6 +9,7 @@ import type { AuthServiceDefinition } from './generated/tidemark/v1/AuthService.
 import type { ClusterServiceDefinition } from './generated/tidemark/v1/ClusterService.ts';
 import type { GroupServiceDefinition } from './generated/tidemark/v1/GroupService.ts';
 import type { LogServiceDefinition } from './generated/tidemark/v1/LogService.ts';
+import type { QueueServiceDefinition } from './generated/tidemark/v1/QueueService.ts';
 import type { QuorumServiceDefinition } from './generated/tidemark/v1/QuorumService.ts';
 import type { ScheduleServiceDefinition } from './generated/tidemark/v1/ScheduleService.ts';
 import type { RecordServiceDefinition } from './generated/tidemark/v1/RecordService.ts';
@@ -32,6 +33,7 @@ export const quorumService = service('tidemark.v1.QuorumService') as QuorumServi
 export const authService = service('tidemark.v1.AuthService') as AuthServiceDefinition;
 export const scheduleService = service('tidemark.v1.ScheduleService') as ScheduleServiceDefinition;
 export const recordService = service('tidemark.v1.RecordService') as RecordServiceDefinition;
+export const queueService = service('tidemark.v1.QueueService') as QueueServiceDefinition;
 export const securityService = service('tidemark.v1.SecurityService') as SecurityServiceDefinition;
 export const transactionService = service('tidemark.v1.TransactionService') as TransactionServiceDefinition;
 export const healthService = service('grpc.health.v1.Health') as HealthDefinition;

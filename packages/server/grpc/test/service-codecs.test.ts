@@ -12,6 +12,7 @@ const SERVICES: readonly (readonly [string, object])[] = [
   ['tidemark.v1.QuorumService', rpc.quorumService],
   ['tidemark.v1.AuthService', rpc.authService],
   ['tidemark.v1.ScheduleService', rpc.scheduleService],
+  ['tidemark.v1.QueueService', rpc.queueService],
   ['tidemark.v1.RecordService', rpc.recordService],
   ['tidemark.v1.SecurityService', rpc.securityService],
   ['tidemark.v1.TransactionService', rpc.transactionService],

@@ -390,7 +390,7 @@ const networkSpecs = {
     min: 0,
     unit: 'bytes',
     own: true,
-    doc: 'The memory for streams of RecordService, which clients in any language use (docs/guides/clients.md). Each stream reserves 512 KiB. When it is reached, new streams end with THROTTLING_QUOTA_EXCEEDED, and clients should try another broker. The default is lower if the node has little memory.',
+    doc: 'The memory for RecordService and QueueService, which clients in any language use (docs/guides/clients.md). Each stream reserves 512 KiB, and so does each client for each queue that it has called in the last minute. When it is reached, new streams and calls end with THROTTLING_QUOTA_EXCEEDED, and clients should try another broker. The default is lower if the node has little memory.',
   }),
   'fetch.max.bytes': int(55 * MIB, {
     min: 1024,

@@ -85,6 +85,38 @@ export interface ActivitySampleOutput {
   'waitingJobs': (number);
 }
 
+export interface AddJobResult {
+  'error'?: (ErrorDetail | null);
+  'duplicate'?: (boolean);
+}
+
+export interface AddJobResultOutput {
+  'error': (ErrorDetailOutput | null);
+  'duplicate': (boolean);
+}
+
+export interface AddJobsRequest {
+  'queue'?: (string);
+  'jobs'?: (NewJob)[];
+  'timeoutMs'?: (number);
+}
+
+export interface AddJobsRequestOutput {
+  'queue': (string);
+  'jobs': (NewJobOutput)[];
+  'timeoutMs': (number);
+}
+
+export interface AddJobsResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (AddJobResult)[];
+}
+
+export interface AddJobsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (AddJobResultOutput)[];
+}
+
 export interface AddOffsetsToTxnRequest {
   'transactionalId'?: (string);
   'producerId'?: (number);
@@ -426,6 +458,26 @@ export type CancelJobOutcome =
 
 export type CancelJobOutcomeOutput = typeof CancelJobOutcome[keyof typeof CancelJobOutcome]
 
+export interface CancelJobRequest {
+  'queue'?: (string);
+  'id'?: (string);
+}
+
+export interface CancelJobRequestOutput {
+  'queue': (string);
+  'id': (string);
+}
+
+export interface CancelJobResponse {
+  'error'?: (ErrorDetail | null);
+  'outcome'?: (CancelOutcome);
+}
+
+export interface CancelJobResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'outcome': (CancelOutcomeOutput);
+}
+
 export interface CancelJobResult {
   'topic'?: (string);
   'topicId'?: (string);
@@ -457,6 +509,28 @@ export interface CancelJobsResponse {
 export interface CancelJobsResponseOutput {
   'results': (CancelJobResultOutput)[];
 }
+
+export const CancelOutcome = {
+  CANCEL_OUTCOME_UNSPECIFIED: 'CANCEL_OUTCOME_UNSPECIFIED',
+  CANCEL_OUTCOME_CANCELLED: 'CANCEL_OUTCOME_CANCELLED',
+  CANCEL_OUTCOME_ACTIVE: 'CANCEL_OUTCOME_ACTIVE',
+  CANCEL_OUTCOME_FINISHED: 'CANCEL_OUTCOME_FINISHED',
+  CANCEL_OUTCOME_NOT_FOUND: 'CANCEL_OUTCOME_NOT_FOUND',
+} as const;
+
+export type CancelOutcome =
+  | 'CANCEL_OUTCOME_UNSPECIFIED'
+  | 0
+  | 'CANCEL_OUTCOME_CANCELLED'
+  | 1
+  | 'CANCEL_OUTCOME_ACTIVE'
+  | 2
+  | 'CANCEL_OUTCOME_FINISHED'
+  | 3
+  | 'CANCEL_OUTCOME_NOT_FOUND'
+  | 4
+
+export type CancelOutcomeOutput = typeof CancelOutcome[keyof typeof CancelOutcome]
 
 export interface CancelRecurringRecordsRequest {
   'records'?: (RecurringRecordId)[];
@@ -1405,6 +1479,26 @@ export interface DeleteTopicsResponseOutput {
   'results': (DeleteTopicResultOutput)[];
 }
 
+export interface DeliveredJob {
+  'deliveryId'?: (number);
+  'data'?: (Uint8Array);
+  'id'?: (string);
+  'key'?: (string);
+  'attempt'?: (number);
+  'headers'?: (Header)[];
+  'topic'?: (string);
+}
+
+export interface DeliveredJobOutput {
+  'deliveryId': (number);
+  'data': (Uint8Array);
+  'id': (string);
+  'key': (string);
+  'attempt': (number);
+  'headers': (HeaderOutput)[];
+  'topic': (string);
+}
+
 export interface DescribeAclsRequest {
   'filter'?: (Acl | null);
 }
@@ -1983,6 +2077,28 @@ export interface DescribedScramCredentialOutput {
   'previousExpiresAtMs': (number);
 }
 
+export interface DiscardJobsRequest {
+  'queue'?: (string);
+  'references'?: (string)[];
+  'all'?: (boolean);
+}
+
+export interface DiscardJobsRequestOutput {
+  'queue': (string);
+  'references': (string)[];
+  'all': (boolean);
+}
+
+export interface DiscardJobsResponse {
+  'error'?: (ErrorDetail | null);
+  'count'?: (number);
+}
+
+export interface DiscardJobsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'count': (number);
+}
+
 export interface DoubtfulFolder {
   'id'?: (string);
   'prefix'?: (string);
@@ -2355,6 +2471,26 @@ export interface FindCoordinatorResponseOutput {
   'coordinators': (CoordinatorOutput)[];
 }
 
+export interface FindJobRequest {
+  'queue'?: (string);
+  'id'?: (string);
+}
+
+export interface FindJobRequestOutput {
+  'queue': (string);
+  'id': (string);
+}
+
+export interface FindJobResponse {
+  'error'?: (ErrorDetail | null);
+  'job'?: (JobInfo | null);
+}
+
+export interface FindJobResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'job': (JobInfoOutput | null);
+}
+
 export interface FindJobResult {
   'topic'?: (string);
   'topicId'?: (string);
@@ -2476,6 +2612,34 @@ export type FollowingState =
   | 4
 
 export type FollowingStateOutput = typeof FollowingState[keyof typeof FollowingState]
+
+export interface GetJobCountsRequest {
+  'queue'?: (string);
+}
+
+export interface GetJobCountsRequestOutput {
+  'queue': (string);
+}
+
+export interface GetJobCountsResponse {
+  'error'?: (ErrorDetail | null);
+  'waiting'?: (number);
+  'delayed'?: (number);
+  'active'?: (number);
+  'retrying'?: (number);
+  'dead'?: (number);
+  'upperBound'?: (boolean);
+}
+
+export interface GetJobCountsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'waiting': (number);
+  'delayed': (number);
+  'active': (number);
+  'retrying': (number);
+  'dead': (number);
+  'upperBound': (boolean);
+}
 
 export interface GetMetadataRequest {
   'topics'?: (TopicRef)[];
@@ -2729,6 +2893,36 @@ export type IsolationLevel =
 
 export type IsolationLevelOutput = typeof IsolationLevel[keyof typeof IsolationLevel]
 
+export interface JobInfo {
+  'reference'?: (string);
+  'state'?: (QueueJobState);
+  'data'?: (Uint8Array);
+  'id'?: (string);
+  'key'?: (string);
+  'attempts'?: (number);
+  'headers'?: (Header)[];
+  'topic'?: (string);
+  'lastError'?: (string);
+  'ageMs'?: (number);
+  'dueAtMs'?: (number);
+  '_dueAtMs'?: "dueAtMs";
+}
+
+export interface JobInfoOutput {
+  'reference': (string);
+  'state': (QueueJobStateOutput);
+  'data': (Uint8Array);
+  'id': (string);
+  'key': (string);
+  'attempts': (number);
+  'headers': (HeaderOutput)[];
+  'topic': (string);
+  'lastError': (string);
+  'ageMs': (number);
+  'dueAtMs'?: (number);
+  '_dueAtMs'?: "dueAtMs";
+}
+
 export interface JobLocation {
   'partition'?: (number);
   'offset'?: (number);
@@ -2739,6 +2933,42 @@ export interface JobLocationOutput {
   'partition': (number);
   'offset': (number);
   'delayed': (boolean);
+}
+
+export const JobOutcome = {
+  JOB_OUTCOME_UNSPECIFIED: 'JOB_OUTCOME_UNSPECIFIED',
+  JOB_OUTCOME_COMPLETED: 'JOB_OUTCOME_COMPLETED',
+  JOB_OUTCOME_FAILED: 'JOB_OUTCOME_FAILED',
+  JOB_OUTCOME_UNRECOVERABLE: 'JOB_OUTCOME_UNRECOVERABLE',
+  JOB_OUTCOME_RELEASED: 'JOB_OUTCOME_RELEASED',
+} as const;
+
+export type JobOutcome =
+  | 'JOB_OUTCOME_UNSPECIFIED'
+  | 0
+  | 'JOB_OUTCOME_COMPLETED'
+  | 1
+  | 'JOB_OUTCOME_FAILED'
+  | 2
+  | 'JOB_OUTCOME_UNRECOVERABLE'
+  | 3
+  | 'JOB_OUTCOME_RELEASED'
+  | 4
+
+export type JobOutcomeOutput = typeof JobOutcome[keyof typeof JobOutcome]
+
+export interface JobResult {
+  'deliveryId'?: (number);
+  'outcome'?: (JobOutcome);
+  'error'?: (string);
+  'value'?: (Uint8Array);
+}
+
+export interface JobResultOutput {
+  'deliveryId': (number);
+  'outcome': (JobOutcomeOutput);
+  'error': (string);
+  'value': (Uint8Array);
 }
 
 export const JobState = {
@@ -3153,6 +3383,30 @@ export interface ListPartitionReassignmentsResponseOutput {
   'error': (ErrorDetailOutput | null);
 }
 
+export interface ListQueueJobsRequest {
+  'queue'?: (string);
+  'state'?: (QueueJobState);
+  'limit'?: (number);
+  'after'?: (string);
+}
+
+export interface ListQueueJobsRequestOutput {
+  'queue': (string);
+  'state': (QueueJobStateOutput);
+  'limit': (number);
+  'after': (string);
+}
+
+export interface ListQueueJobsResponse {
+  'error'?: (ErrorDetail | null);
+  'jobs'?: (JobInfo)[];
+}
+
+export interface ListQueueJobsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'jobs': (JobInfoOutput)[];
+}
+
 export interface ListRecurringRecordsRequest {
   'partitions'?: (SchedulePartition)[];
   'name'?: (string);
@@ -3393,6 +3647,16 @@ export interface LogDirDescriptionOutput {
   'usableBytes': (number);
 }
 
+export interface LostJob {
+  'deliveryId'?: (number);
+  'reason'?: (string);
+}
+
+export interface LostJobOutput {
+  'deliveryId': (number);
+  'reason': (string);
+}
+
 export interface MemberAssignment {
   'memberId'?: (string);
   'assignment'?: (Uint8Array);
@@ -3447,6 +3711,32 @@ export interface NamespaceLimitsOutput {
   '_maxConnections'?: "maxConnections";
   '_maxGroups'?: "maxGroups";
   '_maxTransactionalIds'?: "maxTransactionalIds";
+}
+
+export interface NewJob {
+  'data'?: (Uint8Array);
+  'id'?: (string);
+  'key'?: (string);
+  'priority'?: (number);
+  'delayMs'?: (number);
+  'deliverAtMs'?: (number);
+  'headers'?: (Header)[];
+  '_priority'?: "priority";
+  '_delayMs'?: "delayMs";
+  '_deliverAtMs'?: "deliverAtMs";
+}
+
+export interface NewJobOutput {
+  'data': (Uint8Array);
+  'id': (string);
+  'key': (string);
+  'priority'?: (number);
+  'delayMs'?: (number);
+  'deliverAtMs'?: (number);
+  'headers': (HeaderOutput)[];
+  '_priority'?: "priority";
+  '_delayMs'?: "delayMs";
+  '_deliverAtMs'?: "deliverAtMs";
 }
 
 export interface NewPartitions {
@@ -3781,6 +4071,32 @@ export interface PreparedTransactionOutput {
   'preparedTimestampMs': (number);
 }
 
+export interface ProcessJobsRequest {
+  'start'?: (WorkerStart | null);
+  'slots'?: (number);
+  'results'?: (JobResult)[];
+  '_slots'?: "slots";
+}
+
+export interface ProcessJobsRequestOutput {
+  'start': (WorkerStartOutput | null);
+  'slots'?: (number);
+  'results': (JobResultOutput)[];
+  '_slots'?: "slots";
+}
+
+export interface ProcessJobsResponse {
+  'job'?: (DeliveredJob | null);
+  'lost'?: (LostJob | null);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface ProcessJobsResponseOutput {
+  'job': (DeliveredJobOutput | null);
+  'lost': (LostJobOutput | null);
+  'error': (ErrorDetailOutput | null);
+}
+
 export interface ProducePartition {
   'topic'?: (string);
   'topicId'?: (string);
@@ -3970,6 +4286,31 @@ export interface QueueBackoffOutput {
   'initialMs': (number);
   'delaysMs': (number)[];
 }
+
+export const QueueJobState = {
+  QUEUE_JOB_STATE_UNSPECIFIED: 'QUEUE_JOB_STATE_UNSPECIFIED',
+  QUEUE_JOB_STATE_WAITING: 'QUEUE_JOB_STATE_WAITING',
+  QUEUE_JOB_STATE_DELAYED: 'QUEUE_JOB_STATE_DELAYED',
+  QUEUE_JOB_STATE_ACTIVE: 'QUEUE_JOB_STATE_ACTIVE',
+  QUEUE_JOB_STATE_RETRYING: 'QUEUE_JOB_STATE_RETRYING',
+  QUEUE_JOB_STATE_DEAD: 'QUEUE_JOB_STATE_DEAD',
+} as const;
+
+export type QueueJobState =
+  | 'QUEUE_JOB_STATE_UNSPECIFIED'
+  | 0
+  | 'QUEUE_JOB_STATE_WAITING'
+  | 1
+  | 'QUEUE_JOB_STATE_DELAYED'
+  | 2
+  | 'QUEUE_JOB_STATE_ACTIVE'
+  | 3
+  | 'QUEUE_JOB_STATE_RETRYING'
+  | 4
+  | 'QUEUE_JOB_STATE_DEAD'
+  | 5
+
+export type QueueJobStateOutput = typeof QueueJobState[keyof typeof QueueJobState]
 
 export interface QueueOptions {
   'attempts'?: (number);
@@ -4488,6 +4829,28 @@ export interface RescheduledRecordOutput {
   'partition': (number);
   'offset': (number);
   'deliverAtMs': (number);
+}
+
+export interface ResendJobsRequest {
+  'queue'?: (string);
+  'references'?: (string)[];
+  'all'?: (boolean);
+}
+
+export interface ResendJobsRequestOutput {
+  'queue': (string);
+  'references': (string)[];
+  'all': (boolean);
+}
+
+export interface ResendJobsResponse {
+  'error'?: (ErrorDetail | null);
+  'count'?: (number);
+}
+
+export interface ResendJobsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'count': (number);
 }
 
 export interface ResolveDoubtfulObjectsRequest {
@@ -5699,4 +6062,14 @@ export interface WatchMetadataResponse {
 
 export interface WatchMetadataResponseOutput {
   'metadata': (GetMetadataResponseOutput | null);
+}
+
+export interface WorkerStart {
+  'queue'?: (string);
+  'maxProcessingMs'?: (number);
+}
+
+export interface WorkerStartOutput {
+  'queue': (string);
+  'maxProcessingMs': (number);
 }

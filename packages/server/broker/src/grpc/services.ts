@@ -1,4 +1,4 @@
-// Maps every RPC of the public API to its request in `api`, by name.
+// Maps every RPC of the public API to its request in `api` or `gateway`, by name.
 
 import type { ServiceDefinition, UntypedHandleCall, UntypedServiceImplementation } from '@grpc/grpc-js';
 import {
@@ -12,7 +12,18 @@ import {
   type StreamDefinition,
 } from '@tidemark/api';
 import { invariant } from '@tidemark/core';
-import { consumeRecords, produceRecords } from '@tidemark/gateway';
+import {
+  addJobs,
+  cancelJob,
+  consumeRecords,
+  discardJobs,
+  findJob,
+  getJobCounts,
+  listQueueJobs,
+  processJobs,
+  produceRecords,
+  resendJobs,
+} from '@tidemark/gateway';
 import {
   adminService,
   clusterService,
@@ -20,12 +31,14 @@ import {
   withDecodeLimits,
   healthHandlers,
   type logService,
+  type queueService,
   quorumService,
   scheduleService,
   type recordService,
   securityService,
   reflectionHandlers,
   serverLogService,
+  serverQueueService,
   serverRecordService,
   transactionService,
   type HealthRegistry,
@@ -38,6 +51,7 @@ import { unaryCallHandler } from './unary-call.ts';
 const GROUP_SERVICE = 'tidemark.v1.GroupService';
 const LOG_SERVICE = 'tidemark.v1.LogService';
 const SCHEDULE_SERVICE = 'tidemark.v1.ScheduleService';
+const QUEUE_SERVICE = 'tidemark.v1.QueueService';
 const RECORD_SERVICE = 'tidemark.v1.RecordService';
 const TRANSACTION_SERVICE = 'tidemark.v1.TransactionService';
 /** Services that require the broker role. */
@@ -45,6 +59,7 @@ const BROKER_SERVICES: ReadonlySet<string> = new Set([
   GROUP_SERVICE,
   LOG_SERVICE,
   SCHEDULE_SERVICE,
+  QUEUE_SERVICE,
   RECORD_SERVICE,
   TRANSACTION_SERVICE,
 ]);
@@ -54,6 +69,7 @@ const definitions = {
   'tidemark.v1.ClusterService': () => withDecodeLimits(clusterService),
   [GROUP_SERVICE]: () => withDecodeLimits(groupService),
   [LOG_SERVICE]: () => serverLogService(),
+  [QUEUE_SERVICE]: () => serverQueueService(),
   'tidemark.v1.QuorumService': () => withDecodeLimits(quorumService),
   [SCHEDULE_SERVICE]: () => withDecodeLimits(scheduleService),
   [RECORD_SERVICE]: () => serverRecordService(),
@@ -84,7 +100,8 @@ export function clientServices(
   ];
 }
 
-const allStreams = { ...streams, consumeRecords, produceRecords };
+const allStreams = { ...streams, consumeRecords, processJobs, produceRecords };
+const queueRequests = { addJobs, cancelJob, discardJobs, findJob, getJobCounts, listQueueJobs, resendJobs };
 
 type NodeRpcs = typeof adminService & typeof clusterService & typeof quorumService & typeof securityService;
 /** The RPCs of `BROKER_SERVICES`. */
@@ -115,9 +132,14 @@ type RequestsFor<Rpcs, Context> = {
 
 // Fails to compile if a request has other types than its RPC, needs a broker where there may be none, or is missing (run `make generate`).
 requests satisfies RequestsFor<NodeRpcs, NodeContext> & RequestsFor<BrokerRpcs, BrokerContext>;
+queueRequests satisfies RequestsFor<typeof queueService, ProcessContext>;
 
+type AnyRequest = RequestDefinition<ProcessContext, unknown, object>;
 type AnyStream = StreamDefinition<ProcessContext, object, object>;
 
+const queueRequestsByName = new Map(
+  Object.values(queueRequests).map((each) => [each.name, each as unknown as AnyRequest]),
+);
 const streamsByName = new Map(
   Object.values(allStreams).map((each) => [each.name, each as unknown as AnyStream]),
 );
@@ -129,7 +151,7 @@ function registration(
 ): ServiceRegistration {
   const handlers: Record<string, UntypedHandleCall> = {};
   for (const name of Object.keys(service)) {
-    const request = requestOfRpc(name);
+    const request = (requestOfRpc(name) as AnyRequest | undefined) ?? queueRequestsByName.get(name);
     const stream = streamsByName.get(name);
     invariant(request !== undefined || stream !== undefined, 'an RPC has no request in the API', { name });
     handlers[name] = (

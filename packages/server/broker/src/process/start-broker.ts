@@ -14,6 +14,7 @@ import {
   nodeSettings,
   openNode,
   type ClientFacingServer,
+  type OpenNode,
   type DiskStatus,
   type NodeObserver,
 } from '@tidemark/node';
@@ -83,6 +84,8 @@ export interface RunningBroker {
 }
 
 const DEFAULT_GRACE_MS = 5_000;
+/** The part of the grace time for which a shutdown first waits for the jobs of QueueService's workers. Docker kills a process after 10 s. */
+const JOB_GRACE_PART = 0.4;
 
 /** Reports the stages of the start and the state of the disk. */
 function readinessObserver(
@@ -200,7 +203,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const close = async (graceMs: number): Promise<void> => {
       serving.close();
       readiness.block('draining', 'the node is shutting down');
-      await node.close(clientServer(server, health, listeners, objectStore, graceMs));
+      await closeNode(node, server, graceMs, clientServer(server, health, listeners, objectStore, graceMs));
       await batchWorker.close();
       page?.close();
       peerCalls.close();
@@ -220,6 +223,17 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     await listeners.close(0);
     throw thrown;
   }
+}
+
+/** The workers of QueueService end first, while the node still stores their results. */
+async function closeNode(
+  node: OpenNode,
+  { context }: RequestServer,
+  graceMs: number,
+  clients: ClientFacingServer,
+): Promise<void> {
+  await context.queueGateway.close(graceMs * JOB_GRACE_PART);
+  await node.close(clients);
 }
 
 function clientServer(

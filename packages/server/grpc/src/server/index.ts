@@ -13,6 +13,7 @@ export {
 } from './produce-codec.ts';
 export { GatheredMessage } from '../protobuf-wire.ts';
 export { borrowMessages } from './receive-memory-interceptor.ts';
+export * from './queue-service.ts';
 export * from './record-service.ts';
 export * from './reflection.ts';
 export * from './decode-limits.ts';

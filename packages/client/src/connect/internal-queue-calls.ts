@@ -1,0 +1,23 @@
+// The methods of `Queue` that the gateway needs, and that its published types leave out.
+import type { JobReference } from '../admin/jobs.ts';
+import type { QueueJob } from './queue-worker.ts';
+import type { ProcessOptions, Queue } from './queue.ts';
+import type { RemoteOptions, RemoteProcessing } from './remote-worker.ts';
+
+/** Like `Queue.process`, but a handler that returns has completed its job even if the signal is aborted. */
+export function processRemotely<T>(
+  queue: Queue<T>,
+  handler: (job: QueueJob<T>) => Promise<unknown>,
+  options: ProcessOptions & RemoteOptions,
+): RemoteProcessing {
+  return queue.processRemotely(handler, options);
+}
+
+/** Like `Queue.resendAll` and `Queue.discardAll`, but only for these jobs. */
+export function closeDeadJobs<T>(
+  queue: Queue<T>,
+  action: 'discard' | 'resend',
+  jobs: readonly JobReference[],
+): Promise<number> {
+  return queue.closeDeadJobs(action, jobs);
+}

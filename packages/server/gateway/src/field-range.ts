@@ -1,0 +1,13 @@
+// Checks the numbers in requests, in which 0 stands for a field that is not set.
+
+import { TidemarkError } from '@tidemark/core';
+
+/** Returns undefined for 0. Throws INVALID_REQUEST. */
+export function fieldInRange(name: string, value: number, min: number, max: number): number | undefined {
+  if (value === 0) return undefined;
+  if (value >= min && value <= max) return value;
+  throw new TidemarkError(
+    'INVALID_REQUEST',
+    `${name} is ${value}; use ${min} to ${max}, or 0 for the default`,
+  );
+}

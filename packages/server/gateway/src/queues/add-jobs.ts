@@ -1,0 +1,61 @@
+// QueueService.AddJobs
+
+import { allowAuthenticated, defineRequest, type ApiCall } from '@tidemark/api';
+import type { Queue } from '@tidemark/client';
+import type { AddJobResult, AddJobsRequestOutput, AddJobsResponse, NewJobOutput } from '@tidemark/messages';
+import { fieldInRange } from '../field-range.ts';
+import { CALL_BYTES, expectedError, respondWithin } from './queue-call.ts';
+import type { JobData } from './queue-client.ts';
+import type { QueueServiceContext } from './queue-gateway.ts';
+
+/** The memory of a pending job or of a header, in addition to its bytes. */
+const JOB_BYTES = 400;
+const HEADER_BYTES = 100;
+
+export const addJobs = defineRequest({
+  name: 'AddJobs',
+  allow: allowAuthenticated,
+  recordBytes: requestBytes,
+  handle(
+    context: QueueServiceContext,
+    request: AddJobsRequestOutput,
+    call: ApiCall,
+  ): Promise<AddJobsResponse> {
+    const { queue, jobs, timeoutMs } = request;
+    const { queueGateway } = context;
+    const bytes = requestBytes(request);
+    const failed = (thrown: unknown): AddJobResult => ({ error: expectedError(context, thrown) });
+    return respondWithin(context, call, bytes, async () => {
+      const sendTimeout = fieldInRange('timeout_ms', timeoutMs, 100, 120_000);
+      const results = await queueGateway.call(call.caller, { queue, sendTimeout }, (opened) =>
+        queueGateway.limitPending(queue, bytes, () =>
+          Promise.all(jobs.map((job) => add(opened, job, call).catch(failed))),
+        ),
+      );
+      return { error: results.find(({ error }) => error !== undefined)?.error ?? null, results };
+    });
+  },
+});
+
+async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall): Promise<AddJobResult> {
+  const { data, id, key, priority, delayMs, deliverAtMs, headers } = job;
+  const { isDuplicate = false } = await queue.add(data.length === 0 ? undefined : data, {
+    id: id || undefined,
+    key: key || undefined,
+    priority,
+    delay: delayMs,
+    at: deliverAtMs === undefined ? undefined : new Date(deliverAtMs),
+    headers: headers.map((header) => ({ key: header.key, value: header.value ?? null })),
+  });
+  caller.connection?.addWritten(queue.name, data.length);
+  return { duplicate: isDuplicate };
+}
+
+function requestBytes({ jobs }: AddJobsRequestOutput): number {
+  let bytes = CALL_BYTES;
+  for (const { data, id, key, headers } of jobs) {
+    bytes += JOB_BYTES + data.length + id.length + key.length;
+    for (const header of headers) bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);
+  }
+  return bytes;
+}

@@ -1,0 +1,74 @@
+// Converts jobs between the client library and the messages of QueueService.
+
+import type { JobInfo, JobState, QueueJob } from '@tidemark/client';
+import { TidemarkError } from '@tidemark/core';
+import type {
+  DeliveredJob,
+  Header,
+  JobInfo as JobInfoMessage,
+  QueueJobStateOutput,
+} from '@tidemark/messages';
+import type { JobData } from './queue-client.ts';
+
+type JobReference = {
+  readonly record: Pick<JobInfo['record'], 'offset' | 'partition' | 'topic' | 'topicId'>;
+};
+
+const STATES = {
+  waiting: 'QUEUE_JOB_STATE_WAITING',
+  delayed: 'QUEUE_JOB_STATE_DELAYED',
+  active: 'QUEUE_JOB_STATE_ACTIVE',
+  retrying: 'QUEUE_JOB_STATE_RETRYING',
+  dead: 'QUEUE_JOB_STATE_DEAD',
+} as const satisfies Record<JobState, QueueJobStateOutput>;
+
+const REFERENCE = /^([\w.-]{1,249}):([\w-]{1,36}):(\d{1,9}):(\d{1,15})$/;
+
+/** Throws INVALID_REQUEST. */
+export function parseJobState(state: QueueJobStateOutput): JobState {
+  const found = (Object.keys(STATES) as JobState[]).find((each) => STATES[each] === state);
+  if (found !== undefined) return found;
+  throw new TidemarkError('INVALID_REQUEST', `state is ${state}; use for example QUEUE_JOB_STATE_DEAD`);
+}
+
+/** Throws INVALID_REQUEST. */
+export function parseReference(reference: string): JobReference {
+  const [, topic, topicId = '', partition, offset] = REFERENCE.exec(reference) ?? [];
+  if (topic !== undefined)
+    return { record: { topic, topicId, partition: Number(partition), offset: Number(offset) } };
+  const text = `${JSON.stringify(reference.slice(0, 100))} is not a reference; use the field \`reference\` of a job from FindJob or ListQueueJobs`;
+  throw new TidemarkError('INVALID_REQUEST', text);
+}
+
+export function jobInfoMessage(job: JobInfo<JobData>): JobInfoMessage {
+  const { data, id = '', key = '', attempts, topic, lastError = '', ageMs, dueAt, record } = job;
+  return {
+    reference: [record.topic, record.topicId, record.partition, record.offset].join(':'),
+    state: STATES[job.state],
+    ...(data && { data }),
+    id,
+    key,
+    attempts,
+    headers: headerMessages(record.headers),
+    topic,
+    lastError,
+    ageMs,
+    ...(dueAt && { dueAtMs: dueAt.getTime() }),
+  };
+}
+
+export function deliveredJobMessage(deliveryId: number, job: QueueJob<JobData>): DeliveredJob {
+  const { data, id = '', key = '', attempt, topic, record } = job;
+  return {
+    deliveryId,
+    ...(data && { data }),
+    id,
+    key,
+    attempt,
+    headers: headerMessages(record.headers),
+    topic,
+  };
+}
+
+const headerMessages = (headers: JobInfo['record']['headers']): Header[] =>
+  headers.map(({ key, value }) => ({ key, ...(value && { value }) }));

@@ -1,0 +1,117 @@
+// The calls of QueueService that count, find, cancel, list, resend and discard jobs. None of them creates a queue.
+
+import { allowAuthenticated, defineRequest, type ApiCall, type RequestDefinition } from '@tidemark/api';
+import type { Queue } from '@tidemark/client';
+import { closeDeadJobs } from '@tidemark/client/internal';
+import { TidemarkError } from '@tidemark/core';
+import type {
+  CancelJobRequestOutput,
+  CancelJobResponse,
+  DiscardJobsRequestOutput,
+  FindJobRequestOutput,
+  FindJobResponse,
+  GetJobCountsResponse,
+  ListQueueJobsRequestOutput,
+  ListQueueJobsResponse,
+  ResendJobsRequestOutput,
+  ResendJobsResponse,
+  ResponseError,
+} from '@tidemark/messages';
+import { fieldInRange } from '../field-range.ts';
+import { MEMORY_PER_STREAM_BYTES } from '../gateway-memory.ts';
+import { jobInfoMessage, parseJobState, parseReference } from './job-messages.ts';
+import { CALL_BYTES, respondWithin } from './queue-call.ts';
+import type { JobData } from './queue-client.ts';
+import type { QueueServiceContext } from './queue-gateway.ts';
+
+/** The memory of a call with jobs or references in its messages. One page of jobs can exceed it. */
+const LARGE_CALL_BYTES = MEMORY_PER_STREAM_BYTES;
+const MAX_JOBS = 1_000;
+
+const CANCEL_OUTCOMES = {
+  cancelled: 'CANCEL_OUTCOME_CANCELLED',
+  active: 'CANCEL_OUTCOME_ACTIVE',
+  finished: 'CANCEL_OUTCOME_FINISHED',
+  'not-found': 'CANCEL_OUTCOME_NOT_FOUND',
+} as const;
+
+export const getJobCounts = defineQueueCall(
+  'GetJobCounts',
+  CALL_BYTES,
+  async (queue): Promise<GetJobCountsResponse> => {
+    const { isUpperBound = false, ...counts } = await queue.counts();
+    return { ...counts, upperBound: isUpperBound };
+  },
+);
+
+export const findJob = defineQueueCall(
+  'FindJob',
+  LARGE_CALL_BYTES,
+  async (queue, { id }: FindJobRequestOutput): Promise<FindJobResponse> => {
+    const job = await queue.find(id);
+    return { job: job === undefined ? null : jobInfoMessage(job) };
+  },
+);
+
+export const cancelJob = defineQueueCall(
+  'CancelJob',
+  CALL_BYTES,
+  async (queue, { id }: CancelJobRequestOutput): Promise<CancelJobResponse> => ({
+    outcome: CANCEL_OUTCOMES[await queue.cancel(id)],
+  }),
+);
+
+export const listQueueJobs = defineQueueCall(
+  'ListQueueJobs',
+  LARGE_CALL_BYTES,
+  async (queue, { state, limit, after }: ListQueueJobsRequestOutput): Promise<ListQueueJobsResponse> => {
+    const jobs = await queue.list(parseJobState(state), {
+      limit: fieldInRange('limit', limit, 1, MAX_JOBS),
+      after: after === '' ? undefined : parseReference(after),
+      maxBytes: LARGE_CALL_BYTES,
+    });
+    return { jobs: jobs.map(jobInfoMessage) };
+  },
+);
+
+export const resendJobs = defineQueueCall(
+  'ResendJobs',
+  LARGE_CALL_BYTES,
+  (queue, request: ResendJobsRequestOutput) => close(queue, 'resend', request),
+);
+
+export const discardJobs = defineQueueCall(
+  'DiscardJobs',
+  LARGE_CALL_BYTES,
+  (queue, request: DiscardJobsRequestOutput) => close(queue, 'discard', request),
+);
+
+async function close(
+  queue: Queue<JobData>,
+  action: 'discard' | 'resend',
+  { references, all }: ResendJobsRequestOutput,
+): Promise<ResendJobsResponse> {
+  if (all ? references.length > 0 : references.length === 0 || references.length > MAX_JOBS) {
+    const text = `the request has ${references.length} references, and \`all\` is ${all}; set either 1 to ${MAX_JOBS} references or \`all\``;
+    throw new TidemarkError('INVALID_REQUEST', text);
+  }
+  const closing = all
+    ? queue[`${action}All`]()
+    : closeDeadJobs(queue, action, references.map(parseReference));
+  return { count: await closing };
+}
+
+function defineQueueCall<Request extends { readonly queue: string }, Response extends object>(
+  name: string,
+  bytes: number,
+  respond: (queue: Queue<JobData>, request: Request) => Promise<Response>,
+): RequestDefinition<QueueServiceContext, Request, Response | { readonly error: ResponseError }> {
+  return defineRequest({
+    name,
+    allow: allowAuthenticated,
+    handle: (context: QueueServiceContext, request: Request, call: ApiCall) =>
+      respondWithin(context, call, bytes, () =>
+        context.queueGateway.call(call.caller, { queue: request.queue }, (queue) => respond(queue, request)),
+      ),
+  });
+}

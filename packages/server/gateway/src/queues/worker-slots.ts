@@ -1,0 +1,202 @@
+// The jobs that a worker has, from their delivery to their results. For the client library, each of them is a handler that has not returned yet.
+//
+// Contract: a job keeps its slot until the worker sends a result, also if it is lost, because the worker may still be busy with it.
+
+import { UnrecoverableError, type QueueJob } from '@tidemark/client';
+import { exchangeOf, JobReleased, type RemoteWorker } from '@tidemark/client/internal';
+import { decodeUtf8, TidemarkError } from '@tidemark/core';
+import type { JobResultOutput } from '@tidemark/messages';
+import { MEMORY_PER_STREAM_BYTES } from '../gateway-memory.ts';
+import { RetainedMemory } from '../retained-memory.ts';
+import { deliveredJobMessage } from './job-messages.ts';
+import type { JobData } from './queue-client.ts';
+import type { JobStream, WorkerOutbox } from './worker-outbox.ts';
+
+export const MAX_SLOTS = 1_000;
+/** The limit for jobs on their way to the worker, and that for results that are not stored yet. One job or request can exceed it. */
+const MAX_HELD_BYTES = MEMORY_PER_STREAM_BYTES / 2;
+
+type JobRecord = QueueJob<JobData>['record'];
+
+interface Delivery {
+  readonly record: JobRecord;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (error: Error) => void;
+  /** The worker may have started the job. */
+  isSent: boolean;
+}
+
+class JobFailed extends Error {}
+
+/** The worker has reported this failure itself, so it need not be told. */
+export const isReportedFailure = (error: unknown): boolean =>
+  error instanceof JobFailed || error instanceof UnrecoverableError;
+
+export class WorkerSlots implements RemoteWorker {
+  readonly #stream: JobStream;
+  readonly #outbox: WorkerOutbox;
+  readonly #onChange: () => void;
+  readonly #deliveries = new Map<number, Delivery>();
+  readonly #unsent = new RetainedMemory();
+  /** The headers of requests, which are needed for the replies. */
+  readonly #requests = new HeldBytes();
+  readonly #results = new HeldBytes();
+  #lastId = 0;
+  #size = 1;
+  #isStopped = false;
+
+  /** `onChange` is called when the worker may be able to take more jobs, or has finished one. */
+  constructor(stream: JobStream, outbox: WorkerOutbox, onChange: () => void) {
+    this.#stream = stream;
+    this.#outbox = outbox;
+    this.#onChange = onChange;
+  }
+
+  get freeSlots(): number {
+    return this.#isStopped ? 0 : Math.max(0, this.#size - this.#deliveries.size);
+  }
+
+  get isBehind(): boolean {
+    return this.#unsent.bytes + this.#requests.total >= MAX_HELD_BYTES;
+  }
+
+  get isEmpty(): boolean {
+    return this.#deliveries.size === 0;
+  }
+
+  /** Throws INVALID_REQUEST. */
+  resize(size: number): void {
+    if (size < 0 || size > MAX_SLOTS)
+      throw new TidemarkError('INVALID_REQUEST', `slots is ${size}; use 0 to ${MAX_SLOTS}`);
+    this.#size = size;
+    this.#onChange();
+  }
+
+  /** Sends the job to the worker, and settles with its result. */
+  deliver(job: QueueJob<JobData>): Promise<unknown> {
+    const { record, signal } = job;
+    const id = ++this.#lastId;
+    const result = new Promise((resolve, reject) => {
+      this.#deliveries.set(id, { record, resolve, reject, isSent: false });
+    });
+    this.#reportLoss(id, signal);
+    void this.#send(id, job);
+    return result;
+  }
+
+  /** Throws INVALID_REQUEST. */
+  finish({ deliveryId, outcome, error, value }: JobResultOutput): void {
+    const delivery = this.#deliveries.get(deliveryId);
+    if (delivery?.isSent !== true) {
+      const text = `this stream has no job with delivery_id ${deliveryId}; send one result for each job, on the stream that has delivered it`;
+      throw new TidemarkError('INVALID_REQUEST', text);
+    }
+    const message = error || 'the worker has reported a failure without a reason';
+    if (outcome === 'JOB_OUTCOME_COMPLETED') delivery.resolve(jsonResult(value));
+    else if (outcome === 'JOB_OUTCOME_FAILED') delivery.reject(new JobFailed(message));
+    else if (outcome === 'JOB_OUTCOME_UNRECOVERABLE') delivery.reject(new UnrecoverableError(message));
+    else if (outcome === 'JOB_OUTCOME_RELEASED') delivery.reject(new JobReleased());
+    else {
+      const text = `the outcome of delivery_id ${deliveryId} is ${outcome}; use for example JOB_OUTCOME_COMPLETED`;
+      throw new TidemarkError('INVALID_REQUEST', text);
+    }
+    this.#deliveries.delete(deliveryId);
+    if (this.#requests.has(delivery.record)) this.#results.add(delivery.record, value.length + error.length);
+    if (this.#results.total >= MAX_HELD_BYTES) this.#stream.pause();
+    this.#onChange();
+  }
+
+  onHandled(record: JobRecord): void {
+    if (!this.#requests.has(record)) return;
+    this.#requests.delete(record);
+    this.#results.delete(record);
+    if (this.#results.total < MAX_HELD_BYTES) this.#stream.resume();
+    this.#onChange();
+  }
+
+  /** Takes no more jobs, and gives back those that have not left this process. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const [id, { isSent }] of this.#deliveries) if (!isSent) this.#release(id);
+  }
+
+  /** Gives back all jobs. With a reason, the worker is told that it has lost them. */
+  releaseAll(reason: string | undefined): void {
+    this.stop();
+    for (const id of this.#deliveries.keys()) {
+      if (reason !== undefined) void this.#outbox.send(() => ({ lost: { deliveryId: id, reason } }));
+      this.#release(id);
+    }
+  }
+
+  #release(id: number): void {
+    this.#deliveries.get(id)!.reject(new JobReleased());
+    this.#deliveries.delete(id);
+  }
+
+  async #send(id: number, job: QueueJob<JobData>): Promise<void> {
+    const { record } = job;
+    const isRequest = exchangeOf(record.headers)?.kind === 'request';
+    const headerBytes = record.headers.reduce(
+      (sum, { key, value }) => sum + key.length + (value?.length ?? 0),
+      0,
+    );
+    if (isRequest) this.#requests.add(record, headerBytes);
+    this.#unsent.hold(record);
+    await this.#outbox.send(() => {
+      const delivery = this.#deliveries.get(id);
+      if (delivery === undefined) return undefined;
+      delivery.isSent = true;
+      this.#stream.caller.connection?.addRead(record.topic, record.valueBytes?.length ?? 0);
+      return { job: deliveredJobMessage(id, job) };
+    });
+    this.#unsent.release(record);
+    // The record stays until the job ends, and its content would keep its whole batch in memory.
+    const headers = isRequest
+      ? record.headers.map(({ key, value }) => ({ key, value: value && Uint8Array.from(value) }))
+      : [];
+    Object.assign(record, { headers, keyBytes: null, valueBytes: null });
+    this.#onChange();
+  }
+
+  /** A method of its own, so that the listener keeps no reference to the job's data. */
+  #reportLoss(id: number, signal: AbortSignal): void {
+    signal.addEventListener('abort', () => {
+      const delivery = this.#deliveries.get(id);
+      if (delivery === undefined) return;
+      if (!delivery.isSent) {
+        this.#release(id);
+        return;
+      }
+      const lost = { deliveryId: id, reason: TidemarkError.wrap(signal.reason).detail };
+      void this.#outbox.send(() => ({ lost }));
+    });
+  }
+}
+
+/** Parsed only if a caller waits for it. That caller gets the error if it is not JSON. */
+const jsonResult = (value: Uint8Array): unknown =>
+  value.length === 0 ? undefined : { toJSON: (): unknown => JSON.parse(decodeUtf8(value)) };
+
+class HeldBytes {
+  readonly #bytes = new Map<JobRecord, number>();
+  #total = 0;
+
+  get total(): number {
+    return this.#total;
+  }
+
+  has(record: JobRecord): boolean {
+    return this.#bytes.has(record);
+  }
+
+  add(record: JobRecord, bytes: number): void {
+    this.#bytes.set(record, bytes);
+    this.#total += bytes;
+  }
+
+  delete(record: JobRecord): void {
+    this.#total -= this.#bytes.get(record) ?? 0;
+    this.#bytes.delete(record);
+  }
+}

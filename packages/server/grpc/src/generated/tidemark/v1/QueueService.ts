@@ -1,0 +1,50 @@
+// Original file: proto/tidemark/v1/queues.proto
+
+import type * as grpc from '@grpc/grpc-js'
+import type { MethodDefinition } from '@grpc/proto-loader'
+import type { AddJobsRequest as _tidemark_v1_AddJobsRequest, AddJobsRequestOutput as _tidemark_v1_AddJobsRequestOutput } from '@tidemark/messages';
+import type { AddJobsResponse as _tidemark_v1_AddJobsResponse, AddJobsResponseOutput as _tidemark_v1_AddJobsResponseOutput } from '@tidemark/messages';
+import type { CancelJobRequest as _tidemark_v1_CancelJobRequest, CancelJobRequestOutput as _tidemark_v1_CancelJobRequestOutput } from '@tidemark/messages';
+import type { CancelJobResponse as _tidemark_v1_CancelJobResponse, CancelJobResponseOutput as _tidemark_v1_CancelJobResponseOutput } from '@tidemark/messages';
+import type { DiscardJobsRequest as _tidemark_v1_DiscardJobsRequest, DiscardJobsRequestOutput as _tidemark_v1_DiscardJobsRequestOutput } from '@tidemark/messages';
+import type { DiscardJobsResponse as _tidemark_v1_DiscardJobsResponse, DiscardJobsResponseOutput as _tidemark_v1_DiscardJobsResponseOutput } from '@tidemark/messages';
+import type { FindJobRequest as _tidemark_v1_FindJobRequest, FindJobRequestOutput as _tidemark_v1_FindJobRequestOutput } from '@tidemark/messages';
+import type { FindJobResponse as _tidemark_v1_FindJobResponse, FindJobResponseOutput as _tidemark_v1_FindJobResponseOutput } from '@tidemark/messages';
+import type { GetJobCountsRequest as _tidemark_v1_GetJobCountsRequest, GetJobCountsRequestOutput as _tidemark_v1_GetJobCountsRequestOutput } from '@tidemark/messages';
+import type { GetJobCountsResponse as _tidemark_v1_GetJobCountsResponse, GetJobCountsResponseOutput as _tidemark_v1_GetJobCountsResponseOutput } from '@tidemark/messages';
+import type { ListQueueJobsRequest as _tidemark_v1_ListQueueJobsRequest, ListQueueJobsRequestOutput as _tidemark_v1_ListQueueJobsRequestOutput } from '@tidemark/messages';
+import type { ListQueueJobsResponse as _tidemark_v1_ListQueueJobsResponse, ListQueueJobsResponseOutput as _tidemark_v1_ListQueueJobsResponseOutput } from '@tidemark/messages';
+import type { ProcessJobsRequest as _tidemark_v1_ProcessJobsRequest, ProcessJobsRequestOutput as _tidemark_v1_ProcessJobsRequestOutput } from '@tidemark/messages';
+import type { ProcessJobsResponse as _tidemark_v1_ProcessJobsResponse, ProcessJobsResponseOutput as _tidemark_v1_ProcessJobsResponseOutput } from '@tidemark/messages';
+import type { ResendJobsRequest as _tidemark_v1_ResendJobsRequest, ResendJobsRequestOutput as _tidemark_v1_ResendJobsRequestOutput } from '@tidemark/messages';
+import type { ResendJobsResponse as _tidemark_v1_ResendJobsResponse, ResendJobsResponseOutput as _tidemark_v1_ResendJobsResponseOutput } from '@tidemark/messages';
+
+export interface QueueServiceHandlers extends grpc.UntypedServiceImplementation {
+  AddJobs: grpc.handleUnaryCall<_tidemark_v1_AddJobsRequestOutput, _tidemark_v1_AddJobsResponse>;
+  
+  CancelJob: grpc.handleUnaryCall<_tidemark_v1_CancelJobRequestOutput, _tidemark_v1_CancelJobResponse>;
+  
+  DiscardJobs: grpc.handleUnaryCall<_tidemark_v1_DiscardJobsRequestOutput, _tidemark_v1_DiscardJobsResponse>;
+  
+  FindJob: grpc.handleUnaryCall<_tidemark_v1_FindJobRequestOutput, _tidemark_v1_FindJobResponse>;
+  
+  GetJobCounts: grpc.handleUnaryCall<_tidemark_v1_GetJobCountsRequestOutput, _tidemark_v1_GetJobCountsResponse>;
+  
+  ListQueueJobs: grpc.handleUnaryCall<_tidemark_v1_ListQueueJobsRequestOutput, _tidemark_v1_ListQueueJobsResponse>;
+  
+  ProcessJobs: grpc.handleBidiStreamingCall<_tidemark_v1_ProcessJobsRequestOutput, _tidemark_v1_ProcessJobsResponse>;
+  
+  ResendJobs: grpc.handleUnaryCall<_tidemark_v1_ResendJobsRequestOutput, _tidemark_v1_ResendJobsResponse>;
+  
+}
+
+export interface QueueServiceDefinition extends grpc.ServiceDefinition {
+  AddJobs: MethodDefinition<_tidemark_v1_AddJobsRequest, _tidemark_v1_AddJobsResponse, _tidemark_v1_AddJobsRequestOutput, _tidemark_v1_AddJobsResponseOutput>
+  CancelJob: MethodDefinition<_tidemark_v1_CancelJobRequest, _tidemark_v1_CancelJobResponse, _tidemark_v1_CancelJobRequestOutput, _tidemark_v1_CancelJobResponseOutput>
+  DiscardJobs: MethodDefinition<_tidemark_v1_DiscardJobsRequest, _tidemark_v1_DiscardJobsResponse, _tidemark_v1_DiscardJobsRequestOutput, _tidemark_v1_DiscardJobsResponseOutput>
+  FindJob: MethodDefinition<_tidemark_v1_FindJobRequest, _tidemark_v1_FindJobResponse, _tidemark_v1_FindJobRequestOutput, _tidemark_v1_FindJobResponseOutput>
+  GetJobCounts: MethodDefinition<_tidemark_v1_GetJobCountsRequest, _tidemark_v1_GetJobCountsResponse, _tidemark_v1_GetJobCountsRequestOutput, _tidemark_v1_GetJobCountsResponseOutput>
+  ListQueueJobs: MethodDefinition<_tidemark_v1_ListQueueJobsRequest, _tidemark_v1_ListQueueJobsResponse, _tidemark_v1_ListQueueJobsRequestOutput, _tidemark_v1_ListQueueJobsResponseOutput>
+  ProcessJobs: MethodDefinition<_tidemark_v1_ProcessJobsRequest, _tidemark_v1_ProcessJobsResponse, _tidemark_v1_ProcessJobsRequestOutput, _tidemark_v1_ProcessJobsResponseOutput>
+  ResendJobs: MethodDefinition<_tidemark_v1_ResendJobsRequest, _tidemark_v1_ResendJobsResponse, _tidemark_v1_ResendJobsRequestOutput, _tidemark_v1_ResendJobsResponseOutput>
+}

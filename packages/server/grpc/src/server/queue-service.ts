@@ -1,0 +1,52 @@
+// The definition of QueueService for servers. AddJobs may be larger than other requests, so its items are counted before they are decoded.
+
+import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
+import { TidemarkError } from '@tidemark/core';
+import type { AddJobsRequestOutput } from '@tidemark/messages';
+import { queueService } from '../definitions.ts';
+import { MessageReader } from '../protobuf-wire.ts';
+import { withDecodeLimits } from './decode-limits.ts';
+import { MAX_PRODUCE_ITEMS } from './produce-codec.ts';
+
+/** Also what gRPC clients accept by default. */
+const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
+const MAX_JOBS = 10_000;
+/** The numbers of the fields `AddJobsRequest.jobs` and `NewJob.headers`. */
+const JOBS_FIELD = 2;
+const HEADERS_FIELD = 7;
+
+export function decodeAddJobsRequest(bytes: Buffer): AddJobsRequestOutput {
+  requireAtMost(bytes.length, 'bytes', MAX_REQUEST_BYTES);
+  let jobs = 0;
+  let headers = 0;
+  const request = new MessageReader(bytes);
+  while (request.next()) {
+    if (request.field !== JOBS_FIELD) {
+      request.skip();
+      continue;
+    }
+    jobs += 1;
+    const job = request.nested();
+    while (job.next()) {
+      if (job.field === HEADERS_FIELD) headers += 1;
+      job.skip();
+    }
+  }
+  requireAtMost(jobs, 'jobs', MAX_JOBS);
+  requireAtMost(headers, 'headers', MAX_PRODUCE_ITEMS);
+  return queueService.AddJobs.requestDeserialize(bytes);
+}
+
+function requireAtMost(count: number, unit: string, max: number): void {
+  if (count <= max) return;
+  const text = `the request has ${count} ${unit}, above the limit of ${max}; divide its jobs among several calls`;
+  throw new TidemarkError('MESSAGE_TOO_LARGE', text);
+}
+
+export function serverQueueService(): ServiceDefinition {
+  const AddJobs = {
+    ...queueService.AddJobs,
+    requestDeserialize: decodeAddJobsRequest,
+  } as MethodDefinition<unknown, unknown>;
+  return withDecodeLimits({ ...queueService, AddJobs }, ['AddJobs']);
+}

@@ -1,0 +1,540 @@
+// QueueService as a client in any language sees it. guarantees.test.ts has what it shares with the other kinds of client.
+import { rmSync } from 'node:fs';
+import { expect } from 'chai';
+import fc from 'fast-check';
+import { connect, type Tidemark } from '@tidemark/client';
+import type { NewQueueOptions } from '@tidemark/client/admin';
+import { queueService } from '@tidemark/grpc';
+import type { JobInfoOutput, ProcessJobsRequest } from '@tidemark/messages';
+import { TestBroker } from '../../../packages/server/broker/test/harness.ts';
+import { TestCaller } from '../../../packages/server/broker/test/security-harness.ts';
+import { until } from '../../eventually.ts';
+import { NamespaceBroker } from '../namespaces/namespace-broker.ts';
+import { GrpcQueue, GrpcWorker, textOf } from './grpc-queue.ts';
+
+const MIB = 1024 * 1024;
+/** No lock and no session expires during a test. */
+const SETTINGS = {
+  'offsets.topic.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+  'group.share.record.lock.duration.ms': '3600000',
+  'group.share.session.timeout.ms': '600000',
+};
+
+describe('QueueService', () => {
+  let broker: NamespaceBroker;
+  let caller: TestCaller;
+  let tidemark: Tidemark;
+  let queue: GrpcQueue;
+  let count = 0;
+
+  before(async () => {
+    broker = await NamespaceBroker.start({
+      ...SETTINGS,
+      'authorizer.class.name': 'StandardAuthorizer',
+      'super.users': 'User:ANONYMOUS',
+      'record.streams.max.bytes': `${32 * MIB}`,
+    });
+    caller = broker.secured.admin;
+    tidemark = connect(broker.brokers);
+  });
+  after(async () => {
+    await tidemark.close();
+    await broker.stop();
+  });
+  beforeEach(() => {
+    count += 1;
+    queue = new GrpcQueue(caller, `mails-${count}`);
+  });
+
+  const declare = (options: NewQueueOptions) => broker.operator.queues.create(queue.name, options);
+  const find = async (id: string): Promise<JobInfoOutput | null> => {
+    const { error, job } = await caller.call(queueService.FindJob, { queue: queue.name, id });
+    expect(error).to.equal(null);
+    return job;
+  };
+  const topicNames = async (): Promise<string[]> =>
+    (await broker.operator.topics.list()).map(({ name }) => name).filter((name) => name.includes(queue.name));
+
+  describe('AddJobs', () => {
+    it('has a result for each job, and stores the valid ones', async () => {
+      const jobs = [
+        { data: 'a', id: 'one' },
+        { data: 'b', id: 'one' },
+        { data: 'c', priority: 10 },
+        { data: 'd', delayMs: 1, deliverAtMs: 1 },
+        { data: 'e', deliverAtMs: 2 ** 62 },
+        { data: 'f', delayMs: -1 },
+        'x'.repeat(1.5 * MIB),
+        { data: 'g', delayMs: 3_600_000 },
+        '',
+      ];
+      expect(await queue.tryAdd(jobs)).to.deep.equal([
+        'added',
+        'duplicate',
+        'INVALID_REQUEST',
+        'INVALID_REQUEST',
+        'INVALID_RECORD',
+        'INVALID_REQUEST',
+        'MESSAGE_TOO_LARGE',
+        'added',
+        'added',
+      ]);
+      await queue.untilCounts('waiting 2, delayed 1');
+      const { error } = await caller.call(queueService.AddJobs, {
+        queue: queue.name,
+        jobs: [{}, { priority: -1 }],
+      });
+      expect(error?.message).to.contain('priority is -1');
+    });
+
+    it('rejects an invalid call as a whole', async () => {
+      const failure = (jobs: readonly string[]) => queue.tryAdd(jobs).catch(String);
+      expect(await new GrpcQueue(caller, 'no spaces').tryAdd(['a'])).to.deep.equal([
+        'INVALID_TOPIC_EXCEPTION',
+      ]);
+      expect(await queue.tryAdd(['a'], { timeoutMs: 1 })).to.deep.equal(['INVALID_REQUEST']);
+      expect(await failure(new Array<string>(5).fill('x'.repeat(MIB)))).to.contain(
+        'above the limit of 4194304',
+      );
+      expect(await failure(new Array<string>(10_001).fill(''))).to.contain('10001 jobs, above the limit');
+      const headers = new Array<object>(100_001).fill({});
+      expect(await queue.tryAdd([{ data: '', headers }]).catch(String)).to.contain('100001 headers');
+      expect(await topicNames()).to.deep.equal([]);
+    });
+
+    it('waits for a full queue until its timeout, and limits the memory of the waiting jobs', async () => {
+      await declare({ maxBacklog: { jobs: 1 } });
+      await queue.add('a');
+      await until(
+        async () => (await queue.tryAdd(['b'], { timeoutMs: 200 }))[0] === 'THROTTLING_QUOTA_EXCEEDED',
+      );
+      const waiting = queue.tryAdd(new Array<string>(3).fill('x'.repeat(0.9 * MIB)), { timeoutMs: 120_000 });
+      await until(async () => {
+        const { error } = await caller.call(queueService.AddJobs, { queue: queue.name });
+        return error?.message.includes('record.streams.max.bytes') === true;
+      });
+      await new GrpcQueue(caller, `${queue.name}-other`).add('c');
+      await tidemark.queue(queue.name).setMaxBacklog(null);
+      expect(await waiting).to.deep.equal(['added', 'added', 'added']);
+      await queue.add('d');
+    });
+  });
+
+  describe('ProcessJobs', () => {
+    it('sends a job for each free slot, and locks no others', async () => {
+      const headers = [{ key: 'trace', value: Buffer.from('t') }];
+      await queue.add({ data: 'a', id: 'one', key: 'ann', headers }, 'b', 'c', 'd', 'e');
+      const worker = queue.work();
+      const first = await worker.next();
+      expect(first).to.include({ id: 'one', key: 'ann', attempt: 1, topic: queue.name });
+      expect(String(first.headers.find(({ key }) => key === 'trace')?.value)).to.equal('t');
+      expect(await queue.counts()).to.equal('waiting 4, active 1');
+      worker.finish(first);
+      const second = await worker.next();
+      worker.call.write({ slots: 2 });
+      const third = await worker.next();
+      expect([first, second, third].map(textOf)).to.deep.equal(['a', 'b', 'c']);
+      expect(await queue.counts()).to.equal('waiting 2, active 2');
+      worker.call.write({ slots: 0 });
+      worker.finish(second);
+      worker.finish(third);
+      await queue.untilCounts('waiting 2');
+      expect(await worker.stop()).to.deep.equal([]);
+      expect(worker.jobs).to.deep.equal([]);
+    });
+
+    it('stores each outcome before it ends the stream', async () => {
+      await queue.add(
+        ...['completed', 'failed', 'unrecoverable', 'released', 'kept'].map((id) => ({ data: id, id })),
+      );
+      const worker = queue.work(5);
+      await until(() => worker.jobs.length === 5);
+      const [completed, failed, unrecoverable, released] = worker.jobs;
+      worker.finish(completed!);
+      worker.finish(failed!, 'JOB_OUTCOME_FAILED', { error: 'no route' });
+      worker.finish(unrecoverable!, 'JOB_OUTCOME_UNRECOVERABLE', { error: 'no address' });
+      worker.finish(released!, 'JOB_OUTCOME_RELEASED');
+      expect(await worker.stop()).to.deep.equal([]);
+      expect(await find('completed')).to.equal(null);
+      expect(await find('failed')).to.include({
+        state: 'QUEUE_JOB_STATE_RETRYING',
+        attempts: 1,
+        lastError: 'no route',
+      });
+      for (const id of ['released', 'kept'])
+        expect(await find(id)).to.include({ state: 'QUEUE_JOB_STATE_WAITING', attempts: 0 });
+      await until(async () => (await find('unrecoverable'))?.lastError === 'no address');
+      await queue.untilCounts('waiting 2, retrying 1, dead 1');
+    });
+
+    it('uses an attempt for the jobs of a broken stream, and gives them to others at once', async () => {
+      await declare({ backoff: 0 });
+      await queue.add('a', 'b', 'c');
+      const crashed = queue.work(2);
+      await until(() => crashed.jobs.length === 2);
+      crashed.call.cancel();
+      const worker = queue.work(1);
+      const attempts: string[] = [];
+      while (attempts.length < 3) {
+        const job = await worker.next();
+        attempts.push(`${textOf(job)} ${job.attempt}`);
+        worker.finish(job);
+      }
+      expect(attempts).to.have.members(['a 2', 'b 2', 'c 1']);
+      worker.call.cancel();
+    });
+
+    it('tells the worker that it has lost a job, which keeps its slot until the result', async () => {
+      await declare({ attempts: 1 });
+      await queue.add('slow', 'next');
+      const worker = queue.work(1, { maxProcessingMs: 100 });
+      const slow = await worker.next();
+      await until(() => worker.lost.length > 0);
+      expect(worker.lost[0]).to.include({ deliveryId: slow.deliveryId });
+      expect(worker.lost[0]!.reason).to.contain('longer than 100 ms');
+      await queue.untilCounts('waiting 1, dead 1');
+      worker.finish(slow);
+      expect(textOf(await worker.next())).to.equal('next');
+      worker.call.cancel();
+    });
+
+    it('sends few jobs to a worker that does not read, and uses no attempt for the others', async () => {
+      const total = 40;
+      for (let at = 0; at < total; at += 4)
+        await queue.add(...new Array<string>(4).fill('x'.repeat(MIB / 2)));
+      const worker = queue.work(total);
+      worker.call.pause();
+      await until(() => worker.call.readableLength >= worker.call.readableHighWaterMark);
+      const other = queue.work(total);
+      await until(() => other.jobs.length >= total - worker.call.readableHighWaterMark - 8);
+      expect(other.jobs.map(({ attempt }) => attempt)).to.not.include(2);
+      for (const each of [worker, other]) each.call.cancel();
+    });
+
+    it('ends the stream after an invalid request', async () => {
+      const start = { queue: queue.name };
+      const errorsOf = (first: ProcessJobsRequest, second: ProcessJobsRequest = {}) => {
+        const worker = new GrpcWorker(caller, first);
+        worker.call.write(second);
+        return worker.ended;
+      };
+      await queue.add({ data: 'a', id: 'one' });
+      const worker = queue.work();
+      worker.finish(await worker.next(), 'JOB_OUTCOME_UNSPECIFIED');
+      expect(await worker.ended).to.deep.equal(['INVALID_REQUEST']);
+      expect(await find('one')).to.include({ attempts: 1 });
+      for (const errors of [
+        errorsOf({ slots: 1 }),
+        errorsOf({ start, slots: 1_001 }),
+        errorsOf({ start: { ...start, maxProcessingMs: -1 } }),
+        errorsOf({ start }, { start }),
+        errorsOf({ start }, { results: [{ deliveryId: 7, outcome: 'JOB_OUTCOME_COMPLETED' }] }),
+      ])
+        expect(await errors).to.deep.equal(['INVALID_REQUEST']);
+    });
+
+    it('responds to the requests of the client library', async () => {
+      const worker = queue.work();
+      const ask = async (
+        ...result: readonly [outcome: 'JOB_OUTCOME_COMPLETED' | 'JOB_OUTCOME_FAILED', text: string]
+      ) => {
+        const reply = tidemark.queue(queue.name).request('tea', { timeout: '2m' }).catch(String);
+        worker.finish(await worker.next(), result[0], { value: Buffer.from(result[1]), error: result[1] });
+        return reply;
+      };
+      const large = 'x'.repeat(MIB / 4);
+      expect(await ask('JOB_OUTCOME_COMPLETED', JSON.stringify({ large }))).to.deep.equal({ large });
+      expect(await ask('JOB_OUTCOME_FAILED', 'sold out')).to.equal('HandlerError: sold out');
+      expect(await ask('JOB_OUTCOME_COMPLETED', 'no JSON')).to.match(/^HandlerError: .*JSON/);
+      worker.call.cancel();
+    });
+  });
+
+  it('finds, cancels, lists, resends and discards jobs', async () => {
+    const request = { queue: queue.name };
+    await queue.add({ data: 'later', id: 'later', key: 'ann', delayMs: 3_600_000 }, 'a', 'b', 'c', 'd');
+    await queue.untilCounts('waiting 4, delayed 1');
+    const delayed = await find('later');
+    expect(delayed).to.include({ state: 'QUEUE_JOB_STATE_DELAYED', id: 'later', key: 'ann' });
+    expect(delayed!.dueAtMs).to.be.above(Date.now());
+    const cancel = async () =>
+      (await caller.call(queueService.CancelJob, { ...request, id: 'later' })).outcome;
+    expect([await cancel(), await cancel()]).to.deep.equal([
+      'CANCEL_OUTCOME_CANCELLED',
+      'CANCEL_OUTCOME_NOT_FOUND',
+    ]);
+
+    const worker = queue.work();
+    for (let at = 0; at < 4; at++) worker.finish(await worker.next(), 'JOB_OUTCOME_UNRECOVERABLE');
+    worker.call.write({ slots: 0 });
+    await queue.untilCounts('dead 4');
+    const list = async (after = '') =>
+      (
+        await caller.call(queueService.ListQueueJobs, {
+          ...request,
+          state: 'QUEUE_JOB_STATE_DEAD',
+          limit: 3,
+          after,
+        })
+      ).jobs;
+    const page = await list();
+    const dead = [...page, ...(await list(page.at(-1)!.reference))];
+    expect([page.length, ...dead.map(textOf).sort()]).to.deep.equal([3, 'a', 'b', 'c', 'd']);
+    const close = async (name: 'DiscardJobs' | 'ResendJobs', which: object) => {
+      const response = await caller.call(queueService[name], { ...request, ...which });
+      return response.error?.name ?? response.count;
+    };
+    const references = dead.map(({ reference }) => reference);
+    expect(await close('ResendJobs', { references: [references[0], delayed!.reference] })).to.equal(
+      'INVALID_REQUEST',
+    );
+    expect(await close('ResendJobs', { references: [references[0], references[0]] })).to.equal(1);
+    expect(await close('DiscardJobs', { references: references.slice(0, 2) })).to.equal(1);
+    for (const which of [{}, { references, all: true }, { references: ['a'] }])
+      expect(await close('DiscardJobs', which)).to.equal('INVALID_REQUEST');
+    expect(await close('ResendJobs', { all: true })).to.equal(2);
+    await queue.untilCounts('waiting 3');
+    worker.call.cancel();
+  });
+
+  it('ends a list of large jobs before it exceeds what gRPC clients accept', async () => {
+    for (let at = 0; at < 6; at++) await queue.add('x'.repeat(0.9 * MIB));
+    const request = { queue: queue.name, state: 'QUEUE_JOB_STATE_WAITING' } as const;
+    expect((await caller.call(queueService.ListQueueJobs, request)).jobs.length).to.be.within(1, 2);
+  });
+
+  it('creates a queue only to add or process jobs, also after it was deleted', async () => {
+    const expectEmpty = async (): Promise<void> => {
+      const request = { queue: queue.name, id: 'one', all: true, state: 'QUEUE_JOB_STATE_DEAD' } as const;
+      expect(await queue.counts()).to.equal('');
+      expect(await find('one')).to.equal(null);
+      expect((await caller.call(queueService.CancelJob, request)).outcome).to.equal(
+        'CANCEL_OUTCOME_NOT_FOUND',
+      );
+      expect(await caller.call(queueService.ListQueueJobs, request)).to.deep.include({
+        error: null,
+        jobs: [],
+      });
+      for (const method of [queueService.ResendJobs, queueService.DiscardJobs])
+        expect(await caller.call(method, request)).to.include({ error: null, count: 0 });
+      expect(await topicNames()).to.deep.equal([]);
+    };
+    await expectEmpty();
+    await queue.add({ data: 'old', id: 'one' });
+    expect(await queue.counts()).to.equal('waiting 1');
+    await broker.operator.queues.delete(queue.name);
+    await expectEmpty();
+    expect(await queue.tryAdd([{ data: 'new', id: 'one' }])).to.deep.equal(['added']);
+    expect(await queue.counts()).to.equal('waiting 1');
+  });
+
+  it('does not complete a job of a new queue with the result for a deleted one', async () => {
+    await queue.add('old');
+    const worker = queue.work(1);
+    const old = await worker.next();
+    await broker.operator.queues.delete(queue.name);
+    await queue.add('new');
+    worker.finish(old);
+    const job = await worker.next();
+    expect([textOf(job), job.attempt]).to.deep.equal(['new', 1]);
+    worker.call.cancel();
+  });
+
+  it('has the permissions of each caller', async () => {
+    const allow = (user: string, resourceType: 'group' | 'topic', operation: 'read' | 'write') =>
+      broker.secured.allow({ principal: `User:${user}`, resourceType, resourceName: queue.name, operation });
+    const [ann, bob] = [
+      new GrpcQueue(await broker.secured.as('ann'), queue.name),
+      new GrpcQueue(await broker.secured.as('bob'), queue.name),
+    ];
+    expect((await ann.tryAdd(['a']))[0]).to.match(/AUTHORIZATION_FAILED$/);
+    expect(await topicNames()).to.deep.equal([]);
+    await queue.add({ data: 'secret', id: 'one' });
+    await allow('ann', 'topic', 'write');
+    await ann.add('a');
+    expect((await bob.tryAdd(['b']))[0]).to.match(/AUTHORIZATION_FAILED$/);
+    const request = { queue: queue.name, id: 'one', all: true, state: 'QUEUE_JOB_STATE_WAITING' } as const;
+    for (const name of [
+      'GetJobCounts',
+      'FindJob',
+      'CancelJob',
+      'ListQueueJobs',
+      'ResendJobs',
+      'DiscardJobs',
+    ] as const) {
+      const { error } = await bob.caller.call(queueService[name] as typeof queueService.FindJob, request);
+      expect(error?.name, name).to.match(/AUTHORIZATION_FAILED$/);
+    }
+    const worker = bob.work();
+    await until(() => worker.errors.length > 0);
+    expect(worker.errors[0]!.name).to.match(/AUTHORIZATION_FAILED$/);
+    expect(await queue.counts()).to.equal('waiting 2');
+    await allow('bob', 'topic', 'read');
+    await allow('bob', 'group', 'read');
+    expect(textOf(await worker.next())).to.equal('secret');
+    worker.call.cancel();
+  });
+
+  it('keeps the user of a namespace in it, and within its limits', async () => {
+    await broker.create('shop', { limits: { maxPartitions: 4 } });
+    const shop = await broker.secured.as('shop');
+    const own = new GrpcQueue(shop, 'shop.mails');
+    await own.add('a');
+    const worker = own.work();
+    expect(await worker.next()).to.include({ topic: 'shop.mails' });
+    worker.call.cancel();
+    expect((await new GrpcQueue(shop, queue.name).tryAdd(['a']))[0]).to.match(/AUTHORIZATION_FAILED$/);
+    const results: string[] = [];
+    for (const name of ['b', 'c', 'd', 'e'])
+      results.push(...(await new GrpcQueue(shop, `shop.${name}`).tryAdd(['a'])));
+    expect(results.at(-1)).to.equal('POLICY_VIOLATION');
+  });
+
+  it('counts jobs against the quota of their caller', async () => {
+    await queue.add('a');
+    await broker.secured.allow({
+      principal: 'User:eve',
+      resourceType: 'topic',
+      resourceName: queue.name,
+      operation: 'write',
+    });
+    await broker.operator.security.alterQuotas({ user: 'eve' }, { producer_byte_rate: 100_000 });
+    const eve = new GrpcQueue(await broker.secured.as('eve'), queue.name);
+    const startedMs = performance.now();
+    for (const data of ['x'.repeat(150_000), 'b', 'c']) await eve.add(data);
+    expect(performance.now() - startedMs).to.be.above(400);
+  });
+
+  it('responds to extreme values in any field, and keeps running @extended', async () => {
+    const text = fc.constantFrom(
+      '',
+      'a',
+      '\0',
+      'é'.repeat(300),
+      `${queue.name}-dead:${'A'.repeat(22)}:0:0`,
+      'a:b:7:9',
+    );
+    const int32 = fc.constantFrom(0, 1, -1, 9, 2 ** 31 - 1, -(2 ** 31));
+    const int64 = fc.constantFrom(undefined, 0, -1, 2 ** 53 - 1, 2 ** 62, -(2 ** 62));
+    const key = fc.constantFrom(
+      '',
+      'JMSPriority',
+      'tidemark.job.id',
+      'tidemark.delay.ms',
+      'tidemark.requester.id',
+    );
+    const header = fc.record(
+      { key, value: text.map((each) => Buffer.from(each)) },
+      { requiredKeys: ['key'] },
+    );
+    const job = fc.record(
+      { id: text, key: text, priority: int32, delayMs: int64, deliverAtMs: int64, headers: fc.array(header) },
+      { requiredKeys: [] },
+    );
+    const request = fc.record({
+      queue: fc.constantFrom(
+        queue.name,
+        queue.name,
+        queue.name,
+        '',
+        '..',
+        `${queue.name}-dead`,
+        '__consumer_offsets',
+      ),
+      jobs: fc.array(job, { maxLength: 3 }),
+      id: text,
+      state: fc.integer({ min: -1, max: 6 }),
+      limit: int32,
+      after: text,
+      references: fc.array(text, { maxLength: 2 }),
+      all: fc.boolean(),
+    });
+    const methods = Object.values(queueService).filter(({ requestStream }) => !requestStream);
+    const worker = queue.work(1_000);
+    for (const each of fc.sample(request, { seed: 1, numRuns: 40 })) {
+      for (const method of methods) {
+        const { error } = await caller.call(method as typeof queueService.FindJob, each);
+        expect(error?.name, `${method.path}: ${error?.message}`).to.not.equal('UNKNOWN_SERVER_ERROR');
+      }
+    }
+    expect(await worker.stop()).to.deep.equal([]);
+  });
+
+  describe('on a broker of its own', () => {
+    let own: TestBroker;
+    let client: TestCaller;
+    const start = async (settings: Readonly<Record<string, string>>, folder?: string): Promise<GrpcQueue> => {
+      own = await TestBroker.start({ ...SETTINGS, ...settings }, folder);
+      client = new TestCaller(own.port);
+      return new GrpcQueue(client, 'mails');
+    };
+    afterEach(async () => {
+      client.client.close();
+      await own.stop();
+      rmSync(own.folder, { recursive: true, force: true });
+    });
+
+    /** Returns the jobs of the queue after the restart, with their attempts. */
+    async function restart(closing: Promise<void>): Promise<string[]> {
+      client.client.close();
+      await closing;
+      await own.stop(true);
+      const mails = await start({}, own.folder);
+      await mails.add('last');
+      const worker = mails.work(10);
+      await until(() => worker.jobs.map(textOf).includes('last'));
+      worker.call.cancel();
+      return worker.jobs.map((job) => `${textOf(job)} ${job.attempt}`);
+    }
+
+    it('waits for running jobs during a shutdown, and sends no others', async () => {
+      const mails = await start({});
+      await mails.add('running', 'waiting');
+      const worker = mails.work();
+      const job = await worker.next();
+      const closing = own.broker.close(600_000);
+      expect(await mails.tryAdd(['late'])).to.deep.equal(['NETWORK_EXCEPTION']);
+      worker.finish(job);
+      expect(await worker.ended).to.deep.equal(['NETWORK_EXCEPTION']);
+      expect([...worker.lost, ...worker.jobs]).to.deep.equal([]);
+      expect(await restart(closing)).to.deep.equal(['waiting 1', 'last 1']);
+    });
+
+    it('uses no attempt for a job that outlasts a shutdown', async () => {
+      const mails = await start({});
+      await mails.add('long', { data: 'clock', delayMs: 200 });
+      const worker = mails.work(2);
+      const [long, clock] = [await worker.next(), await worker.next()];
+      // The broker has stored the start of the first job by now.
+      worker.finish(clock);
+      await mails.untilCounts('active 1');
+      const closing = own.broker.close(500);
+      expect(await worker.ended).to.deep.equal(['NETWORK_EXCEPTION']);
+      expect(worker.lost.map(({ deliveryId }) => deliveryId)).to.deep.equal([long.deliveryId]);
+      expect(await restart(closing)).to.deep.equal(['long 1', 'last 1']);
+    });
+
+    it('closes idle clients for new streams, and rejects those for which it has no memory', async () => {
+      const mails = await start({ 'record.streams.max.bytes': `${MIB}` });
+      await mails.add('a', 'b', 'c');
+      const [first, second] = [mails.work(), mails.work()];
+      await Promise.all([first.next(), second.next()]);
+      expect(await mails.work().ended).to.deep.equal(['THROTTLING_QUOTA_EXCEEDED']);
+      expect(await mails.tryAdd(['d'])).to.deep.equal(['THROTTLING_QUOTA_EXCEEDED']);
+      first.call.cancel();
+      await second.stop();
+      await until(async () => (await mails.tryAdd(['d']))[0] === 'added');
+    });
+
+    it('renews the lock of a job while the stream lives @extended', async () => {
+      const mails = await start({ 'group.share.record.lock.duration.ms': '4000' });
+      await mails.add('long', { data: 'after the lock', delayMs: 6_000 });
+      const worker = mails.work(2);
+      const jobs = [await worker.next(), await worker.next()];
+      expect(jobs.map(textOf)).to.deep.equal(['long', 'after the lock']);
+      expect(worker.lost).to.deep.equal([]);
+      worker.call.cancel();
+    });
+  });
+});
