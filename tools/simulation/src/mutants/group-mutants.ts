@@ -27,6 +27,7 @@ export const groupMutants: readonly Mutant[] = [
     file: 'coordinators/dist/coordinator/uncommitted-writes.js',
     find: 'this.#appended.push(...this.#gathered);',
     replace: 'this.#appended.push(...this.#gathered.map((write) => ({ ...write, endOffset: 0 })));',
+    withoutInvariants: true,
     expected: AMNESIA,
     // Seed 149 finds it first: a coordinator must fail between two batches.
     seeds: 450,

@@ -1,4 +1,4 @@
-// Mistakes that an invariant of `replica` or `tiering` must stop before a checker sees their effect. `find` refers to the compiled files.
+// Mistakes that an invariant of an engine package must stop before a checker sees their effect. `find` refers to the compiled files.
 
 import type { Mutant } from './mutant.ts';
 
@@ -47,6 +47,34 @@ const mistakes: readonly Omit<Mutant, 'expected'>[] = [
     find: '[...draft.droppedKeys,',
     replace: '[...draft.droppedKeys, ...manifest.extents.slice(-1).map(({ key }) => key),',
     profile: 'tiering',
+  },
+  {
+    name: 'committed writes of a coordinator stay charged',
+    file: 'coordinators/dist/coordinator/uncommitted-writes.js',
+    find: 'this.#uncommittedBytes -= write.sizeBytes;',
+    replace: '',
+    clients: 'copies',
+  },
+  {
+    name: 'a new coordinator writes markers for open transactions',
+    file: 'transaction/dist/transaction-shard.js',
+    find: 'if (isDecided(listed.transaction))',
+    replace: 'if (true)',
+    clients: 'copies',
+  },
+  {
+    name: 'a job ID releases more memory than it took',
+    file: 'delivery/dist/job-ids/job-index.js',
+    find: '-jobIdSizeBytes(id)',
+    replace: '-2 * jobIdSizeBytes(id)',
+    clients: 'queue',
+  },
+  {
+    name: 'a member gets locks without their records',
+    file: 'delivery/dist/share-partition/share-partition-leader.js',
+    find: 'acquiredBatchBytes(batches, acquired)',
+    replace: 'acquiredBatchBytes(batches.slice(1), acquired)',
+    clients: 'queue',
   },
 ];
 

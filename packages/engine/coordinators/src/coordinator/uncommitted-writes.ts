@@ -60,6 +60,8 @@ export class UncommittedWrites<T extends ShardTypes> {
   #uncommittedBytes = 0;
   #logEndOffset: number;
   #endOffset: number;
+  /** The end of the last write whose replies were released. */
+  #committedOffset = 0;
 
   constructor(shard: Shard<T>, options: CoordinatedPartitionOptions) {
     this.#shard = shard;
@@ -159,8 +161,14 @@ export class UncommittedWrites<T extends ShardTypes> {
 
   /** Reverts all records from `endOffset` on. */
   cut(endOffset: number): readonly RevertedWrite<T>[] {
+    invariant(endOffset >= this.#committedOffset, 'a committed write is never reverted');
     const at = this.#appended.findIndex((write) => write.endOffset > endOffset);
     const cut = [...(at < 0 ? [] : this.#appended.splice(at)), ...this.#gathered];
+    const [first] = cut;
+    invariant(
+      first === undefined || first.endOffset - first.records.length === endOffset,
+      'the records of one request are reverted together',
+    );
     for (const { sizeBytes } of cut) this.#uncommittedBytes -= sizeBytes;
     this.#forgetGathered();
     this.#logEndOffset = endOffset;
@@ -175,10 +183,15 @@ export class UncommittedWrites<T extends ShardTypes> {
     for (const write of this.#appended) {
       if (write.endOffset > highWatermark) break;
       count += 1;
+      this.#committedOffset = write.endOffset;
       this.#uncommittedBytes -= write.sizeBytes;
       replies.push(...write.replies);
     }
     if (count > 0) this.#appended.splice(0, count);
+    invariant(
+      this.isOnItsWay || this.#uncommittedBytes === this.#gatheredBytes,
+      'committed writes take no memory',
+    );
     return replies;
   }
 

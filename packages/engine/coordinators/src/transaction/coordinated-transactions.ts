@@ -1,7 +1,7 @@
 // The transactions of one `__transaction_state` partition: what `TransactionShard` cannot do alone, because it needs producer IDs from the
 // controller or other brokers.
 
-import { isFailure, failure, type Failure, type ProducerId } from '@tidemark/core';
+import { isFailure, failure, invariant, type Failure, type ProducerId } from '@tidemark/core';
 import {
   isDecided,
   listPartitions,
@@ -118,6 +118,7 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
 
   /** Writes the outcome of a transaction to all of its partitions, and then marks it as complete. */
   async #complete({ transactionalId, transaction }: ListedTransaction): Promise<void> {
+    invariant(isDecided(transaction), 'markers are written only for a decided transaction');
     const { producerId, producerEpoch, clientVersion, state } = transaction;
     const marker = {
       producerId,

@@ -4,7 +4,7 @@
 // Contract: each part of the log is read once, and its count is kept. A later call reads only the part in which its range begins, and new records.
 
 import { Mutex } from '@tidemark/async';
-import { isFailure, type Failure } from '@tidemark/core';
+import { invariant, isFailure, type Failure } from '@tidemark/core';
 import type { JobSelection } from '../scan/job-selection.ts';
 import { READ_BYTES, scanRecords, type ScanRange, type ScanSource } from '../scan/scan-records.ts';
 
@@ -59,6 +59,7 @@ export class BacklogCounter {
     let [at, count] = [from, 0];
     for (const chunk of this.#chunks) {
       if (at >= to) break;
+      invariant(chunk.from <= at && at < chunk.to, 'the counted parts of a log have no gaps');
       const end = Math.min(chunk.to, to);
       const isWhole = chunk.from === at && chunk.to === end;
       const found = isWhole ? chunk.count : await this.#countPart({ selection, from: at, to: end });

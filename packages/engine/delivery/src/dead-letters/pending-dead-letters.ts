@@ -4,7 +4,7 @@
 // others do not wait for it. While the topic takes none at all, all of them wait.
 
 import { Backoff, type Sleeper } from '@tidemark/async';
-import { failure, type Clock, type ErrorName, type Failure, type TopicName } from '@tidemark/core';
+import { failure, invariant, type Clock, type ErrorName, type Failure, type TopicName } from '@tidemark/core';
 import type { DeadLetter, SharePartition } from '@tidemark/queue';
 import type { FailedWrite } from '@tidemark/replica';
 import { formatDeadLetterOrigin, type DeadLetterOrigin } from './dead-letter-batches.ts';
@@ -120,6 +120,7 @@ export class PendingDeadLetters {
       let unwritten: FailedWrite | undefined;
       let hasRejection = false;
       for (const { lastOffset, outcome } of await writer.write(tried, next, origin, topic)) {
+        invariant(lastOffset >= next, 'dead letters are written in the order of their offsets');
         const concerned = within(tried, next, lastOffset);
         if (outcome.type === 'written') {
           for (const each of concerned)

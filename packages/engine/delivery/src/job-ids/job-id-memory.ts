@@ -1,7 +1,7 @@
 // The memory for the job IDs on one broker. A queue or a user may only grow while a multiple of its usage is still free, so none can take what
 // the others need: one queue gets up to half of the limit, the next one half of the rest, and all queues of one user get four fifths.
 
-import { failure, type Failure } from '@tidemark/core';
+import { failure, invariant, type Failure } from '@tidemark/core';
 
 /** An entry of a Map, a small object and the header of a string. */
 const JOB_BYTES = 180;
@@ -52,6 +52,7 @@ function addTo(accounts: Map<string, JobIdMemoryAccount>, name: string, bytes: n
   const account = accounts.get(name) ?? { name, sizeBytes: 0 };
   if (account.sizeBytes === 0) accounts.set(name, account);
   account.sizeBytes += bytes;
+  invariant(account.sizeBytes >= 0, 'the memory of a job ID is released once');
   if (account.sizeBytes === 0) accounts.delete(name);
   return account;
 }

@@ -5,7 +5,7 @@
 
 import type { Sleeper } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
-import { failure, isFailure, partitionName, type Failure } from '@tidemark/core';
+import { failure, invariant, isFailure, partitionName, type Failure } from '@tidemark/core';
 import {
   allStateBatches,
   includesOffset,
@@ -124,6 +124,7 @@ export class JobIdState {
 
   async #write(startOffset: number, batches: readonly StateBatch[]): Promise<Failure | undefined> {
     const state = this.#state!;
+    invariant(startOffset >= state.startOffset, 'the start offset of the job IDs never moves back');
     const change = { startOffset, completeCount: 0, batches };
     const failed = await this.#states.write(this.#id, state, change, this.#sleeper);
     if (failed !== undefined) return failed;

@@ -585,6 +585,10 @@ export class SharePartitionLeader implements PartitionWatcher {
       this.#deadLetters?.start();
       if (acquired.length > 0) {
         const parts = acquiredBatchBytes(batches, acquired);
+        invariant(
+          parts.length > 0 && acquired.at(-1)!.lastOffset <= batches.at(-1)!.lastOffset,
+          'a member locks only records that were read for it',
+        );
         const sizeBytes = totalByteLength(parts);
         const delivery = { acquired, parts, sizeBytes, lockedAtMs: time.nowMs };
         this.#unconfirmed.set(delivery, member);
