@@ -150,7 +150,11 @@ export const layers = {
     libraries: [],
   },
   net: { kind: 'edge', imports: ['core', 'config'], libraries: [] },
-  'object-store': { kind: 'edge', imports: ['core', 'config'], libraries: ['@rgrove/parse-xml', 'aws4'] },
+  'object-store': {
+    kind: 'edge',
+    imports: ['core', 'config', 'async'],
+    libraries: ['@rgrove/parse-xml', 'aws4'],
+  },
   grpc: {
     kind: 'edge',
     imports: ['core', 'messages', 'net'],

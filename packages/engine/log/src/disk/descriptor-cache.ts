@@ -146,7 +146,8 @@ export class DescriptorCache implements Disk {
 
   #run<T>(path: string, operation: () => Promise<T>): Promise<T> {
     const { urgentDirectory } = this.#options;
-    return this.#operations.run(operation, urgentDirectory !== undefined && path.startsWith(urgentDirectory));
+    const isUrgent = urgentDirectory !== undefined && path.startsWith(urgentDirectory);
+    return this.#operations.run(operation, { isUrgent });
   }
 
   /** Open files at or below the paths cannot be opened again afterwards, so they keep a descriptor until they are closed. */

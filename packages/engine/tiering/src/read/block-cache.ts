@@ -70,7 +70,7 @@ export class BlockCache {
   /** Rejects with ObjectStoreError. */
   load(logId: string, block: LocatedBlock, isPrefetch = false): Promise<LoadedBlock> {
     const download = (): Promise<LoadedBlock> =>
-      this.#downloads.run(() => this.#download(logId, block), !isPrefetch);
+      this.#downloads.run(() => this.#download(logId, block), { isUrgent: !isPrefetch });
     const sizeBytes = Math.max(block.sizeBytes, this.#minBlockBytes);
     return this.#cache.get(cacheKey(logId, block), sizeBytes, download).then((loaded) => {
       for (const { offset, onLoaded } of this.#watchers.get(logId) ?? [])

@@ -2,9 +2,9 @@
 // the folder.
 
 import { open, readdir, rm, stat, type FileHandle } from 'node:fs/promises';
+import { Semaphore } from '@tidemark/async';
 import { totalByteLength, type ObjectPage, type ObjectStore } from '@tidemark/core';
 import { PROGRESS_BYTES, type Call } from '../deadlines.ts';
-import { Semaphore } from '../semaphore.ts';
 import { slicesOf } from '../slices.ts';
 import { isValidKey, MAX_PAGE_ENTRIES, StoreCalls } from '../store-calls.ts';
 import { StoreFailure } from '../store-failure.ts';
@@ -94,19 +94,20 @@ export class FolderStore implements ObjectStore {
     key: string,
     work: (path: string, call: Call) => Promise<T>,
   ): Promise<T> {
+    const attempt = async (call: Call): Promise<T> => {
+      try {
+        await this.#tree.prepare();
+        call.signal.throwIfAborted();
+        return await work(this.#tree.pathOf(key), call);
+      } catch (error) {
+        if (hasCode(error, ['ENOENT'])) await this.#tree.requireRoot();
+        if (!isDenied(error) && !hasCode(error, ['ENOTDIR', 'EEXIST'])) throw error;
+        const remedy = `make ${this.#tree.root} a folder that the broker can read and write`;
+        throw new StoreFailure('rejected', `${(error as Error).message}; ${remedy}`);
+      }
+    };
     return this.#calls.run(operation, key, (call) =>
-      this.#threads.run(call.signal, async () => {
-        try {
-          await this.#tree.prepare();
-          call.signal.throwIfAborted();
-          return await work(this.#tree.pathOf(key), call);
-        } catch (error) {
-          if (hasCode(error, ['ENOENT'])) await this.#tree.requireRoot();
-          if (!isDenied(error) && !hasCode(error, ['ENOTDIR', 'EEXIST'])) throw error;
-          const remedy = `make ${this.#tree.root} a folder that the broker can read and write`;
-          throw new StoreFailure('rejected', `${(error as Error).message}; ${remedy}`);
-        }
-      }),
+      this.#threads.run(() => attempt(call), { signal: call.signal }),
     );
   }
 }

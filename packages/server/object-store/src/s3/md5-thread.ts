@@ -5,8 +5,8 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
+import { Semaphore } from '@tidemark/async';
 import { totalByteLength } from '@tidemark/core';
-import { Semaphore } from '../semaphore.ts';
 import { slicesOf } from '../slices.ts';
 
 export interface Md5Slice {
@@ -25,7 +25,7 @@ export class Md5Thread {
   async digest(parts: readonly Uint8Array[], signal: AbortSignal): Promise<string> {
     if (totalByteLength(parts) <= MAX_INLINE_BYTES)
       return parts.reduce((hash, part) => hash.update(part), createHash('md5')).digest('base64');
-    return this.#turn.run(signal, () => this.#digestInThread(parts, signal));
+    return this.#turn.run(() => this.#digestInThread(parts, signal), { signal });
   }
 
   /** The next digest starts another thread. */
