@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
 import {
   applyRecords,
   MetadataImage,
@@ -17,48 +16,8 @@ import {
   type NodeContext,
 } from '../src/index.ts';
 import { findQuota } from '../src/quotas/quota-lookup.ts';
-import { TokenBucket } from '../src/quotas/token-bucket.ts';
 
 const noMetrics = { rejectedCall: () => undefined, throttled: () => undefined };
-
-describe('token bucket', () => {
-  it('allows at most the rate, the burst and one overdraft over any period', () => {
-    fc.assert(
-      fc.property(
-        fc.integer({ min: 1, max: 1000 }),
-        fc.array(fc.tuple(fc.nat(300), fc.nat(500)), { maxLength: 60 }),
-        (rate, steps) => {
-          const bucket = new TokenBucket(rate, 1, 0);
-          let nowMs = 0;
-          let passed = 0;
-          for (const [pauseMs, amount] of steps) {
-            nowMs += pauseMs;
-            if (bucket.waitMs(nowMs) > 0) continue;
-            expect(passed).to.be.at.most(rate + (rate * nowMs) / 1000 + 1e-6);
-            bucket.use(amount, nowMs);
-            passed += amount;
-          }
-        },
-      ),
-    );
-  });
-
-  it('returns the time until the debt is paid', () => {
-    const bucket = new TokenBucket(100, 1, 0);
-    bucket.use(300, 0);
-    expect(bucket.waitMs(0)).to.equal(2000);
-    expect(bucket.waitMs(1500)).to.equal(500);
-    expect(bucket.waitMs(2000)).to.equal(0);
-    expect(bucket.isFull(2900)).to.equal(false);
-    expect(bucket.isFull(3000)).to.equal(true);
-  });
-
-  it('never returns a time that does not fit into a timer or a response', () => {
-    const bucket = new TokenBucket(1, 1, 0);
-    bucket.use(2 ** 40, 0);
-    expect(bucket.waitMs(0)).to.equal(2 ** 31 - 1);
-  });
-});
 
 describe('client quota lookup', () => {
   const imageOf = (...entities: QuotaEntity[]): MetadataImage =>

@@ -2,7 +2,7 @@
 // schedules retention, cleaning and checkpoints on the Clock port. The request paths are in their own files; this one connects them and
 // sets their limits.
 
-import { ByteBudget, ByteRate, PeriodicTask } from '@tidemark/async';
+import { ByteBudget, PeriodicTask, TokenBucket } from '@tidemark/async';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import {
   failure,
@@ -84,7 +84,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #ticker: ReplicaTicker;
   readonly #leaderships = new LeadershipNotifier();
   readonly #exchange: ReplicaFetchSessions;
-  readonly #quotas = { leader: new ByteRate(), follower: new ByteRate() };
+  readonly #quotas = { leader: new TokenBucket(), follower: new TokenBucket() };
   readonly #purgatory: FetchPurgatory;
   readonly #offline: OfflineReplicas;
   readonly #joins = new TransactionVerifications();

@@ -1,6 +1,6 @@
 // Interleavings of a broker's partitions with metadata changes, disk operations and each other. Each one reproduces a fixed bug.
 
-import { ByteRate } from '@tidemark/async';
+import { TokenBucket } from '@tidemark/async';
 import { expect } from 'chai';
 import type { MetadataRecord } from '@tidemark/controller';
 import {
@@ -239,7 +239,7 @@ describe('a follower that subscribes again during a read', () => {
       send: () => true,
       onError: () => undefined,
       find: () => replica,
-      quota: new ByteRate(),
+      quota: new TokenBucket(),
     });
     const send = (slot: number): void => {
       const position = {

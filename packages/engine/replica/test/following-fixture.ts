@@ -1,6 +1,6 @@
 // A follower of one partition on a simulated disk, and a leader's log that responds to its requests.
 
-import { ByteRate } from '@tidemark/async';
+import { TokenBucket } from '@tidemark/async';
 import { expect } from 'chai';
 import {
   topicIdFromBytes,
@@ -26,7 +26,7 @@ export class FollowingFixture {
   readonly clock = new SimClock();
   readonly disk = new SimDisk();
   readonly errors: string[] = [];
-  readonly quota = new ByteRate();
+  readonly quota = new TokenBucket();
   readonly #folders: LogManager[] = [];
   readonly requested: SubscriptionRequest[] = [];
   readonly #end = {

@@ -1,7 +1,7 @@
 // New batches are held back briefly while the follower has unacknowledged ones. They are sent after the hold time even without an
 // acknowledgement. A timer is set only while batches are waiting.
 
-import { ByteRate } from '@tidemark/async';
+import { TokenBucket } from '@tidemark/async';
 import { expect } from 'chai';
 import {
   topicIdFromBytes,
@@ -27,7 +27,7 @@ function fixture() {
   let endOffset = 0;
   const timers = new Set<{ readonly atMs: number; readonly callback: () => void }>();
   const sentBatches: number[] = [];
-  const quota = new ByteRate();
+  const quota = new TokenBucket();
   const offsets = () => ({
     logEndOffset: endOffset as Offset,
     highWatermark: 0 as Offset,

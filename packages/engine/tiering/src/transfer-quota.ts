@@ -1,13 +1,13 @@
 // The bandwidth of a broker to or from the store (KIP-956). Transfers start in the order of their requests.
 
-import { ByteRate, Semaphore, type Sleeper } from '@tidemark/async';
+import { Semaphore, type Sleeper, TokenBucket } from '@tidemark/async';
 
 /** A waiting transfer notices a new rate within this time, in ms. */
 const RECHECK_MS = 1_000;
 
 export class TransferQuota {
   readonly #sleeper: Sleeper;
-  readonly #rate = new ByteRate();
+  readonly #rate = new TokenBucket();
   readonly #turns = new Semaphore(1);
 
   constructor(sleeper: Sleeper) {

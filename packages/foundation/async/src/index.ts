@@ -1,6 +1,5 @@
 export * from './backoff.ts';
 export * from './byte-budget.ts';
-export * from './byte-rate.ts';
 export * from './cancellation.ts';
 export * from './deferred.ts';
 export * from './mutex.ts';
@@ -8,3 +7,4 @@ export * from './periodic-task.ts';
 export * from './retry.ts';
 export * from './semaphore.ts';
 export * from './sleeper.ts';
+export * from './token-bucket.ts';

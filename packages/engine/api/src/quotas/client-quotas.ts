@@ -2,6 +2,7 @@
 // quota receives `throttle_ms`. The broker also enforces the delay: it stops reading the client's streams and delays its fetches and unary
 // calls.
 
+import { TokenBucket } from '@tidemark/async';
 import type { BrokerConfig } from '@tidemark/config';
 import { IP_QUOTA, type AccessImage, type QuotaName } from '@tidemark/controller';
 import { type Clock, TidemarkError } from '@tidemark/core';
@@ -15,15 +16,14 @@ import {
   findNamespaceQuota,
   NAMESPACE_ENTITY,
 } from './quota-lookup.ts';
-import { TokenBucket } from './token-bucket.ts';
 
-/** Burst after an idle period, in seconds of the rate. For mutations and connections it equals Kafka's default of 11 quota windows of 1 s. */
-const BURST_SECONDS: Readonly<Record<QuotaName, number>> = {
-  producer_byte_rate: 1,
-  consumer_byte_rate: 1,
-  request_percentage: 1,
-  controller_mutation_rate: 11,
-  connection_creation_rate: 11,
+/** Burst after an idle period, in ms of the rate. For mutations and connections it equals Kafka's default of 11 quota windows of 1 s. */
+const BURST_MS: Readonly<Record<QuotaName, number>> = {
+  producer_byte_rate: 1_000,
+  consumer_byte_rate: 1_000,
+  request_percentage: 1_000,
+  controller_mutation_rate: 11_000,
+  connection_creation_rate: 11_000,
 };
 /**
  * Above this number of buckets, full ones are removed, at most once every `SWEEP_MS`. Clients choose their client ids, so the number is
@@ -133,8 +133,8 @@ export class ClientQuotas {
         if (mine === undefined && shared === undefined) return 0;
         const nowMs = this.#clock.monotonicMs();
         // Converts ms into percent of one CPU: 1 % is 10 ms per second.
-        mine?.use(name === 'request_percentage' ? amount / 10 : amount, nowMs);
-        shared?.use(amount, nowMs);
+        mine?.charge(name === 'request_percentage' ? amount / 10 : amount, nowMs);
+        shared?.charge(amount, nowMs);
         return Math.max(mine?.waitMs(nowMs) ?? 0, shared?.waitMs(nowMs) ?? 0);
       },
       ready: async (name, isClosed = never) => {
@@ -157,7 +157,7 @@ export class ClientQuotas {
     const nowMs = this.#clock.monotonicMs();
     const waitMs = bucket.waitMs(nowMs);
     if (waitMs > 0) this.#metrics.throttled(IP_QUOTA);
-    else bucket.use(1, nowMs);
+    else bucket.charge(1, nowMs);
     return waitMs;
   }
 
@@ -221,7 +221,7 @@ export class ClientQuotas {
     const known = this.#buckets.get(key);
     if (known?.quota.limit === quota.limit) return known.bucket;
     if (this.#buckets.size >= MANY_BUCKETS && nowMs - this.#sweptAtMs >= SWEEP_MS) this.#forgetFull(nowMs);
-    const bucket = new TokenBucket(quota.limit, BURST_SECONDS[name], nowMs);
+    const bucket = TokenBucket.full(quota.limit, BURST_MS[name], nowMs);
     this.#buckets.set(key, { bucket, name, quota });
     return bucket;
   }

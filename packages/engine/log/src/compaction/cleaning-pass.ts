@@ -12,6 +12,7 @@
 // - Segments are replaced from oldest to newest, so that deleted values are removed before their tombstones.
 // - A batch with an invalid CRC is never rewritten.
 
+import { sleep, TokenBucket } from '@tidemark/async';
 import { NO_LIMIT } from '@tidemark/config';
 import { TidemarkError, type DiskFile } from '@tidemark/core';
 import {
@@ -31,9 +32,11 @@ import { BatchCleaner, type CleanedBatch } from './batch-cleaner.ts';
 import type { CleanableRange } from './cleanable-range.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
-import { IoThrottle } from './io-throttle.ts';
 import { OffsetMap } from './offset-map.ts';
 import { groupSegments, type GroupedSegment } from './segment-groups.ts';
+
+/** A throttled cleaning notices within this time that it is no longer wanted, in ms. */
+const THROTTLE_CHECK_MS = 250;
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
@@ -64,7 +67,7 @@ export class CleaningPass {
   readonly #state: LogState;
   readonly #part: CleanableRange;
   readonly #nowMs: number;
-  readonly #throttle: IoThrottle;
+  readonly #ioQuota = new TokenBucket();
   readonly #keys: OffsetMap;
   readonly #batches: BatchCleaner;
   readonly #transactions = new CleanedTransactions();
@@ -81,7 +84,7 @@ export class CleaningPass {
     this.#state = host.state;
     this.#part = part;
     this.#nowMs = nowMs;
-    this.#throttle = new IoThrottle(context.clock, context.cleaner.ioBytesPerSecond);
+    this.#ioQuota.setRate(context.cleaner.ioBytesPerSecond, context.clock.monotonicMs());
     this.#keys = new OffsetMap(context.cleaner.dedupeBufferBytes);
     this.#batches = new BatchCleaner(context);
     this.#mappedEnd = part.endOffset;
@@ -204,7 +207,18 @@ export class CleaningPass {
   async #write(cleaned: CleanedSegment, batch: Uint8Array): Promise<void> {
     const before = cleaned.segment.sizeBytes;
     await cleaned.flush(batch);
-    await this.#throttle.charge(Math.min(before, 1024 * 1024), () => this.#host.isWanted());
+    await this.#throttle(Math.min(before, 1024 * 1024));
+  }
+
+  /** Waits until the bytes that were read or written are within `log.cleaner.io.max.bytes.per.second`. */
+  async #throttle(bytes: number): Promise<void> {
+    const { clock } = this.#context;
+    this.#ioQuota.charge(bytes, clock.monotonicMs());
+    for (;;) {
+      const waitMs = this.#ioQuota.waitMs(clock.monotonicMs());
+      if (waitMs === 0 || !this.#host.isWanted()) return;
+      await sleep(clock, Math.min(waitMs, THROTTLE_CHECK_MS));
+    }
   }
 
   /** Returns the batch unchanged, a smaller batch, or undefined if it can be removed. `into` is the new segment. */
@@ -324,7 +338,7 @@ export class CleaningPass {
       }
       if (step === 'fill') {
         await scanner.fill();
-        await this.#throttle.charge(scanner.filledBytes, () => this.#host.isWanted());
+        await this.#throttle(scanner.filledBytes);
       } else {
         const writing = visit(scanner.bytes.subarray(scanner.at, scanner.at + scanner.sizeBytes));
         if (writing !== undefined) await writing;

@@ -2,7 +2,7 @@
 // Contract: all events of one event loop turn share a message. Requests that arrive before this broker knows that it leads are kept until
 // then.
 
-import type { ByteRate } from '@tidemark/async';
+import type { TokenBucket } from '@tidemark/async';
 import {
   type BrokerId,
   BufferLease,
@@ -72,7 +72,7 @@ export interface SessionEndpointOptions {
 export interface LeaderFetchSessionOptions extends SessionEndpointOptions {
   readonly find: LeaderLookup;
   /** Quota for throttled followers. */
-  readonly quota: ByteRate;
+  readonly quota: TokenBucket;
 }
 
 /**

@@ -1,7 +1,7 @@
 // Shared dependencies of all replicas of one broker: identity, clock, replication settings, and connections to other brokers and the
 // controller. Created by the replica manager.
 
-import type { ByteRate } from '@tidemark/async';
+import type { TokenBucket } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import type { BrokerEpoch, BrokerId, Clock } from '@tidemark/core';
 import type { BrokerLookup } from '@tidemark/replication';
@@ -16,9 +16,9 @@ import type { ReplicationSettings } from './replication-settings.ts';
 /** Quotas shared by all throttled replicas of this broker (KIP-73). */
 export interface ReplicationQuotas {
   /** For data sent as the leader. */
-  readonly leader: ByteRate;
+  readonly leader: TokenBucket;
   /** For data received as a follower. */
-  readonly follower: ByteRate;
+  readonly follower: TokenBucket;
 }
 
 export interface ReplicaContext {

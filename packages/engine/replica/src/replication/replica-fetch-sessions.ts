@@ -1,7 +1,7 @@
 // All fetch sessions of one broker, as a follower and as a leader, over one channel between the nodes. Contract: one session per pair of
 // brokers and direction, regardless of the number of shared partitions.
 
-import type { ByteRate } from '@tidemark/async';
+import type { TokenBucket } from '@tidemark/async';
 import {
   type BrokerEpoch,
   type BrokerId,
@@ -30,7 +30,7 @@ export interface ReplicaFetchSessionsOptions {
   readonly settings: ReplicationSettings;
   readonly find: LeaderLookup;
   /** Quota for throttled followers. */
-  readonly quota: ByteRate;
+  readonly quota: TokenBucket;
   readonly onError: (cause: unknown, doing: string) => void;
 }
 
