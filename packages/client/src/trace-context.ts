@@ -33,7 +33,7 @@ export function traceParentIn(headers: readonly RecordHeader[]): string {
   return '';
 }
 
-/** Without `tracestate`, which stays in its header. */
+/** Returns the trace context in the headers, without `tracestate`, which stays in its header. */
 export function traceContextIn(headers: readonly RecordHeader[]): SpanContext | undefined {
   const parent = parseTraceParent(traceParentIn(headers));
   if (parent === undefined) return undefined;

@@ -27,9 +27,9 @@ export interface MachineInfo {
 
 export interface HostBroker {
   readonly nodeId: number;
-  /** It is a further broker and has no directory yet. */
+  /** True if the broker is not the first of this host and has no directory yet. */
   readonly isNew: boolean;
-  /** They override the configuration. */
+  /** Settings of this broker that override the configuration. */
   readonly settings: Readonly<Record<string, string>>;
 }
 

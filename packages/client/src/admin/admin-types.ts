@@ -184,9 +184,9 @@ export interface ReplicaInfo extends TopicPartition {
   readonly logStartOffset: number;
   readonly highWatermark: number;
   readonly logEndOffset: number;
-  /** In records; 0 for the leader. */
+  /** How many records the replica is behind the leader; 0 for the leader. */
   readonly lag: number;
-  /** On the disk of the broker. */
+  /** The size of the replica on its broker's disk. */
   readonly sizeBytes: number;
   readonly segmentCount: number;
   /** All records below this offset are on disk. */

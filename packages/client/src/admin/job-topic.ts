@@ -4,7 +4,7 @@ import { JOB_TOPIC_HEADER, type RecordHeader } from '@tidemark/record';
 
 export interface JobQueue {
   readonly groupId: string;
-  /** Of the client. Headers have full names. */
+  /** The client's namespace. Headers have full names. */
   readonly namespace: string | undefined;
 }
 

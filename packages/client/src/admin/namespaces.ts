@@ -15,7 +15,7 @@ import type { AnyBroker } from './any-broker.ts';
 
 /** Whole numbers from 1. An absent limit does not apply. */
 export interface NamespaceLimits<Value = number> {
-  /** Of all topics together. */
+  /** Limits the partitions of all topics together. */
   readonly maxPartitions?: Value | undefined;
   /** Counts one replica of each partition, and scheduled records. Above it, writes fail with POLICY_VIOLATION. */
   readonly maxStorageBytes?: Value | undefined;
@@ -27,7 +27,7 @@ export interface NamespaceLimits<Value = number> {
   readonly producerByteRate?: Value | undefined;
   /** Bytes per second that all users together may read from each broker. */
   readonly consumerByteRate?: Value | undefined;
-  /** Of all users together, on each broker. */
+  /** Limits the connections of all users together, on each broker. */
   readonly maxConnections?: Value | undefined;
 }
 
@@ -51,7 +51,7 @@ export interface NewNamespace extends NamespaceSettings {
 
 export interface NamespaceChanges extends NamespaceSettings {
   readonly addUsers?: readonly string[] | undefined;
-  /** They lose their passwords and are locked. */
+  /** Users to remove from the namespace. They lose their passwords and are locked. */
   readonly removeUsers?: readonly string[] | undefined;
 }
 
@@ -61,7 +61,7 @@ export interface NamespaceDescription {
   readonly limits: NamespaceLimits;
   readonly topicDefaults: Readonly<Record<string, string>>;
   readonly groupDefaults: Readonly<Record<string, string>>;
-  /** Its deletion has begun but is not complete. */
+  /** True if the deletion of the namespace has begun but is not complete. */
   readonly deleting: boolean;
   readonly topicCount: number;
   readonly partitionCount: number;

@@ -10,9 +10,9 @@ import { createPropertyCheck, requireKnownProperties } from '../settings/option-
 
 /** At most `max` attempts start within any period of `per`, over all workers and partitions. */
 export interface RateLimit {
-  /** From 1. */
+  /** The number of attempts that may start in each period. At least 1. */
   readonly max: number;
-  /** From 1 ms to 7 days. */
+  /** The length of the period, from 1 ms to 7 days. */
   readonly per: Duration;
 }
 
@@ -29,7 +29,7 @@ export interface MaxBacklog {
   readonly overflow?: 'reject' | 'dead-letter' | undefined;
 }
 
-/** They apply to all jobs and workers of the queue. An option that is left out keeps its value. */
+/** Options that apply to all jobs and workers of the queue. An option that is left out keeps its value. */
 export interface StoredQueueOptions extends RetryOptions {
   /** Limits how many attempts start, over all workers. Null removes the limit. */
   readonly rateLimit?: RateLimit | null | undefined;
@@ -76,7 +76,7 @@ const storedOptions = {
   deduplicationWindow: true,
 } as const satisfies Record<keyof StoredQueueOptions, true>;
 
-/** For `createPropertyCheck`. */
+/** The names of the options for a new queue, in the form that `createPropertyCheck` takes. */
 export const newQueueOptionNames = { ...storedOptions, partitions: true, replicationFactor: true } as const;
 export const queueChangeNames = { ...storedOptions, paused: true } as const;
 

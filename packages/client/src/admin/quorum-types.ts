@@ -50,7 +50,7 @@ export interface QuorumReplicaInfo {
   readonly port: number;
   /** The replica's log matches the leader's up to this offset, exclusive; -1 if unknown. */
   readonly matchOffset: number;
-  /** In offsets; -1 if unknown. */
+  /** How many offsets the replica is behind the leader; -1 if unknown. */
   readonly lag: number;
   /** Time since the leader last heard from the replica; -1 if unknown. */
   readonly lastContactMs: number;

@@ -14,7 +14,7 @@ export interface StoredTopics {
 
 /** How a topic is restored. */
 export interface RestoreOptions {
-  /** From `listStored`. */
+  /** The cluster that stored the topic, as `listStored` returns it. */
   readonly sourceCluster: string;
   /** The name in this cluster. Default: the same as in the bucket. */
   readonly as?: string | undefined;
@@ -42,13 +42,13 @@ export interface RestoreOptions {
 
 /** How far a restored partition reaches. */
 export interface RestoredPartition {
-  /** Its index. */
+  /** The index of the partition. */
   readonly partition: number;
   /** The first offset. */
   readonly startOffset: number;
   /** The offset of the next new record. */
   readonly endOffset: number;
-  /** Of its records in the store. */
+  /** The size of the partition's records in the object store. */
   readonly sizeBytes: number;
   /** The latest timestamp of a record, or -1. */
   readonly maxTimestampMs: number;
@@ -56,7 +56,7 @@ export interface RestoredPartition {
   readonly writtenMs: number;
   /** Committed but not uploaded at that time. Later records are missing, too. */
   readonly notUploadedOffsets: number;
-  /** In missing or damaged objects. */
+  /** The number of offsets in missing or damaged objects. */
   readonly unreadableOffsets: number;
   /** Already older than `retention.ms`. */
   readonly expiredOffsets: number;
@@ -68,11 +68,11 @@ export interface RestoredPartition {
 export interface RestoredTopic {
   /** Nothing was changed for `already-restored`, `exists` (another topic has the name) and `incomplete` (see `allowIncomplete`). */
   readonly result: 'already-restored' | 'detached' | 'exists' | 'incomplete' | 'restored' | 'taken-over';
-  /** Of the source in the bucket. */
+  /** The prefix of the source topic in the bucket. */
   readonly prefix: string;
   /** Whether the topic has taken over the objects of the source. */
   readonly ownsObjects: boolean;
-  /** For the operator, each with its next step. */
+  /** Messages for the operator, each with its next step. */
   readonly warnings: readonly string[];
   /** Stored topics that share transactions with this one, and are not restored yet. Without them, these transactions are incomplete. */
   readonly awaitedTopics: readonly string[];
@@ -86,15 +86,15 @@ export interface DoubtfulFolder {
   readonly id: string;
   /** `CLUSTER/TOPIC/GENERATION/` */
   readonly prefix: string;
-  /** Its index. */
+  /** The index of the partition. */
   readonly partition: number;
   /** `conflict`: the bucket shows another history of the partition. `no-topic`: no topic of this cluster uses the prefix. */
   readonly reason: 'conflict' | 'no-topic';
-  /** Including markers. */
+  /** The number of doubtful objects, including markers. */
   readonly objectCount: number;
-  /** Of these objects. */
+  /** The total size of the doubtful objects. */
   readonly sizeBytes: number;
-  /** Their records, each range without its `endOffset`. The last of eight ranges can include gaps. */
+  /** The offsets of the records in the doubtful objects, each range without its `endOffset`. The last of eight ranges can include gaps. */
   readonly offsets: readonly { readonly baseOffset: number; readonly endOffset: number }[];
   /** Why they cannot be deleted. Empty if they can. */
   readonly keepReason: string;

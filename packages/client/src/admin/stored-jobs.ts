@@ -23,7 +23,7 @@ export const WIRE_JOB_STATES = {
 /** What brokers put before the worker's text in the message of a dead letter. */
 const CAUSE = /^(?:A consumer has rejected the record|The record was delivered \d+ times without success): /;
 
-/** Its worker has only a member ID. */
+/** Converts a listed job, whose worker is known only by its member ID. */
 export function toUnfinishedJob(partition: Partition, job: ListedJobOutput, nowMs: number): StoredJob {
   const { deliveryCount, memberId, remainingMs, lastError } = job;
   const states = Object.keys(WIRE_JOB_STATES) as (keyof typeof WIRE_JOB_STATES)[];

@@ -48,7 +48,7 @@ export interface TransactionInfo extends TransactionListing {
   readonly producerEpoch: number;
   /** `transaction.timeout.ms` of the producer. */
   readonly timeoutMs: number;
-  /** Also of a completed transaction. -1 if there was none yet. */
+  /** When the latest transaction began, even if it has completed. -1 if there was none yet. */
   readonly startTimestampMs: number;
   /** Partitions of the open transaction. */
   readonly partitions: readonly TopicPartition[];

@@ -84,7 +84,7 @@ export class SharedClients {
     });
   }
 
-  /** For a call that writes, and begins now. */
+  /** Returns the deadline of a write that begins now. */
   sendDeadline(): SendDeadline {
     return new SendDeadline(this.clock, this.#sendTimeoutMs);
   }

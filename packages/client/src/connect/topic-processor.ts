@@ -56,7 +56,7 @@ const newRound = (): Round => ({ records: [], writes: [], notes: [], sizeBytes: 
 const MAX_ROUND_RECORDS = 500;
 /** Limits the delay of results and rebalances. */
 const MAX_ROUND_MS = 1_000;
-/** Also the interval at which the position is committed while no record matches the group's bindings. */
+/** How long a poll waits for records. This is also the interval at which the position is committed while no record matches the group's bindings. */
 const POLL_MS = 1_000;
 /** The time for the commits of a round, after which the worker loses its partitions. */
 const MAX_COMMIT_MS = 300_000;

@@ -51,7 +51,7 @@ export class ConsumerPartition {
   inProcess = false;
   /** Since when its handler has kept the next batch waiting although `run` could begin one, in monotonic time. */
   blockedSinceMs: number | undefined;
-  /** Its handler is slow. It is not fetched until its batches are used up. */
+  /** The handler of this partition is slow, so the partition is not fetched until its batches are used up. */
   isDraining = false;
   /** A batch is being delivered record by record and is not finished. */
   inReading = false;

@@ -94,7 +94,7 @@ interface PendingRequest {
   readonly reject: (error: unknown) => void;
 }
 
-/** They say nothing about the member. */
+/** Errors of a transactional commit that concern the producer. They say nothing about the group member. */
 const PRODUCER_ERRORS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'INVALID_PRODUCER_EPOCH',
   'INVALID_PRODUCER_ID_MAPPING',

@@ -67,7 +67,7 @@ export class TransactionalOffsets {
     };
   }
 
-  /** These partitions are being revoked. */
+  /** Remembers the positions that no transaction has committed in partitions that are being revoked. */
   abandon(partitions: readonly ConsumerPartition[]): void {
     if (this.#options.autoCommit) return;
     const given = new Set(partitions.map(({ name }) => name));

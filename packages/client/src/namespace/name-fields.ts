@@ -84,6 +84,6 @@ const renamers: Readonly<Record<string, FieldRenamer>> = {
   assignment,
 };
 
-/** For fields that are not messages. */
+/** Returns the renamer of a field that is not a message. */
 export const fieldRenamer = (message: string, field: string): FieldRenamer | undefined =>
   renamers[`${message}.${field}`] ?? renamers[field];

@@ -1,5 +1,5 @@
 // The producer id of an idempotent producer, which any broker can assign. Requested on first use, and again after an error, a rejection
-// or the last available epoch. Errors that may pass are retried with backoff. Any other error ends the attempts until the next use.
+// or the last available epoch. Transient errors are retried with backoff. Any other error ends the attempts until the next use.
 import { backoffMs, type BackoffRange } from '@tidemark/async';
 import { TidemarkError, type Clock, type ErrorName, type Timer } from '@tidemark/core';
 import { errorFromDetail, logService } from '@tidemark/grpc';

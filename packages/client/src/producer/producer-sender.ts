@@ -58,7 +58,7 @@ const MAX_IDLE_FRAME_BYTES = 4 * 1024 * 1024;
  * frozen or disconnected one would hold them until request.timeout.ms.
  */
 const DEPOSED_RESPONSE_MS = 500;
-/** The same limit for a broker that was already slow when the new leader became known. */
+/** Replaces `DEPOSED_RESPONSE_MS` for a broker that was already slow when the new leader became known. */
 const SLOW_DEPOSED_RESPONSE_MS = 100;
 
 /** Upper estimate of the request bytes per partition in addition to batches and topic name. */

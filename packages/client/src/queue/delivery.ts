@@ -19,7 +19,7 @@ export interface ShareDeliveryOptions<K, V> {
   readonly deserializers: RecordDeserializers<K, V>;
   /** The log has no records with these offsets. */
   readonly onGap: (records: LockedRecords) => void;
-  /** These records cannot be read. */
+  /** Called with records that cannot be read. */
   readonly onCorrupt: (records: LockedRecords, error: TidemarkError) => void;
 }
 

@@ -107,7 +107,7 @@ export class ShareMembership {
     return this.#closing.signal.aborted;
   }
 
-  /** Returns when to send the next heartbeat. Retries errors that pass. */
+  /** Returns when to send the next heartbeat. Retries transient errors. */
   async #heartbeat(signal: AbortSignal): Promise<number> {
     const { calls, settings, topics, onBoundTopics } = this.#options;
     const names = [...new Set([...topics, ...this.#bound.topics.map(({ topic }) => topic)])];

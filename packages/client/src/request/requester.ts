@@ -211,7 +211,7 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
       }
     } catch (thrown) {
       if (this.#closing !== undefined) return;
-      // The consumer retries errors that pass. It reports the others only once, so the next request starts anew.
+      // The consumer retries transient errors. It reports the others only once, so the next request starts anew.
       this.#consumer.assign([]);
       this.#partition = undefined;
       const cause = TidemarkError.wrap(thrown);

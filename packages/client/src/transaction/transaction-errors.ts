@@ -54,7 +54,7 @@ export function transactionAbortedError(cause: TidemarkError | undefined): Tidem
  */
 export class TransactionOutcomeUnknown extends TidemarkError {}
 
-/** The same request can be repeated to find out the outcome. */
+/** The error for a commit or abort without a confirmed outcome. The same request can be repeated to find out the outcome. */
 export function outcomeUnconfirmedError(
   commit: boolean,
   maxBlockMs: number,

@@ -22,7 +22,7 @@ import type { ProducePath, ReplicaManager, ReplicaObserver } from '@tidemark/rep
 export interface NodePorts {
   readonly clock: Clock;
   readonly prng: Prng;
-  /** Its root is the log directory. */
+  /** The root of this disk is the log directory. */
   readonly disk: Disk;
   /** The path of the log directory, for error messages. */
   readonly directory: string;

@@ -17,7 +17,7 @@ function rejection(topic: string, mode: AccessMode): Failure {
   return failure(mode === 'read-only' ? 'POLICY_VIOLATION' : 'TOPIC_AUTHORIZATION_FAILED', message);
 }
 
-/** Also for a topic without a replica on this broker. */
+/** Returns an error if the topic's access mode forbids the operation. The topic needs no replica on this broker. */
 export function checkAccessMode(topic: TopicImage | undefined, operation: Operation): Failure | undefined {
   const forbidding = operation === 'read' ? 'write-only' : 'read-only';
   return topic?.configs.get(ACCESS_MODE_CONFIG)?.toLowerCase() === forbidding

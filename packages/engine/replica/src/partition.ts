@@ -146,7 +146,7 @@ export class Partition implements WatchablePartition {
     return this.#readableBytes;
   }
 
-  /** The same for readers of committed data. Counts some bytes twice while transactions overlap. */
+  /** Like `readableBytes`, for readers of committed data. Counts some bytes twice while transactions overlap. */
   get stableBytes(): number {
     return this.#stable.total;
   }

@@ -402,7 +402,7 @@ export class ReplicaManager implements TransactionPartitions {
     return descriptions;
   }
 
-  /** Of all open replicas. */
+  /** The total size of all open replicas. */
   get sizeBytes(): number {
     let sum = 0;
     for (const { localLog } of this.#hosted.all()) sum += localLog.sizeBytes;

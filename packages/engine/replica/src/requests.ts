@@ -108,7 +108,7 @@ export interface FetchPartition {
 export interface ReaderLocation {
   /** `client.rack`; not empty. */
   readonly rack: string;
-  /** The same in all fetches of a consumer. It need not be unique. */
+  /** Identifies the consumer, and is the same in all fetches of a consumer. It need not be unique. */
   readonly client: string;
 }
 

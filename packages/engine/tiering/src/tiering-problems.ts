@@ -55,7 +55,7 @@ export function serveTieringProblems(context: CallContext, problems: () => Itera
   brokerCalls(context, { ...CALL, handle: () => Promise.resolve(summarize(context.self, [...problems()])) });
 }
 
-/** Also for nodes without the broker role. Leaves out brokers that do not respond. */
+/** Collects the tiering problems of all brokers. Also works on nodes without the broker role. Leaves out brokers that do not respond. */
 export async function collectTieringProblems(
   { self, requests, image }: Omit<CallContext, 'clock'>,
   own: Iterable<TieringProblem>,

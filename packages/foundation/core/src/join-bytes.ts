@@ -12,7 +12,7 @@ export function joinBytes(parts: readonly Uint8Array[], sizeBytes: number): Uint
   return bytes;
 }
 
-/** In bytes. */
+/** Returns the sum of the lengths of the parts, in bytes. */
 export function totalByteLength(parts: readonly Uint8Array[]): number {
   let sizeBytes = 0;
   for (const { length } of parts) sizeBytes += length;

@@ -15,7 +15,7 @@ export const DELIVER_AT_HEADER = 'tidemark.deliver.at';
 export const DELAY_HEADER = 'tidemark.delay.ms';
 export const DELAY_LEVEL_HEADER = 'tidemark.delay.level';
 
-/** Only these headers begin with it. */
+/** Only the headers for scheduling begin with this prefix. */
 export const SCHEDULE_HEADER_PREFIX: Uint8Array = encodeUtf8('tidemark.de');
 
 const SECOND_MS = 1_000;

@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { errorSchema, isExpectedError, toApiError, type ExpectedError } from './errors.ts';
 
-/** Of a topic, group, user or other resource. */
+/** The name of a topic, group, user or other resource. */
 export const nameInput = z.string().min(1).max(32_767);
 export const offsetInput = z
   .string()

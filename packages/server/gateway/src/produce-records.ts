@@ -51,7 +51,7 @@ class ProducingClient implements StreamHandler {
   /** Requests without a response, in order. */
   readonly #requests: Request[] = [];
   #producer: Producer | undefined;
-  /** That of the first request. */
+  /** The `acks` of the stream's first request. */
   #acks: Acks | undefined;
   #release: () => void = () => undefined;
   #waitingBytes = 0;

@@ -325,7 +325,7 @@ export class RecordStates {
     return this.#runs;
   }
 
-  /** The same from this offset on. The time depends on the number of blocks with unfinished records. */
+  /** Like `countRuns`, from the offset `first` on. The time depends on the number of blocks with unfinished records. */
   countRunsFrom(first: number): number {
     if (first <= this.#start) return this.countRuns();
     if (first >= this.#end) return 0;
@@ -334,7 +334,7 @@ export class RecordStates {
     return sum;
   }
 
-  /** The same for the block with this number. 0 if its records have never changed. */
+  /** The number of runs in the block with this number. 0 if its records have never changed. */
   countRunsIn(index: number): number {
     const block = this.#block(index * OFFSETS_PER_BLOCK);
     return isUntouched(block) ? 0 : (block.runs ??= runsIn(block));

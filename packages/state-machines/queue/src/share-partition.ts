@@ -42,7 +42,7 @@ export interface SharePartitionStatus {
   readonly available: number;
   readonly locked: number;
   readonly waiting: number;
-  /** They wait for an earlier record with the same key. */
+  /** Records that wait for an earlier record with the same key. */
   readonly blocked: number;
   readonly dead: number;
 }
@@ -468,7 +468,7 @@ export class SharePartition {
     return describeRecord(this.#states, this.#locks, offset);
   }
 
-  /** Those of the records that are finished, in ascending order and without duplicates. */
+  /** Returns the given offsets whose records are finished, in ascending order and without duplicates. */
   finishedOf(offsets: readonly number[]): readonly number[] {
     const { start, end } = this.#states;
     return [...new Set(offsets)]

@@ -6,7 +6,7 @@ import type { RaftLogState } from './raft-log.ts';
 import type { HardState } from './ready.ts';
 import type { ReplicaKey, VoterSet } from './replica.ts';
 
-/** In milliseconds. */
+/** The timeouts and intervals of Raft, in milliseconds. */
 export interface RaftTiming {
   /** A voter without a leader starts an election after this time plus a random part of up to the same length. */
   readonly electionTimeoutMs: number;
@@ -18,7 +18,7 @@ export interface RaftTiming {
   readonly lingerMs: number;
 }
 
-/** In bytes unless the name has another unit. */
+/** The limits of Raft, in bytes unless the name has another unit. */
 export interface RaftLimits {
   /** Entries in one message. A larger entry is sent alone. */
   readonly maxMessageBytes: number;

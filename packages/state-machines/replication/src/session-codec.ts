@@ -43,7 +43,7 @@ import type {
 const VERSION = 2;
 const MAX_INT32 = 2 ** 31 - 1;
 const SMALL_MESSAGE_BYTES = 128;
-/** Without its batches. */
+/** The usual size of a partition's response without its batches. */
 const SMALL_RESPONSE_BYTES = 40;
 /** Batches up to this size are copied into the message, which is cheaper than writing them separately. */
 const MAX_COPIED_BYTES = 4 * 1024;

@@ -14,7 +14,7 @@ export interface Destination extends TopicIdPartition {
 
 /** Where the record is in the log of its topic. Positions increase in the order of the log, also after an unclean election. */
 export interface SourcePosition {
-  /** That of the batch. -1: none. */
+  /** The leader epoch of the record's batch. -1: none. */
   readonly leaderEpoch: LeaderEpoch;
   readonly offset: Offset;
 }

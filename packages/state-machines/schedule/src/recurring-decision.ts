@@ -13,9 +13,9 @@ interface Decision<T extends 'repeat' | 'cancelRecurring'> {
   readonly response: ScheduleResponseOf<T>;
 }
 
-/** Per destination. */
+/** Limits the recurring records of each destination. */
 const MAX_RECURRING = 1_000;
-/** As for topics. */
+/** Names have the same length limit as those of topics. */
 const MAX_NAME_LENGTH = 249;
 
 /** Applications declare their recurring records at every start. That must neither drop a time nor repeat one. */

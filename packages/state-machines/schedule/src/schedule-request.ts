@@ -17,7 +17,7 @@ import type { RecurringPause, RecurringRecord } from './recurring-records.ts';
 export interface ScheduledRecord {
   /** As in the receipt of the producer. */
   readonly offset: Offset;
-  /** Of the control record that takes its place. */
+  /** The position of the control record that takes this record's place in the topic. */
   readonly source: SourcePosition;
   /** Milliseconds since the Unix epoch. */
   readonly dueMs: TimestampMs;
@@ -102,7 +102,7 @@ interface Responses {
     readonly ok: true;
     readonly accepted: SourcePosition;
     readonly waitingCount: number;
-    /** The same by principal. Only for a request without records, and if any record has an owner. */
+    /** `waitingCount` by principal. Only for a request without records, and if any record has an owner. */
     readonly ownerCounts?: readonly { readonly owner: string; readonly count: number }[];
   };
   readonly cancel: { readonly ok: true; readonly result: 'CANCELLED' | MissingResult };

@@ -56,7 +56,7 @@ export interface StagedBatches {
   readonly shift: number;
   /** Number of staged records. */
   readonly count: number;
-  /** Their size before compression, which is how they are stored and delivered. */
+  /** Size of the staged records before compression, which is how they are stored and delivered. */
   readonly payloadBytes: number;
 }
 

@@ -33,7 +33,7 @@ export interface BindingChange {
   readonly operation: 'add' | 'remove';
   readonly groupId: string;
   readonly topic: string;
-  /** They have passed `checkBindings`. */
+  /** Bindings that have passed `checkBindings`. */
   readonly bindings: readonly Binding[];
   /** Not empty, and the same in all attempts. */
   readonly requestId: string;

@@ -30,7 +30,7 @@ export interface CoordinatorConfig<P> extends CoordinatorOptions {
   readonly open: (options: CoordinatedPartitionOptions) => P;
 }
 
-/** For metrics. */
+/** The state of a coordinator, as metrics report it. */
 export interface CoordinatorStatus {
   readonly partitions: Readonly<Record<CoordinatorState, number>>;
   readonly waitingRequests: number;

@@ -15,7 +15,7 @@ export interface ShareInitializerOptions {
   readonly retryMs: number;
   /** Whether the partition is served and writable. */
   readonly isActive: () => boolean;
-  /** Of one group or of all. */
+  /** Returns the uninitialized share partitions of one group, or of all groups. */
   readonly uninitialized: (groupId?: GroupId) => readonly UninitializedShares[];
   /** Creates the share state. Resolves with undefined when it is stored. */
   readonly initialize: (partition: UninitializedPartition) => Promise<Failure | undefined>;

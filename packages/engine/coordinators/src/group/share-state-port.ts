@@ -19,7 +19,7 @@ export interface ShareOffsets {
   readonly completeCount: number;
 }
 
-/** Calls work on every broker. They retry errors that pass. */
+/** Calls work on every broker. They retry transient errors. */
 export interface ShareStatePort {
   /**
    * Resolves with undefined when the state is stored. A newer `stateEpoch` replaces the state, the same one keeps it, and an older one is

@@ -1,6 +1,6 @@
 // Reads and writes the states of share partitions at their coordinators, on any broker.
 //
-// Contract: errors that pass are retried. `initialize`, `delete` and `summary` give up after `RETRY_TIMEOUT_MS`. The leader of a partition retries
+// Contract: transient errors are retried. `initialize`, `delete` and `summary` give up after `RETRY_TIMEOUT_MS`. The leader of a partition retries
 // until its leadership ends.
 
 import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';

@@ -1,6 +1,6 @@
 // Adds partitions to transactions at their coordinator, on any broker, before records or offsets are written to them (KIP-890).
 //
-// Contract: `join` resolves within about `RETRY.timeoutMs` plus the timeout of one request. Errors that pass are retried until then. The number
+// Contract: `join` resolves within about `RETRY.timeoutMs` plus the timeout of one request. Transient errors are retried until then. The number
 // of waiting calls is limited; further ones fail with a retriable error.
 
 import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';

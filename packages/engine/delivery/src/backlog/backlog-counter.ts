@@ -34,7 +34,7 @@ const MAX_CHUNKS = 65_536;
 
 export class BacklogCounter {
   readonly #source: ScanSource;
-  /** Without gaps. */
+  /** Consecutive chunks, without gaps between them. */
   #chunks: Chunk[] = [];
   #selection: JobSelection | undefined;
   readonly #mutex = new Mutex();

@@ -30,7 +30,7 @@ export interface PartitionJobCounts {
   readonly delayed: number;
   readonly active: number;
   readonly retrying: number;
-  /** Their dead letters are paused. Other jobs are active until their dead letter is stored. */
+  /** Jobs that failed for good while dead-letter writes are paused. Other jobs are active until their dead letter is stored. */
   readonly dead: number;
   /** `waiting` may be too high. */
   readonly isUpperBound: boolean;

@@ -30,7 +30,7 @@ export interface DeadLetterCopy {
   readonly addedBytes: number;
 }
 
-/** They get another name, so that a dead letter does not expire, and is not delayed when it is sent again. */
+/** Headers that a dead letter stores under another name, so that it does not expire, and is not delayed when it is sent again. */
 const TIME_HEADERS: ReadonlySet<string> = new Set([
   EXPIRATION_HEADER,
   DELIVER_AT_HEADER,

@@ -38,7 +38,7 @@ export interface DeadLetterQuery {
 
 export interface DeadLetterPage {
   readonly ok: true;
-  /** Of the whole partition. */
+  /** The number of open dead letters in the whole partition, not only in this page. */
   readonly count: number;
   readonly isUpperBound: boolean;
   /** Later dead letters will have this offset or a higher one. */
@@ -61,7 +61,7 @@ export interface ClosedDeadLetters {
 }
 
 const PAGE_BYTES = 1024 * 1024;
-/** For each step of a request. */
+/** The timeout of each step of a request. */
 const TIMEOUT_MS = 5_000;
 /** How long `resume` reads the log before requests have their turn. */
 const RESUME_MS = 200;

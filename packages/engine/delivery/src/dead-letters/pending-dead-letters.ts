@@ -55,7 +55,7 @@ export class PendingDeadLetters {
   #blocked: Failure | undefined;
   /** Dead letters that were rejected and wait for their next attempt. */
   #rejected: DeadLetter[] = [];
-  /** Those whose next attempt is due, the first one last. */
+  /** Rejected dead letters whose next attempt is due, in reverse order. */
   #due: DeadLetter[] = [];
   #rejection: Failure | undefined;
   /** Number of times that rejected dead letters were retried, since there were none. */

@@ -26,7 +26,7 @@ export class JobIdRetention implements RetentionHolder {
   readonly name = 'jobs that hold IDs';
   readonly #options: JobIdRetentionOptions;
   readonly #sleeper: Sleeper;
-  /** They only rise, so an outdated one keeps more. */
+  /** The last known start offset of each partition's job IDs. It only rises, so an outdated one keeps more records. */
   readonly #startOffsets = new WeakMap<Partition, number>();
 
   constructor(options: JobIdRetentionOptions) {

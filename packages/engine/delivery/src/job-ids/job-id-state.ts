@@ -19,7 +19,7 @@ import { JOB_ID_STATE_GROUP } from '../share-partition/share-partitions.ts';
 
 export type JobIdStates = Pick<ShareStateClient, 'initialize' | 'isEmpty' | 'read' | 'summary' | 'write'>;
 
-/** They take about 8 MB, and each cancellation copies their list. */
+/** Limits the ranges of cancelled jobs. This many take about 8 MB, and each cancellation copies their list. */
 const MAX_CANCELLED_RANGES = 100_000;
 
 export class JobIdState {

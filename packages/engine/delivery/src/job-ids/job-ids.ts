@@ -185,7 +185,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     return found instanceof Promise ? found.then(retriable) : found;
   }
 
-  /** Those of the IDs that belong to unfinished jobs of a queue. Any broker can call it. Errors are retriable. */
+  /** Returns the IDs that belong to unfinished jobs of a queue. Any broker can call it. Errors are retriable. */
   async unfinished(topicId: TopicId, ids: readonly string[]): Promise<readonly string[] | Failure> {
     const holders = await this.#query({ topicId }, ids, -1, undefined);
     if (isFailure(holders)) return retriable<never>(holders);

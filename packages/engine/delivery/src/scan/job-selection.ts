@@ -52,7 +52,7 @@ export function openTransactionOffset(log: Partition['log'], producerId: Produce
 export interface SelectedBatches {
   readonly ok: true;
   readonly batches: readonly ReadBatch[];
-  /** Those of `batches` whose transaction is still open. */
+  /** The subset of `batches` whose transaction is still open. */
   readonly undecided: ReadonlySet<ReadBatch>;
 }
 

@@ -24,7 +24,7 @@ export class ScannedRecords implements ScannedRange {
   readonly isFinal: boolean;
   /** Without control batches and aborted ones. The first and the last batch can have records outside of the range. */
   readonly batches: readonly ReadBatch[];
-  /** Those of `batches` whose transaction is still open. Their records are not jobs yet. */
+  /** The subset of `batches` whose transaction is still open. Their records are not jobs yet. */
   readonly undecided: ReadonlySet<ReadBatch>;
   /** Why `jobs` or `records` has ended early. The scan then fails with it. */
   failure: Failure | undefined;

@@ -69,7 +69,7 @@ export class InspectionResults {
     return true;
   }
 
-  /** These records can be delivered. Those between delivered records are skipped. */
+  /** Marks a range of records as deliverable, and the records between it and the previous range as skipped. */
   deliver(firstOffset: number, lastOffset: number): void {
     this.#see(firstOffset, lastOffset);
     this.#skipTo(firstOffset);

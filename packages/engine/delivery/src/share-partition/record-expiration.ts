@@ -14,7 +14,7 @@ export class RecordExpiration {
     this.#ttlMs = ttlMs;
   }
 
-  /** The same, but records expire after `ttlMs` at the latest. */
+  /** Returns a copy in which records expire after `ttlMs` at the latest. */
   limitedTo(ttlMs: number): RecordExpiration {
     return new RecordExpiration(this.#header !== undefined, Math.min(this.#ttlMs, ttlMs));
   }

@@ -12,7 +12,7 @@ import type { Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/re
 /** What a group keeps beyond the retention limits of a partition. */
 export interface RetentionHold {
   readonly groupId: string;
-  /** Its first unfinished record. */
+  /** The offset of the group's first unfinished record. */
   readonly offset: number;
   /** The size of the segments that retention would remove without this group. */
   readonly bytes: number;

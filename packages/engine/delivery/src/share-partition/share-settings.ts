@@ -146,7 +146,7 @@ function recordRules(config: GroupConfig): InspectionRules | undefined {
   return { inspection, filter, isOrdered: order === 'key', expiration, agingMs };
 }
 
-/** The same settings, but the priorities of records are inspected. If the group has none, they apply only among neighboring records. */
+/** Returns settings with which the priorities of records are inspected. If the group has none, they apply only among neighboring records. */
 export function withPriorities(settings: ShareGroupSettings): ShareGroupSettings {
   const { rules = NO_RULES } = settings;
   if (rules.agingMs !== undefined) return settings;

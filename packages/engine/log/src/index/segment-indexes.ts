@@ -44,7 +44,7 @@ export class SegmentIndexes {
     return this.offsets.entries.capacityBytes + this.times.entries.capacityBytes;
   }
 
-  /** Of the entries below `offset`. */
+  /** Returns the checksums of the index entries below `offset`. */
   checksumsBelow(offset: number): IndexChecksums {
     const { offsets, times } = this;
     return {

@@ -19,7 +19,7 @@ const CRC_BYTES = 4;
 const MAX_FILTER_BYTES = 16 * 1024 * 1024;
 const MIN_FILTER_BYTES = 64 * 1024;
 const MAX_SHARE = 1 / 12;
-/** Twice as many as a segment of 2 GiB has, unless its records have very many terms. */
+/** Limits the blocks of an index to twice as many as a segment of 2 GiB has, unless its records have very many terms. */
 export const MAX_BLOCKS = 32 * 1024;
 export const MAX_INDEX_BYTES = HEADER_BYTES + MAX_BLOCKS * BLOCK_BYTES + MAX_FILTER_BYTES + CRC_BYTES;
 
@@ -48,7 +48,7 @@ export interface SegmentIdentity {
 export interface IndexedBlock {
   /** The offset after the block, which is the end of the segment for the last one. */
   readonly endOffset: number;
-  /** In the log. */
+  /** The size of the block in the log. */
   readonly sizeBytes: number;
   /** Undefined: it may contain anything. */
   readonly filter: Uint8Array | undefined;
@@ -152,7 +152,7 @@ export class SearchIndex {
     return before === this.identity.endOffset && this.#filters.at(-1) === endAt;
   }
 
-  /** In memory. */
+  /** The size of the index in memory. */
   get sizeBytes(): number {
     return this.bytes.length + this.#endOffsets.length * 16;
   }

@@ -11,7 +11,7 @@ export interface FeatureContext extends Pick<
 > {
   readonly config: BrokerConfig;
   readonly metadata: MetadataNode;
-  /** Its partitions are opened after all features, so that these see every change of leadership. */
+  /** The replica manager opens its partitions after all features, so that the features see every change of leadership. */
   readonly replicas: ReplicaManager;
   readonly producerIds: ProducerIdManager;
   readonly internalProducer: InternalProducer;

@@ -17,7 +17,7 @@ export interface FetchPosition {
 /** What a response has for one partition that is read at `offset`. */
 export interface PartitionFetchProgress extends FetchPosition {
   readonly nextOffset: Offset;
-  /** It got less than its share; see `keepsFetchPriority`. */
+  /** The partition got less than its share; see `keepsFetchPriority`. */
   readonly isWaiting: boolean;
 }
 

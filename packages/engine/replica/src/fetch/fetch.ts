@@ -41,7 +41,7 @@ export interface PendingFetch {
 interface Target extends FetchPosition {
   readonly request: FetchPartition;
   readonly partition: Partition;
-  /** Its index in the request. */
+  /** The position of this partition in the request. */
   readonly at: number;
 }
 

@@ -7,7 +7,7 @@ import type { ReaderLocation } from '../requests.ts';
 
 /** Longer than the request timeouts of clients, and shorter than the 5 minutes after which they return to the leader anyway. */
 const EXPIRY_MS = 90_000;
-/** At most 15 MB together. */
+/** Limits the entries, so that they take at most 15 MB together. */
 const MAX_ENTRIES = 20_000;
 const MAX_KEY_LENGTH = 256;
 

@@ -92,7 +92,7 @@ export class InternalProducer {
     });
   }
 
-  /** Until then, writes with an owner are retriable. */
+  /** Sets the policy for owners. Until this is called, writes with an owner fail with a retriable error. */
   usePolicy(policy: OwnerPolicy): void {
     this.#policy = policy;
   }

@@ -13,7 +13,7 @@ export interface ProducedBatches {
   readonly shift?: number | undefined;
   /** Number of staged records. Default: 0. */
   readonly scheduledCount?: number | undefined;
-  /** Their size before compression. Default: 0. */
+  /** Size of the staged records before compression. Default: 0. */
   readonly scheduledBytes?: number | undefined;
 }
 

@@ -23,7 +23,7 @@ interface Join {
   readonly partition: Partition;
   readonly producerId: ProducerId;
   readonly producerEpoch: ProducerEpoch;
-  /** Its transaction has ended in the meantime. */
+  /** The producer's transaction has ended while the join was in progress. */
   isEnded: boolean;
 }
 

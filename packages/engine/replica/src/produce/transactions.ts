@@ -41,7 +41,7 @@ export interface TransactionVerifier {
   /**
    * Resolves when the coordinator has persisted that the partition belongs to the transaction, or with the error for the producer:
    * INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, TRANSACTION_ABORTABLE, or NOT_ENOUGH_REPLICAS if the client should
-   * try again. Must resolve within a time limit, because the producer's batches wait for it. Errors that pass, such as
+   * try again. Must resolve within a time limit, because the producer's batches wait for it. Transient errors, such as
    * CONCURRENT_TRANSACTIONS, are retried until then.
    */
   join(request: TransactionVerificationRequest): Promise<Failure | undefined>;

@@ -21,7 +21,7 @@ export interface ObjectReference {
 }
 
 export interface LocatedBlock extends Block {
-  /** Of its segment. */
+  /** The object key of the block's segment. */
   readonly key: string;
 }
 

@@ -24,7 +24,7 @@ const CONCURRENT_PARTITIONS = 16;
 
 export class BucketScanner {
   readonly store: ObjectStore;
-  /** For whole segments, which are large. */
+  /** Limits downloads of whole segments, which are large. */
   readonly downloads = new Semaphore(1);
   readonly #slots = new Semaphore(CONCURRENT_PARTITIONS);
 

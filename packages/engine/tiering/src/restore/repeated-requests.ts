@@ -9,7 +9,7 @@ interface Work<T> {
   isDone: boolean;
 }
 
-/** Including finished ones whose client has gone. */
+/** Limits the remembered requests, including finished ones whose client has gone. */
 const MAX_REQUESTS = 32;
 
 export class RepeatedRequests<T> {

@@ -15,7 +15,7 @@ import { mergeRanges, rangesText, summarizeRanges } from './offset-ranges.ts';
 import { checkExtents } from './partition-inspection.ts';
 
 export interface RestoredLogs {
-  /** Those that the source owned, its own one first. */
+  /** The prefixes that the source topic owned, beginning with the one that it wrote to. */
   readonly prefixes: readonly string[];
   readonly stateOf: (partition: number) => RemoteLogState | undefined;
   /** Retention deletes segments that are older than this time, or beyond this size. */
@@ -25,11 +25,11 @@ export interface RestoredLogs {
 
 export interface UnusedRecords {
   readonly partition: number;
-  /** Before the start of the topic, or about to be. */
+  /** The ranges that are before the start of the topic, or about to be. */
   readonly expired: readonly OffsetRange[];
   /** From later uploads, a round without a manifest, or another history. */
   readonly unlisted: readonly OffsetRange[];
-  /** Of the keys of the unlisted segments. */
+  /** A checksum of the keys of the unlisted segments. */
   readonly checksum: number;
 }
 

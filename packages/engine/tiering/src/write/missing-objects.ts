@@ -8,7 +8,7 @@ import type { Leadership } from './leadership.ts';
 /** A segment, a page or the manifest, with the offsets that readers need it for. */
 export interface MissingObject extends OffsetRange {
   readonly key: string;
-  /** It exists, but does not match its CRC. */
+  /** The object exists, but does not match its CRC. */
   readonly isDamaged?: boolean;
 }
 
@@ -38,7 +38,7 @@ export class MissingObjects {
     return this.#needed().length;
   }
 
-  /** Also for a while after the last object was replaced, because whatever deleted it may do so again. */
+  /** Describes the missing objects. The problem stays for a while after the last object was replaced, because whatever deleted it may do so again. */
   get problem(): string | undefined {
     const [first] = this.#needed();
     if (first !== undefined)
@@ -47,7 +47,7 @@ export class MissingObjects {
     return recent && `${recent} That was within the last hour, and no object is missing any more.`;
   }
 
-  /** Those that can be uploaded again. The manifest is always among them, because the cache may have it. */
+  /** The missing objects that can be uploaded again. The manifest is always among them, because the cache may have it. */
   replaceable(): readonly MissingObject[] {
     const { manifest } = this.#leadership.state;
     return this.#needed().filter((each) => each.key === manifest?.key || this.isOnDisk(each));

@@ -42,7 +42,7 @@ interface Proposal {
   readonly droppedKeys: readonly string[];
 }
 
-/** Then other partitions get their turn, and the disk is freed. */
+/** Ends a round after this many segments, so that other partitions get their turn and the disk is freed. */
 const SEGMENTS_PER_ROUND = 4;
 
 export class RemoteLogWriter {
@@ -59,7 +59,7 @@ export class RemoteLogWriter {
   #checked: Checked | undefined;
   /** For the next version. A failed round leaves them to the next one. */
   #uploaded: UploadedSegment[] = [];
-  /** Likewise, by the key of the missing object that they replace. */
+  /** Extents that were uploaded again for the next version, by the key of the missing object that they replace. */
   readonly #replacements = new Map<string, Extent[]>();
   /** Repeated until its outcome is known. */
   #proposal: Proposal | undefined;

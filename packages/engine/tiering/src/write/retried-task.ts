@@ -25,7 +25,7 @@ export class RetriedTask {
   /** Monotonic. Infinity during a run. */
   #nextRunMs = -Infinity;
   #consecutiveFailures = 0;
-  /** Of the last run. */
+  /** The error of the last run. */
   error: Error | undefined;
 
   constructor(context: WriterContext, options: RetriedTaskOptions) {

@@ -5,7 +5,7 @@ import { borrowedPrefixesOf, type MetadataImage } from '@tidemark/controller';
 import type { Partition } from '@tidemark/replica';
 import { encodeObject, topicDescriptionCodec, type TopicDescription } from '../format/object-formats.ts';
 
-/** They name the brokers of one cluster, during a reassignment. */
+/** True for settings that name the brokers of one cluster during a reassignment. */
 const isTransient = (name: string): boolean => name.endsWith('.replication.throttled.replicas');
 const limitText = (limit: number): string => String(limit === NO_LIMIT ? -1 : limit);
 

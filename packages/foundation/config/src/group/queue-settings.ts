@@ -10,7 +10,7 @@ const MAX_DEAD_LETTER_BYTES = 8 * 1024 * 1024;
 /** Requests have timed out long before. */
 const REPLY_RETENTION_MS = 3_600_000;
 
-/** These settings of its group cannot be changed. */
+/** The settings of a queue's group that cannot be changed. */
 export const fixedGroupSettings = (queue: string): ConfigOverrides =>
   new Map([
     ['share.auto.offset.reset', 'earliest'],

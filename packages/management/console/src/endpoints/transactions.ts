@@ -8,7 +8,7 @@ import { attempt } from '../errors.ts';
 import { action, query } from '../endpoint.ts';
 import { errorOutput, int64Output, nameInput, pageOf, pageOutput, pagingInput } from '../schemas.ts';
 
-/** For each transaction. */
+/** Limits the partitions that are shown for each transaction. */
 const MAX_PARTITIONS = 10;
 
 const identity = z.object({

@@ -152,7 +152,7 @@ const OBSTACLES = [
   pausedDeadLetters,
   failingJobs,
 ];
-/** These are inferred, so only the first one is reported, and only if no obstacle explains the waiting records. */
+/** Bottlenecks are inferred, so only the first one is reported, and only if no obstacle explains the waiting records. */
 const BOTTLENECKS = [rateLimit, busy, slow];
 
 export function backlogCauses(facts: BacklogFacts, nowMs: number): readonly BacklogCause[] {

@@ -24,9 +24,9 @@ type Replicated = Pick<
 type Quorum = Pick<QuorumDescription, 'voters' | 'leaderId'>;
 
 interface Obstacles {
-  /** They end when other nodes return or catch up. */
+  /** Obstacles that end when other nodes return or catch up. */
   readonly temporary: readonly string[];
-  /** They follow from the number of replicas or voters. */
+  /** Obstacles that follow from the number of replicas or voters. */
   readonly permanent: readonly string[];
 }
 

@@ -10,7 +10,7 @@ import { openDeadLetterCheck } from './open-dead-letters.ts';
 export interface DeadLetterTopic {
   readonly groupId: string;
   readonly topic: string;
-  /** Of all groups that use the topic. */
+  /** The number of records in the topic, from all groups that use it. */
   readonly records: number;
 }
 

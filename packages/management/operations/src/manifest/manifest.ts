@@ -21,7 +21,7 @@ export interface TopicManifest {
 /** Absent options are not changed. */
 export interface QueueManifest extends QueueOptions {
   readonly name: string;
-  /** These two cannot change. If absent, a new queue gets the cluster's default. */
+  /** `partitions` and `replicas` cannot change. If absent, a new queue gets the cluster's default. */
   readonly partitions?: number;
   readonly replicas?: number;
 }
@@ -40,7 +40,7 @@ export interface NamespaceManifest {
   readonly limits?: NamespaceLimits;
   readonly topicDefaults?: Readonly<Record<string, string>>;
   readonly groupDefaults?: Readonly<Record<string, string>>;
-  /** These two apply to the creation, as in `admin.namespaces.create`. They are not exported. */
+  /** `adopt` and `allowAnonymous` apply to the creation, as in `admin.namespaces.create`. They are not exported. */
   readonly adopt?: boolean;
   readonly allowAnonymous?: boolean;
 }

@@ -63,7 +63,7 @@ export async function setQueuePaused(admin: Admin, name: string, paused: boolean
   await admin.queues.alter(name, { paused });
 }
 
-/** For any share group. It need not exist. */
+/** Pauses or resumes any share group. The group need not exist. */
 export async function setGroupPaused(admin: Admin, name: string, isPaused: boolean): Promise<void> {
   const changes = { [PAUSED_CONFIG]: isPaused ? 'true' : null };
   await admin.configs.alter({ resource: { type: 'group', name }, changes });

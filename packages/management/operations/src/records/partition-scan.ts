@@ -27,7 +27,7 @@ export interface ScannedRecord<Content> extends Pick<
 
 /** Brokers cannot search for text, so they return every record. */
 const TEXT_SEARCH_RECORDS = 2_000;
-/** Twice as much still fits into a response. */
+/** After a smaller response, the next request may read twice as many offsets, and its records are still likely to fit into one response. */
 const SMALL_RESPONSE_BYTES = 256 * 1024;
 
 export const isSearch = ({ selectors, text }: ScanOptions<unknown>): boolean =>

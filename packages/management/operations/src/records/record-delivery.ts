@@ -34,7 +34,7 @@ export interface RecordDelivery {
   /** When the lock expires or the next attempt is due. */
   readonly untilTimestampMs?: number | undefined;
   readonly lastError?: string | undefined;
-  /** It is open until it is resent or discarded. */
+  /** The record's dead letter, which is open until it is resent or discarded. */
   readonly deadLetter?: RecordAddress & { readonly isOpen: boolean | undefined };
   /** The state may be wrong. */
   readonly error?: TidemarkError;
@@ -53,7 +53,7 @@ const STATES: Readonly<Record<GroupProgress['state'], DeliveryState>> = {
   passed: 'done',
   archived: 'dead',
 };
-/** Only these can be the result of a filter. */
+/** The only states that can be the result of a filter. */
 const UNDELIVERED: readonly DeliveryState[] = ['not-started', 'waiting', 'done'];
 const AT_ONCE = 4;
 

@@ -17,7 +17,7 @@ import { dataLossWarning } from './data-loss.ts';
 const TABLES = { topic: topicConfigs, group: groupConfigs, broker: brokerConfigs };
 
 export interface Setting extends ConfigItem {
-  /** It is set for this resource, not inherited. */
+  /** The value is set for this resource, not inherited. */
   readonly isOverride: boolean;
   readonly unit: ConfigSpec['unit'];
   /** All valid values, if there are few. */

@@ -110,7 +110,7 @@ type BrokerRpcs = typeof groupService &
   typeof scheduleService &
   typeof recordService &
   typeof transactionService;
-/** These have their own codecs and response types. */
+/** The RPCs that have their own codecs and response types. */
 type OnHotPath = 'Produce' | 'Fetch' | 'ShareFetch';
 type Streams = Capitalize<keyof typeof allStreams>;
 

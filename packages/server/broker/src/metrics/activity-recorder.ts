@@ -11,7 +11,7 @@ import { LATENCY_BOUNDS_SECONDS } from './latency-histogram.ts';
 
 type Backlog = Pick<ActivitySample, 'consumerLag' | 'waitingJobs'>;
 
-/** Since the start of the process. */
+/** Totals since the start of the process. */
 interface Counters extends TrafficTotals {
   readonly produceLatencyCounts: readonly number[];
 }

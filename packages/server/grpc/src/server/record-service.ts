@@ -8,7 +8,7 @@ import { MessageReader } from '../protobuf-wire.ts';
 import { withDecodeLimits } from './decode-limits.ts';
 import { newItemBudget, readAcks, readRecord, chargeItemBudget } from './produce-codec.ts';
 
-/** Also what gRPC clients accept by default. */
+/** The size limit of a request, which equals the largest message that gRPC clients accept by default. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
 
 export function decodeProduceRecordsRequest(bytes: Buffer): ProduceRecordsRequestOutput {

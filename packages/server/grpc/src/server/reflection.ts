@@ -66,7 +66,7 @@ export function serviceName(definition: ServiceDefinition): string {
   return method === undefined ? '' : method.path.slice(1, method.path.lastIndexOf('/'));
 }
 
-/** The same service under its earlier name v1alpha, which older clients use. */
+/** The reflection service under its earlier name v1alpha, which older clients use. */
 function alphaDefinition(): ServiceDefinition {
   return Object.fromEntries(
     Object.entries(reflectionService as ServiceDefinition).map(([name, method]) => [

@@ -131,7 +131,7 @@ function errorCodeOf(result: ProducePartitionResponse, version: number): number 
   );
 }
 
-/** By ID from version 13 on, before by name. */
+/** Identifies the topic by its ID from version 13 on, and by its name before. */
 const topicOf = ({ topic, topicId }: ProducePartitionResponse, version: number): string =>
   version >= 13 ? topicId : topic;
 

@@ -75,7 +75,7 @@ export class FetchSession {
   }
 }
 
-/** Without a spread, which would double the memory. */
+/** Lists each field, because a spread would double the memory of the object. */
 const newPartition = (
   key: string,
   wanted: FetchedPartition,

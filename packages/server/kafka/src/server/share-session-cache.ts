@@ -36,7 +36,7 @@ interface EpochRequest extends ShareMember {
 }
 
 export interface ShareSessionRequest extends EpochRequest {
-  /** Of the group. */
+  /** The namespace of the group. */
   readonly namespace?: string | undefined;
   readonly added: readonly PartitionRefOutput[];
   readonly forgotten: readonly PartitionRefOutput[];

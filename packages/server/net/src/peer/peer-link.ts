@@ -16,7 +16,7 @@ import {
 
 /** Minimum time between the starts of two connection attempts, in ms. Messages are dropped while no attempt may start. */
 export const RECONNECT_BACKOFF_MS = 100;
-/** The same for the first attempts after an established connection broke. It doubles with each attempt. */
+/** Replaces `RECONNECT_BACKOFF_MS` for the first attempts after an established connection broke. It doubles with each attempt. */
 const FIRST_RETRY_AFTER_MS = 5;
 /** Maximum number of queued messages. The limit in bytes alone would allow any number of empty messages. */
 const MAX_QUEUED_MESSAGES = 65_536;

@@ -111,7 +111,7 @@ export class BrokerSessions implements SessionsView {
     return this.#reported(image, 'offline');
   }
 
-  /** The same for open replicas with a damaged batch. */
+  /** Like `offlineReplicas`, for open replicas with a damaged batch. */
   damagedReplicas(image: MetadataImage): readonly ReportedReplica[] {
     return this.#reported(image, 'damaged');
   }

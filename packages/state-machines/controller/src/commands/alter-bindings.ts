@@ -122,7 +122,7 @@ export const pruneBindings = defineCommand({
   },
 });
 
-/** For a deleted group. */
+/** Removes the bindings of a deleted group. */
 export const deleteGroupBindings = defineCommand({
   type: 'deleteGroupBindings',
   code: 54,

@@ -95,7 +95,7 @@ function alterationProblem({ user, clientId, ip, changes }: QuotaAlteration): st
   return `${bad.name} is ${bad.value}: use a ${FRACTIONAL.has(bad.name) ? '' : 'whole '}number above 0`;
 }
 
-/** As in Kafka, the others are whole numbers. */
+/** The quotas that may be fractional. As in Kafka, the others are whole numbers. */
 const FRACTIONAL: ReadonlySet<QuotaName> = new Set(['request_percentage', 'controller_mutation_rate']);
 
 const isQuota = (name: QuotaName, value: number): boolean =>

@@ -18,7 +18,7 @@ import { commandResult, defineCommand } from './command.ts';
 const change = struct({
   ...partitionId,
   leaderEpoch: int32<LeaderEpoch>(),
-  /** That of the topic, as the leader knows it. */
+  /** The topic's prefix in the object store, as the leader knows it. */
   prefix: text,
   /** The state with the next version. */
   next: optional(remoteLogStateCodec),

@@ -86,7 +86,7 @@ export interface ImageContents {
   /** Topic ids by metric name, which must be unique; see `topicCollisionKey`. */
   readonly topicIds: PersistentMap<string, TopicId>;
   readonly partitionCount: number;
-  /** Those of all brokers have the key null. */
+  /** Dynamic settings by broker. The key null holds the settings for all brokers. */
   readonly brokerConfigs: ReadonlyMap<BrokerId | null, ReadonlyMap<string, string>>;
   readonly nextProducerId: ProducerId;
   readonly tables: ImageTables;

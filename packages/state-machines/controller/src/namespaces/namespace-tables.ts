@@ -25,7 +25,7 @@ export const namespaceFields = {
   topicDefaults: textMap,
   /** Apply to groups without their own override. */
   groupDefaults: textMap,
-  /** Its deletion has begun and cannot be undone. It has no users. */
+  /** The deletion of the namespace has begun and cannot be undone. It has no users. */
   isDeleting: flag,
 };
 

@@ -24,7 +24,7 @@ import type { ImageDraft } from '../image/image-draft.ts';
 import type { ImageContents } from '../image/metadata-image.ts';
 import { changedValues, defineRecord } from './record.ts';
 
-/** Also removes the previous credential. */
+/** Sets a user's credential, and removes the previous one. */
 export const scramCredential = defineRecord({
   type: 'scramCredential',
   code: 10,
@@ -112,7 +112,7 @@ export const clientQuota = defineRecord({
     ),
 });
 
-/** The same for an IP address. */
+/** Sets a quota of an IP address. A null `value` removes it. */
 export const ipQuota = defineRecord({
   type: 'ipQuota',
   code: 22,

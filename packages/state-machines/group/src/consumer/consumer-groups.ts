@@ -271,7 +271,7 @@ export class ConsumerGroups {
     for (const groupId of this.#records.revertTo(endOffset)) this.#rebuild(groupId as GroupId);
   }
 
-  /** These records are not in the log. They may not have been replayed either. */
+  /** Handles records that did not reach the log. They may not have been replayed either. */
   writeFailed(records: readonly ConsumerGroupRecord[], failed: Failure, context: GroupContext): void {
     for (const groupId of new Set(records.map((record) => record.groupId))) {
       // If these records were to remove the group, it is loaded again and needs its sessions.

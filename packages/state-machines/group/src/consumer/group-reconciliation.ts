@@ -27,7 +27,7 @@ export const serverAssignors: readonly ServerAssignor[] = [uniformAssignor, rang
  * heartbeats cannot wait.
  */
 const SHORT_INTERVAL_MS = 200;
-/** The same for clients whose other requests keep ending the wait. */
+/** Replaces `SHORT_INTERVAL_MS` for clients whose other requests keep ending the wait. */
 const BUSY_INTERVAL_MS = 1_000;
 const TOPICS_CHANGED: RebalanceCause = { type: 'topicsChanged' };
 

@@ -21,7 +21,7 @@ export interface WaitingHeartbeat {
   /** Whether responses to this client can wait in general, so that its heartbeats can follow each other closely. */
   readonly canWait: boolean;
   readonly respondByMs: number;
-  /** It is a join of a member with the classic protocol. */
+  /** The request is a join of a member with the classic protocol. */
   readonly isJoin?: true;
 }
 

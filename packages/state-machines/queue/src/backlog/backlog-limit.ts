@@ -3,7 +3,7 @@
 
 export interface BacklogSize {
   readonly records: number;
-  /** Of keys and values. */
+  /** The size of the records' keys and values. */
   readonly bytes: number;
 }
 
@@ -14,7 +14,7 @@ export const addSizes = (one: BacklogSize, other: BacklogSize): BacklogSize => (
   bytes: one.bytes + other.bytes,
 });
 
-/** Not below 0. */
+/** Subtracts the sizes, but not below 0. */
 export const subtractSizes = (one: BacklogSize, other: BacklogSize): BacklogSize => ({
   records: Math.max(0, one.records - other.records),
   bytes: Math.max(0, one.bytes - other.bytes),

@@ -322,7 +322,7 @@ const isSameState = (one: StateIdentity, other: StateIdentity): boolean =>
 const isObsolete = (page: StoredPage, state: KnownState | undefined): boolean =>
   state === undefined || !isSameState(page, state) || page.lastOffset < state.startOffset;
 
-/** With the frame of its record. */
+/** The largest size of a key, including the frame of its record. */
 const maxKeyBytes = ({ groupId }: SharePartitionId): number => 64 + 3 * groupId.length;
 
 const fencedState = (epoch: number, current: number): Failure =>

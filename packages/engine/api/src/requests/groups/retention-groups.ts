@@ -19,7 +19,7 @@ import { submitToController } from '../controller-submit.ts';
 const groupsOf = ({ configs }: TopicImage): readonly string[] =>
   retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG));
 
-/** By group. One request can name many groups. */
+/** The topics that each group retains, cached by image, because one request can name many groups. */
 const indexes = new WeakMap<MetadataImage, ReadonlyMap<string, readonly TopicImage[]>>();
 
 export function retainingTopics(image: MetadataImage, groupId: string): readonly TopicImage[] {

@@ -24,7 +24,7 @@ interface Accepted {
 /** Upper limit for `retry_delay_ms`, as for the delays of a group. */
 const MAX_RETRY_DELAY_MS = 7 * 24 * 60 * 60_000;
 
-/** It is kept in memory until the dead letter is stored. */
+/** Limits the reason for a rejection, which is kept in memory until the dead letter is stored. */
 const MAX_REASON_BYTES = 4_096;
 
 const TYPES: ReadonlyMap<ShareAcknowledgeTypeOutput, AcknowledgeType> = new Map([

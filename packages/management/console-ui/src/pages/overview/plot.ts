@@ -21,7 +21,7 @@ export const UNITS = {
 export interface PlotData {
   readonly unit: keyof typeof UNITS;
   readonly timestampsMs: number[];
-  /** These times are shaded. */
+  /** For each timestamp, whether its values are incomplete. The chart shades those times. */
   readonly isPartial: readonly boolean[];
   /** By label. Null is a gap. */
   readonly lines: Readonly<Record<string, (number | null)[]>>;
