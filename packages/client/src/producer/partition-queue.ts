@@ -37,7 +37,7 @@ export class PartitionQueue {
   /** Rejected records have left a gap in the sequence numbers of this epoch, which the leader will report. */
   hasSequenceGap = false;
   /** Set while the leader refuses the first batch, because a queue is full or too few replicas are in sync. */
-  refusedBy: TidemarkError | undefined;
+  rejectedBy: TidemarkError | undefined;
   /** The part of `buffer.memory` that the partition's batches occupy. */
   heldBytes = 0;
   /** Delays the next attempt after an error. */
@@ -82,7 +82,7 @@ export class PartitionQueue {
     const isOpening = this.#producerId >= 0 && !this.#isKnown;
     const isResetting = this.#resetFrom !== undefined;
     // Batches behind a refused one would be rejected too, and would use up the client's quota.
-    const goesAlone = isResetting || this.#isElsewhere || isOpening || this.refusedBy !== undefined;
+    const goesAlone = isResetting || this.#isElsewhere || isOpening || this.rejectedBy !== undefined;
     if (goesAlone && this.#inFlight.length > 0) return undefined;
     return this.#closed[0] ?? (this.isDue ? this.open : undefined);
   }
@@ -137,7 +137,7 @@ export class PartitionQueue {
   /** The leader has stored the batch. */
   stored(batch: ProducerBatch): void {
     this.#isKnown = true;
-    this.refusedBy = undefined;
+    this.rejectedBy = undefined;
     this.#land(batch);
     this.#settleDown();
   }

@@ -22,8 +22,8 @@ const RESETS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_PRODUCER_ID',
 ]);
 
-/** The leader has not appended the batch, and refuses the partition's other batches for the same reason until the cause has passed. */
-export const isRefusal = (error: ErrorName): boolean =>
+/** The leader has not appended the batch, and rejects the partition's other batches for as long as the cause lasts. */
+export const isTransientRejection = (error: ErrorName): boolean =>
   error === 'NOT_ENOUGH_REPLICAS' || error === 'THROTTLING_QUOTA_EXCEEDED';
 
 /**

@@ -14,7 +14,7 @@ import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import { sequenceAfter, type PartitionQueue } from './partition-queue.ts';
 import type { ProduceResponse } from './produce-connection.ts';
-import { classifyProduceError, isRefusal, type ProduceErrorAction } from './produce-errors.ts';
+import { classifyProduceError, isTransientRejection, type ProduceErrorAction } from './produce-errors.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 import type { ProducerIdSource } from './producer-identity.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
@@ -175,7 +175,7 @@ export class ProduceResponseHandler {
     shareSequence(batch, parts);
     for (const part of parts) part.attempts = batch.attempts;
     for (const each of [...parts, ...later]) each.rejections = each.attempts;
-    queue.refusedBy = TidemarkError.from(failed);
+    queue.rejectedBy = TidemarkError.from(failed);
     queue.replace(batch, parts);
     for (const each of later) queue.reenqueue(each);
     onReleased(batch);
@@ -234,10 +234,10 @@ export class ProduceResponseHandler {
     const { metadata, identity, metrics } = this.#options;
     if (isStaleMetadataError(error.error)) metadata.refreshSoon();
     batch.lastError = error;
-    const isRefused = isRefusal(error.error);
+    const isRejected = isTransientRejection(error.error);
     const isBehindGap = error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER';
-    if (isRefused || isBehindGap) batch.rejections += 1;
-    if (!isBehindGap) queue.refusedBy = isRefused ? error : undefined;
+    if (isRejected || isBehindGap) batch.rejections += 1;
+    if (!isBehindGap) queue.rejectedBy = isRejected ? error : undefined;
     const verdict = this.#verdict(entry, error.error, retriable);
     if (verdict === 'stored') {
       this.#succeed(entry, { ...WRITTEN, duplicate: true });
@@ -299,7 +299,7 @@ export class ProduceResponseHandler {
 
 /** A refusal tells the application that nothing was stored, which holds only if the leader has rejected every attempt. */
 function finalError(batch: ProducerBatch, error: TidemarkError): TidemarkError {
-  if (!isRefusal(error.error) || batch.rejections === batch.attempts) return error;
+  if (!isTransientRejection(error.error) || batch.rejections === batch.attempts) return error;
   const text = `${partitionName(batch.topic, batch.partition)}: an earlier attempt may have been stored; the last attempt failed: ${error.message}`;
   return new TidemarkError('REQUEST_TIMED_OUT', text, { cause: error });
 }

@@ -589,13 +589,13 @@ function expiresWith(batch: ProducerBatch, deadlineMs: number): boolean {
 
 /** Has the name of the error with which the leader refuses the partition's records, if it does. */
 function notSentError(
-  { topic, refusedBy }: { readonly topic: string; readonly refusedBy?: TidemarkError | undefined },
+  { topic, rejectedBy }: { readonly topic: string; readonly rejectedBy?: TidemarkError | undefined },
   why: string,
 ): TidemarkError {
   const text = `a record for topic "${topic}" was not sent: ${why}`;
-  if (refusedBy === undefined) return new TidemarkError('REQUEST_TIMED_OUT', text);
-  return new TidemarkError(refusedBy.error, `${text}. The leader refuses them: ${refusedBy.detail}`, {
-    cause: refusedBy,
+  if (rejectedBy === undefined) return new TidemarkError('REQUEST_TIMED_OUT', text);
+  return new TidemarkError(rejectedBy.error, `${text}. The leader refuses them: ${rejectedBy.detail}`, {
+    cause: rejectedBy,
   });
 }
 

@@ -86,13 +86,13 @@ export class UndeliveredBatches {
     }
   }
 
-  #tooLate({ refusedBy }: PartitionQueue, batch: ProducerBatch): TidemarkError {
+  #tooLate({ rejectedBy }: PartitionQueue, batch: ProducerBatch): TidemarkError {
     const { deliveryTimeoutMs, identity } = this.#options;
-    const cause = refusedBy ?? batch.lastError ?? identity?.lastError;
+    const cause = rejectedBy ?? batch.lastError ?? identity?.lastError;
     const why = cause === undefined ? '' : `; the last attempt failed: ${cause.message}`;
     const text = `${partitionName(batch.topic, batch.partition)}: not delivered within ${deliveryTimeoutMs} ms (delivery.timeout.ms) after ${batch.attempts} attempts${why}`;
     // After a timeout, the application must assume that the records may be stored.
-    const isRejected = refusedBy !== undefined && batch.rejections === batch.attempts;
-    return new TidemarkError(isRejected ? refusedBy.error : 'REQUEST_TIMED_OUT', text, { cause });
+    const isRejected = rejectedBy !== undefined && batch.rejections === batch.attempts;
+    return new TidemarkError(isRejected ? rejectedBy.error : 'REQUEST_TIMED_OUT', text, { cause });
   }
 }
