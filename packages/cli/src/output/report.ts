@@ -1,19 +1,10 @@
 // Formats the output of all commands. A command passes its data and a description of the table, and `-o` selects the format. JSON contains
 // the data itself, so that columns can change without breaking scripts.
-import { InvalidArgumentError } from 'commander';
 import { renderFields, renderTable, type Column, type TableOptions } from './table.ts';
 import { toYaml } from './yaml.ts';
 
 export const outputFormats = ['table', 'wide', 'json', 'jsonl', 'yaml'] as const;
 export type OutputFormat = (typeof outputFormats)[number];
-
-export function parseOutputFormat(text: string): OutputFormat {
-  const format = outputFormats.find((name) => name === text);
-  if (format === undefined) {
-    throw new InvalidArgumentError(`Choose one of ${outputFormats.join(', ')}.`);
-  }
-  return format;
-}
 
 /** Formats a list. `json` and `yaml` print an array, and `jsonl` one object per line. */
 export function renderList<Row extends object>(

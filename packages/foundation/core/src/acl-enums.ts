@@ -5,7 +5,6 @@ export type AclResourceType = (typeof aclResourceTypes)[number];
 
 /** `literal` matches this name, or all names if it is `*`. `prefixed` matches all names with this prefix. */
 export const aclPatternTypes = ['literal', 'prefixed'] as const;
-export type AclPatternType = (typeof aclPatternTypes)[number];
 
 export const aclOperations = [
   'all',
@@ -23,7 +22,6 @@ export const aclOperations = [
 export type AclOperation = (typeof aclOperations)[number];
 
 export const aclPermissions = ['allow', 'deny'] as const;
-export type AclPermission = (typeof aclPermissions)[number];
 
 const words = {
   resourceType: aclResourceTypes,

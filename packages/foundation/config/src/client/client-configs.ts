@@ -437,7 +437,6 @@ const adminSpecs = {
   }),
 };
 export type AdminSpecs = typeof adminSpecs;
-export type AdminConfig = Config<AdminSpecs>;
 
 export const adminConfigs: ConfigTable<AdminSpecs> = configTable<AdminSpecs>({
   title: 'admin client',

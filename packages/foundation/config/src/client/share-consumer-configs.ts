@@ -1,6 +1,6 @@
 // The settings of share consumers, with the names and defaults of Kafka's share consumer.
 
-import { configTable, type Config, type ConfigRule } from '../config.ts';
+import { configTable, type ConfigRule } from '../config.ts';
 import { int, oneOf } from '../descriptor.ts';
 import { groupConfigs } from '../group/group-overrides.ts';
 import { clientConfigs } from './client-configs.ts';
@@ -31,7 +31,6 @@ const shareConsumerSpecs = {
   }),
 };
 export type ShareConsumerSpecs = typeof shareConsumerSpecs;
-export type ShareConsumerConfig = Config<ShareConsumerSpecs>;
 
 /** Settings that all workers of a group share. */
 const groupSettings = Object.keys(groupConfigs.specs).filter((name) => !name.startsWith('consumer.'));

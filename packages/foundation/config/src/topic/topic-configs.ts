@@ -113,7 +113,6 @@ const topicOnlySpecs = {
 };
 
 type OverridingName = keyof typeof topicToBrokerConfig;
-export type TopicConfigName = OverridingName | keyof typeof topicOnlySpecs;
 export type TopicSpecs = {
   readonly [N in OverridingName]: BrokerSpecs[(typeof topicToBrokerConfig)[N]];
 } & typeof topicOnlySpecs;

@@ -36,12 +36,6 @@ const hangingOperations: Partial<Record<HangScope, readonly DiskOperation[]>> = 
   reads: ['read'],
 };
 
-export interface HostDiskFault {
-  /** The operations that fail. Undefined: only `capacityBytes` or `shortWriteOneIn` applies. */
-  readonly fault?: InjectedFault;
-  readonly inStore?: boolean;
-}
-
 interface Incarnation {
   readonly clock: NodeSimClock;
   readonly key: ReplicaKey;
