@@ -100,7 +100,7 @@ describe('the network between nodes with TLS', () => {
     const serving = await start(1, nodeCertificate(1));
     const caller = { principal: 'User:ann', host: '10.0.0.1', clientId: '' };
     const sendRequest = async ({ calls }: Node): Promise<unknown> => {
-      const connection = calls.transport(caller)(serving.calls.address!);
+      const connection = calls.access!(caller).transport(serving.calls.access!(caller).brokers[0]!);
       return connection.unary(healthService.Check, {}).finally(() => connection.close());
     };
     expect(await sendRequest(await start(2, nodeCertificate(2)))).to.deep.equal({ status: 'SERVING' });

@@ -4,7 +4,7 @@ export { withMemoryDefaults } from './process/memory-defaults.ts';
 export { memoryLimitBytes } from './process/memory-limit.ts';
 export { HttpListener, type HealthCheck, type HealthReasons } from './listeners/http-listener.ts';
 export { bindListener } from './listeners/listeners.ts';
-export { RequestServer } from './request-server.ts';
+export { RequestServer, type GatewayPeers } from './request-server.ts';
 export type { ServiceListeners } from './security/node-security.ts';
 export { RequestMetrics } from './metrics/request-metrics.ts';
 export { Tracing } from './tracing.ts';

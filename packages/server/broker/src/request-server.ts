@@ -38,15 +38,20 @@ export type ServingProcess = Pick<
   ProcessContext,
   'config' | 'clock' | 'tracing' | 'log' | 'metrics' | 'onFatal' | 'logDirSpace'
 > & {
-  /** Missing in the simulator. */
-  readonly peerCalls?: PeerCalls;
+  /** Without it, the gateway rejects all calls. */
+  readonly peerCalls?: GatewayPeers;
 };
+
+/** How the gateway reaches the nodes of the cluster, and serves the gateways of the others. */
+export interface GatewayPeers extends Pick<PeerCalls, 'serve'> {
+  readonly access: GatewayContext['gateway']['connect'];
+}
 
 export class RequestServer {
   readonly context: ServerContext;
   readonly #closing = new AbortController();
   readonly security: NodeSecurity;
-  readonly #peerCalls: PeerCalls | undefined;
+  readonly #peerCalls: GatewayPeers | undefined;
 
   /** `verifyToken` is undefined if OAUTHBEARER is not enabled. */
   constructor(node: ServingNode, process: ServingProcess, verifyToken?: TokenVerifier) {
@@ -121,12 +126,8 @@ function gatewayOf(
   { metadata }: ServingNode,
   { config, peerCalls }: ServingProcess,
 ): GatewayContext['gateway'] {
-  const address = peerCalls?.address;
   return {
-    connect:
-      address === undefined
-        ? undefined
-        : (caller) => ({ brokers: [address], transport: peerCalls!.transport(caller) }),
+    connect: peerCalls?.access,
     brokerCount: () => metadata.image.brokers().length,
     memory: new GatewayMemory(
       config.get('record.streams.max.bytes'),

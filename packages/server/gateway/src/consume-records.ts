@@ -34,7 +34,7 @@ class ConsumingClient implements StreamHandler {
     stream.onMessage((message) => this.#receive(message));
     // A failed connection looks like a half-close at first.
     stream.onHalfClose(() => {
-      if (!this.#isPeek) setImmediate(() => void this.#end());
+      if (!this.#isPeek) context.clock.setTimer(0, () => void this.#end());
     });
   }
 

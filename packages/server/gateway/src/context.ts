@@ -10,6 +10,8 @@ export interface ClusterAccess {
   /** `host:port` */
   readonly brokers: readonly string[];
   readonly transport: Transport;
+  /** From 0 to below 1. Default: `Math.random`. */
+  readonly random?: () => number;
 }
 
 export interface GatewayContext {

@@ -6,11 +6,13 @@ import { partitionName } from '@tidemark/core';
 import { CLIENT_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import type { SimWorld } from '../cluster/nodes/sim-world.ts';
 import type { SimPrng } from '../ports/sim-prng.ts';
+import type { ApplicationLoad, ApplicationLoadOptions } from './application-load.ts';
 import { ClientNetwork } from './client-network.ts';
-import { ConnectLoad, type ConnectLoadOptions } from './connect-load.ts';
+import { ConnectLoad } from './connect-load.ts';
 import { CopyLoad, type CopyLoadOptions } from './copy-load.ts';
 import { DeliveryHistory } from './delivery-history.ts';
 import { enabledExpectations, type Expectation } from './expectations.ts';
+import { GatewayLoad } from './gateway-load.ts';
 import type { GroupProtocolChoice } from './group-protocol.ts';
 import { GroupReader, type ReaderMode } from './group-reader.ts';
 import { PartitionOwnerHistory } from './partition-owner-history.ts';
@@ -44,7 +46,9 @@ export interface ClientLoadOptions {
   /** Groups with bindings. Undefined, also in older saved runs: none. */
   readonly routing?: RoutingLoadOptions | undefined;
   /** Queues of `connect()` in namespaces. Undefined, also in older saved runs: none. */
-  readonly connect?: ConnectLoadOptions | undefined;
+  readonly connect?: ApplicationLoadOptions | undefined;
+  /** Clients of RecordService and QueueService. Undefined, also in older saved runs: none. */
+  readonly gateway?: ApplicationLoadOptions | undefined;
 }
 
 const PATTERN = new RegExp(`^${CLIENT_TOPIC_PREFIX}`);
@@ -67,7 +71,7 @@ export class ClientLoad {
   readonly #queue: QueueLoad | undefined;
   readonly #later: ScheduleLoad | undefined;
   readonly #routing: RoutingLoad | undefined;
-  readonly #connect: ConnectLoad | undefined;
+  readonly #applications: ApplicationLoad[] = [];
   #faultsStopped = false;
 
   constructor(world: SimWorld, options: ClientLoadOptions, prng: SimPrng) {
@@ -109,7 +113,10 @@ export class ClientLoad {
       this.#routing = new RoutingLoad(world, this.#network, options.routing, prng.fork('routing'));
     }
     if (options.connect !== undefined) {
-      this.#connect = new ConnectLoad(world, this.#network, options.connect, prng.fork('connect'));
+      this.#applications.push(new ConnectLoad(world, this.#network, options.connect, prng.fork('connect')));
+    }
+    if (options.gateway !== undefined) {
+      this.#applications.push(new GatewayLoad(world, this.#network, options.gateway, prng.fork('gateway')));
     }
   }
 
@@ -122,7 +129,7 @@ export class ClientLoad {
     this.#queue?.start();
     this.#later?.start();
     void this.#routing?.start();
-    this.#connect?.start();
+    for (const each of this.#applications) each.start();
     if (topics > 0) this.#every(changePauseMs, () => this.#change());
     if (faultPauseMs !== undefined) this.#every(faultPauseMs, () => this.#fault());
   }
@@ -140,7 +147,7 @@ export class ClientLoad {
     this.#queue?.stopFaults();
     this.#later?.stopFaults();
     this.#routing?.stopFaults();
-    this.#connect?.stopFaults();
+    for (const each of this.#applications) each.stopFaults();
   }
 
   /** What has not finished yet, or undefined. */
@@ -167,7 +174,7 @@ export class ClientLoad {
       this.#queue?.missing ??
       this.#later?.missing ??
       this.#routing?.missing ??
-      this.#connect?.missing
+      this.#applications.find(({ missing }) => missing !== undefined)?.missing
     );
   }
 
@@ -270,7 +277,7 @@ export class ClientLoad {
       ...(this.#queue?.clients ?? []),
       ...(this.#later?.clients ?? []),
       ...(this.#routing?.clients ?? []),
-      ...(this.#connect?.clients ?? []),
+      ...this.#applications.flatMap((each) => each.clients),
     ];
     const name = clients[prng.below(clients.length)]!;
     if (prng.chance(3)) {

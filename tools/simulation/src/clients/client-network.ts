@@ -76,7 +76,15 @@ export class ClientNetwork {
     if (serving === undefined) return undefined;
     let listener = this.#listeners.get(serving);
     if (listener === undefined) {
-      listener = new SimListener(serving, this.observers);
+      listener = new SimListener(serving, this.observers, {
+        // All callers are anonymous, and a simulated broker has only one listener, so the gateway connects like any client.
+        access: () => ({
+          brokers: [address],
+          transport: this.transport(`gateway of ${address}`, serving.env.clock),
+          random: () => this.#prng.below(2 ** 30) / 2 ** 30,
+        }),
+        serve: () => undefined,
+      });
       this.#listeners.set(serving, listener);
     }
     return listener;

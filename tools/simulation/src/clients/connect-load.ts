@@ -2,21 +2,9 @@
 // may abort. Workers are closed, killed and started again. An operator changes an option, and keeps creating and deleting a third namespace.
 
 import { connect, UnrecoverableError, type Queue, type QueueJob, type Tidemark } from '@tidemark/client';
-import { Admin } from '@tidemark/client/admin';
-import { TidemarkError } from '@tidemark/core';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
-import type { SimWorld } from '../cluster/nodes/sim-world.ts';
-import type { SimPrng } from '../ports/sim-prng.ts';
-import type { ClientNetwork } from './client-network.ts';
-import { ClientProcess } from './client-process.ts';
-
-export interface ConnectLoadOptions {
-  readonly partitions: number;
-  /** Average time between two jobs of a producer, in ms. */
-  readonly pauseMs: number;
-  /** Average lifetime of a worker, in ms. */
-  readonly workerMs: number;
-}
+import { ApplicationLoad, CLIENT_CONFIG, unless } from './application-load.ts';
+import type { ClientProcess } from './client-process.ts';
 
 /** The data of a job. `number` rises with each job of a namespace. */
 interface Job {
@@ -42,41 +30,19 @@ const DELETED_NAMESPACE = `${JOB_TOPIC_PREFIX}deleted`;
 const YEAR_MS = 365 * 86_400_000;
 /** Windows are measured with wall clocks, which faults set forward by hours. */
 const WINDOW_MS = { code: 10 * YEAR_MS, operator: 11 * YEAR_MS };
-const CONFIG = { 'request.timeout.ms': 1_000 };
 
-export class ConnectLoad {
+export class ConnectLoad extends ApplicationLoad {
   readonly clients = NAMESPACES.flatMap((namespace) => [`${namespace}-producer`, `${namespace}-worker`]);
-  readonly #world: SimWorld;
-  readonly #network: ClientNetwork;
-  readonly #options: ConnectLoadOptions;
-  readonly #prng: SimPrng;
-  readonly #running = new Set<string>();
-  #faultsStopped = false;
-
-  constructor(world: SimWorld, network: ClientNetwork, options: ConnectLoadOptions, prng: SimPrng) {
-    this.#world = world;
-    this.#network = network;
-    this.#options = options;
-    this.#prng = prng;
-  }
 
   start(): void {
     for (const namespace of NAMESPACES)
-      this.#track(`the jobs in ${namespace}`, this.#runApplication(namespace));
-    this.#track(`the deletion of ${DELETED_NAMESPACE}`, this.#createAndDelete());
-  }
-
-  stopFaults(): void {
-    this.#faultsStopped = true;
-  }
-
-  get missing(): string | undefined {
-    return this.#running.values().next().value;
+      this.track(`the jobs in ${namespace}`, this.#runApplication(namespace));
+    this.track(`the deletion of ${DELETED_NAMESPACE}`, this.#createAndDelete());
   }
 
   async #runApplication(namespace: string): Promise<void> {
-    const operator = this.#process(`${namespace}-operator`);
-    const admin = this.#admin(operator, namespace);
+    const operator = this.process(`${namespace}-operator`);
+    const admin = this.admin(operator, namespace);
     const history: History = {
       unfinished: new Set(),
       finished: new Set(),
@@ -86,17 +52,17 @@ export class ConnectLoad {
     await this.#createNamespace(operator, namespace);
     void this.#runWorkers(namespace, history);
     const produced = this.#produce(namespace, history);
-    await this.#until(operator, () => admin.queues.alter(QUEUE, { deduplicationWindow: WINDOW_MS.operator }));
+    await this.until(operator, () => admin.queues.alter(QUEUE, { deduplicationWindow: WINDOW_MS.operator }));
     await produced;
     const queue = this.#queue(this.#connect(operator, namespace));
-    await this.#until(operator, async () => {
+    await this.until(operator, async () => {
       for (const { data } of await queue.list('dead', { limit: 10_000 }))
         history.unfinished.delete(data!.number);
       if (history.unfinished.size > 0) throw new Error(`unfinished: ${[...history.unfinished].join()}`);
     });
-    const { options } = await this.#until(operator, () => admin.queues.describe(QUEUE));
+    const { options } = await this.until(operator, () => admin.queues.describe(QUEUE));
     if (options.deduplicationWindow !== WINDOW_MS.operator)
-      this.#world.violations.report(
+      this.world.violations.report(
         'queue-option-undone',
         `a restart in ${namespace} has undone the change of the operator`,
       );
@@ -104,13 +70,13 @@ export class ConnectLoad {
 
   /** A job is repeated until it is acknowledged, so the jobs of a key are stored in the order of their numbers. */
   async #produce(namespace: string, history: History): Promise<void> {
-    const process = this.#process(`${namespace}-producer`);
+    const process = this.process(`${namespace}-producer`);
     const tidemark = this.#connect(process, namespace);
     const queue = this.#queue(tidemark);
-    for (let number = 0; number === 0 || !this.#faultsStopped; number++) {
-      const outcome = this.#prng.pick(['completed', 'completed', 'retried', 'dead', 'aborted'] as const);
+    for (let number = 0; number === 0 || !this.faultsStopped; number++) {
+      const outcome = this.prng.pick(['completed', 'completed', 'retried', 'dead', 'aborted'] as const);
       const job = { namespace, number, outcome: number === 0 ? 'completed' : outcome } as const;
-      const options = { id: `${number}`, key: `${this.#prng.below(3)}` };
+      const options = { id: `${number}`, key: `${this.prng.below(3)}` };
       const inTransaction = () =>
         tidemark.transaction(async (transaction) => {
           await queue.add(job, { ...options, transaction });
@@ -118,26 +84,26 @@ export class ConnectLoad {
           if (job.outcome === 'aborted')
             await queue.add(job, { transaction, headers: { 'tidemark.job.id': '' } });
         });
-      if (job.outcome === 'aborted') await inTransaction().catch((error: unknown) => this.#note(error));
+      if (job.outcome === 'aborted') await inTransaction().catch((error: unknown) => this.note(error));
       else {
-        await this.#until<unknown>(
+        await this.until<unknown>(
           process,
-          this.#prng.chance(5) ? inTransaction : () => queue.add(job, options),
+          this.prng.chance(5) ? inTransaction : () => queue.add(job, options),
         );
         if (!history.finished.has(number)) history.unfinished.add(number);
       }
-      await process.pause(this.#prng.below(2 * this.#options.pauseMs));
+      await process.pause(this.prng.below(2 * this.options.pauseMs));
     }
   }
 
   async #runWorkers(namespace: string, history: History): Promise<void> {
-    const supervisor = this.#process(`${namespace}-supervisor`);
+    const supervisor = this.process(`${namespace}-supervisor`);
     for (;;) {
-      const process = this.#process(`${namespace}-worker`);
+      const process = this.process(`${namespace}-worker`);
       const tidemark = this.#connect(process, namespace);
       const handle = async (job: QueueJob<Job>): Promise<void> => {
         this.#started(namespace, history, job);
-        await process.pause(this.#prng.below(40));
+        await process.pause(this.prng.below(40));
         const { number, outcome } = job.data;
         if (outcome === 'dead') throw new UnrecoverableError('it cannot succeed');
         if (outcome === 'retried' && job.attempt === 1) throw new Error('the first attempt fails');
@@ -145,15 +111,15 @@ export class ConnectLoad {
         history.unfinished.delete(number);
       };
       this.#queue(tidemark).process(handle, { concurrency: 3 });
-      await supervisor.pause(this.#prng.below(2 * this.#options.workerMs));
-      if (this.#faultsStopped) return;
-      if (this.#prng.chance(2)) process.kill();
-      else void tidemark.close({ timeout: this.#prng.below(50) });
+      await supervisor.pause(this.prng.below(2 * this.options.workerMs));
+      if (this.faultsStopped) return;
+      if (this.prng.chance(2)) process.kill();
+      else void tidemark.close({ timeout: this.prng.below(50) });
     }
   }
 
   #started(namespace: string, { latest, locations }: History, job: QueueJob<Job>): void {
-    const { report } = this.#world.violations;
+    const { report } = this.world.violations;
     const { data, key = '', record, signal } = job;
     const name = `job ${data.number} of ${data.namespace}`;
     const location = `${record.partition}:${record.offset}`;
@@ -169,32 +135,29 @@ export class ConnectLoad {
   }
 
   async #createAndDelete(): Promise<void> {
-    const process = this.#process(DELETED_NAMESPACE);
-    const admin = this.#admin(process, undefined);
+    const process = this.process(DELETED_NAMESPACE);
+    const admin = this.admin(process);
     const name = `${DELETED_NAMESPACE}.${QUEUE}`;
-    while (!this.#faultsStopped) {
+    while (!this.faultsStopped) {
       await this.#createNamespace(process, DELETED_NAMESPACE);
-      await this.#until(process, () => admin.queues.create(name).catch(unless('DUPLICATE_RESOURCE')));
-      await process.pause(this.#prng.below(2_000));
-      await this.#until(process, () =>
+      await this.until(process, () => admin.queues.create(name).catch(unless('DUPLICATE_RESOURCE')));
+      await process.pause(this.prng.below(2_000));
+      await this.until(process, () =>
         admin.namespaces.delete(DELETED_NAMESPACE).catch(unless('RESOURCE_NOT_FOUND')),
       );
-      if ((await this.#until(process, () => admin.queues.find(name))) !== undefined)
-        this.#world.violations.report(
-          'namespace-not-deleted',
-          `the queue ${name} has outlived its namespace`,
-        );
+      if ((await this.until(process, () => admin.queues.find(name))) !== undefined)
+        this.world.violations.report('namespace-not-deleted', `the queue ${name} has outlived its namespace`);
     }
   }
 
   async #createNamespace(process: ClientProcess, name: string): Promise<void> {
-    const { namespaces } = this.#admin(process, undefined);
+    const { namespaces } = this.admin(process);
     const settings = { allowAnonymous: true, groupDefaults: { 'share.record.lock.duration.ms': '1000' } };
-    await this.#until(process, () => namespaces.create(name, settings).catch(unless('DUPLICATE_RESOURCE')));
+    await this.until(process, () => namespaces.create(name, settings).catch(unless('DUPLICATE_RESOURCE')));
   }
 
   #queue(tidemark: Tidemark): Queue<Job> {
-    const { partitions } = this.#options;
+    const { partitions } = this.options;
     return tidemark.queue<Job>(QUEUE, {
       partitions,
       attempts: 3,
@@ -208,50 +171,9 @@ export class ConnectLoad {
     return connect(brokers, {
       ...own,
       namespace,
-      config: CONFIG,
+      config: CLIENT_CONFIG,
       sendTimeout: 3_000,
-      onError: (error) => this.#note(error),
+      onError: (error) => this.note(error),
     });
   }
-
-  #admin({ options }: ClientProcess, namespace: string | undefined): Admin {
-    return new Admin({ ...options, namespace, config: { ...CONFIG, 'default.api.timeout.ms': 3_000 } });
-  }
-
-  #process(name: string): ClientProcess {
-    return new ClientProcess(
-      this.#world,
-      this.#network,
-      name,
-      this.#prng.fork(`${name} ${this.#prng.below(2 ** 30)}`),
-    );
-  }
-
-  /** Repeats the call until it succeeds. */
-  async #until<T>(process: ClientProcess, call: () => Promise<T>): Promise<T> {
-    for (;;) {
-      try {
-        return await call();
-      } catch (error) {
-        this.#note(error);
-        await process.pause(200);
-      }
-    }
-  }
-
-  #track(what: string, work: Promise<void>): void {
-    this.#running.add(what);
-    void work.then(() => this.#running.delete(what));
-  }
-
-  #note(error: unknown): void {
-    this.#world.clock.trace.note('connect error', String(error));
-  }
 }
-
-/** Ignores the error that an earlier attempt of the call causes. */
-const unless =
-  (name: string) =>
-  (error: unknown): void => {
-    if (!(error instanceof TidemarkError) || error.error !== name) throw error;
-  };

@@ -4,6 +4,7 @@
 import { type handleUnaryCall, type MethodDefinition, status } from '@grpc/grpc-js';
 import {
   createLogger,
+  type GatewayPeers,
   RequestMetrics,
   RequestServer,
   type ServiceListeners,
@@ -43,7 +44,7 @@ export class SimListener implements ClientFacingServer {
   readonly #observers: readonly RequestObserver[];
   #onIdle: () => void = () => undefined;
 
-  constructor(broker: ServingBroker, observers: readonly RequestObserver[]) {
+  constructor(broker: ServingBroker, observers: readonly RequestObserver[], peerCalls: GatewayPeers) {
     const { node, config, env } = broker;
     this.#broker = broker;
     this.#observers = observers;
@@ -51,7 +52,7 @@ export class SimListener implements ClientFacingServer {
     this.clock = clock;
     const tracing = new Tracing(() => undefined, clock);
     const metrics = new RequestMetrics();
-    this.#server = new RequestServer(node, { config, clock, tracing, log, metrics, onFatal });
+    this.#server = new RequestServer(node, { config, clock, tracing, log, metrics, onFatal, peerCalls });
     const listeners: ServiceListeners = {
       serve: (_kind, servicesOf) => {
         this.#register(

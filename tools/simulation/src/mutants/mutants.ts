@@ -1,6 +1,7 @@
 // All mutants: typical mistakes in Raft implementations, each with the property that it violates, and the mutants of the other files.
 // `find` refers to the compiled files. Lost metadata also causes lost records.
 
+import { applicationMutants } from './application-mutants.ts';
 import { bufferMutants } from './buffer-mutants.ts';
 import { cleanupMutants } from './cleanup-mutants.ts';
 import { clientMutants } from './client-mutants.ts';
@@ -13,7 +14,6 @@ import { invariantMutants } from './invariant-mutants.ts';
 import { kafkaMutants } from './kafka-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { outageMutants } from './outage-mutants.ts';
-import { connectMutants } from './connect-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
 import { reachabilityMutants } from './reachability-mutants.ts';
 import { readMutants } from './read-mutants.ts';
@@ -144,7 +144,7 @@ export const mutants: readonly Mutant[] = [
   ...clientMutants,
   ...transactionMutants,
   ...queueMutants,
-  ...connectMutants,
+  ...applicationMutants,
   ...routingMutants,
   ...scheduleMutants,
   ...tieringMutants,

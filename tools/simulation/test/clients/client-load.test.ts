@@ -3,19 +3,20 @@ import { scenarioForSeed, productionNodes, runSeed } from '@tidemark/simulation'
 import { ClientLoad } from '../../src/clients/client-load.ts';
 
 describe('production clients in a simulated cluster @extended', () => {
-  it('receive all records, and behave identically with the same seed', async () => {
-    const seed = 2;
-    const run = () =>
-      runSeed({
-        seed,
-        factory: productionNodes(seed),
-        loads: scenarioForSeed(seed, 'always').loads,
-        minEvents: 3_000,
-        clients: (world, options, prng) => new ClientLoad(world, options, prng),
-      });
-    const [first, second] = [await run(), await run()];
-    expect(first.violation).to.equal(undefined);
-    expect(first.deliveries).to.be.above(50);
-    expect([first.digest, first.events]).to.deep.equal([second.digest, second.events]);
-  });
+  for (const share of ['always', 'connect', 'gateway'] as const)
+    it(`finish their work, and behave identically with the same seed: ${share}`, async () => {
+      const seed = 2;
+      const run = () =>
+        runSeed({
+          seed,
+          factory: productionNodes(seed),
+          loads: scenarioForSeed(seed, share).loads,
+          minEvents: 3_000,
+          clients: (world, options, prng) => new ClientLoad(world, options, prng),
+        });
+      const [first, second] = [await run(), await run()];
+      expect(first.violation).to.equal(undefined);
+      if (share === 'always') expect(first.deliveries).to.be.above(50);
+      expect([first.digest, first.events]).to.deep.equal([second.digest, second.events]);
+    });
 });

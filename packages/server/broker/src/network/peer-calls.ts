@@ -11,6 +11,7 @@ import type { Caller } from '@tidemark/api';
 import type { CallStream, Connection, Transport } from '@tidemark/client/internal';
 import { hostAndPort, type BrokerConfig } from '@tidemark/config';
 import { TidemarkError, type Clock } from '@tidemark/core';
+import type { ClusterAccess } from '@tidemark/gateway';
 import {
   CallServer,
   Channel,
@@ -36,8 +37,11 @@ export interface PeerCallsOptions {
 }
 
 export class PeerCalls {
-  /** `host:port` of this node's PEER listener, which it also uses for calls to itself. Undefined if it has none. */
-  readonly address: string | undefined;
+  /**
+   * Connects a client that runs in this node to all nodes, including this one, with the identity and the permissions of `caller`. Undefined
+   * if this node has no PEER listener.
+   */
+  readonly access: ((caller: Caller) => ClusterAccess) | undefined;
   readonly #options: PeerCallsOptions;
   readonly #channels = new Map<string, Channel>();
   #server: CallServer | undefined;
@@ -45,7 +49,9 @@ export class PeerCalls {
   constructor(options: PeerCallsOptions) {
     this.#options = options;
     const own = options.listeners.advertised.find(({ kind }) => kind === 'PEER');
-    this.address = own && hostAndPort(own.host, own.port);
+    this.access =
+      own &&
+      ((caller) => ({ brokers: [hostAndPort(own.host, own.port)], transport: this.#transport(caller) }));
   }
 
   /** Starts to respond to calls of other nodes. */
@@ -67,15 +73,14 @@ export class PeerCalls {
     else this.#server.accept(socket, { remoteAddress, certificate: undefined });
   }
 
-  /** Connects a client that runs in this node to all nodes, with the identity and the permissions of `caller`. */
-  transport(caller: Caller): Transport {
-    const headers = callerHeaders(caller);
-    return (address) => new SharedConnection(this.#channel(address), headers);
-  }
-
   close(): void {
     for (const channel of this.#channels.values()) channel.close();
     this.#server?.close();
+  }
+
+  #transport(caller: Caller): Transport {
+    const headers = callerHeaders(caller);
+    return (address) => new SharedConnection(this.#channel(address), headers);
   }
 
   #channel(address: string): Channel {

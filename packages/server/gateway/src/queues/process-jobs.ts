@@ -1,6 +1,5 @@
 // QueueService.ProcessJobs: runs a worker of the client library, whose handler is at the other end of the stream.
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { defineStream, type StreamHandler } from '@tidemark/api';
 import { deferred, settledWithin } from '@tidemark/async';
 import { processRemotely, type RemoteProcessing } from '@tidemark/client/internal';
@@ -133,7 +132,7 @@ class ConnectedWorker implements StreamHandler, WorkerStream {
     if (this.#closing !== undefined) return;
     this.#slots.stop();
     // Results and releases of this turn are passed on first.
-    this.#closing = nextTurn()
+    this.#closing = new Promise<void>((resolve) => void this.#context.clock.setTimer(0, resolve))
       .then(() => this.#processing?.abandon())
       .then(() => this.#closeClient());
   }

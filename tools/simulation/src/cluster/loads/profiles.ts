@@ -1,13 +1,14 @@
 // What a run spends its CPU time on. Metadata commands and probes cost several times as much as records, so only few seeds have many of them.
 // The others have a quiet controller, and use the time for more records and faults.
 
+import type { ApplicationLoadOptions } from '../../clients/application-load.ts';
 import type { FetchOptions } from '../../kafka/kafka-consumer.ts';
 import type { KafkaLoadOptions } from '../../kafka/kafka-load.ts';
 import type { SimPrng } from '../../ports/sim-prng.ts';
 import { drawTiering } from '../../tiering/tiering-options.ts';
 import { randomFaultSchedule, type FaultSchedule } from '../faults/faults.ts';
 import { withLongOutages } from '../faults/long-outage.ts';
-import { drawRouting, type Workloads } from './workloads.ts';
+import { drawApplication, drawRouting, type Workloads } from './workloads.ts';
 
 /**
  * - `metadata`: many metadata commands, and a little of everything else.
@@ -115,8 +116,15 @@ export function withProfile(loads: Workloads, profile: Profile, prng: SimPrng): 
   if (profile === 'clients') {
     const { clients } = loads;
     // A run without topics is limited to one job.
-    const routing = clients?.topics !== 0 && prng.chance(2) ? drawRouting(prng) : clients?.routing;
-    return { ...quiet, clients: clients && { ...clients, routing, burst: 6 } };
+    if (clients === undefined || clients.topics === 0)
+      return { ...quiet, clients: clients && { ...clients, burst: 6 } };
+    const routing = prng.chance(2) ? drawRouting(prng) : undefined;
+    const application = (name: string): ApplicationLoadOptions | undefined => {
+      const own = prng.fork(name);
+      return own.chance(4) ? drawApplication(own) : undefined;
+    };
+    const applications = { connect: application('connect'), gateway: application('gateway') };
+    return { ...quiet, clients: { ...clients, ...applications, routing, burst: 6 } };
   }
   if (profile === 'outages') {
     return {

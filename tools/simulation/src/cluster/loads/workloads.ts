@@ -1,8 +1,8 @@
 // The client workloads of a run. They are derived from its seed and saved with its schedule when a run fails, so that it can be repeated
 // even if the same seed produces other workloads later.
 
+import type { ApplicationLoadOptions } from '../../clients/application-load.ts';
 import type { ClientLoadOptions } from '../../clients/client-load.ts';
-import type { ConnectLoadOptions } from '../../clients/connect-load.ts';
 import type { CopyLoadOptions } from '../../clients/copy-load.ts';
 import type { QueueLoadOptions } from '../../clients/queue-load.ts';
 import type { RoutingLoadOptions } from '../../clients/routing-load.ts';
@@ -41,7 +41,15 @@ export interface Workloads {
 }
 
 /** Work of production clients that a run can be limited to. `all`: the first three at the same time. */
-export const clientWorkloadKinds = ['copies', 'queue', 'later', 'routing', 'connect', 'all'] as const;
+export const clientWorkloadKinds = [
+  'copies',
+  'queue',
+  'later',
+  'routing',
+  'connect',
+  'gateway',
+  'all',
+] as const;
 export type ClientWorkloadKind = (typeof clientWorkloadKinds)[number];
 
 /** Which runs have production clients. A job: all, and they do little else. */
@@ -88,7 +96,8 @@ export function randomWorkloads(prng: SimPrng, share: ClientWorkloadSelection): 
       queue: drawJob('queue', drawQueue),
       later: drawJob('later', drawLater),
       routing: only === 'routing' ? drawRouting(prng.fork('routing')) : undefined,
-      connect: only === 'connect' ? drawConnect(prng.fork('connect')) : undefined,
+      connect: only === 'connect' ? drawApplication(prng.fork('connect')) : undefined,
+      gateway: only === 'gateway' ? drawApplication(prng.fork('gateway')) : undefined,
     },
   };
 }
@@ -187,7 +196,7 @@ export function drawRouting(prng: SimPrng): RoutingLoadOptions {
   };
 }
 
-function drawConnect(prng: SimPrng): ConnectLoadOptions {
+export function drawApplication(prng: SimPrng): ApplicationLoadOptions {
   return { partitions: 1 + prng.below(2), pauseMs: 30 + prng.below(100), workerMs: prng.pick([800, 3_000]) };
 }
 
