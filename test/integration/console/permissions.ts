@@ -122,6 +122,21 @@ export function testPermissions({ server, cli, newUser }: SecuredConsole): void 
     await expectResponse(client.get(`record/path?partition=0&offset=0&topic=${SAMPLE_NAME}`), 200);
   });
 
+  it('changes and deletes a queue only with the permission for each', async () => {
+    const client = await newUser('tuner');
+    const name = 'labels';
+    await cli(`queue create ${name} -p 1`);
+    await cli(`acl add --allow User:tuner --topic ${name} --operation read`);
+    const alter = () => client.post('queue/alter', { name, options: { attempts: '2' } });
+    await expectResponse(alter(), 403);
+    await cli(`acl add --allow User:tuner --group ${name} --operation alter-configs`);
+    await expectResponse(alter(), 200);
+    await expectResponse(client.get(`queue?name=${name}`), 200, '"attempts":"2"');
+    await expectResponse(client.post('queue/delete', { name }), 403);
+    await cli(`acl add --allow User:tuner --topic ${name} --operation delete`);
+    await expectResponse(client.post('queue/delete', { name }), 200);
+  });
+
   it('applies the quota of the user', async () => {
     const client = await newUser('limited');
     await cli('topic create uploads -p 1');

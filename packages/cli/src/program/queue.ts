@@ -119,14 +119,13 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
   declareBindingCommands(host, queues, 'queue');
 }
 
-/** `parseQueueOptions` reads the flags that have the name of an option. */
+/** `parseQueueFlags` reads these flags. */
 const withQueueOptions = (command: Command): Command =>
   command
     .option('--attempts <count>', 'how often a job runs before it is dead')
     .option(
       '--backoff <duration,...>',
       'first delay after a failure, which then doubles; or a list whose last delay repeats',
-      (text) => (text.includes(',') ? text.split(',') : text),
     )
     .option('--rate-limit <count/duration>', 'how many attempts can start, e.g. 100/1s, or none')
     .option('--max-jobs <count>', 'maximum number of waiting and retrying jobs, or none')

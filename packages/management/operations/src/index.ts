@@ -146,11 +146,13 @@ export {
   type PartitionEnd,
 } from './partitions/unstable-partitions.ts';
 export {
-  formatQueueOption,
-  parseQueueOptions,
-  queueOptionNames,
-  type QueueOptions,
-} from './queues/queue-options.ts';
+  changeQueueOptions,
+  formatQueueFlags,
+  parseQueueFlags,
+  queueFlagNames,
+  type QueueFlags,
+} from './queues/queue-flags.ts';
+export { formatQueueOption, queueOptionNames, type QueueOptions } from './queues/queue-options.ts';
 export {
   queueOverview,
   inspectQueue,

@@ -3,7 +3,7 @@ import { connect, UnrecoverableError } from '@tidemark/client';
 import { expect } from 'chai';
 import { until } from '../../../eventually.ts';
 import type { ConsoleTest } from '../console-fixture.ts';
-import { runTidemark } from '../shown-command.ts';
+import { runShownCommand, runTidemark } from '../shown-command.ts';
 
 export function testQueues(test: ConsoleTest): void {
   test('shows why a queue is stuck and why its job fails, and gets it moving', async (fixture) => {
@@ -48,6 +48,42 @@ export function testQueues(test: ConsoleTest): void {
     expect(paid).to.deep.equal([8900, 430]);
     await ui.open('queue', { name, state: 'dead' });
     await ui.row('1250').getByRole('button', { name: 'Resend' }).waitFor();
+  });
+
+  test('changes only the edited options, and deletes only the queue that the dialog shows', async (fixture) => {
+    const { admin, ui } = fixture;
+    const name = 'parcel-labels';
+    await admin.queues.create(name, { partitions: 1, backoff: ['10s'], maxBacklog: { jobs: 50 } });
+    await ui.open('topic', { name: `${name}-dead` });
+    await ui.click('Open its queue');
+    await ui.click('Options');
+    await ui.dialog.getByLabel('Rate limit').fill('5/1m');
+    await ui.audit('queue-options');
+    await runShownCommand(fixture);
+    await ui.click('Options');
+    await ui.dialog.getByLabel('backlog in bytes').fill('1KiB');
+    await admin.queues.alter(name, { attempts: 9 });
+    expect(await ui.submit('Save')).to.equal(`tidemark queue alter ${name} --max-bytes 1KiB`);
+    expect((await admin.queues.describe(name)).options).to.deep.include({
+      attempts: 9,
+      backoff: [10_000],
+      rateLimit: { max: 5, per: 60_000 },
+      maxBacklog: { jobs: 50, bytes: 1_024, overflow: 'reject' },
+    });
+
+    await ui.click('Delete');
+    await ui.see('Dead jobs', ui.dialog);
+    await admin.queues.delete(name);
+    await admin.queues.create(name, { partitions: 1 });
+    await ui.dialog.getByLabel('to confirm').fill(name);
+    await ui.click('Delete queue', ui.dialog);
+    await ui.dialog.getByRole('alert').waitFor();
+    await admin.queues.describe(name);
+    await ui.open('queue', { name });
+    await ui.click('Delete');
+    await ui.dialog.getByLabel('to confirm').fill(name);
+    expect(await ui.submit('Delete queue')).to.equal(`tidemark queue delete ${name}`);
+    expect(await admin.queues.find(name)).to.equal(undefined);
   });
 
   test('resends and discards dead jobs, one or all', async ({ admin, brokers, own, ui }) => {

@@ -3,50 +3,20 @@ import type { Admin } from '@tidemark/client/admin';
 import { jobStates } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import {
+  changeQueueOptions,
   formatQueueOption,
-  parseQueueOptions,
+  parseQueueFlags,
   queueOptionNames,
   requireQueue,
+  type QueueFlags,
   type QueueOptions,
 } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
-import { usageFailure } from '../../exit.ts';
 import { renderDocument, renderFields } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
 
-/** A flag with the name of an option has the value that a manifest would have. */
-type OptionFlags = Readonly<Record<string, unknown>> & {
-  readonly maxJobs?: string;
-  readonly maxBytes?: string;
-  readonly overflow?: string;
-  readonly rateLimit?: string;
-  readonly dryRun?: boolean;
-};
-
-/** The parts of the backlog limit that have no flag keep their values in `current`. */
-function optionsOf(flags: OptionFlags, current: QueueOptions['maxBacklog']): QueueOptions {
-  const { maxJobs, maxBytes, overflow, rateLimit } = flags;
-  const [jobs, bytes] = [maxJobs ?? current?.jobs, maxBytes ?? current?.bytes].map((each) =>
-    each === 'none' ? undefined : each,
-  );
-  const isUnlimited = jobs === undefined && bytes === undefined;
-  if (isUnlimited && overflow !== undefined)
-    throw usageFailure('--overflow needs a limit', 'add --max-jobs or --max-bytes');
-  const maxBacklog = isUnlimited ? null : { jobs, bytes, overflow: overflow ?? current?.overflow };
-  return parseQueueOptions({
-    ...flags,
-    ...(rateLimit !== undefined && { rateLimit: rateLimitOf(rateLimit) }),
-    ...((maxJobs ?? maxBytes ?? overflow) !== undefined && { maxBacklog }),
-  });
-}
-
-function rateLimitOf(text: string): object | null {
-  if (text === 'none') return null;
-  const [, max, per] = /^(\d+)\/(.+)$/.exec(text) ?? [];
-  if (per === undefined) throw usageFailure(`--rate-limit is "${text}"`, 'use for example 100/1s, or none');
-  return { max, per: /^\d/.test(per) ? per : `1${per}` };
-}
+type OptionFlags = QueueFlags & { readonly dryRun?: boolean };
 
 /** Rows for `renderFields`, with labels such as `rate limit`. */
 export const optionFields = (options: QueueOptions) =>
@@ -86,7 +56,7 @@ export async function createQueue(
     ifNotExists = false,
     dryRun: validateOnly = false,
   } = flags;
-  const options = optionsOf(flags, null);
+  const options = parseQueueFlags(flags);
   try {
     await withAdmin(context.cluster, (admin) =>
       admin.queues.create(name!, { ...options, partitions, replicationFactor }, { validateOnly }),
@@ -104,17 +74,9 @@ export async function alterQueue(
   flags: OptionFlags,
 ): Promise<undefined> {
   const { dryRun: validateOnly = false } = flags;
-  const changes = await withAdmin(context.cluster, async (admin) => {
-    const queue = await requireQueue(admin, name!, { allowStale: false });
-    const options = optionsOf(flags, queue.options.maxBacklog);
-    if (Object.keys(options).length === 0)
-      throw usageFailure(
-        'no option was given',
-        `show the current ones with \`tidemark queue describe ${name!}\``,
-      );
-    await admin.queues.alter(name!, options, { validateOnly });
-    return options;
-  });
+  const changes = await withAdmin(context.cluster, (admin) =>
+    changeQueueOptions(admin, name!, flags, { validateOnly }),
+  );
   return show(context, name!, validateOnly ? 'would be altered' : 'altered', changes);
 }
 

@@ -1,7 +1,16 @@
 // Queues, and the jobs and dead letters of all share groups.
 
 import { jobStates } from '@tidemark/client/internal';
-import { groupScope, listGroupJobs, queueNames, requireQueue, setGroupPaused } from '@tidemark/operations';
+import {
+  changeQueueOptions,
+  formatQueueFlags,
+  groupScope,
+  listGroupJobs,
+  queueFlagNames,
+  queueNames,
+  requireQueue,
+  setGroupPaused,
+} from '@tidemark/operations';
 import * as z from 'zod';
 import { action, query } from '../endpoint.ts';
 import { HttpError } from '../errors.ts';
@@ -29,6 +38,14 @@ const job = z.object({
   ageMs: z.number(),
   dueMs: z.number().optional(),
 });
+
+const optionText = z.string().max(1_000).describe('As in the flag of `tidemark queue alter`.');
+const queueOptions = z.object(
+  Object.fromEntries(queueFlagNames.map((name) => [name, optionText])) as Record<
+    (typeof queueFlagNames)[number],
+    typeof optionText
+  >,
+);
 
 export const queueEndpoints = {
   queues: query({
@@ -78,11 +95,27 @@ export const queueEndpoints = {
       return {};
     },
   }),
-  'queue/id': query({
-    summary: 'Returns the ID of a queue, which differs from that of earlier queues with its name.',
+  queue: query({
+    summary: 'Returns the ID and the options of a queue.',
     input: z.object({ name: nameInput }),
-    output: z.object({ id: z.string() }),
-    handle: ({ name }, { admin }) => requireQueue(admin, name),
+    output: z.object({
+      id: z.string().describe('Differs from that of earlier queues with this name.'),
+      options: queueOptions,
+    }),
+    async handle({ name }, { admin }) {
+      const { id, options } = await requireQueue(admin, name, { allowStale: false });
+      return { id, options: formatQueueFlags(options) };
+    },
+  }),
+  'queue/alter': action({
+    summary: 'Changes the given options of a queue.',
+    input: z.object({ name: nameInput, options: queueOptions.partial() }),
+    output: z.object({}),
+    audit: (input) => input,
+    async handle({ name, options }, { admin }) {
+      await changeQueueOptions(admin, name, options);
+      return {};
+    },
   }),
   'queue/delete': action({
     summary:

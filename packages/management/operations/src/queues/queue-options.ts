@@ -23,7 +23,7 @@ const EXAMPLES = {
   bytes: 'a size such as 64MiB',
 };
 
-function numberOf(unit: keyof typeof EXAMPLES, value: unknown, where: string): number {
+export function numberOf(unit: keyof typeof EXAMPLES, value: unknown, where: string): number {
   const text = typeof value === 'string' || typeof value === 'number' ? `${value}`.trim() : '';
   const parsed = /^\d+$/.test(text) ? Number(text) : unit === 'count' ? undefined : parseQuantity(text, unit);
   if (parsed !== undefined && Number.isSafeInteger(parsed) && (parsed > 0 || unit === 'ms')) return parsed;
@@ -40,7 +40,7 @@ const UNITS = [
 ] as const;
 
 /** Exact, so that it can be used as input. */
-function formatDuration(ms: number): string {
+export function formatDuration(ms: number): string {
   const [unit, size] = UNITS.find(([, each]) => ms >= each && ms % each === 0) ?? ['ms', 1];
   return `${ms / size}${unit}`;
 }

@@ -6,6 +6,7 @@ import { ErrorNotice, Notice } from '../../components/feedback.tsx';
 import { Copyable, recordHref } from '../../components/values.tsx';
 import { currentRoute, href, type Parameters } from '../../router.ts';
 import { PauseOrResume, RemoveRateLimit } from '../queues/queue-actions.tsx';
+import { EditOptions } from '../queues/queue-options.tsx';
 import { toneOf, type Cause, type Group } from './backlog.tsx';
 import { DeleteOffsets, Skip } from './group-actions.tsx';
 
@@ -67,7 +68,11 @@ function nextStep(group: Group, { type, record, topic, transactionalId }: Cause)
     case 'rate-limit':
       return (
         <>
-          {view('Change the limit', { tab: 'settings', filter: 'share.rate.limit' })}
+          {group.kind === 'queue' ? (
+            <EditOptions name={group.groupId} label="Change the limit" />
+          ) : (
+            view('Change the limit', { tab: 'settings', filter: 'share.rate.limit' })
+          )}
           <RemoveRateLimit group={group} />
         </>
       );

@@ -10,6 +10,7 @@ import { currentRoute, href, parameter } from '../../router.ts';
 import { BindingList } from '../bindings/binding-list.tsx';
 import { JobList } from '../queues/job-list.tsx';
 import { DeleteQueue, Drain, PauseOrResume } from '../queues/queue-actions.tsx';
+import { EditOptions } from '../queues/queue-options.tsx';
 import { SendRecord } from '../records/send-record.tsx';
 import { KIND_NAMES, Lag, type Group } from './backlog.tsx';
 import { Causes } from './causes.tsx';
@@ -44,6 +45,7 @@ function Actions({ group }: { group: Group }) {
   return (
     <>
       {group.controls && <PauseOrResume group={group} />}
+      {isQueue && <EditOptions name={group.groupId} />}
       {exists && <Seek group={group} />}
       {isQueue ? <Drain group={group} /> : exists && <DeleteGroup group={group} />}
       {isQueue && <DeleteQueue group={group} />}

@@ -53,18 +53,22 @@ export function PauseOrResume({ group, ...button }: { group: Group; variant?: 'p
 }
 
 export function RemoveRateLimit({ group }: { group: Group }) {
-  const name = group.groupId;
+  const [name, isQueue] = [group.groupId, group.kind === 'queue'];
+  const remove = () =>
+    isQueue
+      ? post('queue/alter', { name, options: { rateLimit: 'none' } })
+      : post('settings/change', { type: 'group', name, setting: RATE_LIMIT });
   return (
     <Action label="Remove the limit" title="Remove the rate limit?">
       <ActionForm
         submit="Remove limit"
         isDestructive
-        command={['group', 'alter', name, '--unset', RATE_LIMIT]}
-        run={() =>
-          post('settings/change', { type: 'group', name, setting: RATE_LIMIT }).then(
-            () => 'The rate limit was removed.',
-          )
+        command={
+          isQueue
+            ? ['queue', 'alter', name, '--rate-limit', 'none']
+            : ['group', 'alter', name, '--unset', RATE_LIMIT]
         }
+        run={() => remove().then(() => 'The rate limit was removed.')}
       >
         <Affected group={group} />
         <p>
@@ -84,7 +88,7 @@ export const DeleteQueue = ({ group }: { group: Group }) => (
 
 function DeleteForm({ group }: { group: Group }) {
   const { groupId: name, jobs } = group;
-  const latest = useQuery('queue/id', { name }, Infinity);
+  const latest = useQuery('queue', { name }, Infinity);
   // A failed attempt repeats all queries. The next one must not delete a newer queue with this name.
   const [confirmed, setConfirmed] = useState<typeof latest>();
   const queue = confirmed ?? latest;

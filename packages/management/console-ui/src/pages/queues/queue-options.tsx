@@ -1,0 +1,78 @@
+// Changes the options of a queue. Only edited fields are sent, so a concurrent change of another option stays.
+
+import { useState } from 'preact/hooks';
+import { post, useQuery, type Output } from '../../api.ts';
+import { Action, ActionForm } from '../../components/action.tsx';
+import { Loaded } from '../../components/feedback.tsx';
+import { SelectField, TextField } from '../../components/form.tsx';
+
+type Options = Output<'queue'>['options'];
+
+const FIELDS: Readonly<Record<keyof Options, readonly [label: string, hint?: string]>> = {
+  attempts: ['Attempts'],
+  backoff: ['Backoff', 'A first delay that doubles, or a list such as 10s,1m,1h.'],
+  rateLimit: ['Rate limit', 'For example 100/1s, or none.'],
+  maxJobs: ['Maximum backlog in jobs', 'A number, or none.'],
+  maxBytes: ['Maximum backlog in bytes', 'For example 64MiB, or none.'],
+  overflow: ['When the backlog is full'],
+  deduplicationWindow: ['Deduplication window'],
+};
+const NAMES = Object.keys(FIELDS) as (keyof Options)[];
+
+const OVERFLOW_POLICIES = [
+  ['reject', 'Reject new jobs'],
+  ['dead-letter', 'Make the oldest jobs dead'],
+] as const;
+
+export const EditOptions = ({ name, label = 'Options' }: { name: string; label?: string }) => (
+  <Action label={label} title={`Change the options of ${name}`}>
+    <OptionsForm name={name} />
+  </Action>
+);
+
+function OptionsForm({ name }: { name: string }) {
+  const query = useQuery('queue', { name }, Infinity);
+  const [edits, setEdits] = useState<Partial<Options>>({});
+  const changes = NAMES.flatMap((option) => {
+    const value = edits[option]?.trim();
+    return value === undefined || value === query.data?.options[option] ? [] : [[option, value] as const];
+  });
+  const flags = changes.flatMap(([option, value]) => [
+    `--${option.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`,
+    value,
+  ]);
+  return (
+    <ActionForm
+      submit="Save"
+      isReady={changes.length > 0}
+      command={['queue', 'alter', name, ...flags]}
+      run={() =>
+        post('queue/alter', { name, options: Object.fromEntries(changes) }).then(
+          () => `The options of ${name} were changed.`,
+        )
+      }
+    >
+      <Loaded query={query}>
+        {({ options }) =>
+          NAMES.map((option) => {
+            const [label, hint] = FIELDS[option];
+            const field = {
+              label,
+              hint,
+              value: edits[option] ?? options[option],
+              onChange: (value: string) => setEdits((others) => ({ ...others, [option]: value })),
+            };
+            return option === 'overflow' ? (
+              <SelectField key={option} {...field} options={OVERFLOW_POLICIES} />
+            ) : (
+              <TextField key={option} {...field} required />
+            );
+          })
+        }
+      </Loaded>
+      <p>
+        A change stays until code with another value is deployed, or a manifest with that option is applied.
+      </p>
+    </ActionForm>
+  );
+}
