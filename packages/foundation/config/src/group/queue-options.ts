@@ -33,6 +33,8 @@ interface QueueOption<Value> {
 }
 
 const HOUR_MS = 3_600_000;
+/** The stored value for no limit. Without an override, the default of a namespace would apply. */
+const UNLIMITED = -1;
 const zeroIfUnlimited = (limit: number): number => (limit === NO_LIMIT ? 0 : limit);
 
 const options: { readonly [Name in keyof QueueOptionValues]: QueueOption<QueueOptionValues[Name]> } = {
@@ -61,7 +63,7 @@ const options: { readonly [Name in keyof QueueOptionValues]: QueueOption<QueueOp
   },
   rateLimit: {
     settings: [RATE_LIMIT_MAX_CONFIG, RATE_LIMIT_WINDOW_CONFIG],
-    write: ({ max, perMs }) => (max === 0 ? [] : [max, perMs]),
+    write: ({ max, perMs }) => (max === 0 ? [UNLIMITED] : [max, perMs]),
     read: (config) => ({
       max: zeroIfUnlimited(config.get(RATE_LIMIT_MAX_CONFIG)),
       perMs: config.get(RATE_LIMIT_WINDOW_CONFIG),
@@ -69,7 +71,7 @@ const options: { readonly [Name in keyof QueueOptionValues]: QueueOption<QueueOp
   },
   maxBacklog: {
     settings: [BACKLOG_MAX_RECORDS_CONFIG, BACKLOG_MAX_BYTES_CONFIG, BACKLOG_OVERFLOW_CONFIG],
-    write: ({ jobs, bytes, overflow }) => [jobs || undefined, bytes || undefined, overflow || undefined],
+    write: ({ jobs, bytes, overflow }) => [jobs || UNLIMITED, bytes || UNLIMITED, overflow || undefined],
     read: (config) => ({
       jobs: zeroIfUnlimited(config.get(BACKLOG_MAX_RECORDS_CONFIG)),
       bytes: zeroIfUnlimited(config.get(BACKLOG_MAX_BYTES_CONFIG)),
