@@ -89,6 +89,67 @@ cron: [{ topic: plain, name: daily, cron: '@daily', value: x }]`);
     expect(await run('topic export')).to.equal(exported);
   });
 
+  it('applies queues in a namespace, also with limits that the same file raises', async () => {
+    const file = (maxPartitions: number, queues: string, partitions = 1): string => `
+namespaces:
+  - name: shop
+    allowAnonymous: true
+    limits: { maxPartitions: ${maxPartitions} }
+    topicDefaults: { retention.ms: 3d }
+    groupDefaults: { share.delivery.count.limit: 7 }
+queues: [${queues}]
+topics: [{ name: shop.orders, partitions: ${partitions} }, { name: shop.mails, configs: {} }]`;
+    const mails = '{ name: shop.mails, partitions: 1 }';
+    await apply(file(3, mails));
+    expect(await optionsOf('shop.mails')).to.include({ attempts: 7 });
+    const more = `${mails}, { name: shop.bills, partitions: 1, attempts: 2 }`;
+    expect((await cli('topic apply -f - -y', file(3, more))).stderr).to.match(
+      /nothing was changed.*limit of 3/,
+    );
+    await apply(file(6, more, 2));
+    expect(await run('topic apply -f - -y', await run('topic export'))).to.equal(UNCHANGED);
+    const scoped = await run('topic export --namespace shop');
+    expect(scoped)
+      .to.include('name: bills')
+      .and.not.match(/shop|attempts: 7/);
+    await run('queue delete bills -y --namespace shop');
+    expect(await run('topic apply -f - -y --namespace shop', scoped)).to.include('+ queue bills');
+    expect(await optionsOf('shop.bills')).to.include({ attempts: 2 });
+  });
+
+  it('gives a queue the options of the file, whatever the defaults of its namespace are', async () => {
+    const file = (attempts: number, options: string): string => `
+namespaces:
+  - name: shop
+    allowAnonymous: true
+    groupDefaults:
+      { share.delivery.count.limit: ${attempts}, share.rate.limit.max: 10, share.backlog.max.bytes: 1000 }
+queues: [{ name: shop.mails, ${options} }]`;
+    await apply(file(7, 'rateLimit: null, maxBacklog: { jobs: 5 }'));
+    expect(await apply(file(4, 'attempts: 7'))).to.include('~ queue shop.mails attempts: stays 7');
+    expect(await optionsOf('shop.mails')).to.deep.include({
+      attempts: 7,
+      rateLimit: null,
+      maxBacklog: { jobs: 5, overflow: 'reject' },
+    });
+    expect(await run('topic export')).to.include('rateLimit: null');
+  });
+
+  it('says which existing topics a new queue takes over', async () => {
+    await run('topic create mails -p 2');
+    expect(await apply('queues: [{ name: mails }]')).to.equal(
+      '+ queue mails (takes over the existing mails)\n',
+    );
+  });
+
+  it('adds partitions to a topic before it binds a queue, which forbids more of them', async () => {
+    await run('topic create orders -p 1');
+    await apply(`
+queues: [{ name: mails }]
+topics: [{ name: orders, partitions: 2 }]
+bindings: [{ group: mails, topic: orders, fanout: true }]`);
+  });
+
   it('changes only the options that a manifest names, and refuses what cannot work before any change', async () => {
     await run('queue create mails -p 2 --attempts 3 --rate-limit 10/1s --max-jobs 5');
     const parts = 'topics: [{ name: mails, configs: {} }], groups: [{ name: mails, configs: {} }]';
@@ -101,6 +162,9 @@ cron: [{ topic: plain, name: daily, cron: '@daily', value: x }]`);
       ', { name: mails, partitions: 3 }]': 'has 2 partitions, not 3',
       '], topics: [{ name: mails, partitions: 3 }]': 'would break that order',
       ', { name: mails, attempts: 101 }]': 'attempts',
+      '], topics: [{ name: first-dead, configs: { cleanup.policy: compact } }]': 'is always delete',
+      '], topics: [{ name: first-dead, replicas: 3 }]': 'set replicas only there',
+      '], topics: [{ name: mails, configs: { share.retention.groups: other } }]': 'must contain mails',
       ', { name: a-dead }]': 'is reserved',
       '], groups: [{ name: mails, configs: { share.isolation.level: read_uncommitted } }]': 'is always',
       ', { name: mails, attempts: 2 }], groups: [{ name: mails, configs: { share.delivery.count.limit: 3 } }]':

@@ -66,8 +66,8 @@ quotas:
   - { user: ann, values: { producer_byte_rate: 5000 } }
 `);
     const expected = [
-      'add topic payments partitions=1',
       'change topic orders partitions: 3 -> 6',
+      'add topic payments partitions=1',
       'change topic orders retention.ms: 60000 -> 86400000',
       'remove topic orders segment.ms: 1 -> (default)',
       'add acl allow User:ann read on group app-… from *',

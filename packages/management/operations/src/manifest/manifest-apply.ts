@@ -1,6 +1,6 @@
 // Carries out a plan.
 import type { Admin } from '@tidemark/client/admin';
-import { deadLetterTopicName, TidemarkError } from '@tidemark/core';
+import { deadLetterTopicName, namespacePart, TidemarkError } from '@tidemark/core';
 import { toRecurringRecord } from './cron-entry.ts';
 import type { ManifestAction, ManifestChange } from './manifest-change.ts';
 
@@ -18,7 +18,10 @@ export async function applyChanges(
   }
 }
 
-/** Asks the brokers about the changes of queues and partition counts, which do not depend on earlier changes. Returns one line for each refusal. */
+/**
+ * Asks the brokers about the changes of queues and partition counts. Returns one line for each refusal. The brokers still apply the old limits of
+ * a namespace, so a POLICY_VIOLATION does not count in a namespace whose limits the plan changes first.
+ */
 export async function refusedChanges(
   admin: Admin,
   changes: readonly ManifestChange[],
@@ -26,7 +29,10 @@ export async function refusedChanges(
   const only = { validateOnly: true };
   const refusals: string[] = [];
   const newTopics = new Set<string>();
+  const withNewLimits = new Set<string>();
   for (const action of new Set(changes.map((change) => change.action))) {
+    if (action.type === 'alterNamespace' && Object.keys(action.changes.limits ?? {}).length > 0)
+      withNewLimits.add(action.name);
     try {
       if (action.type === 'createQueue') {
         newTopics.add(deadLetterTopicName(action.name));
@@ -37,6 +43,7 @@ export async function refusedChanges(
     } catch (error) {
       if (!(error instanceof TidemarkError && /^(INVALID_|POLICY_)/.test(error.error) && 'name' in action))
         throw error;
+      if (error.error === 'POLICY_VIOLATION' && withNewLimits.has(namespacePart(action.name))) continue;
       refusals.push(
         `${action.type === 'addPartitions' ? 'topic' : 'queue'} ${action.name}: ${error.message}`,
       );

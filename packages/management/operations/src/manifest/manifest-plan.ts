@@ -33,7 +33,7 @@ export const topicsNamedBy = ({
 /**
  * `current` must contain the existing queues, and the topics and groups that `wanted` names. With `prune`, its bindings, cron entries, ACLs and quotas that are not
  * in the file are removed. Queues and topics precede the settings that name them. Bindings precede the settings that reject unroutable
- * records, and the cron entries whose records they route.
+ * records, and the cron entries whose records they route. Partitions are added first, because a bound queue forbids that.
  */
 export function planManifest(before: Manifest, wanted: Manifest, prune: boolean): ManifestPlan {
   const current = afterQueueChanges(before, wanted);
@@ -42,15 +42,20 @@ export function planManifest(before: Manifest, wanted: Manifest, prune: boolean)
   const groups = new Map(current.groups?.map(({ name, configs }) => [name, configs]));
   const wantedTopics = withQueueRetention(current, wanted);
   const namespaces = new Map(current.namespaces?.map((namespace) => [namespace.name, namespace]));
+  const altered = wantedTopics.flatMap((topic) => {
+    const now = topics.get(topic.name);
+    return now === undefined ? [] : alterations(now, topic, conflicts);
+  });
+  const existing = new Set(before.topics.map(({ name }) => name));
+  const widensExisting = ({ action }: ManifestChange): boolean =>
+    action.type === 'addPartitions' && existing.has(action.name);
   const changes = [
     ...(wanted.namespaces ?? []).flatMap((each) => namespaceChanges(namespaces.get(each.name), each, prune)),
+    ...altered.filter(widensExisting),
     ...queueChanges(before, wanted, conflicts),
     ...inCreationOrder(wantedTopics.filter(({ name }) => !topics.has(name))).map(creation),
     ...(wanted.bindings === undefined ? [] : bindingChanges(current.bindings ?? [], wanted.bindings, prune)),
-    ...wantedTopics.flatMap((topic) => {
-      const now = topics.get(topic.name);
-      return now === undefined ? [] : alterations(now, topic, conflicts);
-    }),
+    ...altered.filter((change) => !widensExisting(change)),
     ...(wanted.groups ?? []).flatMap(({ name, configs }) =>
       configChanges({ type: 'group', name }, groups.get(name), configs),
     ),

@@ -2,12 +2,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   fixedGroupSettings,
+  hasRetentionGroup,
   queueOptionName,
   queueTopicSettings,
   RETENTION_GROUPS_CONFIG,
   retentionGroupsOf,
 } from '@tidemark/config';
-import { deadLetterTopicName, parseQueueTopicName, replyTopicName } from '@tidemark/core';
+import { deadLetterTopicName, namespacePart, parseQueueTopicName, replyTopicName } from '@tidemark/core';
 import {
   formatQueueOption,
   namedOptions,
@@ -59,13 +60,14 @@ export function withQueueSettings(current: Manifest, wanted: Manifest): Manifest
   return { ...wanted, topics };
 }
 
-/** The changes of queues, which precede all others except those of namespaces. Adds to `conflicts`. */
+/** The changes of queues. Adds to `conflicts`. */
 export function queueChanges(current: Manifest, wanted: Manifest, conflicts: string[]): ManifestChange[] {
   const [queues, existing, listed] = [byName(current.queues), byName(current.topics), byName(wanted.topics)];
   const all = queueNamesIn(current, wanted);
   const given = byName(wanted.queues);
   for (const group of wanted.groups ?? [])
     if (all.has(group.name)) conflicts.push(...groupConflicts(group, given.get(group.name)));
+  conflicts.push(...wanted.topics.flatMap((topic) => topicConflicts(topic, all)));
   return (wanted.queues ?? []).flatMap((queue) => {
     const { name } = queue;
     const now = queues.get(name);
@@ -82,8 +84,31 @@ export function queueChanges(current: Manifest, wanted: Manifest, conflicts: str
       conflicts.push(
         `queue ${name} has ${replicas!} replicas, not ${queue.replicas!}: change them with \`tidemark reassign\`, which moves data`,
       );
-    return now === undefined ? [creation(layout)] : alterations(now, queue);
+    if (now !== undefined) return alterations(now, queue, optionsToSet(current, wanted, now, queue));
+    const dead = listed.get(deadLetterTopicName(name));
+    if (dead?.replicas !== undefined && dead.replicas !== replicas && !existing.has(dead.name))
+      conflicts.push(`topic ${dead.name} gets the replicas of the queue ${name}: set replicas only there`);
+    return [
+      creation(
+        layout,
+        topicsOfQueue(name).filter((topic) => existing.has(topic)),
+      ),
+    ];
   });
+}
+
+/** The brokers would refuse these settings only after the changes before them. */
+function topicConflicts({ name, configs = {} }: TopicManifest, queues: ReadonlySet<string>): string[] {
+  const { queue, role } = parseQueueTopicName(name);
+  if (!queues.has(queue)) return [];
+  const { 'cleanup.policy': policy = 'delete', [RETENTION_GROUPS_CONFIG]: groups = queue } = configs;
+  const rules = [
+    ...(policy === 'delete' ? [] : ['cleanup.policy is always delete']),
+    ...(role !== 'jobs' || hasRetentionGroup(groups, queue)
+      ? []
+      : [`${RETENTION_GROUPS_CONFIG} must contain ${queue}`]),
+  ];
+  return rules.map((rule) => `topic ${name} belongs to the queue ${queue}, so its ${rule}`);
 }
 
 function groupConflicts({ name, configs = {} }: GroupManifest, queue: QueueManifest | undefined): string[] {
@@ -97,12 +122,14 @@ function groupConflicts({ name, configs = {} }: GroupManifest, queue: QueueManif
   });
 }
 
-function creation(queue: QueueManifest): ManifestChange {
+/** `adopted` are the existing topics that become part of the queue, and would be deleted with it. */
+function creation(queue: QueueManifest, adopted: readonly string[]): ManifestChange {
   const { name, partitions, replicas } = queue;
   const details = [
     ...(partitions === undefined ? [] : [`partitions=${partitions}`]),
     ...(replicas === undefined ? [] : [`replicas=${replicas}`]),
     ...namedOptions(queue).map((option) => `${option}=${formatQueueOption(option, queue)}`),
+    ...(adopted.length === 0 ? [] : [`(takes over the existing ${adopted.join(' and ')})`]),
   ];
   const options = { ...pickOptions(queue), partitions, replicationFactor: replicas };
   return {
@@ -112,18 +139,37 @@ function creation(queue: QueueManifest): ManifestChange {
   };
 }
 
-const changedOptions = (now: QueueManifest | undefined, wanted: QueueManifest): readonly QueueOptionName[] =>
-  namedOptions(wanted).filter((option) => !isDeepStrictEqual(now?.[option], wanted[option]));
+/** The options of `entry` that differ from `now`, or whose default the file changes in the namespace: `now` may only have inherited its value. */
+function optionsToSet(
+  current: Manifest,
+  wanted: Manifest,
+  now: QueueManifest | undefined,
+  entry: QueueManifest,
+): readonly QueueOptionName[] {
+  const defaultsIn = ({ namespaces }: Manifest): Configs | undefined =>
+    namespaces?.find(({ name }) => name === namespacePart(entry.name))?.groupDefaults;
+  const before = defaultsIn(current) ?? {};
+  const after = defaultsIn(wanted) ?? before;
+  const withNewDefault = Object.keys({ ...before, ...after })
+    .filter((setting) => before[setting] !== after[setting])
+    .map(optionOf);
+  return namedOptions(entry).filter(
+    (option) => withNewDefault.includes(option) || !isDeepStrictEqual(now?.[option], entry[option]),
+  );
+}
 
-function alterations(now: QueueManifest, wanted: QueueManifest): ManifestChange[] {
+function alterations(
+  now: QueueManifest,
+  wanted: QueueManifest,
+  changed: readonly QueueOptionName[],
+): ManifestChange[] {
   const { name } = wanted;
-  const changed = changedOptions(now, wanted);
   const action = { type: 'alterQueue', name, options: pickOptions(wanted, changed) } as const;
-  return changed.map((option) => ({
-    kind: 'change',
-    text: `queue ${name} ${option}: ${formatQueueOption(option, now)} -> ${formatQueueOption(option, wanted)}`,
-    action,
-  }));
+  return changed.map((option) => {
+    const [before, after] = [formatQueueOption(option, now), formatQueueOption(option, wanted)];
+    const change = before === after ? `stays ${after}` : `${before} -> ${after}`;
+    return { kind: 'change', text: `queue ${name} ${option}: ${change}`, action };
+  });
 }
 
 /** `current` as the rest of a plan finds it after `queueChanges`. The groups of queues have only those options that the file lists as settings. */
@@ -154,7 +200,7 @@ export function afterQueueChanges(current: Manifest, wanted: Manifest): Manifest
   const groups = (current.groups ?? []).map((group) => {
     const { name, configs } = group;
     if (!all.has(name)) return group;
-    const reset = changedOptions(queues.get(name), given.get(name) ?? { name });
+    const reset = optionsToSet(current, wanted, queues.get(name), given.get(name) ?? { name });
     const isManaged = (setting: string): boolean => {
       const option = optionOf(setting);
       return (
