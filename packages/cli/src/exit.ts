@@ -89,13 +89,22 @@ const OTHER_CONNECTION = 'give the address with --brokers HOST:PORT, and client 
 /** Access modes and namespaces use the error codes of ACLs, but no ACL helps. */
 const CAUSES_BEYOND_ACLS = /access\.mode=|\(the user is (confined|locked)/;
 
+/** The operation of an ACL that a message denies. A missing `describe` does not count: it is only the first check, and other operations include it. */
+function deniedOperation(message: string): string | undefined {
+  const configs = /may not (alter|describe) the configuration of /.exec(message);
+  return configs ? `${configs[1]!}-configs` : /may not (read|write|create|delete|alter) /.exec(message)?.[1];
+}
+
 function hintOf(error: TidemarkError): string | undefined {
   if (CAUSES_BEYOND_ACLS.test(error.message)) return undefined;
   // Checks the error's fields, because importing its class would load the client library with every command.
   const { addresses = [] } = error as Partial<BrokersUnreachable>;
   const isMismatch =
     error.error === 'NETWORK_EXCEPTION' && addresses.some(({ state }) => state === 'mismatch');
-  return isMismatch ? OTHER_CONNECTION : hints[error.error];
+  if (isMismatch) return OTHER_CONNECTION;
+  const hint = hints[error.error];
+  const operation = deniedOperation(error.message);
+  return operation === undefined ? hint : hint?.replace(/--operation \w+/, `--operation ${operation}`);
 }
 
 /** Converts an error into an exit code, message and hint. The original error is kept as the cause. */
