@@ -47,6 +47,8 @@ describe('queues on the command line @extended', () => {
     expect(await run('queue describe mails')).to.match(
       /BACKOFF +\[1s, 1m]\nRATE LIMIT +none\nMAX BACKLOG +none/,
     );
+    for (const flag of ['--backoff 8d', '--rate-limit 1/8d'])
+      expect((await cli(`queue alter mails ${flag}`)).stderr).to.include('is 691200000ms');
     for (const flags of ['', ' --backoff soon', ' --rate-limit 5', ' --overflow reject'])
       expect(await cli(`queue alter mails${flags}`), flags).to.include({ code: 2 });
     expect(await cli('queue alter mail --attempts 2')).to.include({ code: 4 });

@@ -4,7 +4,7 @@ import { MAX_BACKLOG_RECORDS, MAX_RATE_WINDOW_MS, overflowPolicies } from '@tide
 import { TidemarkError } from '@tidemark/core';
 import type { DescribedQueueOutput, QueueOptions as WireOptions } from '@tidemark/messages';
 import { requireInteger } from '../connect/argument-checks.ts';
-import { durationMs, type Duration } from '../connect/duration.ts';
+import { durationMs, durationText, type Duration } from '../connect/duration.ts';
 import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from '../connect/retries.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 
@@ -150,7 +150,10 @@ function toWireRateLimit(limit: RateLimit | null) {
   requireInteger('rateLimit.max', max, 1, 2 ** 31 - 1);
   const perMs = durationMs('rateLimit.per', per);
   if (perMs < 1 || perMs > MAX_RATE_WINDOW_MS)
-    throw new TidemarkError('INVALID_REQUEST', `rateLimit.per is ${inspect(per)}; it must be from 1ms to 7d`);
+    throw new TidemarkError(
+      'INVALID_REQUEST',
+      `rateLimit.per is ${durationText(per)}; it must be from 1ms to 7d`,
+    );
   return { max, perMs };
 }
 

@@ -6,6 +6,10 @@ import { TidemarkError } from '@tidemark/core';
 /** Milliseconds, or a number with one of the units `ms`, `s`, `m`, `h`, `d` and `w`, such as `'10s'`. */
 export type Duration = number | string;
 
+/** With its unit, for error messages. */
+export const durationText = (duration: Duration): string =>
+  typeof duration === 'number' ? `${duration}ms` : duration;
+
 /** Returns whole milliseconds. Throws INVALID_REQUEST with the name of the option. */
 export function durationMs(option: string, duration: Duration): number {
   const isText = typeof duration === 'string';

@@ -1,7 +1,7 @@
 // How queues and processors of topics repeat a failed attempt.
 import type { RetryPolicy } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
-import { durationMs, type Duration } from './duration.ts';
+import { durationMs, durationText, type Duration } from './duration.ts';
 
 export interface RetryOptions {
   /** How often the handler is called before the job or record becomes a dead letter. From 1 to 100. Default: 5. */
@@ -46,5 +46,5 @@ export function retryPolicy(backoff: RetryOptions['backoff'] = '10s'): RetryPoli
 function delayMs(delay: Duration): number {
   const ms = durationMs('backoff', delay);
   if (ms <= MAX_DELAY_MS) return ms;
-  throw new TidemarkError('INVALID_REQUEST', `backoff is ${delay}, above the maximum of 7d`);
+  throw new TidemarkError('INVALID_REQUEST', `backoff is ${durationText(delay)}, above the maximum of 7d`);
 }
