@@ -132,6 +132,13 @@ describe('queues', () => {
       ]);
     });
 
+    it('does not shorten the retention of a topic with the name of its replies', () => {
+      createTopic('mails-replies');
+      expect(declare()).to.equal('ok');
+      expect(configure('topic', 'mails-replies', 'segment.ms', '60000')).to.equal('ok');
+      expect(cluster.image.topicConfigs('mails-replies').has('retention.ms')).to.equal(false);
+    });
+
     it('does not adopt a compacted topic or the dead letters of another group', () => {
       createTopic('mails-dead');
       configure('group', 'workers', 'errors.deadletterqueue.topic.name', 'mails-dead');

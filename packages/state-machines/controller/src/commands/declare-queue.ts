@@ -138,6 +138,8 @@ const hasPlaceholder = (image: MetadataImage, { id }: TopicImage, queue: string)
 
 function adoptionRecords(queue: string, { topic, role }: Adoption): readonly MetadataRecord[] {
   const settings = new Map(role === 'bound' ? [] : queueTopicSettings(queue, role));
+  // The topic may be a stream, such as `comment-replies`, whose records the short retention of replies would delete.
+  if (role === 'replies') settings.delete('retention.ms');
   if (role === 'bound' || role === 'jobs') {
     const groups = retentionGroupsOf(topic.configs.get(RETENTION_GROUPS_CONFIG));
     settings.set(RETENTION_GROUPS_CONFIG, [...new Set([...groups, queue])].join());
