@@ -78,6 +78,15 @@ describe('the permissions of a queue', () => {
     expect(await read()).to.equal(TOPIC);
   });
 
+  it('do not let a user delete it together with a topic for which an ACL denies that', async () => {
+    for (const queue of ['audited', 'free']) await secured.admin.call(adminService.DeclareQueue, { queue });
+    const denial = { ...topic('delete', 'audited-dead'), permission: 'deny' } as const;
+    await secured.allow(denial, topic('delete', 'audited'), topic('delete', 'free'));
+    const remove = async (queue: string) => (await ann.call(adminService.DeleteQueue, { queue })).error;
+    expect(await remove('free')).to.equal(null);
+    expect((await remove('audited'))?.message).to.contain('audited-dead');
+  });
+
   it('are enough as the reference lists them', async () => {
     const errors: unknown[] = [];
     const as = async (user: string, ...acls: readonly Binding[]) => {

@@ -1,9 +1,11 @@
 // AdminService.DeleteQueue. It waits for all brokers, which would otherwise tell the next declaration that the queue exists.
 
 import { queueNotFound, type QueueImage } from '@tidemark/controller';
-import { isFailure, type Failure } from '@tidemark/core';
+import { deadLetterTopicName, failure, isFailure, replyTopicName, type Failure } from '@tidemark/core';
 import { failureDetail, type DeleteQueueRequestOutput, type DeleteQueueResponse } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
+import { authorizationErrorMessage } from '../../access/authorization-messages.ts';
+import type { Caller } from '../../access/caller.ts';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { submitToController } from '../controller-submit.ts';
@@ -31,6 +33,7 @@ async function remove(
   const queue = image.queue(name);
   if (queue === undefined || ![queue.id, ''].includes(queueId)) return queueNotFound(name);
   const response =
+    checkNotDenied(context, call.caller, name) ??
     chargeMutations(context, call.caller, image.topicByName(name)!.partitions.length + 1) ??
     (await submitToController(context, call, { type: 'deleteQueue', name, id: queue.id }, 0));
   if (isFailure(response)) return response;
@@ -38,6 +41,21 @@ async function remove(
   await waitForBrokersToApply(context, call);
   await removeGroup(context, queue, call);
   return undefined;
+}
+
+/** The permission for the queue includes its other topics, unless an ACL denies it for one of them. */
+function checkNotDenied(
+  { authorizer, metadata }: NodeContext,
+  caller: Caller,
+  queue: string,
+): Failure | undefined {
+  const denied = [deadLetterTopicName(queue), replyTopicName(queue)].find(
+    (topic) =>
+      metadata.image.topicByName(topic) !== undefined &&
+      authorizer.explain(caller, 'delete', 'topic', topic).reason === 'denied-by-acl',
+  );
+  if (denied === undefined) return undefined;
+  return failure('TOPIC_AUTHORIZATION_FAILED', authorizationErrorMessage(caller, 'delete', 'topic', denied));
 }
 
 /** The group stays while workers run. It gets no records, and `DeleteGroups` or the next queue with its name takes care of it. */
