@@ -158,6 +158,30 @@ describe('the parts of a queue', () => {
   );
 });
 
+describe('the offsets of a queue', () => {
+  it(
+    'cannot be deleted, so finished jobs do not run again',
+    scenario(async (fixture, app) => {
+      const tidemark = app();
+      const queue = tidemark.queue('jobs');
+      await queue.bind('events', { type: 'fanout' });
+      await Promise.all([queue.add(1), tidemark.topic('events').send(2)]);
+      let runs = 0;
+      const worker = queue.process(() => runs++);
+      await fixture.until(() => runs === 2);
+      await worker.close();
+      for (const topic of ['jobs', 'events']) {
+        expect(await failureOf(fixture.admin.groups.deleteShareOffsets('jobs', topic))).to.contain(
+          'would run again',
+        );
+      }
+      queue.process(() => runs++);
+      await fixture.pause(2_000);
+      expect(runs).to.equal(2);
+    }),
+  );
+});
+
 describe('a bound queue', () => {
   it(
     'does not answer the requests of another queue',

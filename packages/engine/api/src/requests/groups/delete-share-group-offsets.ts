@@ -1,6 +1,7 @@
 // GroupService.DeleteShareGroupOffsets: removes topics from a share group without members.
 
-import { failure } from '@tidemark/core';
+import type { MetadataImage } from '@tidemark/controller';
+import { failure, type Failure, type TopicId } from '@tidemark/core';
 import {
   failureDetail,
   type DeleteShareGroupOffsetsRequestOutput,
@@ -18,17 +19,24 @@ export const deleteShareGroupOffsets = defineRequest({
     { groups, metadata: { image } }: BrokerContext,
     { groupId, topics }: DeleteShareGroupOffsetsRequestOutput,
   ): Promise<DeleteShareGroupOffsetsResponse> {
-    const ids = topics.map(({ topic }) => image.topicByName(topic)?.id);
-    const deleted = await groups.deleteShares(groupIdOf(groupId), new Set(ids.flatMap((id) => id ?? [])));
+    const ids = topics.map(({ topic }) => removableTopicId(image, groupId, topic));
+    const removable = new Set(ids.flatMap((id) => (typeof id === 'string' ? [id] : [])));
+    const deleted = await groups.deleteShares(groupIdOf(groupId), removable);
     if (!deleted.ok) return { error: failureDetail(deleted) };
     return {
-      results: topics.map(({ topic }, at) => ({
-        topic,
-        error:
-          ids[at] === undefined
-            ? failureDetail(failure('UNKNOWN_TOPIC_OR_PARTITION', `topic ${topic} does not exist`))
-            : null,
+      results: ids.map((id, at) => ({
+        topic: topics[at]!.topic,
+        error: typeof id === 'string' ? null : failureDetail(id),
       })),
     };
   },
 });
+
+function removableTopicId(image: MetadataImage, groupId: string, name: string): TopicId | Failure {
+  const id = image.topicByName(name)?.id;
+  if (id === undefined) return failure('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} does not exist`);
+  const isRead = name === groupId || image.bindings(id)?.get(groupId) !== undefined;
+  if (!isRead || image.queue(groupId) === undefined) return id;
+  const message = `group ${groupId} belongs to a queue, whose finished jobs in ${name} would run again. To repeat or skip jobs, change the offsets instead`;
+  return failure('POLICY_VIOLATION', message);
+}
