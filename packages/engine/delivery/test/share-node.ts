@@ -117,6 +117,7 @@ export class ShareNode extends ReplicaNode {
       replicas: this.replicas,
       states: this.#states,
       settings: () => this.settings,
+      lacksBinding: () => false,
       permits: new RateLimiterClient({ ...shared, requests }, this.#coordinator),
       onRetentionHeld: (_partition, { groupId, offset }) =>
         this.retentionWarnings.push(`${groupId} ${offset}`),

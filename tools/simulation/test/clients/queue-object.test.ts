@@ -184,6 +184,35 @@ describe('the offsets of a queue', () => {
 
 describe('a bound queue', () => {
   it(
+    'gives a member that subscribes to the topic only records that a binding has matched',
+    scenario(async (fixture, app) => {
+      const tidemark = app();
+      const [queue, events] = [tidemark.queue('jobs'), tidemark.topic('events')];
+      await events.send('before the queue', { routingKey: 'paid' });
+      await queue.add('added');
+      const seen: (string | null)[] = [];
+      const worker = new ShareConsumer({
+        ...fixture.main.options,
+        groupId: 'jobs',
+        topics: ['jobs', 'events'],
+        valueDeserializer: stringDeserializer,
+      });
+      void worker.run(({ record }) => void seen.push(record.value));
+      for (const round of [1, 2]) {
+        await events.send('not bound', { routingKey: 'paid' });
+        await fixture.pause(2_000);
+        expect(await queue.counts()).to.include({ waiting: 0 });
+        await queue.bind('events', 'paid');
+        await events.send('bound', { routingKey: 'paid' });
+        await fixture.until(() => seen.length > round);
+        await fixture.admin.queues.delete('jobs');
+        await fixture.admin.queues.create('jobs');
+      }
+      expect(seen).to.deep.equal(['"added"', '"bound"', '"bound"']);
+    }),
+  );
+
+  it(
     'does not answer the requests of another queue',
     scenario(async (fixture, app) => {
       const tidemark = app();

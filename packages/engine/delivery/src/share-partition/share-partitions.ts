@@ -4,7 +4,7 @@
 
 import { PeriodicTask } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
-import { failure, isFailure, partitionName, type Clock, type Failure } from '@tidemark/core';
+import { failure, isFailure, partitionName, type Clock, type Failure, type TopicId } from '@tidemark/core';
 import {
   RevokedLocks,
   shareStateKey,
@@ -50,6 +50,8 @@ export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onR
   readonly inspector: Pick<RecordInspector, 'inspect'>;
   readonly permits: PermitSource;
   readonly settings: (groupId: string) => ShareGroupSettings;
+  /** The group is a queue that neither owns the topic nor is bound to it. Its members can still subscribe to it. */
+  readonly lacksBinding: (groupId: string, topicId: TopicId) => boolean;
   /** `share.coordinator.write.timeout.ms` */
   readonly writeTimeoutMs: number;
   /** Maximum number of waiting requests. */
@@ -160,6 +162,7 @@ export class SharePartitions implements LeadershipListener {
         () => settings(groupId),
         () => partition.settings.recordTtlMs,
         () => replicas.routes.stored(partition, groupId),
+        () => options.lacksBinding(groupId, partition.topicId),
       ),
       isMemoryLow: () => this.#isMemoryLow(),
       cancelled: cancelledJobs && groupId === partition.topic ? () => cancelledJobs(partition) : undefined,

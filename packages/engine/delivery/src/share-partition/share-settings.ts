@@ -83,17 +83,22 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
   };
 }
 
-/** Returns the current settings of a group for one partition. `topicTtlMs` returns the topic's `share.record.ttl.ms`. */
+/**
+ * Returns the current settings of a group for one partition. `topicTtlMs` returns the topic's `share.record.ttl.ms`. While `lacksBinding`, nothing
+ * is delivered, and nothing expires and so becomes a dead letter.
+ */
 export function settingsForPartition(
   ofGroup: () => ShareGroupSettings,
   topicTtlMs: () => number,
   currentRoute: () => RecordSelector | undefined,
+  lacksBinding: () => boolean,
 ): () => ShareGroupSettings {
   let known:
     | { group: ShareGroupSettings; ttlMs: number; route: unknown; settings: ShareGroupSettings }
     | undefined;
   return () => {
     const [group, ttlMs, route] = [ofGroup(), topicTtlMs(), currentRoute()];
+    if (lacksBinding()) return { ...group, rules: NO_RULES, isPaused: true };
     if (ttlMs === NO_LIMIT && route === undefined) return group;
     if (known?.group !== group || known.ttlMs !== ttlMs || known.route !== route) {
       const rules = withRoute(withTtl(group.rules ?? NO_RULES, ttlMs), route);

@@ -4,12 +4,14 @@ import { groupConfigOf, type BrokerConfig } from '@tidemark/config';
 import type { MetadataImage } from '@tidemark/controller';
 import {
   InternalTopic,
+  readsOnlyIfBound,
   ShareStateCoordinator,
   ShareStateClient,
   shareStateTopicSettings,
   type CoordinatorLimits,
   type ShareStateCoordinatorOptions,
 } from '@tidemark/coordinators';
+import type { TopicId } from '@tidemark/core';
 import {
   BacklogLimits,
   DeadLetterWriter,
@@ -72,6 +74,12 @@ export function shareFeatureSettings(config: BrokerConfig, limits: CoordinatorLi
   };
 }
 
+function lacksBinding(image: MetadataImage, groupId: string, topicId: TopicId): boolean {
+  const topic = image.topicById(topicId);
+  const isBound = image.bindings(topicId)?.get(groupId) !== undefined;
+  return topic !== undefined && !isBound && readsOnlyIfBound(image, groupId, topic);
+}
+
 export function openShareGroups(
   context: FeatureContext,
   shares: ShareFeatureSettings,
@@ -105,6 +113,7 @@ export function openShareGroups(
     inspector: new RecordInspector({ clock, codecs }),
     permits: new RateLimiterClient(calls, shareStateCoordinator),
     settings: (groupId) => shares.settings(metadata.image, groupId),
+    lacksBinding: (groupId, topicId) => lacksBinding(metadata.image, groupId, topicId),
     onRetentionHeld: ({ log: { name } }, { groupId, offset, bytes, error }) =>
       log.warn(
         { partition: name, group: groupId, offset, bytes, reason: error?.message },
