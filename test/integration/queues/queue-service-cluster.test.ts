@@ -71,7 +71,6 @@ describe('QueueService in a cluster', () => {
     await killed.next();
     await others[0]!.server.kill();
     expect(await killed.ended).to.include('broken');
-    // The attempt counts only if the killed broker had reported the start.
-    expect(await attemptOf(queueAt(leader).work())).to.be.oneOf(['a 1', 'a 2']);
+    expect(await attemptOf(queueAt(leader).work())).to.equal('a 1');
   });
 });

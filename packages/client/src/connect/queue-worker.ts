@@ -100,6 +100,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       },
       prefetchesShortJobs: remote === undefined,
       demand: remote?.worker,
+      runsJobsRemotely: remote !== undefined,
       keyDeserializer: stringDeserializer,
       maxProcessingMs,
       onError: (error, job) => clients.onError(error, job?.record),

@@ -14,6 +14,11 @@ export interface JobStartReporterOptions {
   readonly acknowledger: Pick<Acknowledger, 'send'>;
   /** The application passes its jobs on to a client that may have a buffer of its own. */
   readonly forwardsJobs: boolean;
+  /**
+   * The jobs run in another process, which survives a crash of this one. Their starts are reported only by `flush`, or for a rate limit, so such a
+   * crash uses no attempt.
+   */
+  readonly runsJobsRemotely?: boolean | undefined;
   /** Number of records that the application has taken, but not acknowledged yet. */
   readonly inProgress: () => number;
   /** Called when the application may be able to take a record that it could not take before. */
@@ -50,7 +55,7 @@ export class JobStartReporter<K, V> {
 
   constructor(options: JobStartReporterOptions) {
     this.#options = options;
-    this.#reportTimer = new DeadlineTimer(options.clock, () => this.#report());
+    this.#reportTimer = new DeadlineTimer(options.clock, () => this.#reportIfNeeded());
     this.#timer = new DeadlineTimer(options.clock, () => this.#tick());
   }
 
@@ -81,10 +86,10 @@ export class JobStartReporter<K, V> {
       void this.#confirm(delivered);
       return undefined;
     }
-    const { forwardsJobs, inProgress } = this.#options;
+    const { forwardsJobs, inProgress, runsJobsRemotely } = this.#options;
     // A forwarded job may wait behind the others.
     if (rule === 'SHARE_START_RULE_REPORT' && !(forwardsJobs && inProgress() > 0)) {
-      if (this.#unreported.push(delivered.locked) === 1)
+      if (this.#unreported.push(delivered.locked) === 1 || runsJobsRemotely === true)
         this.#reportTimer.setAt(this.#nowMs + (this.isUrgent ? 0 : REPORT_MS));
     }
     return delivered;
@@ -165,6 +170,14 @@ export class JobStartReporter<K, V> {
     if (this.#starting !== undefined)
       void this.#options.acknowledger.send(this.#starting.suspect.locked, 'release');
     this.#starting = undefined;
+  }
+
+  #reportIfNeeded(): void {
+    if (this.#options.runsJobsRemotely === true && !this.isUrgent) {
+      this.#unreported = this.#unreported.filter(
+        ({ hasResult, lockedUntilMs }) => hasResult !== true && lockedUntilMs > this.#nowMs,
+      );
+    } else this.#report();
   }
 
   #report(): void {

@@ -55,6 +55,8 @@ export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
   readonly prefetchesShortJobs?: boolean | undefined;
   /** Call `demandChanged` when it may have risen. @internal */
   readonly demand?: JobDemand | undefined;
+  /** See `JobStartReporterOptions`. @internal */
+  readonly runsJobsRemotely?: boolean | undefined;
   /** The consumer also reads the topics to which its group is bound. @internal */
   readonly followsBindings?: boolean;
   /** See `ShareMembershipOptions`. @internal */
@@ -135,6 +137,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
           .map(({ locked }) => locked.firstOffset),
       prefetch,
       demand: options.demand,
+      runsJobsRemotely: options.runsJobsRemotely,
       forwardsJobs: options.forwardsJobs ?? false,
       onUpdate: () => this.#wake(),
       onError: this.#onError,

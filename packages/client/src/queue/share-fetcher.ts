@@ -41,6 +41,7 @@ export interface ShareFetcherOptions<K, V> {
   readonly offsetsInProgress: (topicId: string, partition: number) => readonly number[];
   /** See `JobStartReporterOptions`. */
   readonly forwardsJobs: boolean;
+  readonly runsJobsRemotely?: boolean | undefined;
   /** Raises an exact limit while jobs are short. */
   readonly prefetch?: JobPrefetchWindow | undefined;
   readonly demand?: JobDemand | undefined;
