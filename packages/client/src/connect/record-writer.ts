@@ -4,6 +4,7 @@
 // partition that accepts nothing does not delay the others.
 import { clientConfigs } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
+import { PartitionsChanged } from '../producer/outdated-batches.ts';
 import { Producer } from '../producer/producer.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { ISOLATING_BUFFER_BYTES } from '../producer/records-awaiting-share.ts';
@@ -50,7 +51,8 @@ export class RecordWriter {
     await this.#producer?.close({ timeoutMs });
   }
 
-  async #send({ record, onStored }: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
+  async #send(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
+    const { record, onStored } = write;
     if (this.#isClosed) throw new TidemarkError('INVALID_REQUEST', 'the client is closed');
     const producer = (this.#producer ??= this.#newProducer(deadline.timeoutMs));
     this.#stalled.began(record.topic);
@@ -59,6 +61,9 @@ export class RecordWriter {
       const checking = onStored?.(receipt.topicId);
       if (checking !== undefined) await deadline.isMetBy(checking);
       return receipt;
+    } catch (error) {
+      if (error instanceof PartitionsChanged && deadline.leftMs > 0) return await this.#send(write, deadline);
+      throw error;
     } finally {
       this.#stalled.ended(record.topic);
     }
@@ -79,6 +84,6 @@ export class RecordWriter {
         resolveClientConfig(clientConfigs, shared).get('request.timeout.ms'),
       ),
     };
-    return new Producer({ ...this.#options, config, failsMissingPartitions: true, isolatesTopics: true });
+    return new Producer({ ...this.#options, config, checksPartitions: true, isolatesTopics: true });
   }
 }

@@ -8,6 +8,7 @@ import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER } from '@tidemark/record';
 import { newMemberId } from '../group/member-identity.ts';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
+import { PartitionsChanged } from '../producer/outdated-batches.ts';
 import { Producer } from '../producer/producer.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import type { Bytes } from '../serializers.ts';
@@ -193,7 +194,7 @@ export class TransactionWriter {
     return new Producer({
       ...this.#options,
       config,
-      failsMissingPartitions: true,
+      checksPartitions: true,
       maxThrottledAttempts: MAX_THROTTLED_ATTEMPTS,
     });
   }
@@ -238,7 +239,10 @@ async function storeAll(
 function canRepeat({ writes }: Commit, error: unknown): boolean {
   const isDeadlock =
     error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE' && writes.some(hasJobId);
-  return isDeadlock || hasExpired(error) || refusalIn(error) !== undefined;
+  const isOutdated = [error, (error as Error | undefined)?.cause].some(
+    (each) => each instanceof PartitionsChanged,
+  );
+  return isDeadlock || isOutdated || hasExpired(error) || refusalIn(error) !== undefined;
 }
 
 function timeoutError({ isEnding, refusals }: Commit, { timeoutMs }: SendDeadline): TidemarkError {

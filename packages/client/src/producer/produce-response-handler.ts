@@ -12,6 +12,7 @@ import { failureFromDetail } from '@tidemark/grpc';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
+import { isMissingTopicError } from './outdated-batches.ts';
 import { sequenceAfter, type PartitionQueue } from './partition-queue.ts';
 import type { ProduceResponse } from './produce-connection.ts';
 import { classifyProduceError, isTransientRejection, type ProduceErrorAction } from './produce-errors.ts';
@@ -237,6 +238,7 @@ export class ProduceResponseHandler {
     const isRejected = isTransientRejection(error.error);
     const isBehindGap = error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER';
     if (isRejected || isBehindGap) batch.rejections += 1;
+    else if (isMissingTopicError(error.error)) batch.misses += 1;
     if (!isBehindGap) queue.rejectedBy = isRejected ? error : undefined;
     const verdict = this.#verdict(entry, error.error, retriable);
     if (verdict === 'stored') {

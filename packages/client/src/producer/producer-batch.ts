@@ -4,6 +4,7 @@ import type { BatchBuilder, BuildOptions, RecordHeader } from '@tidemark/record'
 import { rewriteProducerState } from '@tidemark/record';
 import { invariant } from '@tidemark/core';
 import type { ProducerEpoch, ProducerId, TidemarkError } from '@tidemark/core';
+import type { TopicInfo } from '../metadata/cluster-info.ts';
 import type { BatchReceipt, DeliveryCallback } from './receipt.ts';
 import { traceParentIn } from '../trace-context.ts';
 
@@ -50,6 +51,10 @@ export class ProducerBatch implements BatchPosition {
   attempts = 0;
   /** Number of attempts that the leader has certainly not appended. */
   rejections = 0;
+  /** Number of attempts whose broker did not have the topic. */
+  misses = 0;
+  /** The topic as it was known when the partition was chosen. Undefined for the parts of a split batch. */
+  chosenFor: TopicInfo | undefined;
   /** Error of the last attempt. */
   lastError: TidemarkError | undefined;
   #identity: BatchIdentity | undefined;

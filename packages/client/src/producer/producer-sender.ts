@@ -5,7 +5,7 @@ import { BufferPool, DeadlineTimer, TidemarkError, type Timer, qualifiedName } f
 import { encodeProduceStreamRequest, type ProduceEntry } from '@tidemark/grpc';
 import type { BuildOptions, Codecs } from '@tidemark/record';
 import type { Connections } from '../connection/connections.ts';
-import type { Leader } from '../metadata/cluster-info.ts';
+import type { Leader, TopicInfo } from '../metadata/cluster-info.ts';
 import { LeaderBackoff } from '../metadata/leader-backoff.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import { ProduceConnection, type ProduceResponse } from './produce-connection.ts';
@@ -22,6 +22,8 @@ export interface SenderOptions extends Omit<ProduceResponseHandlerOptions, 'onGi
   readonly connections: Connections;
   /** See `ProducerOptions`. */
   readonly isolatesTopics: boolean;
+  /** Can remove batches from a queue before the next one is sent to this topic. */
+  readonly beforeSend: ((queue: PartitionQueue, topic: TopicInfo) => void) | undefined;
 }
 
 type Stream = ProduceConnection<readonly SentBatches[]>;
@@ -164,8 +166,11 @@ export class ProducerSender {
       progress = false;
       const requests = new Map<Stream, NextRequest>();
       for (const queue of [...this.#ready]) {
-        const topicId = metadata.topic(queue.topic)?.id;
-        if (topicId !== undefined) queue.goesTo(topicId);
+        const topic = metadata.topic(queue.topic);
+        if (topic !== undefined) {
+          queue.goesTo(topic.id);
+          this.#options.beforeSend?.(queue, topic);
+        }
         const batch = queue.next;
         if (batch === undefined) {
           if (queue.waiting === 0) this.#ready.delete(queue);

@@ -56,8 +56,8 @@ export interface ProducerOptions<K = Bytes, V = Bytes> extends ClientOptions {
    * Default: false.
    */
   readonly traceHeaders?: boolean | undefined;
-  /** See `MissingPartitions`. @internal */
-  readonly failsMissingPartitions?: boolean | undefined;
+  /** Fails batches that do not fit the partitions of a recreated topic. See `PartitionsChanged` and `MissingPartitions`. @internal */
+  readonly checksPartitions?: boolean | undefined;
   /**
    * A topic or partition that accepts nothing does not delay the others, because it gets only a share of `buffer.memory` and streams of its own.
    * Without it, records wait for memory in one line, as in Kafka. @internal
@@ -127,7 +127,7 @@ export class Producer<K = Bytes, V = Bytes> {
     this.#keySerializer = options.keySerializer ?? (bytesSerializer as unknown as Serializer<K>);
     this.#valueSerializer = options.valueSerializer ?? (bytesSerializer as unknown as Serializer<V>);
     const metrics = this.#metrics;
-    const { isolatesTopics = false, maxThrottledAttempts = Infinity } = options;
+    const { checksPartitions = false, isolatesTopics = false, maxThrottledAttempts = Infinity } = options;
     this.#accumulator = new RecordAccumulator({
       settings,
       clock,
@@ -180,6 +180,9 @@ export class Producer<K = Bytes, V = Bytes> {
       metrics,
       isolatesTopics,
       maxThrottledAttempts,
+      beforeSend: checksPartitions
+        ? (queue, topic) => this.#undelivered.failOutdated(queue, topic)
+        : undefined,
       onSettled: (batch, receipt, error) => this.#settled(batch, receipt, error),
       onReleased: (batch) => this.#released(batch),
       split: (batch, second) => this.#split(batch, second),
@@ -198,7 +201,7 @@ export class Producer<K = Bytes, V = Bytes> {
       this.#accumulator.metadataChanged();
       this.#sender.leadersChanged();
     });
-    if (options.failsMissingPartitions === true) {
+    if (checksPartitions) {
       const missing = new MissingPartitions(this.#wiring, this.#undelivered, settings.unknownTopicTimeoutMs);
       metadata.onChange(() => missing.metadataChanged(this.#accumulator.queues()));
     }

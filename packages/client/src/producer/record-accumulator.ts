@@ -11,6 +11,7 @@ import { type TopicInfo, checkPartitionNumber } from '../metadata/cluster-info.t
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import { FlushGenerations } from './flush-generations.ts';
+import { isRecreatedWithOtherPartitions } from './outdated-batches.ts';
 import { PartitionQueue } from './partition-queue.ts';
 import {
   StickyPartition,
@@ -328,14 +329,14 @@ export class RecordAccumulator {
   }
 
   #learn(topic: TopicState, info: TopicInfo): void {
+    const isResized = isRecreatedWithOtherPartitions(topic.info, info);
     topic.info = info;
     topic.available = availablePartitions(info);
     for (let partition = topic.queues.length; partition < info.partitions.length; partition++) {
       topic.queues.push(new PartitionQueue(topic.name, partition));
     }
-    // The topic may have been recreated with fewer partitions.
     const isGone = (queue: PartitionQueue): boolean =>
-      queue.topic === topic.name && isMissing(info, queue.partition);
+      queue.topic === topic.name && (isResized || isMissing(info, queue.partition));
     const placed = [...this.#heldBack.take(isGone), ...this.#unplaced.take(info)];
     if (placed.length === 0) return;
     const { clock, settings } = this.#options;
@@ -413,6 +414,7 @@ export class RecordAccumulator {
       { topic, partition, ordinal, span: 1, createdAtMs, deadlineMs, capacityBytes },
       recycled,
     );
+    queue.open.chosenFor = state.info;
     this.#due.delete(queue);
     this.#open.add(queue);
     this.#watchLinger();

@@ -2,6 +2,8 @@
 // in flight keep their memory and position until they get a response, because they may still be on the wire.
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import type { Clock } from '@tidemark/core';
+import type { TopicInfo } from '../metadata/cluster-info.ts';
+import { isOutdated, PartitionsChanged } from './outdated-batches.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 import type { ProducerIdSource } from './producer-identity.ts';
@@ -53,6 +55,18 @@ export class UndeliveredBatches {
     this.#abandon(
       queue,
       ({ createdAtMs }) => createdAtMs <= untilMs,
+      () => error,
+    );
+  }
+
+  /** Fails the waiting batches whose partition was chosen for an earlier topic than this one, if the next batch is one of them. */
+  failOutdated(queue: PartitionQueue, topic: TopicInfo): void {
+    const { next } = queue;
+    if (next === undefined || !isOutdated(next, topic)) return;
+    const error = new PartitionsChanged(topic);
+    this.#abandon(
+      queue,
+      (batch) => isOutdated(batch, topic),
       () => error,
     );
   }

@@ -37,7 +37,7 @@ const properties = {
   runsJobsRemotely: true,
   onTopic: true,
   prefetchesShortJobs: true,
-  failsMissingPartitions: true,
+  checksPartitions: true,
   isolatesTopics: true,
   maxThrottledAttempts: true,
   skipTopicCreation: true,

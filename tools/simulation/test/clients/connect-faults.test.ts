@@ -221,21 +221,33 @@ describe('the setup of a queue @extended', () => {
     }),
   );
 
-  it(
-    'does not leave jobs waiting for partitions that a recreated topic lacks',
-    scenario(async (fixture, tidemark) => {
-      const queue = tidemark.queue<number>('jobs', { partitions: 8 });
-      const addAll = (): Promise<string[]> =>
-        Promise.all([undefined, 'a', 'b', 'c'].map((key) => failureOf(queue.add(1, { key }))));
-      await addAll();
-      await fixture.admin.queues.delete('jobs');
-      await fixture.admin.topics.create({ name: 'jobs', partitions: 1 });
-      const startMs = fixture.nowMs;
-      expect((await addAll()).join()).to.include('does not exist: topic "jobs" has 1 partition');
-      expect(fixture.nowMs - startMs).to.be.below(5_000);
-      expect(new Set(await addAll())).to.deep.equal(new Set(['no error']));
-    }),
-  );
+  for (const partitions of [2, 7]) {
+    it(
+      `keeps the order of each key if the queue is created again with ${partitions} partitions instead of 4`,
+      scenario(async (fixture, tidemark) => {
+        const queue = tidemark.queue<number>('jobs', { partitions: 4 });
+        const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
+        const addAll = (values: readonly number[], options = {}): Promise<unknown> =>
+          Promise.all(values.flatMap((value) => keys.map((key) => queue.add(value, { key, ...options }))));
+        const inTransaction = (values: readonly number[]): Promise<unknown> =>
+          tidemark.transaction((transaction) => addAll(values, { transaction }));
+        await Promise.all([addAll([0]), inTransaction([0])]);
+        await fixture.admin.queues.delete('jobs');
+        await fixture.admin.queues.create('jobs', { partitions });
+        const startMs = fixture.nowMs;
+        await addAll([1, 2]);
+        await inTransaction([3, 4]);
+        await addAll([5]);
+        expect(fixture.nowMs - startMs).to.be.below(5_000);
+        const records = await fixture.records('jobs');
+        for (const key of keys) {
+          const own = records.filter((record) => Buffer.from(record.key!).toString() === key);
+          expect(new Set(own.map(({ partition }) => partition)).size, key).to.equal(1);
+          expect(own.map(({ value }) => value).join(), key).to.equal('1,2,3,4,5');
+        }
+      }),
+    );
+  }
 
   it(
     'is repeated with its options after it was deleted',
