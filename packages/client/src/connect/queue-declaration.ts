@@ -1,5 +1,5 @@
 // Declares a queue for one client: once for each set of options, however many `Queue` objects have it. The broker decides which options apply.
-import type { Clock, TidemarkError } from '@tidemark/core';
+import { TidemarkError, type Clock } from '@tidemark/core';
 import type { QueueCalls } from '../admin/queues.ts';
 import { toWireDeclaration, type NewQueueOptions } from '../admin/queue-options.ts';
 import { once } from './once.ts';
@@ -46,8 +46,13 @@ export class QueueDeclaration {
   /** Another ID means that the queue was deleted. A Kafka client may have created the new topic, which is then no queue yet. */
   usesTopic(topicId: string): Promise<void> | undefined {
     if (topicId === (this.#topicId ??= topicId)) return undefined;
+    const previous = this.#topicId;
     this.#topicId = topicId;
-    return this.renew();
+    return this.renew().catch((error: unknown) => {
+      // The next job tries again. Until then, the topic has none of the guarantees of a queue.
+      if (error instanceof TidemarkError && error.retriable) this.#topicId = previous;
+      throw error;
+    });
   }
 
   async #declare(options: NewQueueOptions): ReturnType<Declare> {
