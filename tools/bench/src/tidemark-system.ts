@@ -51,6 +51,9 @@ export interface TidemarkOptions {
 export async function startTidemark(options: TidemarkOptions): Promise<TidemarkSystem> {
   const { brokers, maxSeconds, kafkaListener = false, before, node, settings = [] } = options;
   const command = before === undefined ? CLI : cliOf(before);
+  // With PEER, a node expects others to join, and waits for three brokers before it creates the topics of groups and queues.
+  const peer =
+    brokers > 1 || settings.some((text) => text.startsWith('host.brokers=')) ? (['PEER'] as const) : [];
   const cluster = await LocalCluster.start({
     ...PROCESS_OPTIONS,
     command: [command],
@@ -58,7 +61,7 @@ export async function startTidemark(options: TidemarkOptions): Promise<TidemarkS
     execPath: node?.includes('/') === true ? resolve(node) : node,
     nodes: brokers,
     // Earlier builds may not have a Kafka listener.
-    listeners: kafkaListener ? ['CLIENT', 'KAFKA', 'PEER'] : ['CLIENT', 'PEER'],
+    listeners: kafkaListener ? ['CLIENT', 'KAFKA', ...peer] : ['CLIENT', ...peer],
     settings: { 'logging.level': 'warn', ...Object.fromEntries(settings.map(parseSetting)) },
   });
   const bootstrap = cluster.addresses().join(',');
