@@ -269,7 +269,7 @@ export const layers = {
   bench: {
     kind: 'dev',
     imports: ['config', 'object-store', 'client', 'cli', 'launcher', 'harness'],
-    libraries: ['playwright-core'],
+    libraries: ['@grpc/grpc-js', '@grpc/proto-loader', 'kafkajs', 'playwright-core'],
   },
 };
 

@@ -1,20 +1,36 @@
-// Tidemark's `Queue` and BullMQ behind one interface, each with its default options.
+// Tidemark's `Queue` and BullMQ behind one interface. Jobs have three attempts, 50 ms apart. Other options have their defaults.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { connect } from '@tidemark/client';
+import type { ClientLibrary } from '../client-library.ts';
 import { installPackages } from '../npm-packages.ts';
 
 export interface JobData {
   readonly to: string;
-  readonly order: number;
+  readonly text?: string;
+  readonly sequence: number;
+  /** When the job should start, by `performance.now()`. */
+  readonly dueMs?: number;
 }
 
 export interface BenchQueue {
-  add(data: JobData): Promise<unknown>;
+  add(
+    data: JobData,
+    options?: { readonly id?: string; readonly delay?: number | undefined },
+  ): Promise<unknown>;
   /** The fastest way that the library offers. */
   addMany(data: readonly JobData[]): Promise<unknown>;
-  process(handler: (data: JobData) => void, concurrency: number): void;
-  /** Resolves when the results of all jobs are stored. */
+  /** Adds a job and waits for its result. */
+  request(data: JobData): Promise<unknown>;
+  /** The first attempt is 1. */
+  process(handler: (data: JobData, attempt: number) => unknown, concurrency: number): void;
+}
+
+export interface QueueClient {
+  queue(name: string): BenchQueue;
+  close(): Promise<void>;
+}
+
+interface Closable {
   close(): Promise<void>;
 }
 
@@ -23,57 +39,86 @@ interface BullMq {
   readonly Queue: new (
     name: string,
     options: object,
-  ) => {
-    add(name: string, data: JobData): Promise<unknown>;
+  ) => Closable & {
+    add(
+      name: string,
+      data: JobData,
+      options?: object,
+    ): Promise<{ waitUntilFinished(events: Closable): Promise<unknown> }>;
     addBulk(jobs: readonly { name: string; data: JobData }[]): Promise<unknown>;
-    close(): Promise<void>;
   };
+  readonly QueueEvents: new (
+    name: string,
+    options: object,
+  ) => Closable & { waitUntilReady(): Promise<unknown> };
   readonly Worker: new (
     name: string,
-    handler: (job: { readonly data: JobData }) => Promise<void>,
+    handler: (job: { readonly data: JobData; readonly attemptsMade: number }) => unknown,
     options: object,
-  ) => { close(): Promise<void> };
+  ) => Closable;
 }
 
-const PACKAGES = ['bullmq@6.9.0', 'ioredis@6.2.0'];
+export const BULLMQ_VERSION = '6.9.0';
+const RETRIES = { attempts: 3, backoff: 50 };
 
 /** BullMQ is not a dependency of the repository, because one of its dependencies has an install script. Its native part comes prebuilt. */
 export async function installBullMq(folder: string): Promise<void> {
-  await installPackages(folder, PACKAGES);
+  await installPackages(folder, [`bullmq@${BULLMQ_VERSION}`, 'ioredis@6.2.0']);
 }
 
-export function tidemarkQueue(address: string, name: string): BenchQueue {
-  const tidemark = connect(address);
-  const queue = tidemark.queue<JobData>(name);
+export function tidemarkClient({ connect }: ClientLibrary, addresses: string): QueueClient {
+  // Like BullMQ, the client must not print the jobs that fail on purpose.
+  const tidemark = connect(addresses, { onError: () => undefined });
   return {
-    add: (data) => queue.add(data),
-    addMany: (data) => Promise.all(data.map((each) => queue.add(each))),
-    process: (handler, concurrency) => void queue.process((job) => handler(job.data), { concurrency }),
+    queue: (name) => {
+      const queue = tidemark.queue<JobData>(name, RETRIES);
+      return {
+        add: (data, options) => queue.add(data, options),
+        addMany: (data) => Promise.all(data.map((each) => queue.add(each))),
+        request: (data) => queue.request(data),
+        process: (handler, concurrency) =>
+          void queue.process((job) => handler(job.data, job.attempt), { concurrency }),
+      };
+    },
     close: () => tidemark.close(),
   };
 }
 
 /** `folder` is that of `installBullMq`. */
-export function bullMqQueue(address: string, name: string, folder: string): BenchQueue {
-  const { Queue, Worker } = createRequire(join(folder, 'package.json'))('bullmq') as BullMq;
+export function bullMqClient(folder: string, address: string): QueueClient {
+  const { Queue, QueueEvents, Worker } = createRequire(join(folder, 'package.json'))('bullmq') as BullMq;
   const [host, port] = address.split(':');
   const connection = { host, port: Number(port) };
-  // By default, finished jobs stay in the memory of Redis forever.
-  const queue = new Queue(name, { connection, defaultJobOptions: { removeOnComplete: true } });
-  const workers: { close(): Promise<void> }[] = [];
+  // By default, finished jobs stay in the memory of Redis forever. `waitUntilFinished` fails if they are removed at once.
+  const defaultJobOptions = { ...RETRIES, removeOnComplete: 1_000 };
+  const opened: Closable[] = [];
+  const openEvents = async (name: string): Promise<Closable> => {
+    const events = new QueueEvents(name, { connection });
+    opened.push(events);
+    await events.waitUntilReady();
+    return events;
+  };
   return {
-    add: (data) => queue.add('job', data),
-    addMany: (data) => queue.addBulk(data.map((each) => ({ name: 'job', data: each }))),
-    process: (handler, concurrency) => {
-      const handle = (job: { readonly data: JobData }): Promise<void> => {
-        handler(job.data);
-        return Promise.resolve();
+    queue: (name) => {
+      const queue = new Queue(name, { connection, defaultJobOptions });
+      opened.push(queue);
+      let events: Closable | undefined;
+      return {
+        add: (data, options) => queue.add('job', data, { jobId: options?.id, delay: options?.delay }),
+        addMany: (data) => queue.addBulk(data.map((each) => ({ name: 'job', data: each }))),
+        request: async (data) => {
+          events ??= await openEvents(name);
+          return (await queue.add('job', data)).waitUntilFinished(events);
+        },
+        process: (handler, concurrency) => {
+          opened.push(
+            new Worker(name, (job) => handler(job.data, job.attemptsMade + 1), { connection, concurrency }),
+          );
+        },
       };
-      workers.push(new Worker(name, handle, { connection, concurrency }));
     },
     close: async () => {
-      await Promise.all(workers.map((worker) => worker.close()));
-      await queue.close();
+      await Promise.all(opened.map((part) => part.close()));
     },
   };
 }

@@ -1,97 +1,160 @@
-// The loads of the queue benchmark. Each gets an empty queue, and fails unless every job is processed exactly once.
+// The loads of the queue benchmark. Each uses new queues. Those that add jobs for a worker fail unless each job succeeds exactly once.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Countdown } from '../side-by-side/countdown.ts';
+import { closedLoop, type Figures, type Meter } from '../side-by-side/meter.ts';
 import type { BenchQueue, JobData } from './libraries.ts';
 
-export type Load =
-  | { readonly type: 'add'; readonly jobs: number; readonly perCall: number }
-  | { readonly type: 'process'; readonly jobs: number; readonly concurrency: number }
-  | { readonly type: 'latency'; readonly jobs: number }
-  /** Leaves the jobs waiting, except for the first ones. */
-  | { readonly type: 'backlog'; readonly jobs: number };
-
-export interface LoadResult {
-  readonly jobsPerSecond: number;
-  /** From the call of `add` to that of the handler. */
-  readonly p50Ms?: number;
-  readonly p99Ms?: number;
+export interface LoadContext {
+  readonly newQueue: () => BenchQueue;
+  readonly meter: Meter;
+  readonly seconds: number;
 }
 
+interface Load {
+  /** The rows of the table. */
+  readonly shown: readonly (keyof Figures)[];
+  readonly run: (context: LoadContext) => Promise<Figures>;
+}
+
+const RATE = ['perSecond', 'serverCpuUs', 'clientCpuUs'] as const;
+const LATENCY = ['p50Ms', 'p99Ms', 'serverCpuUs', 'clientCpuUs'] as const;
+
+export const LOADS = {
+  'add-1': { shown: RATE, run: (context) => add(context, 1, (queue, sequence) => queue.add(job(sequence))) },
+  'add-ids-20': {
+    shown: RATE,
+    run: (context) =>
+      add(context, 20, (queue, sequence) => queue.add(job(sequence), { id: `job-${sequence}` })),
+  },
+  'add-bulk': {
+    shown: RATE,
+    run: (context) =>
+      add(context, 1, (queue) => queue.addMany(sequences(0, JOBS_PER_CALL).map(job)), JOBS_PER_CALL),
+  },
+  'work-10ms-10': { shown: RATE, run: (context) => work(context, 10, 600) },
+  'work-10ms-100': { shown: RATE, run: (context) => work(context, 100, 3_000) },
+  trickle: { shown: LATENCY, run: (context) => trickle(context, {}) },
+  delayed: { shown: LATENCY, run: (context) => trickle(context, { delayMs: 500 }) },
+  retries: {
+    shown: LATENCY,
+    run: (context) => trickle(context, { failsOnce: (sequence) => sequence % 5 === 0 }),
+  },
+  request: { shown: RATE, run: request },
+  'queues-100': { shown: [...LATENCY, 'setupMs'], run: (context) => trickle(context, { queueCount: 100 }) },
+} satisfies Record<string, Load>;
+
+export type LoadName = keyof typeof LOADS;
+
 const JOBS_PER_CALL = 1_000;
-/** The worker is waiting again when the next job is added. */
-const LATENCY_PAUSE_MS = 5;
+const WORK_MS = 10;
+const TRICKLE_JOBS_PER_SECOND = 200;
+const TRICKLE_CONCURRENCY = 20;
+const TEXT = 'x'.repeat(200);
 
-const jobData = (order: number): JobData => ({ to: `customer-${order}@example.com`, order });
-const rate = (jobs: number, startMs: number): number => (1_000 * jobs) / (performance.now() - startMs);
+const job = (sequence: number): JobData => ({ to: 'ann@example.com', text: TEXT, sequence });
+const sequences = (first: number, length: number): number[] => Array.from({ length }, (_, at) => first + at);
 
-export async function runLoad(queue: BenchQueue, load: Load): Promise<LoadResult> {
-  try {
-    switch (load.type) {
-      case 'add':
-        return await add(queue, load.jobs, load.perCall);
-      case 'process':
-        return await processAll(queue, load.jobs, load.concurrency);
-      case 'latency':
-        return await latency(queue, load.jobs);
-      case 'backlog':
-        return await backlog(queue, load.jobs);
-    }
-  } finally {
-    await queue.close();
-  }
+async function fill(queue: BenchQueue, jobs: number, dataOf: (sequence: number) => JobData): Promise<void> {
+  for (let first = 0; first < jobs; first += JOBS_PER_CALL)
+    await queue.addMany(sequences(first, Math.min(JOBS_PER_CALL, jobs - first)).map(dataOf));
 }
 
 /** The first job is not measured, because it connects and creates the queue. */
-async function add(queue: BenchQueue, jobs: number, perCall: number): Promise<LoadResult> {
-  await queue.add(jobData(0));
-  const startMs = performance.now();
-  for (let first = 1; first < jobs; first += perCall) {
-    const length = Math.min(perCall, jobs - first);
-    if (perCall === 1) await queue.add(jobData(first));
-    else await queue.addMany(Array.from({ length }, (_, at) => jobData(first + at)));
-  }
-  return { jobsPerSecond: rate(jobs - 1, startMs) };
+async function add(
+  { newQueue, meter, seconds }: LoadContext,
+  callers: number,
+  call: (queue: BenchQueue, sequence: number) => Promise<unknown>,
+  jobsPerCall = 1,
+): Promise<Figures> {
+  const queue = newQueue();
+  await queue.add(job(0));
+  const caller = (sequence: number): Promise<unknown> => call(queue, sequence);
+  return closedLoop(
+    meter,
+    seconds,
+    Array.from({ length: callers }, () => caller),
+    jobsPerCall,
+  );
 }
 
-/** From the start of the first job to that of the last one. */
-async function processAll(queue: BenchQueue, jobs: number, concurrency: number): Promise<LoadResult> {
-  await add(queue, jobs, JOBS_PER_CALL);
-  const seen = new Uint8Array(jobs);
-  let count = 0;
-  let startMs = 0;
-  return new Promise((resolve, reject) => {
-    queue.process(({ order }) => {
-      if (seen[order]!++ > 0) reject(new Error(`job ${order} was processed twice`));
-      if (count++ === 0) startMs = performance.now();
-      if (count === jobs) resolve({ jobsPerSecond: rate(jobs - 1, startMs) });
-    }, concurrency);
-  });
+async function request({ newQueue, meter, seconds }: LoadContext): Promise<Figures> {
+  const queue = newQueue();
+  queue.process(() => 1, 1);
+  await queue.request(job(0));
+  return closedLoop(meter, seconds, [(sequence) => queue.request(job(sequence))]);
 }
 
-async function latency(queue: BenchQueue, jobs: number): Promise<LoadResult> {
-  let onStart = (_atMs: number): void => undefined;
-  queue.process(() => onStart(performance.now()), 1);
-  const delayMs = async (order: number): Promise<number> => {
-    const started = new Promise<number>((resolve) => (onStart = resolve));
-    const addedMs = performance.now();
-    await queue.add(jobData(order));
-    return (await started) - addedMs;
+/** Works off a backlog of `jobsPerSecond` for each second. Measures from the start of the first job to the end of the last one. */
+async function work(
+  { newQueue, meter, seconds }: LoadContext,
+  concurrency: number,
+  jobsPerSecond: number,
+): Promise<Figures> {
+  const queue = newQueue();
+  const jobs = Math.ceil(jobsPerSecond * seconds);
+  await fill(queue, jobs, job);
+  const finished = new Countdown(jobs);
+  let started = 0;
+  queue.process(async ({ sequence }) => {
+    if (started++ === 0) meter.start();
+    await sleep(WORK_MS);
+    finished.arrive(sequence);
+  }, concurrency);
+  await finished.done;
+  return meter.stop(jobs);
+}
+
+interface Trickle {
+  readonly queueCount?: number;
+  readonly delayMs?: number;
+  readonly failsOnce?: (sequence: number) => boolean;
+}
+
+/** Adds jobs at a fixed rate, once every queue has processed a first job. Latency runs from when a job should start to its successful attempt. */
+async function trickle(
+  { newQueue, meter, seconds }: LoadContext,
+  { queueCount = 1, delayMs, failsOnce }: Trickle,
+): Promise<Figures> {
+  const jobs = Math.ceil(TRICKLE_JOBS_PER_SECOND * seconds);
+  const [ready, finished] = [new Countdown(queueCount), new Countdown(jobs)];
+  const handle = ({ sequence, dueMs }: JobData, attempt: number): void => {
+    if (dueMs === undefined) {
+      ready.arrive(sequence);
+      return;
+    }
+    if (attempt === 1 && failsOnce?.(sequence) === true) throw new Error('the first attempt fails');
+    meter.addLatency(dueMs);
+    finished.arrive(sequence);
   };
-  await delayMs(0);
+  const queues = Array.from({ length: queueCount }, newQueue);
+  for (const queue of queues) queue.process(handle, TRICKLE_CONCURRENCY);
+  await Promise.all([ready.done, ...queues.map((queue, at) => queue.add(job(at)))]);
+  meter.start();
   const startMs = performance.now();
-  const delaysMs = new Float64Array(jobs);
-  for (let order = 0; order < jobs; order++) {
-    await sleep(LATENCY_PAUSE_MS);
-    delaysMs[order] = await delayMs(order + 1);
+  const added = [];
+  for (let sequence = 0; sequence < jobs; sequence++) {
+    const waitMs = startMs + (1_000 * sequence) / TRICKLE_JOBS_PER_SECOND - performance.now();
+    if (waitMs > 0) await sleep(waitMs);
+    const data = { ...job(sequence), dueMs: performance.now() + (delayMs ?? 0) };
+    added.push(queues[sequence % queueCount]!.add(data, { delay: delayMs }));
   }
-  delaysMs.sort();
-  const percentile = (share: number): number => delaysMs[Math.ceil(share * jobs) - 1]!;
-  return { jobsPerSecond: rate(jobs, startMs), p50Ms: percentile(0.5), p99Ms: percentile(0.99) };
+  await Promise.all([finished.done, ...added]);
+  return meter.stop(jobs);
 }
 
-/** A worker takes some jobs, so that the memory includes what the server needs to serve the backlog. */
-async function backlog(queue: BenchQueue, jobs: number): Promise<LoadResult> {
-  const result = await add(queue, jobs + JOBS_PER_CALL, JOBS_PER_CALL);
-  let count = 0;
-  await new Promise<void>((resolve) => queue.process(() => ++count === JOBS_PER_CALL && resolve(), 1));
-  return result;
+/** Leaves jobs of about 50 bytes waiting. A worker takes some more, so that the memory includes what the server needs to serve them. */
+export async function backlog({ newQueue, meter }: LoadContext, jobs: number): Promise<Figures> {
+  const queue = newQueue();
+  meter.start();
+  await fill(queue, jobs + JOBS_PER_CALL, (sequence) => ({
+    to: `customer-${sequence}@example.com`,
+    sequence,
+  }));
+  let taken = 0;
+  await new Promise<void>((resolve) => {
+    queue.process(() => {
+      if (++taken === JOBS_PER_CALL) resolve();
+    }, 1);
+  });
+  return meter.stop(jobs);
 }

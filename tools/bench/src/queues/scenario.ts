@@ -1,31 +1,30 @@
-// Compares the `Queue` of the client with BullMQ on Redis, one server each. Installs BullMQ in a temporary folder.
-import { mkdtemp } from 'node:fs/promises';
-import { join } from 'node:path';
+// Compares the `Queue` of the client with BullMQ on Redis. Installs BullMQ in a temporary folder.
 import {
   defineScenario,
+  messageOf,
   option,
   progress,
   requirePrograms,
+  Skipped,
   type OptionValues,
   type RunContext,
 } from '@tidemark/harness';
-import { alignedTable, count, fixed } from '../report.ts';
-import { measureInTurn, median, range } from '../rounds.ts';
-import { installBullMq } from './libraries.ts';
-import type { Load, LoadResult } from './loads.ts';
-import { QueueSystem, type FlushPolicy } from './queue-system.ts';
+import { count } from '../report.ts';
+import { Application } from '../side-by-side/application.ts';
+import { compareSideBySide, TURN_OPTIONS, type Contender } from '../side-by-side/turns.ts';
+import type { LoadRequest } from './application-process.ts';
+import { untilIdle } from './idle.ts';
+import { BULLMQ_VERSION, installBullMq } from './libraries.ts';
+import { LOADS, type LoadName } from './loads.ts';
+import { startBrokers, startRedis, type QueueServers } from './servers.ts';
 
+const LOAD_NAMES = Object.keys(LOADS) as LoadName[];
 const OPTIONS = {
-  flush: option
-    .choice(['os', 'ack'], 'no fsync, or fsync before each acknowledgement')
-    .list()
-    .default(['os', 'ack']),
-  rounds: option.positive('measure each system this many times in turn').default(3),
-  seconds: option.positive('about how long each measurement takes').default(3),
-  backlog: option
-    .nonNegative('waiting jobs with which the memory is measured; 0 skips that')
-    .default(5_000_000),
-  only: option.text('text', 'only the loads whose name contains the text').default(''),
+  ...TURN_OPTIONS,
+  warm: option.nonNegative('seconds of load for each system before the first round').default(30),
+  loads: option.choice(LOAD_NAMES, 'only these loads').list(),
+  brokers: option.choice(['1', '3'], 'brokers of Tidemark, next to one Redis').default('1'),
+  backlog: option.positive('instead of the loads, measure the memory with this many waiting jobs, once'),
 };
 type Options = OptionValues<typeof OPTIONS>;
 
@@ -35,109 +34,83 @@ export const scenario = defineScenario({
   run,
 });
 
-const SYSTEMS = ['tidemark', 'bullmq'] as const;
-const LOADS: ReadonlyMap<string, (jobs: number) => Load> = new Map<string, (jobs: number) => Load>([
-  ['add, one at a time', (jobs) => ({ type: 'add', jobs, perCall: 1 })],
-  ['add, 1,000 at a time', (jobs) => ({ type: 'add', jobs, perCall: 1_000 })],
-  ['process, concurrency 1', (jobs) => ({ type: 'process', jobs, concurrency: 1 })],
-  ['process, concurrency 10', (jobs) => ({ type: 'process', jobs, concurrency: 10 })],
-  ['process, concurrency 100', (jobs) => ({ type: 'process', jobs, concurrency: 100 })],
-  ['from add to start', (jobs) => ({ type: 'latency', jobs })],
-]);
-/** Of the run that finds out how many jobs fill the time. */
-const FIRST_JOBS = { add: 2_000, process: 2_000, latency: 100, backlog: 0 };
+const PEER = `BullMQ ${BULLMQ_VERSION}`;
+/** Only for the time limit of `--backlog`. */
+const MIN_JOBS_PER_SECOND = 1_000;
 
-interface Measurement extends LoadResult {
-  readonly system: string;
-  readonly load: string;
+interface System {
+  readonly name: string;
+  readonly servers: QueueServers;
+  readonly library: LoadRequest['library'];
 }
 
-type Systems = ReadonlyMap<string, QueueSystem>;
-type Row = readonly string[];
-
-/** `folder` has BullMQ, and gets the data of Redis. */
-async function withSystems<T>(
-  folder: string,
-  flush: FlushPolicy,
-  work: (systems: Systems) => Promise<T>,
-): Promise<T> {
-  const systems = new Map<string, QueueSystem>();
-  try {
-    systems.set('tidemark', await QueueSystem.tidemark(flush));
-    systems.set('bullmq', await QueueSystem.bullMq(await mkdtemp(join(folder, 'data-')), flush, folder));
-    return await work(systems);
-  } finally {
-    await Promise.all([...systems.values()].map((system) => system.stop()));
-  }
-}
-
-async function measureSpeed(
-  systems: Systems,
-  loads: readonly string[],
-  options: Options,
-): Promise<readonly Measurement[]> {
-  const rates = new Map<string, number>();
-  const round = async (name: string): Promise<readonly Measurement[]> => {
-    const system = systems.get(name)!;
-    const measurements: Measurement[] = [];
-    for (const load of loads) {
-      const withJobs = LOADS.get(load)!;
-      const rate =
-        rates.get(name + load) ?? (await system.run(withJobs(FIRST_JOBS[withJobs(0).type]))).jobsPerSecond;
-      const result = await system.run(withJobs(Math.ceil(rate * options.seconds) + 1));
-      rates.set(name + load, result.jobsPerSecond);
-      measurements.push({ system: name, load, ...result });
-    }
-    await system.clean();
-    return measurements;
+async function startSystems(
+  { brokers, fsync, before }: Options,
+  { folder, defer }: RunContext,
+): Promise<readonly System[]> {
+  const systems: System[] = [];
+  const add = (name: string, servers: QueueServers, library: System['library']): void => {
+    defer(() => servers.stop());
+    systems.push({ name, servers, library });
   };
-  for (const name of SYSTEMS) {
-    progress(`warming up: ${name}`);
-    await round(name);
+  add('Tidemark', await startBrokers(Number(brokers), fsync), { checkout: undefined });
+  if (before !== undefined)
+    add('Before', await startBrokers(Number(brokers), fsync, before), { checkout: before });
+  add(PEER, await startRedis(folder, fsync), { bullMqFolder: folder });
+  return systems;
+}
+
+function contenderOf(
+  { name, servers, library }: System,
+  loads: readonly string[],
+  { warm, backlog }: Options,
+): Contender {
+  const application = new Application<LoadRequest>(new URL('application-process.js', import.meta.url));
+  const { addresses, pids } = servers;
+  return {
+    name,
+    loads,
+    warmSeconds: warm,
+    measure: async (loadName, seconds) => {
+      const load = backlog === undefined ? (loadName as LoadName) : { waitingJobs: backlog };
+      try {
+        return await application.measure({ library, addresses, pids, load, seconds });
+      } finally {
+        await servers
+          .clear()
+          .catch((error: unknown) => progress(`a queue was not deleted: ${messageOf(error)}`));
+        await untilIdle(pids);
+      }
+    },
+  };
+}
+
+function planOf(options: Options) {
+  const { backlog, loads = LOAD_NAMES, warm, seconds } = options;
+  if (backlog === undefined) {
+    const shown = Object.fromEntries(loads.map((load) => [load, LOADS[load].shown]));
+    return { options, loads: shown, timing: `${warm} s of warm-up, ${seconds} s per load` };
   }
-  return measureInTurn(options.rounds, SYSTEMS, round);
+  return {
+    options: { ...options, warm: 0, rounds: 1, seconds: backlog / MIN_JOBS_PER_SECOND },
+    loads: { [`${count(backlog)} waiting jobs`]: ['rssMebibytes'] as const },
+    timing: 'no warm-up',
+  };
 }
 
-/** The last column is above 1 where Tidemark is better. */
-function row(names: Row, [ours, theirs]: readonly number[][], unit: 'jobs/s' | 'ms' | 'MiB'): Row {
-  const format = unit === 'ms' ? (value: number): string => fixed(value, 2) : count;
-  const ratio = median(ours!) / median(theirs!);
-  const advantage = fixed(unit === 'jobs/s' ? ratio : 1 / ratio, 2);
-  return [...names, unit, range(ours!, format), range(theirs!, format), advantage];
-}
-
-function speedRows(flush: FlushPolicy, load: string, measurements: readonly Measurement[]): readonly Row[] {
-  const values = (figure: keyof LoadResult): number[][] =>
-    SYSTEMS.map((name) =>
-      measurements.filter((each) => each.system === name && each.load === load).map((each) => each[figure]!),
-    );
-  if (LOADS.get(load)!(0).type !== 'latency') return [row([flush, load], values('jobsPerSecond'), 'jobs/s')];
-  return [
-    row([flush, `${load}, p50`], values('p50Ms'), 'ms'),
-    row([flush, `${load}, p99`], values('p99Ms'), 'ms'),
-  ];
-}
-
-async function memoryRow(systems: Systems, jobs: number): Promise<Row> {
-  const mebibytes: number[][] = [];
-  for (const [name, system] of systems) {
-    progress(`adding ${count(jobs)} jobs: ${name}`);
-    await system.run({ type: 'backlog', jobs });
-    mebibytes.push([system.rssBytes / 1_048_576]);
-  }
-  return row(['os', `memory with ${count(jobs)} waiting jobs`], mebibytes, 'MiB');
-}
-
-async function run(options: Options, { folder }: RunContext): Promise<void> {
+async function run(given: Options, context: RunContext): Promise<void> {
   requirePrograms('redis-server', 'redis-cli');
-  const { flush: flushPolicies, only, backlog } = options;
-  const loads = [...LOADS.keys()].filter((name) => name.includes(only));
-  const rows: Row[] = [['FLUSH', 'LOAD', 'UNIT', 'TIDEMARK', 'BULLMQ', 'ADVANTAGE']];
-  await installBullMq(folder);
-  for (const flush of loads.length === 0 ? [] : flushPolicies) {
-    const measurements = await withSystems(folder, flush, (systems) => measureSpeed(systems, loads, options));
-    rows.push(...loads.flatMap((load) => speedRows(flush, load, measurements)));
-  }
-  if (backlog > 0) rows.push(await withSystems(folder, 'os', (systems) => memoryRow(systems, backlog)));
-  process.stdout.write(alignedTable(rows));
+  await installBullMq(context.folder).catch((error: unknown) => {
+    throw new Skipped(messageOf(error));
+  });
+  const { options, loads, timing } = planOf(given);
+  const systems = await startSystems(options, context);
+  const contenders = systems.map((system) => contenderOf(system, Object.keys(loads), options));
+  const servers = options.brokers === '1' ? '1 server' : `${options.brokers} brokers and 1 Redis`;
+  await compareSideBySide(
+    contenders,
+    { setup: `${servers}, ${timing}`, peer: PEER, loads },
+    options,
+    context,
+  );
 }

@@ -1,8 +1,7 @@
 // Measures the median time from `send` to the acknowledgement, with three brokers, acks=all, linger.ms=0 and flush.policy=os.
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import * as client from '@tidemark/client';
+import type * as client from '@tidemark/client';
 import { defineScenario, option, type OptionValues } from '@tidemark/harness';
+import { clientOf } from '../client-library.ts';
 import { alignedTable, fixed } from '../report.ts';
 import { measureInTurn, median, range } from '../rounds.ts';
 import { startTidemark } from '../tidemark-system.ts';
@@ -28,11 +27,6 @@ interface Result {
   readonly system: string;
   readonly replicas: number;
   readonly p50Ms: number;
-}
-
-async function clientOf(checkout: string | undefined): Promise<typeof client> {
-  if (checkout === undefined) return client;
-  return (await import(pathToFileURL(join(checkout, 'packages/client/dist/index.js')).href)) as typeof client;
 }
 
 async function medianMs(producer: client.Producer, topic: string, records: number): Promise<number> {

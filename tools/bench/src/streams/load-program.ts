@@ -1,6 +1,6 @@
 // Builds the Go program in `load/streams`, runs it against a system, and measures the brokers meanwhile.
 import { fileURLToPath } from 'node:url';
-import { familyUsage, requirePrograms } from '@tidemark/harness';
+import { familyUsage, messageOf, requirePrograms, Skipped } from '@tidemark/harness';
 import { outputOf } from '../child.ts';
 import type { MeasuredSystem } from '../system.ts';
 import type { LoadTarget } from './turn.ts';
@@ -21,10 +21,15 @@ interface LoadOutput {
   readonly problem?: string;
 }
 
-/** Throws with the reason if the program cannot be built. */
-export async function buildLoadProgram(): Promise<void> {
+/** Builds the program. Throws `Skipped` if that is not possible. */
+export async function requireLoadProgram(): Promise<void> {
+  if (process.platform !== 'linux') throw new Skipped('it needs Linux');
   requirePrograms('go');
-  await outputOf('go', ['build', '-C', SOURCE, '-buildvcs=false', '-o', PROGRAM, '.'], BUILD_MS);
+  await outputOf('go', ['build', '-C', SOURCE, '-buildvcs=false', '-o', PROGRAM, '.'], BUILD_MS).catch(
+    (error: unknown) => {
+      throw new Skipped(messageOf(error));
+    },
+  );
 }
 
 /** After `signal` is aborted, all calls fail at once. */

@@ -1,9 +1,9 @@
 // Compares Tidemark with a warmed-up Kafka, with the same client and loads. Failed loads are reported, and do not change the exit code.
 import { readFileSync, writeFileSync } from 'node:fs';
-import { defineScenario, messageOf, Skipped, type RunContext } from '@tidemark/harness';
+import { defineScenario, type RunContext } from '@tidemark/harness';
 import { drawPlot } from '../gnuplot.ts';
 import { compare } from './comparison.ts';
-import { buildLoadProgram } from './load-program.ts';
+import { requireLoadProgram } from './load-program.ts';
 import { resolveStreamOptions, STREAM_OPTIONS, type StreamOptions } from './options.ts';
 import { streamsPlotScript } from './plot.ts';
 import type { Results } from './results.ts';
@@ -25,9 +25,7 @@ async function run(options: StreamOptions, { signal, defer }: RunContext): Promi
     if (plot !== undefined) drawPlot(streamsPlotScript(results, plot));
   });
   if (from !== undefined) return;
-  const obstacle =
-    process.platform === 'linux' ? await buildLoadProgram().catch(messageOf) : 'it needs Linux';
-  if (obstacle !== undefined) throw new Skipped(obstacle);
+  await requireLoadProgram();
   for await (results of compare(options, signal)) {
     if (json !== undefined) writeFileSync(json, `${JSON.stringify(results, null, 2)}\n`);
   }

@@ -8,6 +8,11 @@ import type { StreamOptions } from './options.ts';
 
 const MAX_SECONDS = 120;
 
+type SystemOptions = Pick<
+  StreamOptions,
+  'before' | 'brokers' | 'fsync' | 'hostBrokers' | 'kafka' | 'nodes' | 'replicas' | 'settings'
+>;
+
 export interface SystemPlan {
   /** Unique within a run. */
   readonly name: string;
@@ -15,7 +20,7 @@ export interface SystemPlan {
   start(): Promise<MeasuredSystem>;
 }
 
-const commonSettings = ({ replicas }: StreamOptions): readonly string[] => [
+const commonSettings = ({ replicas }: SystemOptions): readonly string[] => [
   `min.insync.replicas=${Math.min(2, replicas)}`,
   // Otherwise the files of one load are deleted during a later one.
   'log.segment.delete.delay.ms=0',
@@ -24,7 +29,7 @@ const commonSettings = ({ replicas }: StreamOptions): readonly string[] => [
 const versionOf = (node: string): string =>
   execFileSync(node, ['--version'], { encoding: 'utf8' }).trim().slice(1);
 
-function tidemarkPlans(options: StreamOptions): readonly SystemPlan[] {
+function tidemarkPlans(options: SystemOptions): readonly SystemPlan[] {
   const { brokers, nodes, before, fsync, hostBrokers } = options;
   const builds = [
     ...[process.execPath, ...nodes].map((node) => ({ label: `Tidemark, Node ${versionOf(node)}`, node })),
@@ -50,7 +55,7 @@ function tidemarkPlans(options: StreamOptions): readonly SystemPlan[] {
   );
 }
 
-const kafkaPlan = (options: StreamOptions): SystemPlan => ({
+const kafkaPlan = (options: SystemOptions): SystemPlan => ({
   name: `Kafka ${KAFKA_VERSION}`,
   brokersPerHost: 1,
   start: async () => {
@@ -60,7 +65,7 @@ const kafkaPlan = (options: StreamOptions): SystemPlan => ({
   },
 });
 
-export function systemPlans(options: StreamOptions): readonly SystemPlan[] {
+export function systemPlans(options: SystemOptions): readonly SystemPlan[] {
   const plans = [...tidemarkPlans(options), ...(options.kafka ? [kafkaPlan(options)] : [])];
   return plans.map((plan, at) => {
     const earlier = plans.slice(0, at).filter(({ name }) => name === plan.name).length;

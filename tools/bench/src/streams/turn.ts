@@ -37,6 +37,21 @@ async function healthyTopic(target: LoadTarget, stableMs: number, progress: Prog
   }
 }
 
+/** Runs `work` on a new, healthy topic, and deletes it afterwards. */
+export async function withHealthyTopic<T>(
+  target: LoadTarget,
+  wasFrozen: boolean,
+  progress: Progress,
+  work: (topic: string) => Promise<T>,
+): Promise<T> {
+  const topic = await healthyTopic(target, wasFrozen ? THAWED_STABLE_MS : STABLE_MS, progress);
+  try {
+    return await work(topic);
+  } finally {
+    await discard(target, topic, progress);
+  }
+}
+
 /** `replay` must follow `bulk`, whose topic it reads. */
 export async function* takeTurn(
   target: LoadTarget,

@@ -1,0 +1,46 @@
+// kafkajs, with the settings of a team that cares about speed. With acks=all, the producer is idempotent like Tidemark's.
+import { connect } from 'node:net';
+import kafkajs from 'kafkajs';
+import { PARTITIONS, type StreamClient, type Target } from './stream-client.ts';
+
+export function kafkaJsClient({ addresses, topic, acks }: Target): StreamClient {
+  const kafka = new kafkajs.Kafka({
+    brokers: [...addresses],
+    logLevel: kafkajs.logLevel.NOTHING,
+    // The default sockets use Nagle's algorithm, which delays small requests.
+    socketFactory: ({ host, port, onConnect }) => connect({ host, port, noDelay: true }, onConnect),
+  });
+  return {
+    // kafkajs never merges calls, and Kafka handles one request of a connection at a time.
+    maxPendingSends: 2,
+    openWriter: async () => {
+      const createPartitioner = kafkajs.Partitioners.DefaultPartitioner;
+      const producer = kafka.producer({ idempotent: acks === 'all', createPartitioner });
+      await producer.connect();
+      return {
+        send: (records) =>
+          producer.sendBatch({
+            acks: acks === 'all' ? -1 : 1,
+            topicMessages: [{ topic, messages: [...records] }],
+          }),
+        close: () => producer.disconnect(),
+      };
+    },
+    openReader: async (onValue) => {
+      // Closing waits for the last fetch.
+      const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 100 });
+      await consumer.connect();
+      await consumer.subscribe({ topic, fromBeginning: true });
+      await consumer.run({
+        // Otherwise kafkajs waits for a commit after every batch.
+        autoCommit: false,
+        partitionsConsumedConcurrently: PARTITIONS,
+        eachBatch: ({ batch }) => {
+          for (const { value } of batch.messages) onValue(value!);
+          return Promise.resolve();
+        },
+      });
+      return { close: () => consumer.disconnect() };
+    },
+  };
+}

@@ -1,0 +1,34 @@
+// What the loads of the gRPC benchmark need from a client library. The loads choose the partitions, so that all libraries write the same.
+
+export const PARTITIONS = 6;
+
+export type Acks = '1' | 'all';
+
+export interface Target {
+  readonly addresses: readonly string[];
+  readonly topic: string;
+  readonly acks: Acks;
+}
+
+export interface BenchRecord {
+  readonly partition: number;
+  readonly value: Buffer;
+}
+
+export interface Closable {
+  close(): Promise<unknown>;
+}
+
+/** Has its own connections, and sends without waiting for more records. */
+export interface Writer extends Closable {
+  /** Resolves when all records are acknowledged. */
+  send(records: readonly BenchRecord[]): Promise<unknown>;
+}
+
+export interface StreamClient {
+  /** With this many unacknowledged calls of `send`, an application does better to collect records for the next call. */
+  readonly maxPendingSends: number;
+  openWriter(): Promise<Writer>;
+  /** Reads the topic from its start, as the only member of a new group. */
+  openReader(onValue: (value: Uint8Array) => void): Promise<Closable>;
+}
