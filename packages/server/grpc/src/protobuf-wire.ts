@@ -16,9 +16,11 @@ function malformed(what: string): TidemarkError {
   return new TidemarkError('INVALID_REQUEST', `malformed protobuf message: ${what}`);
 }
 
-/** Number of bytes of `value` (up to 2^53 - 1) as a varint. Negative values take 10 bytes. */
-export function varintBytes(value: number): number {
-  if (value < 0) return 10;
+/** The longest varint, in bytes. */
+const MAX_VARINT_BYTES = 10;
+
+/** Number of bytes of `value` (0 to 2^53 - 1) as a varint. */
+function varintBytes(value: number): number {
   let bytes = 1;
   while (value >= 128) {
     value = Math.floor(value / 128);
@@ -27,13 +29,36 @@ export function varintBytes(value: number): number {
   return bytes;
 }
 
-/** A message as a list of parts, which are copied directly into the frame. */
+/** Returns the position after the varint. */
+function writeVarint(target: Uint8Array, at: number, value: number): number {
+  // A negative value is written as its two's complement in 64 bits.
+  let low = value >>> 0;
+  let high = Math.floor(value / TWO_32) >>> 0;
+  while (high !== 0 || low >= 128) {
+    target[at++] = (low & 0x7f) | 0x80;
+    low = ((low >>> 7) | (high << 25)) >>> 0;
+    high >>>= 7;
+  }
+  target[at] = low;
+  return at + 1;
+}
+
+/** Bytes of a message that stay where they are until the message is copied. */
+interface Reference {
+  /** The position among the other fields at which the bytes belong. */
+  at: number;
+  readonly bytes: Uint8Array;
+}
+
+/** A message whose `bytes` fields are copied directly into the frame. */
 export class GatheredMessage implements CopiedMessage {
-  readonly #parts: readonly Uint8Array[];
+  readonly #fields: Uint8Array;
+  readonly #references: readonly Reference[];
   readonly byteLength: number;
 
-  constructor(parts: readonly Uint8Array[], byteLength: number) {
-    this.#parts = parts;
+  constructor(fields: Uint8Array, references: readonly Reference[], byteLength: number) {
+    this.#fields = fields;
+    this.#references = references;
     this.byteLength = byteLength;
   }
 
@@ -41,13 +66,17 @@ export class GatheredMessage implements CopiedMessage {
     return this.byteLength;
   }
 
-  copy(target: Uint8Array, at = 0): number {
-    let position = at;
-    for (const part of this.#parts) {
-      target.set(part, position);
-      position += part.length;
+  copy(target: Uint8Array, start = 0): number {
+    let position = start;
+    let from = 0;
+    for (const { at, bytes } of this.#references) {
+      if (at > from) target.set(this.#fields.subarray(from, at), position);
+      target.set(bytes, position + at - from);
+      position += at - from + bytes.length;
+      from = at;
     }
-    return position - at;
+    target.set(from === 0 ? this.#fields : this.#fields.subarray(from), position);
+    return position + this.#fields.length - from - start;
   }
 
   toBuffer(): Buffer {
@@ -57,73 +86,24 @@ export class GatheredMessage implements CopiedMessage {
   }
 }
 
-/** Writes one message. As in proto3, default values (0, '', empty) are omitted, except in methods named `present...`. */
+/**
+ * Writes one message, including its nested messages. As in proto3, default values (0, '', empty) are omitted, except in methods named
+ * `present...`.
+ */
 export class MessageWriter {
-  #scratch: Buffer;
+  #fields = Buffer.allocUnsafe(256);
   #at = 0;
-  #from = 0;
-  readonly #parts: Uint8Array[] = [];
-  #byteLength = 0;
-
-  constructor(scratchBytes = 256) {
-    this.#scratch = Buffer.allocUnsafe(scratchBytes);
-  }
-
-  #need(bytes: number): void {
-    if (this.#at + bytes <= this.#scratch.length) return;
-    // Existing data stays in the old buffer, which becomes a part. Writing continues in a new buffer.
-    this.#sealPart();
-    this.#scratch = Buffer.allocUnsafe(Math.max(256, bytes));
-    this.#at = 0;
-    this.#from = 0;
-  }
-
-  #sealPart(): void {
-    if (this.#at > this.#from) this.#parts.push(this.#scratch.subarray(this.#from, this.#at));
-    this.#byteLength += this.#at - this.#from;
-    this.#from = this.#at;
-  }
-
-  varint(value: number): void {
-    this.#need(10);
-    const scratch = this.#scratch;
-    if (value < 0) {
-      // Two's complement in 64 bits: the low and high half of 2^64 + value.
-      let low = value % TWO_32;
-      let high = Math.floor(value / TWO_32);
-      low = low < 0 ? low + TWO_32 : low;
-      high = high < 0 ? high + TWO_32 : high;
-      for (let byte = 0; byte < 9; byte++) {
-        scratch[this.#at++] = (low & 0x7f) | 0x80;
-        low = ((low >>> 7) | (high << 25)) >>> 0;
-        high >>>= 7;
-      }
-      scratch[this.#at++] = low & 0x7f;
-      return;
-    }
-    while (value >= TWO_32) {
-      scratch[this.#at++] = (value % 128) | 0x80;
-      value = Math.floor(value / 128);
-    }
-    let rest = value >>> 0;
-    while (rest >= 128) {
-      scratch[this.#at++] = (rest & 0x7f) | 0x80;
-      rest >>>= 7;
-    }
-    scratch[this.#at++] = rest;
-  }
-
-  #tag(field: number, wire: number): void {
-    this.varint(field * 8 + wire);
-  }
+  readonly #references: Reference[] = [];
+  #referencedBytes = 0;
+  /** Where the contents of each unfinished field begin, innermost last. */
+  readonly #open: { readonly at: number; readonly referencedBytes: number }[] = [];
 
   int(field: number, value: number): void {
-    if (value !== 0) this.presentInt(field, value);
+    if (value !== 0) this.#write(field * 8 + WIRE_VARINT, value);
   }
 
   presentInt(field: number, value: number): void {
-    this.#tag(field, WIRE_VARINT);
-    this.varint(value);
+    this.#write(field * 8 + WIRE_VARINT, value);
   }
 
   bool(field: number, value: boolean): void {
@@ -132,11 +112,11 @@ export class MessageWriter {
 
   string(field: number, value: string): void {
     if (value === '') return;
-    const bytes = Buffer.byteLength(value);
-    this.#tag(field, WIRE_BYTES);
-    this.varint(bytes);
-    this.#need(bytes);
-    this.#at += this.#scratch.write(value, this.#at, bytes, 'utf8');
+    this.begin(field);
+    // A UTF-16 code unit takes at most three bytes.
+    this.#reserve(3 * value.length);
+    this.#at += this.#fields.write(value, this.#at);
+    this.end();
   }
 
   /** Does not copy `value`, which must not change until the message has been copied. */
@@ -146,31 +126,58 @@ export class MessageWriter {
 
   /** Writes one `bytes` field that consists of several parts, without copying them. */
   bytesOf(field: number, parts: readonly Uint8Array[], sizeBytes: number): void {
-    this.#tag(field, WIRE_BYTES);
-    this.varint(sizeBytes);
-    this.#sealPart();
-    for (const part of parts) if (part.length > 0) this.#parts.push(part);
-    this.#byteLength += sizeBytes;
+    this.#write(field * 8 + WIRE_BYTES, sizeBytes);
+    for (const bytes of parts) this.#references.push({ at: this.#at, bytes });
+    this.#referencedBytes += sizeBytes;
   }
 
   packedInts(field: number, values: readonly number[]): void {
     if (values.length === 0) return;
-    let bytes = 0;
-    for (const value of values) bytes += varintBytes(value);
-    this.#tag(field, WIRE_BYTES);
-    this.varint(bytes);
-    for (const value of values) this.varint(value);
+    this.begin(field);
+    this.#reserve(MAX_VARINT_BYTES * values.length);
+    for (const value of values) this.#at = writeVarint(this.#fields, this.#at, value);
+    this.end();
   }
 
-  /** Writes a nested message without copying its parts. */
-  message(field: number, nested: MessageWriter): void {
-    nested.#sealPart();
-    this.bytesOf(field, nested.#parts, nested.#byteLength);
+  /** Starts a nested message. The fields until the matching `end` belong to it. */
+  begin(field: number): void {
+    this.#write(field * 8 + WIRE_BYTES, 0);
+    this.#open.push({ at: this.#at, referencedBytes: this.#referencedBytes });
+  }
+
+  /** Fills in the length of the nested message. `begin` has left one byte for it, so the fields are moved if it needs more. */
+  end(): void {
+    const { at, referencedBytes } = this.#open.pop()!;
+    const length = this.#at - at + this.#referencedBytes - referencedBytes;
+    if (length >= 128) this.#insert(at, varintBytes(length) - 1);
+    writeVarint(this.#fields, at - 1, length);
   }
 
   finish(): GatheredMessage {
-    this.#sealPart();
-    return new GatheredMessage(this.#parts, this.#byteLength);
+    const fields = new Uint8Array(this.#fields.buffer, this.#fields.byteOffset, this.#at);
+    return new GatheredMessage(fields, this.#references, this.#at + this.#referencedBytes);
+  }
+
+  /** `value` is the value or the length of the field. */
+  #write(tag: number, value: number): void {
+    this.#reserve(2 * MAX_VARINT_BYTES);
+    this.#at = writeVarint(this.#fields, writeVarint(this.#fields, this.#at, tag), value);
+  }
+
+  #insert(at: number, bytes: number): void {
+    this.#reserve(bytes);
+    this.#fields.copyWithin(at + bytes, at, this.#at);
+    this.#at += bytes;
+    const references = this.#references;
+    for (let index = references.length - 1; index >= 0 && references[index]!.at >= at; index--)
+      references[index]!.at += bytes;
+  }
+
+  #reserve(bytes: number): void {
+    if (this.#at + bytes <= this.#fields.length) return;
+    const larger = Buffer.allocUnsafe(2 * this.#at + bytes);
+    this.#fields.copy(larger, 0, 0, this.#at);
+    this.#fields = larger;
   }
 }
 
@@ -190,7 +197,7 @@ export class MessageReader {
 
   next(): boolean {
     if (this.#at >= this.#end) return false;
-    const tag = this.uint();
+    const tag = this.#uint32();
     this.wire = tag & 7;
     this.field = Math.floor(tag / 8);
     if (this.field === 0) throw malformed('field number 0');
@@ -202,7 +209,8 @@ export class MessageReader {
     let low = 0;
     let high = 0;
     for (let shift = 0; shift < 70; shift += 7) {
-      const byte = this.#byte();
+      if (this.#at >= this.#end) throw malformed('it ends inside a field');
+      const byte = this.#bytes[this.#at++]!;
       const bits = byte & 0x7f;
       if (shift < 28) low |= bits << shift;
       else if (shift === 28) {
@@ -219,33 +227,32 @@ export class MessageReader {
     return this.int() | 0;
   }
 
-  uint(): number {
+  #uint32(): number {
     const value = this.int();
     if (value < 0 || value > 0xffffffff) throw malformed('a tag or length is out of range');
     return value;
   }
 
-  #byte(): number {
-    if (this.#at >= this.#end) throw malformed('it ends inside a field');
-    return this.#bytes[this.#at++]!;
+  /** Moves to the end of a field that has a length, and returns where its contents begin. */
+  #skipContents(): number {
+    if (this.wire !== WIRE_BYTES) throw malformed(`field ${this.field} has wire type ${this.wire}`);
+    const length = this.#uint32();
+    if (length > this.#end - this.#at) throw malformed('a length exceeds the message');
+    this.#at += length;
+    return this.#at - length;
   }
 
   /** Returns a view, not a copy. */
   bytes(): Buffer {
-    if (this.wire !== WIRE_BYTES) throw malformed(`field ${this.field} has wire type ${this.wire}`);
-    const length = this.uint();
-    if (length > this.#end - this.#at) throw malformed('a length exceeds the message');
-    const view = this.#bytes.subarray(this.#at, this.#at + length);
-    this.#at += length;
-    return view;
+    return this.#bytes.subarray(this.#skipContents(), this.#at);
   }
 
   string(): string {
-    return this.bytes().toString('utf8');
+    return this.#bytes.toString('utf8', this.#skipContents(), this.#at);
   }
 
   nested(): MessageReader {
-    return new MessageReader(this.bytes());
+    return new MessageReader(this.#bytes, this.#skipContents(), this.#at);
   }
 
   skip(): void {
@@ -257,7 +264,7 @@ export class MessageReader {
         this.#at += 8;
         break;
       case WIRE_BYTES:
-        this.bytes();
+        this.#skipContents();
         return;
       case WIRE_FIXED32:
         this.#at += 4;

@@ -81,27 +81,27 @@ export function encodeProduceStreamRequest(
   traceParent = '',
   transactionalId = '',
 ): ProduceStreamMessage {
-  const request = new MessageWriter(32);
-  request.int(1, ACKS_CODES[acks]);
-  request.int(2, timeoutMs);
+  const writer = new MessageWriter();
+  writer.int(1, correlationId);
+  writer.begin(2);
+  writer.int(1, ACKS_CODES[acks]);
+  writer.int(2, timeoutMs);
   for (const { topic, topicId, partition, currentLeaderEpoch, batches, canSplit = false } of entries) {
-    const entry = new MessageWriter(64 + topic.length + topicId.length);
-    entry.string(1, topic);
-    entry.string(2, topicId);
-    entry.int(3, partition);
-    if (currentLeaderEpoch >= 0) entry.presentInt(4, currentLeaderEpoch);
-    entry.bytesOf(
+    writer.begin(3);
+    writer.string(1, topic);
+    writer.string(2, topicId);
+    writer.int(3, partition);
+    if (currentLeaderEpoch >= 0) writer.presentInt(4, currentLeaderEpoch);
+    writer.bytesOf(
       5,
       batches,
       batches.reduce((sum, { length }) => sum + length, 0),
     );
-    entry.bool(7, canSplit);
-    request.message(3, entry);
+    writer.bool(7, canSplit);
+    writer.end();
   }
-  request.string(4, transactionalId);
-  const message = new MessageWriter(24);
-  message.int(1, correlationId);
-  message.message(2, request);
-  message.string(3, traceParent);
-  return new ProduceStreamMessage(message.finish(), onCopied);
+  writer.string(4, transactionalId);
+  writer.end();
+  writer.string(3, traceParent);
+  return new ProduceStreamMessage(writer.finish(), onCopied);
 }

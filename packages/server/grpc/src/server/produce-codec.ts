@@ -177,55 +177,55 @@ export function decodeProduceStreamRequest(bytes: Buffer): ProduceStreamRequestO
 }
 
 export function writeError(writer: MessageWriter, field: number, error: ResponseError): void {
-  const nested = new MessageWriter(64 + error.message.length);
-  nested.int(1, error.code);
-  nested.string(2, error.name);
-  nested.string(3, error.message);
-  nested.bool(4, error.retriable);
-  writer.message(field, nested);
+  writer.begin(field);
+  writer.int(1, error.code);
+  writer.string(2, error.name);
+  writer.string(3, error.message);
+  writer.bool(4, error.retriable);
+  writer.end();
 }
 
 export function writeLeaderHint(writer: MessageWriter, field: number, hint: LeaderHintData): void {
-  const nested = new MessageWriter(24);
-  nested.int(1, hint.leaderId);
-  nested.int(2, hint.leaderEpoch);
-  writer.message(field, nested);
+  writer.begin(field);
+  writer.int(1, hint.leaderId);
+  writer.int(2, hint.leaderEpoch);
+  writer.end();
 }
 
 function writeProduceResponse(writer: MessageWriter, response: ProduceResponseData): void {
   for (const result of response.results) {
-    const nested = new MessageWriter(128);
-    nested.string(1, result.topic);
-    nested.string(2, result.topicId);
-    nested.int(3, result.partition);
-    if (result.error !== undefined) writeError(nested, 4, result.error);
-    nested.int(5, result.baseOffset);
-    nested.int(6, result.logAppendTimeMs);
-    nested.int(7, result.logStartOffset);
-    nested.int(8, result.leaderEpoch);
-    nested.packedInts(9, result.inSyncReplicas);
-    nested.bool(10, result.onDisk);
-    nested.bool(11, result.duplicate);
-    if (result.currentLeader !== undefined) writeLeaderHint(nested, 12, result.currentLeader);
-    if (result.duplicateJobs !== undefined) nested.packedInts(13, result.duplicateJobs);
-    if (result.invalidRecords !== undefined) nested.packedInts(14, result.invalidRecords);
-    nested.int(15, result.fittingRecords ?? 0);
-    writer.message(1, nested);
+    writer.begin(1);
+    writer.string(1, result.topic);
+    writer.string(2, result.topicId);
+    writer.int(3, result.partition);
+    if (result.error !== undefined) writeError(writer, 4, result.error);
+    writer.int(5, result.baseOffset);
+    writer.int(6, result.logAppendTimeMs);
+    writer.int(7, result.logStartOffset);
+    writer.int(8, result.leaderEpoch);
+    writer.packedInts(9, result.inSyncReplicas);
+    writer.bool(10, result.onDisk);
+    writer.bool(11, result.duplicate);
+    if (result.currentLeader !== undefined) writeLeaderHint(writer, 12, result.currentLeader);
+    if (result.duplicateJobs !== undefined) writer.packedInts(13, result.duplicateJobs);
+    if (result.invalidRecords !== undefined) writer.packedInts(14, result.invalidRecords);
+    writer.int(15, result.fittingRecords ?? 0);
+    writer.end();
   }
   writer.int(2, response.throttleMs);
 }
 
 export function encodeProduceResponse(response: ProduceResponseData): GatheredMessage {
-  const writer = new MessageWriter(64);
+  const writer = new MessageWriter();
   writeProduceResponse(writer, response);
   return writer.finish();
 }
 
 export function encodeProduceStreamResponse(response: ProduceStreamResponseData): GatheredMessage {
-  const writer = new MessageWriter(64);
+  const writer = new MessageWriter();
   writer.int(1, response.correlationId);
-  const nested = new MessageWriter(64);
-  writeProduceResponse(nested, response.response);
-  writer.message(2, nested);
+  writer.begin(2);
+  writeProduceResponse(writer, response.response);
+  writer.end();
   return writer.finish();
 }

@@ -14,22 +14,18 @@ import { writeError, writeLeaderHint } from './produce-codec.ts';
 const START_RULES = { report: 1, confirm: 2, alone: 3 } as const;
 
 export function encodeShareFetchResponse(response: ShareFetchResponseData): GatheredMessage {
-  const writer = new MessageWriter(64);
+  const writer = new MessageWriter();
   writeFetchResponse(writer, response);
   return writer.finish();
 }
 
 export function encodeShareStreamResponse(response: ShareStreamResponseData): GatheredMessage {
-  const writer = new MessageWriter(16);
+  const writer = new MessageWriter();
   writer.int(1, response.correlationId);
-  const nested = new MessageWriter(64);
-  if (response.fetch !== undefined) {
-    writeFetchResponse(nested, response.fetch);
-    writer.message(2, nested);
-  } else {
-    writeAcknowledgeResponse(nested, response.acknowledge);
-    writer.message(3, nested);
-  }
+  writer.begin(response.fetch !== undefined ? 2 : 3);
+  if (response.fetch !== undefined) writeFetchResponse(writer, response.fetch);
+  else writeAcknowledgeResponse(writer, response.acknowledge);
+  writer.end();
   return writer.finish();
 }
 
@@ -44,31 +40,34 @@ function writeFetchResponse(writer: MessageWriter, response: ShareFetchResponseD
 
 function writeAcknowledgeResponse(writer: MessageWriter, response: ShareAcknowledgeResponseData): void {
   if (response.error !== undefined) writeError(writer, 1, response.error);
-  for (const result of response.results ?? []) writer.message(2, resultOf(result));
+  for (const result of response.results ?? []) {
+    writer.begin(2);
+    writeResult(writer, result);
+    writer.end();
+  }
   writer.int(3, response.lockDurationMs ?? 0);
 }
 
 /** The fields that both responses have for each partition. */
-function resultOf(result: ShareAcknowledgePartitionResponse): MessageWriter {
-  const nested = new MessageWriter(128);
-  nested.string(1, result.topic);
-  nested.string(2, result.topicId);
-  nested.int(3, result.partition);
-  if (result.error !== undefined) writeError(nested, 4, result.error);
-  if (result.currentLeader !== undefined) writeLeaderHint(nested, 5, result.currentLeader);
-  return nested;
+function writeResult(writer: MessageWriter, result: ShareAcknowledgePartitionResponse): void {
+  writer.string(1, result.topic);
+  writer.string(2, result.topicId);
+  writer.int(3, result.partition);
+  if (result.error !== undefined) writeError(writer, 4, result.error);
+  if (result.currentLeader !== undefined) writeLeaderHint(writer, 5, result.currentLeader);
 }
 
 function writeRecords(writer: MessageWriter, result: ShareFetchPartitionResponse): void {
-  const nested = resultOf(result);
+  writer.begin(2);
+  writeResult(writer, result);
   for (const { firstOffset, lastOffset, deliveryCount, start } of result.acquired) {
-    const acquired = new MessageWriter(24);
-    acquired.int(1, firstOffset);
-    acquired.int(2, lastOffset);
-    acquired.int(3, deliveryCount);
-    if (start !== undefined) acquired.int(4, START_RULES[start]);
-    nested.message(6, acquired);
+    writer.begin(6);
+    writer.int(1, firstOffset);
+    writer.int(2, lastOffset);
+    writer.int(3, deliveryCount);
+    if (start !== undefined) writer.int(4, START_RULES[start]);
+    writer.end();
   }
-  if (result.sizeBytes > 0) nested.bytesOf(7, result.parts, result.sizeBytes);
-  writer.message(2, nested);
+  if (result.sizeBytes > 0) writer.bytesOf(7, result.parts, result.sizeBytes);
+  writer.end();
 }
