@@ -14,11 +14,10 @@ class FakeCall extends EventEmitter {
   cancelled = false;
   readonly writableEnded = false;
   readonly flushes: (() => void)[] = [];
-
-  write(_message: unknown, flushed: () => void): boolean {
-    this.flushes.push(flushed);
-    return true;
-  }
+  readonly call = {
+    stream: {},
+    sendMessage: (_: unknown, flushed: () => void) => this.flushes.push(flushed),
+  };
 }
 
 describe('GrpcStream', () => {

@@ -13,6 +13,13 @@ class WatchCall extends EventEmitter {
   readonly writableEnded = false;
   readonly messages: unknown[] = [];
   readonly errors: { readonly code: status }[] = [];
+  readonly call = {
+    stream: {},
+    sendMessage: (message: unknown, taken: () => void): void => {
+      this.messages.push(message);
+      taken();
+    },
+  };
 
   constructor() {
     super();
@@ -21,12 +28,6 @@ class WatchCall extends EventEmitter {
       this.cancelled = true;
       this.emit('cancelled');
     });
-  }
-
-  write(message: unknown, taken: () => void): boolean {
-    this.messages.push(message);
-    taken();
-    return true;
   }
 }
 

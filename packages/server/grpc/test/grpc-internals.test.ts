@@ -23,7 +23,6 @@ import { allowPreframedMessages, type FramingMessage } from '../src/grpc-interna
 import {
   baseCallOfHandler,
   baseCallOf,
-  disableReadAhead,
   peerName,
   resetCall,
   withoutWrapper,
@@ -72,48 +71,36 @@ describe('grpc-js internals', () => {
     server.forceShutdown();
   });
 
-  it('server-call.ts: the first interceptor can replace the decoder and the listener of a call', async () => {
+  it('server-call.ts: the first interceptor can replace how a call reads its requests', async () => {
     const seen: string[] = [];
     let base: BaseCall | undefined;
     const interceptor: ServerInterceptor = (_method, intercepted) => {
       const call = baseCallOf(intercepted);
       base = call;
-      const { decoder } = call;
-      call.decoder = {
-        write: (data) => {
-          seen.push('write');
-          return decoder.write(data);
-        },
-      };
-      const decompress = call.decompressMessage.bind(call);
-      call.decompressMessage = (message, encoding) => {
-        seen.push(`decompress ${encoding} ${message.length}`);
-        return decompress(message, encoding);
-      };
       const start = call.start.bind(call);
-      call.start = (listener) =>
-        start({
-          onReceiveMetadata: (metadata) => listener.onReceiveMetadata(metadata),
-          onReceiveMessage: (message) => {
-            seen.push('message');
-            listener.onReceiveMessage(message);
-          },
-          onReceiveHalfClose: () => listener.onReceiveHalfClose(),
-          onCancel: () => listener.onCancel(),
-        });
+      call.start = (listener) => {
+        call.startRead = () => void call.stream.resume();
+        call.handleDataFrame = (data) => {
+          seen.push(`${call.incomingEncoding} ${data.length} ${call.checkCancelled()}`);
+          listener.onReceiveMessage(data.subarray(5));
+        };
+        call.handleEndEvent = () => listener.onReceiveHalfClose();
+        start(listener);
+      };
       return withoutWrapper(intercepted);
     };
     const stream = await exchange(
-      (call) => call.on('data', (bytes: Buffer) => call.write(bytes)),
+      (call) => call.on('data', (bytes: Buffer) => call.write(bytes)).on('end', () => call.end()),
       [interceptor],
     );
     stream.write(Buffer.from('abc'));
     const [response] = (await once(stream, 'data')) as [Buffer];
     expect(response.toString()).to.equal('abc');
-    expect(seen).to.deep.equal(['write', 'decompress identity 8', 'message']);
+    expect(seen).to.deep.equal(['identity 8 false']);
     expect(base?.stream.session?.socket?.remoteAddress).to.equal('127.0.0.1');
     expect(typeof base?.stream.session?.destroy).to.equal('function');
     expect(typeof base?.sendStatus).to.equal('function');
+    await once(stream.end(), 'end');
   });
 
   it('server-call.ts: the HTTP/2 stream of a call can be reset, with or without interceptors', async () => {
@@ -170,21 +157,14 @@ describe('grpc-js internals', () => {
     ]);
   });
 
-  it('server-call.ts: read-ahead can be disabled, and the peer has an address and a port', async () => {
-    let before = 0;
-    let after = -1;
+  it('server-call.ts: the peer has an address and a port', async () => {
     let peer = '';
     const stream = await exchange((call) => {
-      before = call.readableHighWaterMark;
-      disableReadAhead(call);
-      after = call.readableHighWaterMark;
       peer = call.getPeer();
       call.end();
     });
     stream.resume();
     await once(stream, 'end');
-    expect(before).to.be.greaterThan(0);
-    expect(after).to.equal(0);
     expect(peer).to.match(/^127\.0\.0\.1:\d+$/);
     expect(peer).to.equal(peerName('127.0.0.1', Number(peer.split(':')[1])));
   });

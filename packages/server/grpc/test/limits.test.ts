@@ -190,7 +190,7 @@ describe('listener limits', () => {
     message.set([0xfa, 0x01, 0xdb, 0xd4, 0x03], 5);
     // The whole message without END_STREAM, so the server cannot respond yet.
     stream.write(message);
-    while (received.usedBytes < message.length) await new Promise(setImmediate);
+    while (received.usedBytes < 60_000) await new Promise(setImmediate);
     const [headers] = await responded;
     expect(Number(headers['grpc-status'])).to.equal(status.DEADLINE_EXCEEDED);
     expect(received.usedBytes).to.equal(0);

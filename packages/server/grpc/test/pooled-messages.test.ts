@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { BufferPool } from '@tidemark/core';
-import { borrowMessages, defaultGrpcLimits, GrpcListener, resetCall } from '@tidemark/grpc';
+import { defaultGrpcLimits, directCallOf, GrpcListener, resetCall } from '@tidemark/grpc';
 import { ReceiveMemory } from '@tidemark/net';
 import { until } from '../../../../test/eventually.ts';
 
@@ -68,19 +68,23 @@ describe('pooled gRPC messages', () => {
 
   for (const isCompressed of [false, true]) {
     it(`keeps ${isCompressed ? 'compressed' : 'plain'} requests valid in a paused stream, and reuses them after release`, async () => {
-      const release = borrowMessages(call);
-      stream.end(allFramed(isCompressed));
-      call.read(0);
-      await until(() => call.readableLength === messages.length);
+      const { requests } = directCallOf(call);
       const got: Buffer[] = [];
-      call.on('data', (message: Buffer) => {
-        got.push(Buffer.from(message));
-        release();
-      });
-      await once(call, 'end');
+      requests.onMessage((message) => {
+        got.push(Buffer.from(message as Buffer));
+        requests.pause();
+      }, true);
+      const halfClosed = new Promise<void>((resolve) => requests.onHalfClose(resolve));
+      stream.end(allFramed(isCompressed));
+      for (let count = 1; count <= messages.length; count++) {
+        await until(() => got.length >= count);
+        expect(got).to.have.length(count);
+        requests.resume();
+      }
+      await halfClosed;
       expect(areIntact(got)).to.equal(true);
       expect([pool.usedCount, memory.usedBytes]).to.deep.equal([0, 0]);
-      expect(pool.idleBytes).to.be.above(600_000);
+      expect(pool.idleBytes).to.be.above(300_000);
     });
   }
 
@@ -90,23 +94,21 @@ describe('pooled gRPC messages', () => {
     expect([pool.usedCount, pool.idleBytes]).to.deep.equal([0, 0]);
   });
 
-  it('keeps unreleased requests valid when the call is cancelled', async () => {
-    const release = borrowMessages(call);
-    const got: Buffer[] = [];
-    call.on('data', (message: Buffer) => got.push(message));
-    stream.write(Buffer.concat([allFramed(), allFramed().subarray(0, 50_000)]));
-    await until(() => got.length === messages.length && memory.usedBytes >= 50_000);
+  it('counts the requests that a paused stream has read, and releases them when the call is cancelled', async () => {
+    const { requests } = directCallOf(call);
+    requests.onMessage(() => requests.pause(), true);
+    stream.write(Buffer.concat([3_000, 3_000, 3_000, 50_000].map((size) => framed(Buffer.alloc(size)))));
+    await until(() => memory.usedBytes > 6_000);
+    expect(pool.usedCount).to.equal(3);
     stream.close(constants.NGHTTP2_CANCEL);
     await once(call, 'cancelled');
-    release();
-    expect(areIntact(got)).to.equal(true);
     expect([pool.usedCount, memory.usedBytes]).to.deep.equal([0, 0]);
   });
 
   it('releases a request that exceeds the memory limit', async () => {
-    borrowMessages(call);
+    directCallOf(call).requests.onMessage(() => undefined, true);
     stream.write(framed(Buffer.alloc(3_000_000)));
-    await once(call.resume(), 'cancelled');
+    await once(call, 'cancelled');
     expect([memory.abandonedCount, pool.usedCount, memory.usedBytes]).to.deep.equal([1, 0, 0]);
   });
 
@@ -117,6 +119,15 @@ describe('pooled gRPC messages', () => {
     expect(Buffer.concat((await stream.toArray()) as Buffer[]).equals(allFramed())).to.equal(true);
     expect(pool.usedCount).to.equal(0);
     expect(pool.idleBytes).to.be.within(300_000, 400_000);
+  });
+
+  it('keeps the frames of responses that are written at the same time, and ends the call after them', async () => {
+    const written: Buffer[] = [];
+    for (const message of messages) directCallOf(call).sendMessage(message, () => written.push(message));
+    call.end();
+    await once(stream.end(), 'readable');
+    expect(Buffer.concat((await stream.toArray()) as Buffer[]).equals(allFramed())).to.equal(true);
+    expect([areIntact(written), pool.usedCount]).to.deep.equal([true, 0]);
   });
 
   const interruptions = {

@@ -3,6 +3,7 @@
 
 import { EventEmitter } from 'node:events';
 import { Metadata, status } from '@grpc/grpc-js';
+import type { DirectCall } from '@tidemark/grpc';
 
 export interface CallStatus {
   readonly code: number;
@@ -39,12 +40,17 @@ export class ServerCall extends EventEmitter {
   /** The request of a unary call. */
   request: unknown;
   cancelled = false;
-  /** Number of messages that the client has not received yet. */
-  writableLength = 0;
-  /** The produce handler sets this to disable reading ahead. This implementation never reads ahead. */
-  readonly _readableState = { highWaterMark: 0 };
-  /** Used by `resetCall`. */
-  readonly call = {
+  /** Used by `directCallOf` and `resetCall`. */
+  readonly call: DirectCall & { readonly stream: object } = {
+    requests: {
+      onMessage: (listener) => void this.on('data', listener),
+      onHalfClose: (listener) => void this.on('end', listener),
+      pause: () => {
+        this.#isPaused = true;
+      },
+      resume: () => this.#resume(),
+    },
+    sendMessage: (response, taken) => this.write(response, taken),
     stream: { close: () => this.#finish({ code: status.RESOURCE_EXHAUSTED, details: 'the call was reset' }) },
   };
   readonly #options: ServerCallOptions;
@@ -89,30 +95,20 @@ export class ServerCall extends EventEmitter {
 
   // --- grpc-js interface ---
 
-  write(response: unknown, taken: () => void = () => undefined): boolean {
-    if (this.#isClosed) return false;
-    this.writableLength++;
+  write(response: unknown, taken: () => void = () => undefined): void {
+    if (this.#isClosed) return;
     this.#options.send(messageBytes(this.#options.encode(response)), () => {
-      this.writableLength--;
       if (!this.#isClosed) taken();
     });
-    return true;
   }
 
   end(): void {
     this.#finish(OK_STATUS);
   }
 
-  pause(): void {
-    this.#isPaused = true;
-  }
-
-  isPaused(): boolean {
-    return this.#isPaused;
-  }
-
-  /** Like a Node.js stream, delivers received messages after the caller has returned. */
-  resume(): void {
+  /** Delivers received messages after the caller has returned. */
+  #resume(): void {
+    if (!this.#isPaused) return;
     this.#isPaused = false;
     queueMicrotask(() => this.#flow());
   }

@@ -8,7 +8,13 @@ import {
   type OnDenied,
   type StreamDefinition,
 } from '@tidemark/api';
-import { borrowMessages, disableReadAhead, resetCall, UndecodableRequest } from '@tidemark/grpc';
+import {
+  directCallOf,
+  resetCall,
+  UndecodableRequest,
+  type DirectCall,
+  type RequestSource,
+} from '@tidemark/grpc';
 import { MalformedRequest } from '@tidemark/messages';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
@@ -27,7 +33,11 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
   readonly traceParent;
   readonly #context: Pick<ProcessContext, 'log' | 'onFatal'>;
   readonly #call: StreamCall;
-  readonly #releaseMessage: (() => void) | undefined;
+  readonly #direct: DirectCall;
+  /** Undefined if the call has a single request. */
+  readonly #requests: RequestSource | undefined;
+  readonly #borrows: boolean;
+  #unwrittenCount = 0;
   /** Resolves the pending call of `sent`. */
   #taken: (() => void) | undefined;
 
@@ -37,8 +47,9 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
     this.#call = call;
     this.caller = callerOf(call) ?? ANONYMOUS_CALLER;
     this.traceParent = traceParentOf(call.metadata);
-    if (hasRequestStream(call)) disableReadAhead(call);
-    this.#releaseMessage = borrows ? borrowMessages(call) : undefined;
+    this.#direct = directCallOf(call);
+    this.#requests = hasRequestStream(call) ? this.#direct.requests : undefined;
+    this.#borrows = borrows;
   }
 
   get isClosed(): boolean {
@@ -46,7 +57,7 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
   }
 
   get isBehind(): boolean {
-    return this.#call.writableLength > 0;
+    return this.#unwrittenCount > 0;
   }
 
   onMessage(listener: (message: Received) => void): void {
@@ -57,26 +68,30 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
       } catch (thrown) {
         this.fail(thrown);
       }
-      this.#releaseMessage?.();
     };
-    if (hasRequestStream(this.#call)) this.#call.on('data', receive);
+    if (hasRequestStream(this.#call)) this.#direct.requests.onMessage(receive, this.#borrows);
     else receive(this.#call.request);
   }
 
   onHalfClose(listener: () => void): void {
-    this.#call.on('end', listener);
+    this.#requests?.onHalfClose(listener);
   }
 
   pause(): void {
-    if (hasRequestStream(this.#call)) this.#call.pause();
+    this.#requests?.pause();
   }
 
   resume(): void {
-    if (hasRequestStream(this.#call) && this.#call.isPaused()) this.#call.resume();
+    this.#requests?.resume();
   }
 
   send(message: Sent, taken?: () => void): void {
-    this.#call.write(message, taken);
+    if (this.isClosed) return;
+    this.#unwrittenCount += 1;
+    this.#direct.sendMessage(message, () => {
+      this.#unwrittenCount -= 1;
+      taken?.();
+    });
   }
 
   /** grpc-js drops the callback of a write if the call ends first. `ended` then resolves the promise. */
@@ -84,7 +99,7 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
     if (this.isClosed) return Promise.resolve();
     return new Promise((resolve) => {
       this.#taken = resolve;
-      this.#call.write(message, resolve);
+      this.send(message, resolve);
     });
   }
 

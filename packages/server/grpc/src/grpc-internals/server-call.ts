@@ -13,6 +13,8 @@ interface CallStream {
   readonly closed: boolean;
   readonly destroyed: boolean;
   once(event: 'close', listener: () => void): unknown;
+  pause(): unknown;
+  resume(): unknown;
   close(code: number): void;
 }
 
@@ -23,16 +25,41 @@ export interface BaseCallListener {
   onCancel(): void;
 }
 
+/** The decoded requests of a call with a request stream. */
+export interface RequestSource {
+  /** Starts reading. With `borrows`, the bytes of a message are pooled, and only valid until the listener returns. It must not throw. */
+  onMessage(listener: (message: unknown) => void, borrows: boolean): void;
+  onHalfClose(listener: () => void): void;
+  /** Both are idempotent. A paused call reads nothing from its client. */
+  pause(): void;
+  resume(): void;
+}
+
+/**
+ * The messages of a call, without the Node stream that grpc-js gives to the handler. That stream reads 16 requests ahead, which no limit
+ * covers, and writes one response per turn of the event loop. A handler uses one or the other for its messages, and ends the call as usual.
+ */
+export interface DirectCall {
+  /** Set by `requestReaderInterceptor`. */
+  requests: RequestSource;
+  /** Serializes the message at once. `written` follows the callback of the HTTP/2 write, in order, unless that reports an error. */
+  sendMessage(message: unknown, written: () => void): void;
+}
+
 /** `BaseServerInterceptingCall`. The first interceptor of a server receives it. Its functions can be replaced. */
-export interface BaseCall {
-  /** Assembles messages from DATA frames. Returns complete messages with their prefix of 5 bytes. */
-  decoder: { write(data: Buffer): Buffer[] };
-  decompressMessage(message: Buffer, encoding: string): Buffer | Promise<Buffer>;
+export interface BaseCall extends DirectCall {
+  /** The listeners of the events `data` and `end` of `stream`, which is paused at first. */
+  handleDataFrame(data: Buffer): void;
+  handleEndEvent(): void;
+  /** Asks for one message or the half-close. */
+  startRead(): void;
   start(listener: BaseCallListener): void;
+  /** Returns true if the call has ended. */
+  checkCancelled(): boolean;
+  /** The header `grpc-encoding`, or `identity`. */
+  readonly incomingEncoding: string;
   /** Returns the frame that `sendMessage` writes. */
   serializeMessage(message: unknown): Buffer;
-  /** `written` follows the callback of the HTTP/2 write, unless that reports an error. The next message is sent after it. */
-  sendMessage(message: unknown, written: () => void): void;
   sendStatus(status: { code: status; details: string; metadata: null }): void;
   readonly stream: CallStream;
 }
@@ -42,11 +69,10 @@ type Intercepted = Parameters<ServerInterceptor>[1];
 /** `intercepted` is the call that the first interceptor receives. */
 export function baseCallOf(intercepted: Intercepted): BaseCall {
   const call = intercepted as unknown as Partial<BaseCall>;
-  requireInternal(typeof call.decoder?.write === 'function', 'BaseServerInterceptingCall.decoder.write');
-  requireInternal(
-    typeof call.decompressMessage === 'function',
-    'BaseServerInterceptingCall.decompressMessage',
-  );
+  requireInternal(typeof call.handleDataFrame === 'function', 'BaseServerInterceptingCall.handleDataFrame');
+  requireInternal(typeof call.handleEndEvent === 'function', 'BaseServerInterceptingCall.handleEndEvent');
+  requireInternal(typeof call.checkCancelled === 'function', 'BaseServerInterceptingCall.checkCancelled');
+  requireInternal(typeof call.incomingEncoding === 'string', 'BaseServerInterceptingCall.incomingEncoding');
   requireInternal(typeof call.stream?.once === 'function', 'BaseServerInterceptingCall.stream');
   requireInternal(typeof call.serializeMessage === 'function', 'BaseServerInterceptingCall.serializeMessage');
   return call as BaseCall;
@@ -81,16 +107,8 @@ export function resetCall(call: object): void {
   baseCallOfHandler(call).stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
-/**
- * Disables read-ahead. By default, a grpc-js call reads 16 messages ahead of its handler. These can take 1 MB to 100 MB each and are not
- * counted against any limit. Afterwards, a paused stream reads nothing. After construction, Node only allows this through the internal
- * state object.
- */
-export function disableReadAhead(call: object): void {
-  const { _readableState: state } = call as { readonly _readableState?: { highWaterMark: number } };
-  requireInternal(typeof state?.highWaterMark === 'number', 'Readable._readableState.highWaterMark');
-  state.highWaterMark = 0;
-}
+/** `call` is the grpc-js call object of a handler of a `CallServer`. */
+export const directCallOf = (call: object): DirectCall => baseCallOfHandler(call);
 
 /** The name of a connection's peer, as `call.getPeer()` returns it. */
 export const peerName = (remoteAddress: string, remotePort: number | undefined): string =>

@@ -13,7 +13,7 @@ import type { PeerConnection, ReceiveMemory } from '@tidemark/net';
 import { peerName } from '../grpc-internals/server-call.ts';
 import { messageDeadlineInterceptor } from './message-deadline.ts';
 import { pooledResponseInterceptor } from './pooled-responses.ts';
-import { receiveMemoryInterceptor } from './receive-memory-interceptor.ts';
+import { requestReaderInterceptor } from './request-reader.ts';
 
 export interface CallLimits {
   /**
@@ -62,7 +62,7 @@ export class CallServer {
       'grpc.enable_channelz': 0,
       // The first two interceptors need the call object of grpc-js itself.
       interceptors: [
-        receiveMemoryInterceptor(received, limits.maxRequestBytes),
+        requestReaderInterceptor(received, limits.maxRequestBytes),
         pooledResponseInterceptor(received.buffers),
         messageDeadlineInterceptor(limits.beginTimeoutMs),
       ],

@@ -12,10 +12,14 @@ export {
   MAX_PRODUCE_ITEMS,
 } from './produce-codec.ts';
 export { GatheredMessage } from '../protobuf-wire.ts';
-export { borrowMessages } from './receive-memory-interceptor.ts';
 export * from './queue-service.ts';
 export * from './record-service.ts';
 export * from './reflection.ts';
 export * from './decode-limits.ts';
-export { disableReadAhead, resetCall } from '../grpc-internals/server-call.ts';
+export {
+  directCallOf,
+  resetCall,
+  type DirectCall,
+  type RequestSource,
+} from '../grpc-internals/server-call.ts';
 export * from './share-fetch-codec.ts';

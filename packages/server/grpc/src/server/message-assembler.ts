@@ -1,6 +1,6 @@
 // Assembles gRPC messages from DATA frames. Replaces the decoder of grpc-js, which keeps each piece as a separate object until the message
 // is complete. For pieces of one byte, this takes 200 bytes per byte that no limit covers. Here, the buffer grows with the received data,
-// not with the declared length, and `held` reports every change of its size in bytes.
+// not with the declared length.
 
 import { releaseBytes, type BufferPool } from '@tidemark/core';
 import { FrameAssembler } from '@tidemark/net';
@@ -15,35 +15,34 @@ const MAX_FAST_GROWTH_BYTES = (1024 + 64) * 1024;
 const MAX_SMALL_CHUNKS = 1_000;
 const SMALL_CHUNK_BYTES = 256;
 
+export interface AssembledMessage {
+  /** Without the prefix. Has one reference. */
+  readonly bytes: Buffer;
+  /** The memory of its buffer, in bytes. */
+  readonly occupiedBytes: number;
+  readonly isCompressed: boolean;
+}
+
 export class MessageAssembler {
   /** Set by a receiver that releases its messages. */
   pool: BufferPool | undefined;
   readonly #unpooled: BufferPool;
   readonly #maxBytes: number;
-  readonly #held: (bytes: number) => void;
   readonly #prefix = Buffer.alloc(FRAME_PREFIX_BYTES);
   #prefixBytes = 0;
-  /** The current message with its prefix. Undefined between messages. */
+  /** The current message. Undefined between messages. */
   #message: FrameAssembler | undefined;
   #filled = 0;
   #chunks = 0;
 
-  /**
-   * `held` is called with the number of additionally allocated bytes. Completed messages still count until their receiver releases them.
-   */
-  constructor(unpooled: BufferPool, maxBytes: number, held: (bytes: number) => void) {
+  constructor(unpooled: BufferPool, maxBytes: number) {
     this.#unpooled = unpooled;
     this.#maxBytes = maxBytes;
-    this.#held = held;
   }
 
-  /**
-   * Returns all messages that are completed by this data, each with its prefix and one reference. Throws if a message is too large, which
-   * grpc-js reports as RESOURCE_EXHAUSTED.
-   */
-  write(data: Buffer): Buffer[] {
-    const whole: Buffer[] = [];
-    let addedBytes = -this.#occupiedBytes;
+  /** Returns all messages that are completed by this data. Throws if a message is too large. */
+  write(data: Buffer): AssembledMessage[] {
+    const whole: AssembledMessage[] = [];
     let at = 0;
     this.#chunks += 1;
     while (at < data.length) {
@@ -53,29 +52,21 @@ export class MessageAssembler {
         if (this.#prefixBytes < FRAME_PREFIX_BYTES) break;
         const length = this.#prefix.readUInt32BE(1);
         if (length > this.#maxBytes) {
-          for (const message of whole) releaseBytes(message);
+          for (const { bytes } of whole) releaseBytes(bytes);
           throw new Error(`Received message larger than max (${length} vs ${this.#maxBytes})`);
         }
         const pool = this.pool ?? this.#unpooled;
-        this.#message = new FrameAssembler(
-          pool,
-          FRAME_PREFIX_BYTES + length,
-          this.#maxBytes,
-          MAX_FAST_GROWTH_BYTES,
-        );
-        this.#message.add(this.#prefix, 0);
+        this.#message = new FrameAssembler(pool, length, this.#maxBytes, MAX_FAST_GROWTH_BYTES);
         this.#chunks = 1;
       }
       at += this.#message.add(data, at);
       this.#filled = this.#message.receivedBytes;
       if (!this.#message.isComplete) break;
-      addedBytes += this.#occupiedBytes;
-      whole.push(this.#message.finish());
+      const { occupiedBytes } = this.#message;
+      whole.push({ bytes: this.#message.finish(), occupiedBytes, isCompressed: this.#prefix[0] === 1 });
       this.#message = undefined;
       this.#prefixBytes = 0;
     }
-    // This comes last, because it can end the call and drop the current message.
-    this.#held(addedBytes + this.#occupiedBytes);
     return whole;
   }
 
@@ -91,7 +82,8 @@ export class MessageAssembler {
     this.#prefixBytes = 0;
   }
 
-  get #occupiedBytes(): number {
+  /** The memory of the incomplete message, in bytes. */
+  get occupiedBytes(): number {
     return this.#message?.occupiedBytes ?? 0;
   }
 }

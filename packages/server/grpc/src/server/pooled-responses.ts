@@ -11,15 +11,19 @@ export function pooledResponseInterceptor(buffers: BufferPool): ServerIntercepto
   return (method, intercepted) => {
     const call = baseCallOf(intercepted);
     const { stream } = call;
-    /** A call writes one message at a time. */
-    let frame: Buffer | undefined;
+    /** The frames that are being written, in order. */
+    const frames: Buffer[] = [];
     const release = (isWritten: boolean): void => {
+      const frame = frames.shift();
       if (frame === undefined) return;
       if (!isWritten) unpoolBytes(frame);
       releaseBytes(frame);
-      frame = undefined;
     };
-    call.serializeMessage = (message) => (frame = frameOf(method.responseSerialize(message), buffers));
+    call.serializeMessage = (message) => {
+      const frame = frameOf(method.responseSerialize(message), buffers);
+      frames.push(frame);
+      return frame;
+    };
     const send = call.sendMessage.bind(call);
     call.sendMessage = (message, written) =>
       send(message, () => {
@@ -27,7 +31,9 @@ export function pooledResponseInterceptor(buffers: BufferPool): ServerIntercepto
         release(!stream.closed && !stream.destroyed);
         written();
       });
-    stream.once('close', () => release(false));
+    stream.once('close', () => {
+      while (frames.length > 0) release(false);
+    });
     return withoutWrapper(intercepted);
   };
 }

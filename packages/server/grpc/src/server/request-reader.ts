@@ -1,0 +1,261 @@
+// Reads the requests of a call from its HTTP/2 stream, in place of grpc-js, which has no limit for their memory and pauses the stream for
+// each of them. Contract: a request is passed on in the event that completes it. Whatever remains after an event counts against the
+// listener's memory. Calls that are ended for lack of memory return RESOURCE_EXHAUSTED, which clients retry.
+
+import { constants } from 'node:http2';
+import { status, type ServerInterceptor } from '@grpc/grpc-js';
+import { BufferPool, releaseBytes, unpoolBytes } from '@tidemark/core';
+import type { ReceiveAllocation, ReceiveMemory } from '@tidemark/net';
+import { logService } from '../definitions.ts';
+import {
+  baseCallOf,
+  withoutWrapper,
+  type BaseCall,
+  type RequestSource,
+} from '../grpc-internals/server-call.ts';
+import { inflateMessage } from './inflate-message.ts';
+import { MessageAssembler, type AssembledMessage } from './message-assembler.ts';
+
+/**
+ * Decoded requests take much more memory than their encoded form, and keep it until the call ends: a long poll with 10,000 partitions takes
+ * 0.5 MB on the wire and 5 MB in memory. Produce requests are excluded. Requests of a typical size are not counted.
+ */
+const OBJECTS_FACTOR = 10;
+const USUAL_REQUEST_BYTES = 64 * 1024;
+
+export function requestReaderInterceptor(memory: ReceiveMemory, maxRequestBytes: number): ServerInterceptor {
+  const unpooled = new BufferPool({ maxIdleBytes: 0 });
+  return (method, intercepted) => {
+    const call = baseCallOf(intercepted);
+    call.requests = new RequestReader(call, {
+      memory,
+      unpooled,
+      maxBytes: maxRequestBytes,
+      decode: method.requestDeserialize,
+      isSingle: !method.requestStream,
+      keeps: !method.requestStream && method.path !== logService.Produce.path,
+    });
+    return withoutWrapper(intercepted);
+  };
+}
+
+interface RequestReaderOptions {
+  readonly memory: ReceiveMemory;
+  /** Never reuses a buffer, so that messages stay valid unless their handler borrows them. */
+  readonly unpooled: BufferPool;
+  readonly maxBytes: number;
+  readonly decode: (bytes: Buffer) => unknown;
+  /** The call has a single request message, which the handler receives only after the end of the request stream. */
+  readonly isSingle: boolean;
+  /** The decoded message stays in memory until the call ends. */
+  readonly keeps: boolean;
+}
+
+class RequestReader implements ReceiveAllocation, RequestSource {
+  readonly address: string;
+  readonly connection: object;
+  readonly #call: BaseCall;
+  readonly #options: RequestReaderOptions;
+  readonly #assembler: MessageAssembler;
+  /** Complete messages that were not passed on yet, in order. */
+  readonly #queue: AssembledMessage[] = [];
+  #onMessage: (message: unknown) => void = () => undefined;
+  #onHalfClose: () => void = () => undefined;
+  /** How many messages may be passed on. grpc-js asks for one at a time, and a handler that reads directly takes all until it pauses. */
+  #wanted = 0;
+  #isPaused = false;
+  #isStreamPaused = true;
+  #isDelivering = false;
+  /** The client sends no more, and the receiver has not been told yet. */
+  #isHalfClosePending = false;
+  /** Set while the first message of the queue is decompressed. */
+  #stopInflating: (() => void) | undefined;
+  #queuedBytes = 0;
+  /** Estimated size of the decoded message of a call that `keeps` it. */
+  #keptBytes = 0;
+  /** Size of the single message that grpc-js holds until the end of the request stream. */
+  #unendedBytes = 0;
+  /** What this call has taken from the listener's memory. */
+  #heldBytes = 0;
+  #isDone = false;
+
+  constructor(call: BaseCall, options: RequestReaderOptions) {
+    const { session } = call.stream;
+    this.address = session?.socket?.remoteAddress ?? '';
+    this.connection = session ?? call;
+    this.#call = call;
+    this.#options = options;
+    this.#assembler = new MessageAssembler(options.unpooled, options.maxBytes);
+    call.handleDataFrame = (data) => this.#onData(data);
+    call.handleEndEvent = () => {
+      this.#isHalfClosePending = true;
+      this.#deliver();
+    };
+    call.startRead = () => {
+      this.#wanted = 1;
+      this.#deliver();
+    };
+    const start = call.start.bind(call);
+    call.start = (listener) => {
+      this.#onMessage = (message) => listener.onReceiveMessage(message);
+      this.#onHalfClose = () => listener.onReceiveHalfClose();
+      start({
+        onReceiveMetadata: (metadata) => listener.onReceiveMetadata(metadata),
+        onReceiveMessage: this.#onMessage,
+        onReceiveHalfClose: this.#onHalfClose,
+        // grpc-js calls this at the end of every call, including successful ones.
+        onCancel: () => {
+          this.#end();
+          listener.onCancel();
+        },
+      });
+    };
+    call.stream.once('close', () => this.#end());
+  }
+
+  onMessage(listener: (message: unknown) => void, borrows: boolean): void {
+    if (borrows) this.#assembler.pool = this.#options.memory.buffers;
+    this.#onMessage = listener;
+    this.#flowLater();
+  }
+
+  onHalfClose(listener: () => void): void {
+    this.#onHalfClose = listener;
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+    this.#wanted = 0;
+    this.#setStreamPaused(true);
+  }
+
+  resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    this.#flowLater();
+  }
+
+  abandon(): void {
+    const details =
+      'the node has no memory for more incoming requests, and this one uses the most; try again later';
+    this.#fail(status.RESOURCE_EXHAUSTED, details);
+  }
+
+  /** The handler is not called from within its own call of `onMessage` or `resume`. */
+  #flowLater(): void {
+    queueMicrotask(() => {
+      if (this.#isPaused) return;
+      this.#wanted = Infinity;
+      this.#deliver();
+    });
+  }
+
+  #onData(data: Buffer): void {
+    if (this.#isDone) return;
+    try {
+      for (const message of this.#assembler.write(data)) {
+        this.#queue.push(message);
+        this.#queuedBytes += message.occupiedBytes;
+      }
+    } catch (tooLarge) {
+      this.#fail(status.RESOURCE_EXHAUSTED, (tooLarge as Error).message);
+    }
+    if (this.#assembler.isFragmented) {
+      // Close the whole connection: the client would continue, and each frame costs CPU time even after the call has ended.
+      this.#end();
+      this.#call.stream.session?.destroy(undefined, constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    }
+    this.#deliver();
+  }
+
+  /** Passes on what the receiver wants, and counts the rest. */
+  #deliver(): void {
+    if (this.#isDelivering || this.#call.checkCancelled()) return;
+    this.#isDelivering = true;
+    const queue = this.#queue;
+    while (this.#wanted > 0 && queue.length > 0 && this.#stopInflating === undefined) {
+      if (queue[0]!.isCompressed && this.#call.incomingEncoding !== 'identity') this.#inflate(queue[0]!);
+      else this.#passOn(queue.shift()!);
+    }
+    this.#isDelivering = false;
+    const isWaiting = this.#wanted > 0 && queue.length === 0;
+    const isHalfClosed = isWaiting && this.#isHalfClosePending;
+    if (isHalfClosed) this.#unendedBytes = 0;
+    this.#count();
+    if (this.#isDone) return;
+    this.#setStreamPaused(!isWaiting);
+    if (!isHalfClosed) return;
+    this.#isHalfClosePending = false;
+    this.#onHalfClose();
+  }
+
+  #passOn({ bytes, occupiedBytes }: AssembledMessage): void {
+    const { decode, isSingle, keeps } = this.#options;
+    const keptBytes = keeps ? Math.max(0, occupiedBytes - USUAL_REQUEST_BYTES) * OBJECTS_FACTOR : 0;
+    this.#queuedBytes -= occupiedBytes;
+    this.#keptBytes += keptBytes;
+    if (isSingle) this.#unendedBytes += Math.max(0, occupiedBytes - keptBytes);
+    this.#wanted -= 1;
+    let message: unknown;
+    try {
+      message = decode(bytes);
+    } catch {
+      this.#fail(status.INTERNAL, 'Error deserializing request');
+    }
+    if (!this.#isDone) this.#onMessage(message);
+    releaseBytes(bytes);
+  }
+
+  /** Replaces the first message of the queue with its decompressed form. Until then, both count. */
+  #inflate({ bytes, occupiedBytes }: AssembledMessage): void {
+    this.#stopInflating = inflateMessage(bytes, this.#call.incomingEncoding, this.#options.maxBytes, {
+      onGrown: (grownBytes) => {
+        this.#queuedBytes += grownBytes;
+        this.#count();
+      },
+      onInflated: (inflated) => {
+        this.#stopInflating = undefined;
+        this.#queue[0] = { bytes: inflated, occupiedBytes: inflated.length, isCompressed: false };
+        this.#queuedBytes -= occupiedBytes;
+        releaseBytes(bytes);
+        this.#deliver();
+      },
+      onFailed: (code, details) => this.#fail(code, details),
+    });
+  }
+
+  /** Can end this call. */
+  #count(): void {
+    if (this.#isDone) return;
+    const bytes = this.#assembler.occupiedBytes + this.#queuedBytes + this.#keptBytes + this.#unendedBytes;
+    const change = bytes - this.#heldBytes;
+    this.#heldBytes = bytes;
+    this.#options.memory.change(this, change);
+  }
+
+  #setStreamPaused(isPaused: boolean): void {
+    // grpc-js discards the rest of a call that has ended, and needs the stream to flow for that.
+    if (isPaused === this.#isStreamPaused || this.#call.checkCancelled()) return;
+    this.#isStreamPaused = isPaused;
+    if (isPaused) this.#call.stream.pause();
+    else this.#call.stream.resume();
+  }
+
+  #fail(code: status, details: string): void {
+    this.#end();
+    this.#call.sendStatus({ code, details, metadata: null });
+  }
+
+  #end(): void {
+    if (this.#isDone) return;
+    this.#isDone = true;
+    this.#options.memory.end(this);
+    this.#assembler.drop();
+    this.#stopInflating?.();
+    for (const { bytes } of this.#queue.splice(0)) {
+      // zlib may still read the first message.
+      unpoolBytes(bytes);
+      releaseBytes(bytes);
+    }
+  }
+}
