@@ -57,6 +57,17 @@ export interface CallerQuotas {
 export const maxThrottledBytes = (config: BrokerConfig): number =>
   Math.min(MAX_HELD_BYTES, config.get('queued.max.request.bytes'));
 
+/** The caller's own quota and that of its namespace, as far as they exist. */
+function quotasOfCaller(access: AccessImage, name: QuotaName, caller: Caller): readonly ResolvedQuota[] {
+  const { principal, clientId } = caller;
+  const namespace = namespaceOfCaller(access, caller);
+  const own =
+    access.quotas.size === 0 ? undefined : findQuota(access, name, principal.replace(/^User:/, ''), clientId);
+  const shared = namespace == null ? undefined : findNamespaceQuota(access, name, namespace);
+  const quotas = own === undefined ? [] : [own];
+  return shared === undefined ? quotas : [...quotas, shared];
+}
+
 const never = (): boolean => false;
 
 export class ClientQuotas {
@@ -105,37 +116,35 @@ export class ClientQuotas {
   }
 
   of(caller: Caller): CallerQuotas {
-    const { principal, clientId } = caller;
-    // Caches the lookup until the quotas change, because a stream checks its quotas several times for each message.
-    let seen: AccessImage['quotas'] | undefined;
-    let found: Partial<Record<QuotaName, ResolvedQuota | 'none'>> = {};
-    const bucket = (name: QuotaName): TokenBucket | undefined => {
+    // Caches the lookups until the access rules change, because a stream checks its quotas several times for each message.
+    let seen: AccessImage | undefined;
+    let found: Partial<Record<QuotaName, readonly ResolvedQuota[]>> = {};
+    const quotas = (name: QuotaName): readonly ResolvedQuota[] => {
       const access = this.#access();
-      if (access.quotas.size === 0) return undefined;
-      if (access.quotas !== seen) {
-        seen = access.quotas;
+      if (access !== seen) {
+        seen = access;
         found = {};
       }
-      const quota = (found[name] ??=
-        findQuota(access, name, principal.replace(/^User:/, ''), clientId) ?? 'none');
-      return quota === 'none' ? undefined : this.#bucket(name, quota);
+      return (found[name] ??= quotasOfCaller(access, name, caller));
     };
-    const waitMs = (name: QuotaName): number =>
-      Math.max(
-        bucket(name)?.waitMs(this.#clock.monotonicMs()) ?? 0,
-        this.#namespaceBucket(caller, name)?.waitMs(this.#clock.monotonicMs()) ?? 0,
-      );
+    const waitMs = (name: QuotaName): number => {
+      let longestMs = 0;
+      for (const quota of quotas(name))
+        longestMs = Math.max(longestMs, this.#bucket(name, quota).waitMs(this.#clock.monotonicMs()));
+      return longestMs;
+    };
     return {
       waitMs,
       use: (name, amount) => {
-        const mine = bucket(name);
-        const shared = this.#namespaceBucket(caller, name);
-        if (mine === undefined && shared === undefined) return 0;
-        const nowMs = this.#clock.monotonicMs();
-        // Converts ms into percent of one CPU: 1 % is 10 ms per second.
-        mine?.charge(name === 'request_percentage' ? amount / 10 : amount, nowMs);
-        shared?.charge(amount, nowMs);
-        return Math.max(mine?.waitMs(nowMs) ?? 0, shared?.waitMs(nowMs) ?? 0);
+        let longestMs = 0;
+        for (const quota of quotas(name)) {
+          const bucket = this.#bucket(name, quota);
+          const nowMs = this.#clock.monotonicMs();
+          // Converts ms into percent of one CPU: 1 % is 10 ms per second.
+          bucket.charge(name === 'request_percentage' ? amount / 10 : amount, nowMs);
+          longestMs = Math.max(longestMs, bucket.waitMs(nowMs));
+        }
+        return longestMs;
       },
       ready: async (name, isClosed = never) => {
         if (waitMs(name) > 0) this.#metrics.throttled(name);
@@ -204,13 +213,6 @@ export class ClientQuotas {
       const timer = this.#clock.setTimer(ms, end);
       this.#pauses.add(end);
     });
-  }
-
-  #namespaceBucket(caller: Caller, name: QuotaName): TokenBucket | undefined {
-    const access = this.#access();
-    const namespace = namespaceOfCaller(access, caller);
-    const quota = namespace == null ? undefined : findNamespaceQuota(access, name, namespace);
-    return quota && this.#bucket(name, quota);
   }
 
   #bucket(name: QuotaName, quota: ResolvedQuota): TokenBucket {
