@@ -285,12 +285,15 @@ export class Partition implements WatchablePartition {
     return this.append(bytes, [{ at: 0, ...readBatchHeader(bytes) }]);
   }
 
-  /** Resolves when everything below `endOffset` is committed, or with the reason why that is unknown. */
-  whenCommitted(endOffset: Offset): Promise<Failure | undefined> {
-    if (this.#closedBy !== undefined) return Promise.resolve(this.#closedBy);
-    if (this.highWatermark >= endOffset) return Promise.resolve(this.#afterAppend());
-    const { isolation } = this;
-    return isolation === undefined ? this.#waiters.wait(endOffset) : Promise.resolve(isolation);
+  /** Calls `done`, possibly at once, when everything below `endOffset` is committed, or with the reason why that is unknown. */
+  onCommitted(endOffset: Offset, done: (failed: Failure | undefined) => void): void {
+    if (this.#closedBy !== undefined) done(this.#closedBy);
+    else if (this.highWatermark >= endOffset) done(this.#afterAppend());
+    else {
+      const { isolation } = this;
+      if (isolation === undefined) this.#waiters.wait(endOffset, done);
+      else done(isolation);
+    }
   }
 
   watch(watcher: PartitionWatcher): void {

@@ -51,14 +51,12 @@ export class CommitWaiters {
     );
   }
 
-  /** Resolves when everything below `endOffset` is committed, or with the reason why that is unknown. */
-  wait(endOffset: Offset): Promise<Failure | undefined> {
-    return new Promise((done) => {
-      // A duplicate waits for an older offset than the newest append, so insert it in offset order.
-      let at = this.#waiters.length;
-      while (at > 0 && this.#waiters[at - 1]!.endOffset > endOffset) at -= 1;
-      this.#waiters.splice(at, 0, { endOffset, done });
-    });
+  /** Calls `done` when everything below `endOffset` is committed, or with the reason why that is unknown. */
+  wait(endOffset: Offset, done: CommitWaiter['done']): void {
+    // A duplicate waits for an older offset than the newest append, so insert it in offset order.
+    let at = this.#waiters.length;
+    while (at > 0 && this.#waiters[at - 1]!.endOffset > endOffset) at -= 1;
+    this.#waiters.splice(at, 0, { endOffset, done });
   }
 
   /** Called when the high watermark advances. Returns how many bytes of the tracked appends it has passed. */

@@ -70,13 +70,12 @@ export class JobAdmission {
     this.#resolveEnded(undefined);
   }
 
-  /** Resolves with the indexes of the records that were dropped. Call it when the append is acknowledged. */
-  async dropped(
+  /** Resolves with the indexes of the records that were dropped from a repeated batch. Call it when the append is acknowledged. */
+  async droppedEarlier(
     partition: Partition,
-    { baseOffset, lastOffset, duplicate }: SuccessfulAppend,
+    { baseOffset, lastOffset }: SuccessfulAppend,
     codecs: Codecs,
   ): Promise<readonly number[] | Failure> {
-    if (!duplicate) return this.duplicates;
     // The response to the first attempt was lost. The log shows which records that attempt has stored, unless retention has removed them.
     const { ids } = this;
     if (ids.size === 0 || baseOffset < partition.log.logStartOffset) return [];

@@ -4,24 +4,13 @@
 // append. Unless a preparation waits, that happens during the call and without a promise. A producer's requests are appended in call order.
 
 import { invariant, isFailure, type Failure, type TimestampMs } from '@tidemark/core';
-import type { Partition } from '../partition.ts';
-import type { ProduceStage, ReplicaObserver } from '../replica-observer.ts';
-import type {
-  AcksLevel,
-  PartitionAddress,
-  ProduceOutcome,
-  ProducePartition,
-  ProduceRequest,
-} from '../requests.ts';
-import {
-  acknowledgement,
-  outcomeOf,
-  settle,
-  type AppendAttempt,
-  type UnacknowledgedAppend,
-} from './acknowledgement.ts';
-import type { JobAdmission } from './job-admission.ts';
+import type { Partition, SuccessfulAppend } from '../partition.ts';
+import type { ReplicaObserver } from '../replica-observer.ts';
+import type { PartitionAddress, ProduceRequest } from '../requests.ts';
+import { awaitAcks, outcomeOf, receiptOf } from './acknowledgement.ts';
+import { AppendTiming } from './append-timing.ts';
 import type { AppendStage, PendingAppend } from './pending-append.ts';
+import { Production, type PendingProduce } from './production.ts';
 import { createStages, type StageOptions } from './stages.ts';
 
 export interface ProducePathOptions extends StageOptions {
@@ -29,11 +18,10 @@ export interface ProducePathOptions extends StageOptions {
   readonly observer: ReplicaObserver | undefined;
 }
 
-export interface PendingProduce {
-  /** One outcome per partition, in request order. Resolves when `acks` is satisfied or has failed. */
-  readonly outcomes: Promise<readonly ProduceOutcome[]>;
-  /** Resolves when the request's bytes are no longer needed. The caller keeps them valid until then. Never rejects. */
-  readonly released: Promise<void>;
+interface Append extends PendingAppend {
+  readonly production: Production;
+  /** The position of `entry` in the request. */
+  readonly at: number;
 }
 
 /** A pass that has stopped at a preparation. */
@@ -42,8 +30,6 @@ interface Wait {
   readonly stage: number;
   readonly outcome: Promise<unknown>;
 }
-
-const NOTHING = Promise.resolve();
 
 /** `ReplicaManager.createProducePath` creates it. */
 export class ProducePath {
@@ -57,41 +43,26 @@ export class ProducePath {
 
   produce(request: ProduceRequest): PendingProduce {
     const nowMs = this.#options.clock.wallMs();
-    const attempts: (AppendAttempt | Promise<AppendAttempt>)[] = [];
-    let isWaiting = false;
-    for (const entry of request.partitions) {
-      const attempt = this.#start(request, entry, nowMs);
-      isWaiting ||= attempt instanceof Promise;
-      attempts.push(attempt);
-    }
-    if (!isWaiting) return this.#production(request, attempts as AppendAttempt[]);
-    const production = Promise.all(attempts.map((each) => Promise.resolve(each))).then((done) =>
-      this.#production(request, done),
-    );
-    return {
-      outcomes: production.then(({ outcomes }) => outcomes),
-      released: production.then(
-        ({ released }) => released,
-        () => undefined,
-      ),
-    };
+    const production = new Production(this.#options.clock, request);
+    for (let at = 0; at < request.partitions.length; at++) this.#start(request, production, at, nowMs);
+    return production;
   }
 
-  #start(
-    request: ProduceRequest,
-    entry: ProducePartition,
-    nowMs: TimestampMs,
-  ): AppendAttempt | Promise<AppendAttempt> {
+  #start(request: ProduceRequest, production: Production, at: number, nowMs: TimestampMs): void {
+    const entry = request.partitions[at]!;
     const partition = this.#options.find(entry.address);
     if (isFailure(partition)) {
       this.#options.firstSequences.rejected(entry);
-      return { ...entry.address, failure: partition };
+      production.rejected(at, { ...entry.address, failure: partition });
+      return;
     }
     const { leaderEpoch } = partition;
     const sent = { ok: true, bytes: entry.bytes, batches: [] } as const;
     const contains = { jobIds: false, schedules: false, transaction: false };
     const append = {
       request,
+      production,
+      at,
       entry,
       partition,
       leaderEpoch,
@@ -101,27 +72,28 @@ export class ProducePath {
       stored: sent,
       jobs: undefined,
     };
-    const result = this.#pass(append, -1, undefined);
-    return 'stage' in result ? this.#resume(append, result) : result;
+    const wait = this.#pass(append, -1, undefined);
+    if (wait !== undefined) void this.#resume(append, wait);
   }
 
   /** Makes another pass after each wait. Nothing may come between the end of a wait and that pass, or a later request could overtake this one. */
-  async #resume(append: PendingAppend, first: Wait): Promise<AppendAttempt> {
-    let result: AppendAttempt | Wait = first;
+  async #resume(append: Append, first: Wait): Promise<void> {
     try {
-      while ('stage' in result) {
-        const outcome: unknown = await result.outcome;
+      for (let wait: Wait | undefined = first; wait !== undefined;) {
+        const outcome: unknown = await wait.outcome;
         append.nowMs = this.#options.clock.wallMs();
-        result = this.#pass(append, result.stage, outcome);
+        wait = this.#pass(append, wait.stage, outcome);
       }
-      return result;
+    } catch (cause) {
+      append.production.failed(cause);
+      append.production.done();
     } finally {
       append.jobs?.end();
     }
   }
 
   /** Runs the stages until one rejects the batches or waits, and otherwise appends. `waitedAt`: the stage that `outcome` is from, or -1. */
-  #pass(append: PendingAppend, waitedAt: number, outcome: unknown): AppendAttempt | Wait {
+  #pass(append: Append, waitedAt: number, outcome: unknown): Wait | undefined {
     const stages = this.#stages;
     for (let at = 0; at < stages.length; at++) {
       const stage = stages[at]!;
@@ -130,93 +102,71 @@ export class ProducePath {
       else if (at > waitedAt) result = stage.prepare(append);
       else result = stage.recheck(append, at === waitedAt ? outcome : undefined);
       if (result === undefined) continue;
-      return result instanceof Promise ? { stage: at, outcome: result } : this.#reject(append, result);
+      if (result instanceof Promise) return { stage: at, outcome: result };
+      this.#reject(append, result);
+      return undefined;
     }
-    return this.#append(append);
+    this.#append(append);
+    return undefined;
   }
 
-  #reject({ entry, partition }: PendingAppend, failed: Failure): ProduceOutcome {
+  #reject({ production, at, entry, partition }: Append, failed: Failure): void {
     this.#options.firstSequences.rejected(entry, partition);
-    return outcomeOf(partition, failed);
+    production.rejected(at, outcomeOf(partition, failed));
   }
 
-  #append(append: PendingAppend): AppendAttempt {
-    const { request, entry, partition, sent, stored, jobs } = append;
-    const { acks, trace, traffic, charge } = request;
-    const { bytes, batches, shift, scheduledCount, scheduledBytes = 0 } = stored;
+  #append(append: Append): void {
+    const { request, entry, partition, sent, stored } = append;
+    const { trace, traffic, charge } = request;
+    const { bytes, batches, scheduledCount, scheduledBytes = 0 } = stored;
     const last = batches.at(-1);
     invariant(
       last !== undefined && last.at + last.sizeBytes === bytes.length,
       'all appended bytes belong to validated batches',
     );
-    const startedMs = this.#options.clock.monotonicMs();
+    const timing = new AppendTiming(this.#options.clock, this.#options.observer, trace, partition);
     const appended = partition.append(bytes, batches, { scheduledCount });
-    if (!appended.ok) return this.#reject(append, appended);
-    const attempt = { partition, appended, shift, acknowledged: acknowledgement(partition, appended, acks) };
+    if (!appended.ok) {
+      this.#reject(append, appended);
+      return;
+    }
     if (!appended.duplicate) {
       const addedBytes =
         Math.max(0, sent.bytes.length - entry.bytes.length) + Math.max(0, scheduledBytes - bytes.length);
       if (addedBytes > 0) charge?.(addedBytes);
       const records = appended.lastOffset - appended.baseOffset + 1;
       traffic?.appended(partition.topic, partition.index, bytes.length, records);
-      this.#observe(attempt, acks, startedMs, trace);
     }
-    if (jobs !== undefined) this.#reportDuplicates(attempt, jobs);
-    return attempt;
+    this.#awaitAcks(append, appended, appended.duplicate ? undefined : timing);
   }
 
-  /** Delays the acknowledgement until the dropped jobs are known. */
-  #reportDuplicates(attempt: UnacknowledgedAppend, jobs: JobAdmission): void {
-    const { partition, appended } = attempt;
-    attempt.acknowledged = attempt.acknowledged.then(async (failed) => {
-      const dropped = failed ?? (await jobs.dropped(partition, appended, this.#options.codecs));
-      if (isFailure(dropped)) return dropped;
-      if (dropped.length > 0) attempt.duplicateJobs = dropped;
-      return undefined;
-    });
-  }
-
-  #production(request: ProduceRequest, attempts: readonly AppendAttempt[]): PendingProduce {
-    const writes: Promise<void>[] = [];
-    for (const [at, attempt] of attempts.entries()) {
-      if (!('appended' in attempt)) continue;
-      // `acknowledged` reports a failed write to the producer.
-      const reverted = (): void =>
-        this.#options.firstSequences.rejected(request.partitions[at]!, attempt.partition);
-      writes.push(attempt.appended.written.catch(reverted));
-    }
-    const released = writes.length <= 1 ? (writes[0] ?? NOTHING) : Promise.all(writes).then(() => undefined);
-    return { outcomes: settle(this.#options.clock, request, attempts), released };
-  }
-
-  /** Failed and abandoned requests are not measured because their durations would be misleading. */
-  #observe(
-    { partition, appended, acknowledged }: UnacknowledgedAppend,
-    acks: AcksLevel,
-    startedMs: number,
-    trace: ProduceRequest['trace'],
-  ): void {
-    const { clock, observer } = this.#options;
-    if (observer === undefined && trace === undefined) return;
-    const { topic, topicId, index } = partition;
-    const staged = (stage: ProduceStage, durationMs: number): void => {
-      observer?.staged(stage, durationMs);
-      trace?.staged(stage, { topic, topicId, partition: index }, durationMs);
-    };
-    let writtenMs = startedMs;
-    appended.written.then(
-      () => {
-        writtenMs = clock.monotonicMs();
-        staged('append', writtenMs - startedMs);
+  #awaitAcks(append: Append, appended: SuccessfulAppend, timing: AppendTiming | undefined): void {
+    const { production, at, partition, jobs } = append;
+    const { acks } = append.request;
+    const { shift = 0 } = append.stored;
+    const settle = (dropped: readonly number[] | Failure): void =>
+      production.settled(
+        at,
+        isFailure(dropped) ? outcomeOf(partition, dropped) : receiptOf(partition, appended, shift, dropped),
+      );
+    production.appended(at, partition);
+    awaitAcks(partition, appended, acks, {
+      onWriteEnded: (isWritten) => {
+        if (isWritten) timing?.written();
+        else this.#options.firstSequences.rejected(append.entry, partition);
+        production.done();
       },
-      () => undefined,
-    );
-    if (acks !== 'all') return;
-    void acknowledged.then((failed) => {
-      if (failed !== undefined) return;
-      const nowMs = clock.monotonicMs();
-      staged('replicate', nowMs - writtenMs);
-      staged('high_watermark', nowMs - startedMs);
+      onSettled: (failed) => {
+        if (failed === undefined && acks === 'all') timing?.committed();
+        if (failed !== undefined || jobs === undefined || !appended.duplicate) {
+          settle(failed ?? jobs?.duplicates ?? []);
+          return;
+        }
+        // The partition is in the middle of an event, so the log is read afterwards.
+        Promise.resolve()
+          .then(() => jobs.droppedEarlier(partition, appended, this.#options.codecs))
+          .then(settle, (cause: unknown) => production.failed(cause));
+      },
     });
   }
 }

@@ -8,7 +8,6 @@ import {
   type ProducePartitionResponse,
   type ProducePartitionOutput,
   type ProduceRequestOutput,
-  type ProduceResponseData,
 } from '@tidemark/messages';
 import {
   BatchBuilder,
@@ -36,7 +35,8 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 
 export interface InFlightProduce {
   readonly acks: AcksLevel;
-  readonly response: Promise<ProduceResponseData>;
+  /** In request order. */
+  readonly results: Promise<readonly ProducePartitionResponse[]>;
   /** Resolves when the log no longer needs the request's bytes. */
   readonly released: Promise<void>;
 }
@@ -139,7 +139,7 @@ export interface ProduceArrival {
   readonly quota: CallerQuotas;
 }
 
-/** Validates and appends in call order. `response` resolves when `acks` is satisfied. Throws `MalformedRequest`. */
+/** Validates and appends in call order. `results` resolves when `acks` is satisfied. Throws `MalformedRequest`. */
 export function startProduce(
   context: BrokerContext,
   request: ProduceRequestOutput,
@@ -176,11 +176,7 @@ export function startProduce(
     toProducePartitionResponse,
   );
   if (trace !== undefined) endWith(trace, results, arrival.bytes);
-  return {
-    acks: isFailure(acks) ? 'all' : acks,
-    response: results.then((responses) => ({ results: responses, throttleMs: 0 })),
-    released,
-  };
+  return { acks: isFailure(acks) ? 'all' : acks, results, released };
 }
 
 function endWith(

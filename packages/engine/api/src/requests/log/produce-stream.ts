@@ -6,7 +6,6 @@ import { type BufferLease, TidemarkError } from '@tidemark/core';
 import {
   MalformedRequest,
   THROTTLE_CORRELATION_ID,
-  type ProduceResponseData,
   type ProduceStreamResponseData,
   type ProduceStreamRequestOutput,
 } from '@tidemark/messages';
@@ -150,14 +149,15 @@ class ProduceStream implements StreamHandler {
       this.#maybeEnd();
     };
     try {
-      const { acks, response, released } = startProduce(this.#context, request, arrival, this.#permission);
+      const { acks, results, released } = startProduce(this.#context, request, arrival, this.#permission);
       void released.then(release);
-      response.then(
-        (response) => {
-          const isRejected = response.results.some((each) => each.error !== undefined);
+      results.then(
+        (results) => {
+          const isRejected = results.some((each) => each.error !== undefined);
           rpc.observe(clock.monotonicMs() - startedMs, isRejected);
-          if (acks !== 'none') this.#respond({ correlationId, response: this.#withThrottle(response) });
-          else if (isRejected) this.#stream.onRejected?.();
+          if (acks !== 'none') {
+            this.#respond({ correlationId, response: { results, throttleMs: this.#reportThrottle() } });
+          } else if (isRejected) this.#stream.onRejected?.();
           done();
         },
         (thrown: unknown) => {
@@ -197,13 +197,13 @@ class ProduceStream implements StreamHandler {
   }
 
   /** Computes the throttle time when the response is sent, because the quota may have changed since the request. */
-  #withThrottle(response: ProduceResponseData): ProduceResponseData {
+  #reportThrottle(): number {
     const throttleMs = this.#throttleMs;
-    if (throttleMs === 0) return response;
+    if (throttleMs === 0) return 0;
     this.#reportedUntilMs = this.#context.clock.monotonicMs() + throttleMs;
     // Other streams of the client may have used up the quota, in which case this stream is not throttled yet.
     this.#throttle();
-    return { ...response, throttleMs };
+    return throttleMs;
   }
 
   /** The client waits for the throttle time it has received. If a quota change ends the wait earlier, this message notifies it. */

@@ -37,9 +37,8 @@ export const produce = defineRequest({
       const arrival = { bytes, receivedMs, traceParent, traffic: context.traffic.of(caller), quota };
       const started = startProduce(context, request, arrival, producePermission(context, caller));
       released = started.released;
-      const response = await started.response;
-      const throttleMs = quota.use('producer_byte_rate', bytes);
-      return throttleMs === 0 ? response : { ...response, throttleMs };
+      const results = await started.results;
+      return { results, throttleMs: quota.use('producer_byte_rate', bytes) };
     } finally {
       // A request that timed out may still be in the write queue. Its memory is released when the log no longer needs the bytes.
       void (released ?? Promise.resolve()).then(() => budget.release(bytes));

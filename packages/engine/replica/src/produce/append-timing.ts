@@ -1,0 +1,52 @@
+// Measures the stages of one append, for the metrics and the trace of its request. Failed appends are not measured, because their durations
+// would be misleading.
+
+import type { Clock } from '@tidemark/core';
+import type { Partition } from '../partition.ts';
+import type { ProduceStage, ReplicaObserver } from '../replica-observer.ts';
+import type { ProduceRequest } from '../requests.ts';
+
+export class AppendTiming {
+  readonly #clock: Clock;
+  readonly #observer: ReplicaObserver | undefined;
+  readonly #trace: ProduceRequest['trace'];
+  readonly #partition: Partition;
+  readonly #startedMs: number;
+  #writtenMs: number | undefined;
+
+  /** Create it right before the append. */
+  constructor(
+    clock: Clock,
+    observer: ReplicaObserver | undefined,
+    trace: ProduceRequest['trace'],
+    partition: Partition,
+  ) {
+    this.#clock = clock;
+    this.#observer = observer;
+    this.#trace = trace;
+    this.#partition = partition;
+    this.#startedMs = clock.monotonicMs();
+  }
+
+  /** Only the first call counts. Returns its time. */
+  written(nowMs?: number): number {
+    if (this.#writtenMs === undefined) {
+      this.#writtenMs = nowMs ?? this.#clock.monotonicMs();
+      this.#staged('append', this.#writtenMs - this.#startedMs);
+    }
+    return this.#writtenMs;
+  }
+
+  /** A leader without followers commits in the event that ends the write, before `written` is called. */
+  committed(): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#staged('replicate', nowMs - this.written(nowMs));
+    this.#staged('high_watermark', nowMs - this.#startedMs);
+  }
+
+  #staged(stage: ProduceStage, durationMs: number): void {
+    const { topic, topicId, index } = this.#partition;
+    this.#observer?.staged(stage, durationMs);
+    this.#trace?.staged(stage, { topic, topicId, partition: index }, durationMs);
+  }
+}
