@@ -1,6 +1,6 @@
 // A job queue for applications. The broker creates it and enforces its guarantees, so Kafka and gRPC clients can share it.
 import { settledWithin, sleep } from '@tidemark/async';
-import { encodeUtf8, replyTopicName, TidemarkError } from '@tidemark/core';
+import { replyTopicName, TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, type RecordHeader } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
 import type { DrainOptions } from '../admin/queue-drain.ts';
@@ -523,10 +523,10 @@ export class Queue<T = unknown, R = unknown> {
     const { priority, id } = options;
     requireInteger('priority', priority, 0, 9);
     const added: RecordHeader[] =
-      priority === undefined ? [] : [{ key: 'JMSPriority', value: encodeUtf8(`${priority}`) }];
+      priority === undefined ? [] : [{ key: 'JMSPriority', value: Buffer.from(`${priority}`) }];
     if (id !== undefined) {
       requireJobId(id);
-      added.push({ key: JOB_ID_HEADER, value: encodeUtf8(id) });
+      added.push({ key: JOB_ID_HEADER, value: Buffer.from(id) });
     }
     return toProducerRecord(this.name, this.#format.encode(data), options, added);
   }

@@ -1,6 +1,6 @@
 // The options that jobs and records of topics have in common.
 import { inspect } from 'node:util';
-import { encodeUtf8, TidemarkError } from '@tidemark/core';
+import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, JOB_OWNER_HEADER, JOB_TOPIC_HEADER, type RecordHeader } from '@tidemark/record';
 import {
   recordHeaders,
@@ -41,7 +41,7 @@ export function toProducerRecord(
   if (fault !== undefined) throw invalid(fault);
   return {
     topic,
-    key: key === undefined ? null : encodeUtf8(key),
+    key: key === undefined ? null : Buffer.from(key),
     value,
     headers: [...withRoutingKey(ownHeaders(headers), routingKey), ...added],
     delayMs: delay === undefined ? undefined : durationMs('delay', delay),
