@@ -36,7 +36,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
   protected readonly options: CoordinatedPartitionOptions;
   protected readonly sleeper: Sleeper;
   readonly #shard: Shard<T>;
-  readonly #parked = new PendingRequests();
+  readonly #parked: PendingRequests;
   readonly #eventLoop: CoordinatorEventLoop<T>;
   #committedTo = -1;
   #isLoaded = false;
@@ -49,6 +49,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     this.options = options;
     this.sleeper = new Sleeper(options.clock);
     this.#shard = shard;
+    this.#parked = new PendingRequests(options.waiting);
     this.#eventLoop = new CoordinatorEventLoop({
       ...options,
       shard,
@@ -66,10 +67,6 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
 
   get waitingRequests(): number {
     return this.#parked.count;
-  }
-
-  get waitingBytes(): number {
-    return this.#parked.bytes;
   }
 
   get uncommittedBytes(): number {
@@ -157,7 +154,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     if (waitingRequests >= maxWaitingRequests) {
       return tooMuch(`${waitingRequests} requests are waiting for the coordinator`);
     }
-    const waitingBytes = this.options.waitingBytes();
+    const waitingBytes = this.options.waiting.bytes;
     if (waitingBytes > 0 && waitingBytes + payloadBytes > maxWaitingBytes) {
       return tooMuch(`${waitingBytes} bytes of requests are waiting for the coordinator`);
     }

@@ -34,8 +34,8 @@ export interface CoordinatorOptions {
 export interface CoordinatedPartitionOptions extends CoordinatorOptions {
   readonly partition: Partition;
   readonly leading: LeadingReplica;
-  /** Payload of the waiting requests in bytes, over all partitions of the coordinator. */
-  readonly waitingBytes: () => number;
+  /** Payload of the waiting requests in bytes, over all partitions of the coordinator. Each partition adds its own. */
+  readonly waiting: { bytes: number };
 }
 
 const MIB = 1024 * 1024;

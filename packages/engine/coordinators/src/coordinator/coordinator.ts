@@ -44,6 +44,7 @@ export class Coordinator<
   readonly #config: CoordinatorConfig<P>;
   /** By partition index. Contains only current leaderships. */
   readonly #led = new Map<number, { readonly leading: LeadingReplica; readonly served: P }>();
+  readonly #waiting = { bytes: 0 };
   #unfollow: (() => void) | undefined;
   #isClosed = false;
 
@@ -58,12 +59,7 @@ export class Coordinator<
 
   began(partition: Partition, leading: LeadingReplica): void {
     if (partition.topic !== this.#config.topic || this.#isClosed) return;
-    const waitingBytes = (): number => {
-      let sum = 0;
-      for (const each of this.#led.values()) sum += each.served.waitingBytes;
-      return sum;
-    };
-    const served = this.#config.open({ ...this.#config, partition, leading, waitingBytes });
+    const served = this.#config.open({ ...this.#config, partition, leading, waiting: this.#waiting });
     this.#led.set(partition.index, { leading, served });
     served.begin();
   }

@@ -14,22 +14,22 @@ export interface PendingResponse<R = Response> {
 
 export class PendingRequests {
   readonly #waiting = new Map<RequestId, { readonly resolve: (response: Response) => void; bytes: number }>();
+  readonly #total: { bytes: number };
   #nextId = 1;
-  #bytes = 0;
+
+  /** The payload of the waiting requests is added to `total`. */
+  constructor(total: { bytes: number }) {
+    this.#total = total;
+  }
 
   get count(): number {
     return this.#waiting.size;
   }
 
-  /** Total payload of the waiting requests. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   park(bytes: number): { readonly requestId: RequestId; readonly response: Promise<Response> } {
     const requestId = this.#nextId++ as RequestId;
     const response = new Promise<Response>((resolve) => this.#waiting.set(requestId, { resolve, bytes }));
-    this.#bytes += bytes;
+    this.#total.bytes += bytes;
     return { requestId, response };
   }
 
@@ -41,7 +41,7 @@ export class PendingRequests {
     const waiting = this.#waiting.get(requestId);
     if (waiting === undefined) return;
     this.#waiting.delete(requestId);
-    this.#bytes -= waiting.bytes;
+    this.#total.bytes -= waiting.bytes;
     waiting.resolve(response);
   }
 
