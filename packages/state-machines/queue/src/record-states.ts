@@ -128,6 +128,11 @@ export class RecordStates {
     return this.#end;
   }
 
+  /** Number of records in the window. */
+  get length(): number {
+    return this.#end - this.#start;
+  }
+
   /** Without blocks whose records have never changed. */
   get sizeBytes(): number {
     return this.#sizeBytes;

@@ -163,6 +163,12 @@ export class SharePartition {
     return endOffset === Infinity ? this.#nextUnread : this.inspectFrom;
   }
 
+  /** False if all records before this offset were read and none is available. Unlike `nextOffset`, it does not evaluate the limits. */
+  hasWorkBefore(endOffset: number): boolean {
+    const states = this.#states;
+    return states.total(AVAILABLE) > 0 || Math.min(this.#inspection.endOffset, states.end) < endOffset;
+  }
+
   /** The first record to inspect. Undefined if the group does not need that, or while a limit is reached. */
   get inspectFrom(): number | undefined {
     const { start, end } = this.#states;
@@ -174,8 +180,7 @@ export class SharePartition {
 
   /** Whether to inspect records only so that they expire in time. That may use a quarter of each limit. */
   get canInspectAhead(): boolean {
-    const { maxStoredBatches } = this.settings;
-    return 4 * this.#inspection.countBatches() < maxStoredBatches && !this.#usesIndexPart(1 / 4);
+    return !this.#usesBatchPart(1 / 4) && !this.#usesIndexPart(1 / 4);
   }
 
   /** Orders the partitions of a group with priorities: the highest has the record to deliver first. Undefined if no record is known to be available. */
@@ -206,7 +211,7 @@ export class SharePartition {
     const keepsPriorities =
       inspection.hasPriorities &&
       this.#states.total(AVAILABLE) > 0 &&
-      2 * inspection.countBatches() >= this.settings.maxStoredBatches;
+this.#usesBatchPart(1 / 2);
     return keepsPriorities || this.isFull || this.#usesIndexPart(1) ? undefined : this.#states.end;
   }
 
@@ -218,8 +223,14 @@ export class SharePartition {
     );
   }
 
+  /** Whether the stored state has this part of `maxStoredBatches`. A batch has at least one record, so those of a short window are not counted. */
+  #usesBatchPart(part: number): boolean {
+    const limit = part * this.#settings.maxStoredBatches;
+    return this.#states.length >= limit && this.#inspection.countBatches() >= limit;
+  }
+
   get #isStateFull(): boolean {
-    return this.#inspection.countBatches() >= this.settings.maxStoredBatches;
+    return this.#usesBatchPart(1);
   }
 
   /**
@@ -227,14 +238,15 @@ export class SharePartition {
    * and a state that does not fit into a record would stop the partition for ever.
    */
   get #changeableTo(): number {
-    const isOverfull = 3 * this.#inspection.countBatches() >= 4 * this.settings.maxStoredBatches;
-    return isOverfull ? this.#states.start + FRONT_RECORDS : Infinity;
+    return this.#usesBatchPart(4 / 3) ? this.#states.start + FRONT_RECORDS : Infinity;
   }
 
   /** Acknowledgements cannot be rejected for their size, and can make a batch of the stored state out of each locked record. */
   get #lockableCount(): number {
-    const freeBatches =
-      Math.floor((4 * this.settings.maxStoredBatches) / 3) - this.#inspection.countBatches();
+    const { maxStoredBatches } = this.#settings;
+    const { length } = this.#states;
+    const batches = length < maxStoredBatches / 4 ? length : this.#inspection.countBatches();
+    const freeBatches = Math.floor((4 * maxStoredBatches) / 3) - batches;
     return Math.max(FRONT_RECORDS, freeBatches) - this.#states.total(ACQUIRED);
   }
 
@@ -514,10 +526,10 @@ export class SharePartition {
     states.advance();
     inspection.advance();
     if (states.total(ARCHIVED) === 0) return;
-    const { maxStoredBatches, maxIndexBytes, maxStateBytes } = this.settings;
+    const { maxIndexBytes, maxStateBytes } = this.settings;
     const isSmall = 16 * inspection.sizeBytes < maxIndexBytes && 16 * states.sizeBytes < maxStateBytes;
     // How records were finished is only of interest to operators. It must not fill the state behind an unfinished record.
-    if (4 * inspection.countBatches() < maxStoredBatches && isSmall) return;
+    if (isSmall && !this.#usesBatchPart(1 / 4)) return;
     states.mergeFinished((run) => {
       inspection.changed(run, ACKNOWLEDGED);
       this.#changed.add(run);

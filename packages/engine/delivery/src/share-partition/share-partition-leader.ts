@@ -421,8 +421,10 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   get #hasRecords(): boolean {
-    if (this.#records === undefined) return false;
-    return this.#hasNewRules || this.#reader.canRead(this.#records.nextOffset);
+    const records = this.#records;
+    if (records === undefined) return false;
+    if (this.#hasNewRules) return true;
+    return records.hasWorkBefore(this.#reader.endOffset) && this.#reader.canRead(records.nextOffset);
   }
 
   /** The group may get other records now. */
