@@ -24,7 +24,6 @@ describe('the controls of a share group', () => {
 
   function set(settings: Partial<ShareNode['settings']>): void {
     node.settings = { ...node.settings, ...settings };
-    node.shares.settingsChanged();
   }
 
   it('keep a record that is resent while retention runs', async () => {

@@ -30,7 +30,7 @@ import { at, batch, codecs, ReplicaNode, SELF } from '../../replica/test/replica
 export const WRITE_TIMEOUT_MS = 5_000;
 
 export class ShareNode extends ReplicaNode {
-  settings: ShareGroupSettings = {
+  #settings: ShareGroupSettings = {
     lockMs: 30_000,
     canRenew: true,
     deliveryLimit: 5,
@@ -65,6 +65,15 @@ export class ShareNode extends ReplicaNode {
     });
     await node.clock.advance(10);
     return node;
+  }
+
+  get settings(): ShareGroupSettings {
+    return this.#settings;
+  }
+
+  set settings(settings: ShareGroupSettings) {
+    this.#settings = settings;
+    this.#partitions?.settingsChanged();
   }
 
   get shares(): SharePartitions {

@@ -209,9 +209,7 @@ export class SharePartition {
     const inspection = this.#inspection;
     // Otherwise, reading ahead would fill the state, and so switch priorities off.
     const keepsPriorities =
-      inspection.hasPriorities &&
-      this.#states.total(AVAILABLE) > 0 &&
-this.#usesBatchPart(1 / 2);
+      inspection.hasPriorities && this.#states.total(AVAILABLE) > 0 && this.#usesBatchPart(1 / 2);
     return keepsPriorities || this.isFull || this.#usesIndexPart(1) ? undefined : this.#states.end;
   }
 

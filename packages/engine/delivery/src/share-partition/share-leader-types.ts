@@ -16,7 +16,7 @@ import type { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts';
 import type { PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
 import type { PermitSource } from './delivery-throttle.ts';
 import type { RecordInspector } from './record-inspector.ts';
-import type { ShareGroupSettings } from './share-settings.ts';
+import type { PartitionShareSettings, ShareGroupSettings } from './share-settings.ts';
 
 export interface SharePartitionLeaderOptions {
   readonly id: SharePartitionId;
@@ -25,8 +25,7 @@ export interface SharePartitionLeaderOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly states: Pick<ShareStateClient, 'committed' | 'read' | 'write'>;
-  /** The current settings of the group. */
-  readonly settings: () => ShareGroupSettings;
+  readonly settings: PartitionShareSettings;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
   readonly inspector: Pick<RecordInspector, 'inspect'>;
   readonly permits: PermitSource;

@@ -100,7 +100,12 @@ export class SharePartitionLeader implements PartitionWatcher {
       settings: () => this.#groupSettings,
       onDownloaded: onChange,
     });
-    this.#throttle = new DeliveryThrottle({ ...options, groupId: options.id.groupId, onChange });
+    this.#throttle = new DeliveryThrottle({
+      ...options,
+      settings: () => options.settings.current,
+      groupId: options.id.groupId,
+      onChange,
+    });
     this.#usedAtMs = clock.monotonicMs();
     this.#timer = new DeadlineTimer(clock, () => {
       this.#records?.tick(this.#time);
@@ -117,11 +122,11 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   get hasPriorities(): boolean {
-    return this.#options.settings().rules?.agingMs !== undefined;
+    return this.#options.settings.current.rules?.agingMs !== undefined;
   }
 
   get isFiltered(): boolean {
-    return this.#options.settings().rules?.filter !== undefined;
+    return this.#options.settings.current.rules?.filter !== undefined;
   }
 
   get isRateLimited(): boolean {
@@ -413,6 +418,7 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   /** Call this when the settings of the group may have changed. */
   settingsChanged(): void {
+    this.#options.settings.invalidate();
     this.#throttle.settingsChanged();
   }
 
@@ -481,7 +487,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   get #groupSettings(): ShareGroupSettings {
-    const settings = this.#options.settings();
+    const settings = this.#options.settings.current;
     return this.#records?.needsPriorities === true ? withPriorities(settings) : settings;
   }
 
@@ -494,7 +500,7 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   /** Dead letters in the partition itself would be delivered again, without end. */
   get #deadLetterTopic(): TopicName | undefined {
-    const { deadLetterTopic } = this.#options.settings();
+    const { deadLetterTopic } = this.#options.settings.current;
     return deadLetterTopic === this.#options.partition.topic ? undefined : deadLetterTopic;
   }
 

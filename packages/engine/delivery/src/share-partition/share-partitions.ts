@@ -36,14 +36,14 @@ import type {
 } from './share-leader-types.ts';
 import { SharePartitionLeader } from './share-partition-leader.ts';
 import { ShareRetention, type RetentionHold, type ShareRetentionOptions } from './share-retention.ts';
-import { LOW_MEMORY_LIMITS, settingsForPartition, type ShareGroupSettings } from './share-settings.ts';
+import { LOW_MEMORY_LIMITS, PartitionShareSettings, type ShareGroupSettings } from './share-settings.ts';
 
 export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onRetentionHeld'> {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly replicas: Pick<
     ReplicaManager,
-    'fetch' | 'findPartition' | 'routes' | 'followLeaderships' | 'responseBudget' | 'trimmer'
+    'fetch' | 'findPartition' | 'image' | 'routes' | 'followLeaderships' | 'responseBudget' | 'trimmer'
   >;
   readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty' | 'read' | 'write'>;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
@@ -59,6 +59,11 @@ export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onR
   readonly onError: (cause: unknown, doing: string) => void;
   /** A bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
+}
+
+interface LedPartition {
+  readonly leading: LeadingReplica;
+  readonly groups: Map<string, SharePartitionLeader>;
 }
 
 /** No client can use this group ID. The job IDs of a partition store their state under it. */
@@ -81,10 +86,7 @@ export class SharePartitions implements LeadershipListener {
   readonly #fetches: ShareFetchPath;
   readonly #idle: PeriodicTask;
   /** By partition, and then by group. Contains only current leaderships. */
-  readonly #led = new Map<
-    Partition,
-    { readonly leading: LeadingReplica; readonly groups: Map<string, SharePartitionLeader> }
-  >();
+  readonly #led = new Map<Partition, LedPartition>();
   /** Records of partitions that are not served any more. */
   readonly #past = {
     droppedCount: new Map<string, number>(),
@@ -136,18 +138,19 @@ export class SharePartitions implements LeadershipListener {
 
   /** Returns the partition as seen by the group, or why this broker cannot serve it. */
   find(groupId: string, address: PartitionAddress): SharePartitionLeader | Failure {
-    const { replicas, settings, ...options } = this.#options;
     if (groupId === JOB_ID_STATE_GROUP) return failure('INVALID_GROUP_ID', 'the group ID is empty');
-    const { cancelledJobs } = this;
-    const partition = replicas.findPartition(address);
+    const partition = this.#options.replicas.findPartition(address);
     if (isFailure(partition)) return partition;
     const error = partition.checkLeader(undefined);
     if (error !== undefined) return error;
     const led = this.#led.get(partition);
     if (led === undefined) return failure('LEADER_NOT_AVAILABLE', 'this broker is shutting down');
-    const { groups, leading } = led;
-    const known = groups.get(groupId);
-    if (known !== undefined) return known;
+    return led.groups.get(groupId) ?? this.#open(groupId, partition, led);
+  }
+
+  #open(groupId: string, partition: Partition, { groups, leading }: LedPartition): SharePartitionLeader {
+    const options = this.#options;
+    const { cancelledJobs } = this;
     const id = { groupId, topicId: partition.topicId, partition: partition.index };
     const key = shareStateKey(id);
     const revoked = this.#revoked.get(key) ?? new RevokedLocks();
@@ -158,12 +161,7 @@ export class SharePartitions implements LeadershipListener {
       leading,
       id,
       revoked,
-      settings: settingsForPartition(
-        () => settings(groupId),
-        () => partition.settings.recordTtlMs,
-        () => replicas.routes.stored(partition, groupId),
-        () => options.lacksBinding(groupId, partition.topicId),
-      ),
+      settings: new PartitionShareSettings(options, partition, groupId),
       isMemoryLow: () => this.#isMemoryLow(),
       cancelled: cancelledJobs && groupId === partition.topic ? () => cancelledJobs(partition) : undefined,
       onEnd: () => {

@@ -7,10 +7,15 @@ import {
   type GroupConfig,
   type OverflowPolicy,
 } from '@tidemark/config';
-import type { IsolationLevel, TopicName } from '@tidemark/core';
+import type { IsolationLevel, TopicId, TopicName } from '@tidemark/core';
 import { parseSelector, parseTags } from '@tidemark/filter';
 import type { BacklogSize, RateLimit, SharePartitionSettings } from '@tidemark/queue';
-import { intersectSelectors, type RecordSelector } from '@tidemark/replica';
+import {
+  intersectSelectors,
+  type Partition,
+  type RecordSelector,
+  type ReplicaManager,
+} from '@tidemark/replica';
 import type { InspectionRules } from './inspection-results.ts';
 import { RecordExpiration } from './record-expiration.ts';
 
@@ -83,29 +88,72 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
   };
 }
 
-/**
- * Returns the current settings of a group for one partition. `topicTtlMs` returns the topic's `share.record.ttl.ms`. While `lacksBinding`, nothing
- * is delivered, and nothing expires and so becomes a dead letter.
- */
-export function settingsForPartition(
-  ofGroup: () => ShareGroupSettings,
-  topicTtlMs: () => number,
-  currentRoute: () => RecordSelector | undefined,
-  lacksBinding: () => boolean,
-): () => ShareGroupSettings {
-  let known:
-    | { group: ShareGroupSettings; ttlMs: number; route: unknown; settings: ShareGroupSettings }
-    | undefined;
-  return () => {
-    const [group, ttlMs, route] = [ofGroup(), topicTtlMs(), currentRoute()];
-    if (lacksBinding()) return { ...group, rules: NO_RULES, isPaused: true };
-    if (ttlMs === NO_LIMIT && route === undefined) return group;
-    if (known?.group !== group || known.ttlMs !== ttlMs || known.route !== route) {
-      const rules = withRoute(withTtl(group.rules ?? NO_RULES, ttlMs), route);
-      known = { group, ttlMs, route, settings: { ...group, rules } };
-    }
+export interface SettingSources {
+  readonly replicas: Pick<ReplicaManager, 'image' | 'routes'>;
+  readonly settings: (groupId: string) => ShareGroupSettings;
+  /** See `SharePartitionsOptions`. */
+  readonly lacksBinding: (groupId: string, topicId: TopicId) => boolean;
+}
+
+/** The settings of a group for one partition. They are looked up once for each version of the metadata. */
+export class PartitionShareSettings {
+  readonly #sources: SettingSources;
+  readonly #partition: Partition;
+  readonly #groupId: string;
+  #known: (SettingInputs & { readonly settings: ShareGroupSettings }) | undefined;
+  /** The image of the replicas for which `#known` is valid. */
+  #image: object | undefined;
+
+  constructor(sources: SettingSources, partition: Partition, groupId: string) {
+    this.#sources = sources;
+    this.#partition = partition;
+    this.#groupId = groupId;
+  }
+
+  /** The same object until something has changed. */
+  get current(): ShareGroupSettings {
+    const { replicas, settings: groupSettings, lacksBinding } = this.#sources;
+    const { image } = replicas;
+    let known = this.#known;
+    // The route of a bound group also changes with the leader epochs of the log.
+    if (known !== undefined && image === this.#image && known.route === undefined) return known.settings;
+    this.#image = image;
+    const inputs: SettingInputs = {
+      group: groupSettings(this.#groupId),
+      ttlMs: this.#partition.settings.recordTtlMs,
+      route: replicas.routes.stored(this.#partition, this.#groupId),
+      isUnbound: lacksBinding(this.#groupId, this.#partition.topicId),
+    };
+    const { group, ttlMs, route, isUnbound } = inputs;
+    if (
+      known?.group !== group ||
+      known.ttlMs !== ttlMs ||
+      known.route !== route ||
+      known.isUnbound !== isUnbound
+    )
+      this.#known = known = { ...inputs, settings: combine(inputs) };
     return known.settings;
-  };
+  }
+
+  /** The settings of the group may have changed, although the replicas have not applied a new image yet. */
+  invalidate(): void {
+    this.#image = undefined;
+  }
+}
+
+interface SettingInputs {
+  readonly group: ShareGroupSettings;
+  /** The topic's `share.record.ttl.ms`. */
+  readonly ttlMs: number;
+  readonly route: RecordSelector | undefined;
+  readonly isUnbound: boolean;
+}
+
+function combine({ group, ttlMs, route, isUnbound }: SettingInputs): ShareGroupSettings {
+  // Nothing is delivered, and nothing expires and so becomes a dead letter.
+  if (isUnbound) return { ...group, rules: NO_RULES, isPaused: true };
+  if (ttlMs === NO_LIMIT && route === undefined) return group;
+  return { ...group, rules: withRoute(withTtl(group.rules ?? NO_RULES, ttlMs), route) };
 }
 
 /** `inspection` stays the same when bindings change, because that does not affect earlier records. */
