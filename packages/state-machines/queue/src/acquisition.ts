@@ -9,6 +9,12 @@ export interface OffsetRange {
   readonly lastOffset: number;
 }
 
+export function countRecords(ranges: readonly OffsetRange[]): number {
+  let count = 0;
+  for (const { firstOffset, lastOffset } of ranges) count += lastOffset + 1 - firstOffset;
+  return count;
+}
+
 /**
  * When a member acknowledges a record with `start`.
  * - `report`: at any time after it has started the record. A record that is soon finished needs no report.

@@ -1,4 +1,5 @@
 export type { AcknowledgeType, Acknowledgement } from './acknowledgement.ts';
+export { countRecords } from './acquisition.ts';
 export type {
   AcquiredRange,
   DeliverableBatch,

@@ -165,8 +165,12 @@ export class SharePartition {
 
   /** False if all records before this offset were read and none is available. Unlike `nextOffset`, it does not evaluate the limits. */
   hasWorkBefore(endOffset: number): boolean {
-    const states = this.#states;
-    return states.total(AVAILABLE) > 0 || Math.min(this.#inspection.endOffset, states.end) < endOffset;
+    return this.#states.total(AVAILABLE) > 0 || this.hasUninspectedBefore(endOffset);
+  }
+
+  /** Whether records before this offset have not been read, or have to be inspected again. */
+  hasUninspectedBefore(endOffset: number): boolean {
+    return Math.min(this.#inspection.endOffset, this.#states.end) < endOffset;
   }
 
   /** The first record to inspect. Undefined if the group does not need that, or while a limit is reached. */

@@ -4,6 +4,7 @@
 
 import type { ByteBudget } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
+import { countRecords } from '@tidemark/queue';
 import { fetchSizeBytes as fetchedBytes, type ReplicaManager } from '@tidemark/replica';
 import type { AcquiredBatches, AcquireOptions } from './share-leader-types.ts';
 import type { SharePartitionLeader } from './share-partition-leader.ts';
@@ -149,7 +150,7 @@ export class ShareFetchPath {
       leftBytes -= result.sizeBytes;
       if (result.acquired.length > 0) minUrgency = urgencies[at] ?? 0;
       if (acquireOptions.reportsStarts !== true && result.acquired[0]?.start === 'alone') break;
-      for (const { firstOffset, lastOffset } of result.acquired) maxRecords -= lastOffset + 1 - firstOffset;
+      maxRecords -= countRecords(result.acquired);
     }
     const response = (await Promise.all(results)).map((result, at) =>
       isFailure(result)

@@ -26,6 +26,7 @@ import {
   type ShareSeek,
 } from '@tidemark/queue';
 import {
+  type LogRead,
   type PartitionWatcher,
   type Partition,
   acquiredBatchBytes,
@@ -563,29 +564,25 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   async #read(member: string, acquireOptions: AcquireOptions): Promise<AcquiredBatches | Failure> {
-    const { partition, clock } = this.#options;
+    const { clock } = this.#options;
     const records = this.#records;
     invariant(records !== undefined, 'the state is loaded');
     const endMs = clock.monotonicMs() + READ_MS;
-    await this.#reader.lookAhead(records, acquireOptions.meter, acquireOptions.maxBytes);
+    let inspected = await this.#reader.lookAhead(records, acquireOptions.meter, acquireOptions.maxBytes);
     while (this.#ended === undefined) {
       const firstOffset = records.nextOffset;
       if (!this.#reader.canRead(firstOffset)) return NOTHING;
       const wantedCount = acquireOptions.maxRecords * (1 + this.#waiting.size);
       if (!this.#throttle.admit(wantedCount, this.#reader.endOffset - records.startOffset)) return NOTHING;
-      const outcome = await this.#reader.tryRead(firstOffset, acquireOptions.maxBytes);
-      records.logStartMoved(partition.log.logStartOffset);
+      // Without a backlog, looking ahead has just read the records to deliver.
+      const isRead = inspected?.firstOffset === firstOffset && !this.#hasNewRules;
+      const found = isRead ? inspected : await this.#readAt(firstOffset, acquireOptions);
+      inspected = undefined;
       // The records were deleted while they were read.
-      if (outcome.failure !== undefined && records.startOffset > firstOffset) continue;
-      if (outcome.failure !== undefined || outcome.download !== undefined) return outcome.failure ?? NOTHING;
-      // The group may have got its first binding since the request began, before these records were written.
-      if (this.#hasNewRules) records.settings = this.#settings;
-      const batches = deliverableBatches(
-        outcome,
-        acquireOptions.withMarkers && this.#groupSettings.rules === undefined && !this.#throttle.isLimited,
-      );
-      const read = { firstOffset, endOffset: outcome.nextOffset, batches, ...acquireOptions };
-      await this.#reader.inspect(records, read, acquireOptions.meter);
+      if (isFailure(found) && records.startOffset > firstOffset) continue;
+      if (found === undefined || isFailure(found)) return found ?? NOTHING;
+      const { batches } = found;
+      const read = { ...found, ...acquireOptions };
       const time = this.#time;
       const acquired = records.acquire(member, this.#throttle.limited(read), time);
       this.#throttle.acquired(acquired);
@@ -597,6 +594,7 @@ export class SharePartitionLeader implements PartitionWatcher {
           parts.length > 0 && acquired.at(-1)!.lastOffset <= batches.at(-1)!.lastOffset,
           'a member locks only records that were read for it',
         );
+        this.#reader.delivered(found, acquired, acquireOptions.maxRecords);
         const sizeBytes = totalByteLength(parts);
         const delivery = { acquired, parts, sizeBytes, lockedAtMs: time.nowMs };
         this.#unconfirmed.set(delivery, member);
@@ -613,6 +611,23 @@ export class SharePartitionLeader implements PartitionWatcher {
       }
     }
     return this.#ended;
+  }
+
+  /** Reads and inspects records for a delivery. Undefined while they are being downloaded. */
+  async #readAt(firstOffset: number, acquireOptions: AcquireOptions): Promise<LogRead | Failure | undefined> {
+    const records = this.#records!;
+    const outcome = await this.#reader.tryRead(firstOffset, this.#reader.bytesFor(acquireOptions));
+    records.logStartMoved(this.partition.log.logStartOffset);
+    if (outcome.failure !== undefined || outcome.download !== undefined) return outcome.failure;
+    // The group may have got its first binding since the request began, before these records were written.
+    if (this.#hasNewRules) records.settings = this.#settings;
+    const batches = deliverableBatches(
+      outcome,
+      acquireOptions.withMarkers && this.#groupSettings.rules === undefined && !this.#throttle.isLimited,
+    );
+    const read = { firstOffset, endOffset: outcome.nextOffset, batches };
+    await this.#reader.inspect(records, read, acquireOptions.meter);
+    return read;
   }
 
   /** No response depends on this, but without it, the next leader would keep the locks. */

@@ -3,7 +3,7 @@
 // Contract: no read waits for the object store. A download must not delay other partitions of a fetch, or other requests of the group.
 
 import type { Clock, Offset } from '@tidemark/core';
-import type { SharePartition } from '@tidemark/queue';
+import { countRecords, type AcquiredRange, type SharePartition } from '@tidemark/queue';
 import {
   readPartition,
   type Partition,
@@ -14,6 +14,7 @@ import {
 } from '@tidemark/replica';
 import { READ_BYTES } from '../scan/scan-records.ts';
 import type { RecordInspector } from './record-inspector.ts';
+import type { AcquireOptions } from './share-leader-types.ts';
 import type { ShareGroupSettings } from './share-settings.ts';
 
 export interface ShareRecordReaderOptions {
@@ -28,11 +29,14 @@ export interface ShareRecordReaderOptions {
 
 /** With priorities, each request also looks for urgent records for this time, in ms. */
 const LOOK_AHEAD_MS = 20;
+const MIN_READ_BYTES = 16 * 1024;
 
 export class ShareRecordReader {
   readonly #options: ShareRecordReaderOptions;
   /** By the offset of the deferred read. */
   readonly #downloads = new Map<number, Promise<void>>();
+  /** In the last delivery. */
+  #bytesPerRecord = Infinity;
   /** Number of records that the filter of the group passed over. */
   filteredCount = 0;
 
@@ -78,6 +82,21 @@ export class ShareRecordReader {
       : this.#track(firstOffset, reading);
   }
 
+  /** How much to read for a delivery. A worker that takes one job of a long backlog must not make the broker read a megabyte. */
+  bytesFor({ maxBytes, maxRecords, isExact }: AcquireOptions): number {
+    if (!isExact) return maxBytes;
+    return Math.min(maxBytes, Math.max(MIN_READ_BYTES, Math.ceil(2 * maxRecords * this.#bytesPerRecord)));
+  }
+
+  /** Records that others hold or have finished count as bytes of the delivered ones, so that the next read reaches beyond them. */
+  delivered({ batches }: LogRead, acquired: readonly AcquiredRange[], maxRecords: number): void {
+    const count = countRecords(acquired);
+    const lastOffset = count < maxRecords ? Infinity : acquired.at(-1)!.lastOffset;
+    let bytes = 0;
+    for (const { firstOffset, from, to } of batches) if (firstOffset <= lastOffset) bytes += to - from;
+    this.#bytesPerRecord = bytes / count;
+  }
+
   /** Does nothing for groups that get all records. Only groups with a filter are charged. */
   async inspect(records: SharePartition, read: LogRead, meter?: ScanMeter): Promise<void> {
     const { settings, inspector } = this.#options;
@@ -86,8 +105,8 @@ export class ShareRecordReader {
       this.filteredCount += await inspector.inspect(records, rules, read, rules.filter && meter);
   }
 
-  /** With priorities, later records may have to be delivered first. */
-  lookAhead(records: SharePartition, meter?: ScanMeter, maxBytes = READ_BYTES): Promise<void> {
+  /** With priorities, later records may have to be delivered first. Returns what it has read last. */
+  lookAhead(records: SharePartition, meter?: ScanMeter, maxBytes = READ_BYTES): Promise<LogRead | undefined> {
     return this.#inspectWhile(
       () => this.#options.settings().rules?.agingMs !== undefined,
       records,
@@ -97,23 +116,23 @@ export class ShareRecordReader {
   }
 
   /** Records expire only after they were inspected. A bound group also moves on to its first matching record, so that retention can continue. */
-  inspectInBackground(records: SharePartition): Promise<void> {
+  async inspectInBackground(records: SharePartition): Promise<void> {
     const isNeeded = (): boolean => {
       const { rules } = this.#options.settings();
       if (rules?.isBound === true && records.inspectFrom === records.startOffset) return true;
       return rules?.expiration !== undefined && records.canInspectAhead;
     };
-    return this.#inspectWhile(isNeeded, records);
+    await this.#inspectWhile(isNeeded, records);
   }
 
   /** After a change of the leader or the settings, the records that the group has read before. */
-  inspectAgain(records: SharePartition): Promise<void> {
-    return this.#inspectWhile(() => !records.isInspected, records);
+  async inspectAgain(records: SharePartition): Promise<void> {
+    await this.#inspectWhile(() => !records.isInspected, records);
   }
 
   /** May end earlier, so that members do not wait. */
-  inspectTo(endOffset: number, records: SharePartition): Promise<void> {
-    return this.#inspectWhile(() => (records.inspectFrom ?? Infinity) < endOffset, records);
+  async inspectTo(endOffset: number, records: SharePartition): Promise<void> {
+    await this.#inspectWhile(() => (records.inspectFrom ?? Infinity) < endOffset, records);
   }
 
   #track(offset: number, outcome: FetchOutcome): FetchOutcome {
@@ -130,18 +149,21 @@ export class ShareRecordReader {
     records: SharePartition,
     maxBytes = READ_BYTES,
     meter?: ScanMeter,
-  ): Promise<void> {
+  ): Promise<LogRead | undefined> {
     const { partition, clock } = this.#options;
-    const endMs = clock.monotonicMs() + LOOK_AHEAD_MS;
-    while (isNeeded() && clock.monotonicMs() < endMs) {
+    let read: LogRead | undefined;
+    let endMs: number | undefined;
+    while (isNeeded() && records.hasUninspectedBefore(this.endOffset)) {
+      const nowMs = clock.monotonicMs();
       const offset = records.inspectFrom;
-      if (!this.canRead(offset)) return;
+      if (nowMs >= (endMs ??= nowMs + LOOK_AHEAD_MS) || !this.canRead(offset)) break;
       const outcome = await this.tryRead(offset, maxBytes);
       records.logStartMoved(partition.log.logStartOffset);
-      if (outcome.failure !== undefined || outcome.download !== undefined) return;
-      const batches = deliverableBatches(outcome);
-      await this.inspect(records, { firstOffset: offset, endOffset: outcome.nextOffset, batches }, meter);
-      if (records.inspectFrom === offset) return;
+      if (outcome.failure !== undefined || outcome.download !== undefined) return undefined;
+      read = { firstOffset: offset, endOffset: outcome.nextOffset, batches: deliverableBatches(outcome) };
+      await this.inspect(records, read, meter);
+      if (records.inspectFrom === offset) break;
     }
+    return read;
   }
 }
