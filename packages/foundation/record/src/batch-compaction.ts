@@ -100,6 +100,39 @@ export function compactBatch(batch: Uint8Array, rules: CompactionRules): Compact
   return { ok: true, kept: 'some', bytes };
 }
 
+/**
+ * A copy of a complete batch with only the records in these ranges, which are in ascending order. It skips the others without decoding them, and keeps
+ * the maximum timestamp. Undefined if the batch is compressed, has gaps or is malformed.
+ */
+export function sliceBatch(
+  batch: Uint8Array,
+  ranges: readonly { readonly firstOffset: number; readonly lastOffset: number }[],
+): Uint8Array | undefined {
+  const header = readBatchHeader(batch);
+  const { baseOffset, recordCount, sizeBytes } = header;
+  if (header.compression !== 'none' || recordCount !== header.lastOffsetDelta + 1) return undefined;
+  const frame = new RecordFrame();
+  let [at, offset] = [BATCH_HEADER_BYTES, baseOffset];
+  const skipTo = (end: number): boolean => {
+    for (; offset < Math.min(end, baseOffset + recordCount); offset++) {
+      const length = frame.varint(batch, at, sizeBytes);
+      at = frame.position + length;
+      if (length < 0 || at > sizeBytes) return false;
+    }
+    return true;
+  };
+  const kept: number[] = [];
+  let keptCount = 0;
+  for (const { firstOffset, lastOffset } of ranges) {
+    if (!skipTo(firstOffset)) return undefined;
+    const [from, first] = [at, offset];
+    if (!skipTo(lastOffset + 1)) return undefined;
+    if (at > from) kept.push(from, at);
+    keptCount += offset - first;
+  }
+  return withHeader(batch, copied(batch, kept), { ...header, recordCount: keptCount });
+}
+
 /** A copy of a complete batch without the headers whose keys are selected. Everything else stays as it is. */
 export function withoutHeaders(
   batch: Uint8Array,

@@ -33,6 +33,7 @@ export {
 export {
   batchHasDeleteHorizon,
   compactBatch,
+  sliceBatch,
   toEmptyBatch,
   forEachRecord,
   inflateBatch,

@@ -6,6 +6,7 @@ import {
   compactBatch,
   readBatchHeader,
   RecordCursor,
+  sliceBatch,
   validateBatches,
   type Codecs,
 } from '@tidemark/record';
@@ -119,5 +120,39 @@ describe('A compacted batch', () => {
       return compactBatch(batch, rules).ok;
     };
     expect([2 ** 26 + 1, 2 ** 31 - 1, 2 ** 31].map(isCompacted)).to.deep.equal([true, true, false]);
+  });
+});
+
+describe('A slice of a batch', () => {
+  const batchOf = (values: readonly Uint8Array[]): Uint8Array => {
+    const builder = new BatchBuilder({ capacityBytes: 1_024 });
+    for (const value of values) builder.append(1, null, value);
+    return builder.build();
+  };
+
+  it('has the records of its ranges, with their offsets', () => {
+    const records = fc.array(fc.tuple(fc.uint8Array({ maxLength: 200 }), fc.boolean()), { minLength: 1 });
+    fc.assert(
+      fc.property(records, (all) => {
+        const kept = all.flatMap(([value, isKept], offset) =>
+          isKept ? [[offset, [...value]] as const] : [],
+        );
+        const ranges = [-1, ...kept.map(([offset]) => offset), all.length].map((offset) => ({
+          firstOffset: offset,
+          lastOffset: offset,
+        }));
+        const cursor = new RecordCursor({ codecs });
+        cursor.load(sliceBatch(batchOf(all.map(([value]) => value)), ranges)!);
+        const read = [];
+        while (cursor.next()) read.push([cursor.offset, [...cursor.value!]]);
+        expect([read, cursor.failure]).to.deep.equal([kept, undefined]);
+      }),
+    );
+  });
+
+  it('is not taken from a batch with gaps, whose positions are not its offsets', () => {
+    const batch = batchOf([1, 2, 3].map((byte) => Uint8Array.of(byte)));
+    const gapped = sliceBatch(batch, [{ firstOffset: 1, lastOffset: 2 }])!;
+    expect(sliceBatch(gapped, [{ firstOffset: 1, lastOffset: 1 }])).to.equal(undefined);
   });
 });

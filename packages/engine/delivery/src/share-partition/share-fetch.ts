@@ -6,9 +6,9 @@ import type { ByteBudget } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { countRecords } from '@tidemark/queue';
 import { fetchSizeBytes as fetchedBytes, type ReplicaManager } from '@tidemark/replica';
-import type { AcquiredBatches, AcquireOptions } from './share-leader-types.ts';
+import { NOTHING, type AcquiredBatches, type AcquireOptions } from './share-leader-types.ts';
 import type { SharePartitionLeader } from './share-partition-leader.ts';
-import { trimDelivery } from './trimmed-delivery.ts';
+import { isMostlyForeign, sliceDelivery, trimDelivery } from './trimmed-delivery.ts';
 
 export interface ShareFetchRequest extends AcquireOptions {
   readonly member: string;
@@ -32,7 +32,6 @@ export interface PendingShareFetch {
 const PARTITION_BYTES = 1024 * 1024;
 /** A member that never waits would never get records, because their permits have to be requested first. In ms. */
 const PERMIT_WAIT_MS = 100;
-const NOTHING: AcquiredBatches = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
 const OVERLOADED = failure(
   'THROTTLING_QUOTA_EXCEEDED',
   'too many fetches are waiting for memory: try again later',
@@ -170,8 +169,11 @@ export class ShareFetchPath {
     { meter }: AcquireOptions,
   ): Promise<AcquiredBatches | Failure> {
     const confirming = partition.confirm(member, delivery);
-    if (!partition.isFiltered) return confirming;
-    return Promise.all([confirming, trimDelivery(this.#replicas.trimmer, delivery, meter)]).then(
+    const { isFiltered } = partition;
+    if (!isFiltered && !isMostlyForeign(delivery)) return confirming;
+    // A filter is charged for the bytes that it removes.
+    const sliced = isFiltered ? undefined : sliceDelivery(delivery);
+    return Promise.all([confirming, sliced ?? trimDelivery(this.#replicas.trimmer, delivery, meter)]).then(
       ([confirmed, trimmed]) => (confirmed === delivery ? trimmed : confirmed),
     );
   }

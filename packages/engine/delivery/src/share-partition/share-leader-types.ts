@@ -95,6 +95,16 @@ export interface AcquiredBatches {
   readonly acquired: readonly AcquiredRange[];
   readonly parts: readonly Uint8Array[];
   readonly sizeBytes: number;
+  /** Number of offsets in the stored batches, including those that are not acquired. */
+  readonly offsetCount: number;
   /** When the records were locked, on the monotonic clock. */
   readonly lockedAtMs: number;
 }
+
+export const NOTHING: AcquiredBatches = {
+  acquired: [],
+  parts: [],
+  sizeBytes: 0,
+  offsetCount: 0,
+  lockedAtMs: Infinity,
+};

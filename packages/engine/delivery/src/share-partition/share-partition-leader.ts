@@ -36,15 +36,16 @@ import {
 import { PendingDeadLetters, type PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
 import { DeliveryThrottle } from './delivery-throttle.ts';
 import { findUndeliverable } from './redelivery-check.ts';
-import type {
-  SharePartitionLeaderOptions,
-  AcquireOptions,
-  NextRead,
-  DescribedRecord,
-  ObservedRecords,
-  RecordProgress,
-  CancelOutcome,
-  AcquiredBatches,
+import {
+  NOTHING,
+  type SharePartitionLeaderOptions,
+  type AcquireOptions,
+  type NextRead,
+  type DescribedRecord,
+  type ObservedRecords,
+  type RecordProgress,
+  type CancelOutcome,
+  type AcquiredBatches,
 } from './share-leader-types.ts';
 import { ShareRecordReader } from './share-record-reader.ts';
 import { LOW_MEMORY_LIMITS, withPriorities, type ShareGroupSettings } from './share-settings.ts';
@@ -53,7 +54,6 @@ import { stallLogger, type StallLogger } from './stall-logger.ts';
 
 /** A request looks for records for this time before others have their turn, in ms. */
 const READ_MS = 100;
-const NOTHING: AcquiredBatches = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
 
 export class SharePartitionLeader implements PartitionWatcher {
   readonly #options: SharePartitionLeaderOptions;
@@ -589,14 +589,14 @@ export class SharePartitionLeader implements PartitionWatcher {
       this.#timer.setAt(records.nextDeadlineMs);
       this.#deadLetters?.start();
       if (acquired.length > 0) {
-        const parts = acquiredBatchBytes(batches, acquired);
+        const { parts, offsetCount } = acquiredBatchBytes(batches, acquired);
         invariant(
           parts.length > 0 && acquired.at(-1)!.lastOffset <= batches.at(-1)!.lastOffset,
           'a member locks only records that were read for it',
         );
         this.#reader.delivered(found, acquired, acquireOptions.maxRecords);
         const sizeBytes = totalByteLength(parts);
-        const delivery = { acquired, parts, sizeBytes, lockedAtMs: time.nowMs };
+        const delivery = { acquired, parts, sizeBytes, offsetCount, lockedAtMs: time.nowMs };
         this.#unconfirmed.set(delivery, member);
         return delivery;
       }

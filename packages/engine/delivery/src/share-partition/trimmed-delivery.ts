@@ -1,10 +1,27 @@
-// Removes the records that a member has not acquired from its batches, for groups with bindings or a filter.
+// Removes the records that a member has not acquired from its batches.
 
 import { totalByteLength } from '@tidemark/core';
-import type { OffsetRange } from '@tidemark/queue';
-import { toEmptyBatch } from '@tidemark/record';
+import { countRecords, type OffsetRange } from '@tidemark/queue';
+import { batchBaseOffset, batchLastOffset, sliceBatch, toEmptyBatch } from '@tidemark/record';
 import { fetchedBatches, type BatchTrimmer, type RecordSelector, type ScanMeter } from '@tidemark/replica';
 import type { AcquiredBatches } from './share-leader-types.ts';
+
+/** Whether most records in the batches are not for the member, for example if a worker takes one of many jobs that were added together. */
+export const isMostlyForeign = ({ acquired, offsetCount }: AcquiredBatches): boolean =>
+  2 * countRecords(acquired) < offsetCount;
+
+/** Trims without decoding the records. Undefined if that is not possible. */
+export function sliceDelivery(delivery: AcquiredBatches): AcquiredBatches | undefined {
+  const { matchesAll } = selectorOf(delivery.acquired);
+  const parts: Uint8Array[] = [];
+  for (const batch of fetchedBatches(delivery)) {
+    const isWhole = matchesAll(batchBaseOffset(batch), batchLastOffset(batch));
+    const part = isWhole ? batch : sliceBatch(batch, delivery.acquired);
+    if (part === undefined) return undefined;
+    parts.push(part);
+  }
+  return { ...delivery, parts, sizeBytes: totalByteLength(parts) };
+}
 
 /** From a damaged batch on, the batches stay whole, so that the member reports the error. */
 export async function trimDelivery(
@@ -22,7 +39,7 @@ export async function trimDelivery(
   return { ...delivery, parts, sizeBytes };
 }
 
-function selectorOf(ranges: readonly OffsetRange[]): RecordSelector {
+function selectorOf(ranges: readonly OffsetRange[]): Required<RecordSelector> {
   let next = 0;
   const matchesAll = (firstOffset: number, lastOffset: number): boolean => {
     while (next < ranges.length && ranges[next]!.lastOffset < firstOffset) next++;

@@ -51,20 +51,22 @@ export function deliverableBatches(
   return batches;
 }
 
-/** The bytes of the batches that contain acquired records. Neighboring batches stay in one piece. */
+/** The bytes of the batches that contain acquired records, and the number of their offsets. Neighboring batches stay in one piece. */
 export function acquiredBatchBytes(
   batches: readonly ReadBatch[],
   acquired: readonly AcquiredRange[],
-): readonly Uint8Array[] {
+): { readonly parts: readonly Uint8Array[]; readonly offsetCount: number } {
   const chunks: { part: Uint8Array; from: number; to: number }[] = [];
   let next = 0;
+  let offsetCount = 0;
   for (const { firstOffset, lastOffset, part, from, to } of batches) {
     while (next < acquired.length && acquired[next]!.lastOffset < firstOffset) next++;
     if (next === acquired.length) break;
     if (acquired[next]!.firstOffset > lastOffset) continue;
+    offsetCount += lastOffset + 1 - firstOffset;
     const last = chunks.at(-1);
     if (last?.part === part && last.to === from) last.to = to;
     else chunks.push({ part, from, to });
   }
-  return chunks.map(({ part, from, to }) => part.subarray(from, to));
+  return { parts: chunks.map(({ part, from, to }) => part.subarray(from, to)), offsetCount };
 }
