@@ -74,6 +74,9 @@ export interface QueueWorkerOptions<T> {
   readonly remote?: RemoteOptions;
 }
 
+/** How often an idle worker repeats its fetch, in ms. A broker responds as soon as it has a job, and the worker can end the wait. */
+const IDLE_FETCH_MS = 30_000;
+
 export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
   readonly #clients: SharedClients;
   readonly #options: QueueWorkerOptions<T>;
@@ -93,6 +96,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       topics: [queue],
       // A worker locks only the jobs that it can start within moments, so the others are left for idle workers.
       config: {
+        'fetch.max.wait.ms': IDLE_FETCH_MS,
         ...clients.options.config,
         'max.poll.records': concurrency,
         'share.acquire.mode': 'record_limit',
@@ -146,7 +150,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     try {
       await this.#callHandler(job);
       // Unlike a local handler, a remote one does not also return when it stops early.
-      if (this.#options.remote !== undefined) void job.accept();
+      if (this.#options.remote !== undefined) job.acceptInBackground();
     } catch (error) {
       if (error instanceof JobReleased) return void job.release();
       if (error instanceof TimeLimitExceeded) job.abandon(error.detail);

@@ -18,7 +18,9 @@ import type { ShareCalls } from './share-calls.ts';
 
 export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'start' | 'gap';
 
-export interface FailureDetails {
+export interface ResultDetails {
+  /** Nothing waits for the response. See `ShareAcknowledgeRequest`. */
+  readonly mayLinger?: boolean | undefined;
   readonly retryDelayMs?: number | undefined;
   readonly reason?: string | undefined;
 }
@@ -35,7 +37,7 @@ export interface AcknowledgerOptions {
 interface Acknowledgement {
   readonly records: LockedRecords;
   readonly type: AcknowledgeType;
-  readonly details: FailureDetails;
+  readonly details: ResultDetails;
   /** Called without an error when the broker has stored it. */
   readonly settle: (error?: TidemarkError) => void;
 }
@@ -79,7 +81,7 @@ export class Acknowledger {
   send(
     records: LockedRecords,
     type: AcknowledgeType,
-    details: FailureDetails = {},
+    details: ResultDetails = {},
   ): Promise<TidemarkError | undefined> {
     if (type !== 'renew' && type !== 'start') records.hasResult = true;
     return new Promise((resolve) => {
@@ -211,7 +213,8 @@ export class Acknowledger {
       const { topic, topicId, partition } = part[0]!.records;
       return { topic, topicId, partition, acknowledgements: rangesOf(part) };
     });
-    const request = { groupId, memberId: parts[0]![0]!.records.memberId, partitions };
+    const mayLinger = parts.every((part) => part.every(({ details }) => details.mayLinger === true));
+    const request = { groupId, memberId: parts[0]![0]!.records.memberId, partitions, mayLinger };
     let isDone = true;
     try {
       const sentMs = this.#options.clock.monotonicMs();

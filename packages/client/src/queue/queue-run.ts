@@ -62,7 +62,7 @@ export async function runJobs<K, V>({
         try {
           await handler(job);
           // Not awaited, so that the results of several jobs are sent together.
-          if (!job.isAcknowledged && !job.wasInterrupted) void job.accept();
+          if (!job.isAcknowledged && !job.wasInterrupted) job.acceptInBackground();
         } catch (error) {
           if (!job.isAcknowledged) void job.fail({ reason: errorMessageWithCauses(error) });
           onError(error, job);

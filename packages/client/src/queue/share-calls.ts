@@ -1,5 +1,5 @@
 // Sends the requests of a share consumer to brokers. Those to the same broker share a stream, because a call of its own costs several times as much
-// as a message.
+// as a message, and those of one turn of the event loop share a message.
 //
 // Contract: every call settles. If a response is late, the stream is closed, so that the broker locks no records for a call that was abandoned. The
 // other calls to the broker then fail with NETWORK_EXCEPTION, and their outcome is unknown.
@@ -8,6 +8,8 @@ import { errorFromStatus, logService } from '@tidemark/grpc';
 import type {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponseOutput,
+  ShareCall,
+  ShareCallResultOutput,
   ShareFetchRequest,
   ShareFetchResponseOutput,
   ShareStreamRequest,
@@ -20,7 +22,7 @@ type Stream = CallStream<ShareStreamRequest, ShareStreamResponseOutput>;
 
 interface Pending {
   readonly timer: Timer;
-  readonly resolve: (response: ShareStreamResponseOutput) => void;
+  readonly resolve: (result: ShareCallResultOutput) => void;
   readonly reject: (error: TidemarkError) => void;
 }
 
@@ -30,6 +32,14 @@ interface OpenStream {
   readonly stream: Stream;
   readonly pending: Map<number, Pending>;
   hasResponded: boolean;
+  /** The message that is sent at the end of the turn. */
+  next: NextMessage | undefined;
+}
+
+interface NextMessage {
+  readonly calls: ShareCall[];
+  endsWaits: boolean;
+  readonly timer: Timer;
 }
 
 export class ShareCalls {
@@ -69,6 +79,12 @@ export class ShareCalls {
     return response.acknowledge ?? unexpected(address);
   }
 
+  /** Makes the broker respond to the pending fetches without waiting for records. */
+  endWaits(address: string): void {
+    const open = this.#streams.get(address);
+    if (open !== undefined) this.#nextMessage(open).endsWaits = true;
+  }
+
   /** Fails the pending calls. Idempotent. */
   close(): void {
     for (const open of [...this.#streams.values()]) {
@@ -76,7 +92,7 @@ export class ShareCalls {
     }
   }
 
-  #call(address: string, request: ShareStreamRequest, timeoutMs: number): Promise<ShareStreamResponseOutput> {
+  #call(address: string, request: ShareCall, timeoutMs: number): Promise<ShareCallResultOutput> {
     return new Promise((resolve, reject) => {
       const open = this.#streams.get(address) ?? this.#open(address);
       const correlationId = ++this.#lastId;
@@ -87,21 +103,32 @@ export class ShareCalls {
         this.#end(open, new TidemarkError('NETWORK_EXCEPTION', `${text} to another request`));
       });
       open.pending.set(correlationId, { timer, resolve, reject });
-      open.stream.write({ correlationId, ...request });
+      this.#nextMessage(open).calls.push({ correlationId, ...request });
     });
+  }
+
+  #nextMessage(open: OpenStream): NextMessage {
+    const send = (): void => {
+      const { calls, endsWaits } = open.next!;
+      open.next = undefined;
+      open.stream.write({ calls, endsWaits });
+    };
+    return (open.next ??= { calls: [], endsWaits: false, timer: this.#clock.setTimer(0, send) });
   }
 
   /** Throws NETWORK_EXCEPTION if the consumer is closed. */
   #open(address: string): OpenStream {
     const stream: Stream = this.#connections.channel(address).stream(logService.ShareStream);
-    const open: OpenStream = { address, stream, pending: new Map(), hasResponded: false };
+    const open: OpenStream = { address, stream, pending: new Map(), hasResponded: false, next: undefined };
     this.#streams.set(address, open);
-    stream.on('data', (response) => {
+    stream.on('data', ({ results }) => {
       open.hasResponded = true;
-      const pending = open.pending.get(response.correlationId);
-      open.pending.delete(response.correlationId);
-      pending?.timer.cancel();
-      pending?.resolve(response);
+      for (const result of results) {
+        const pending = open.pending.get(result.correlationId);
+        open.pending.delete(result.correlationId);
+        pending?.timer.cancel();
+        pending?.resolve(result);
+      }
     });
     stream.on('error', (cause) => {
       const error = errorFromStatus(cause, address);
@@ -118,6 +145,7 @@ export class ShareCalls {
   #end(open: OpenStream, error: TidemarkError): void {
     if (this.#streams.get(open.address) !== open) return;
     this.#streams.delete(open.address);
+    open.next?.timer.cancel();
     open.stream.cancel();
     for (const { timer, reject } of open.pending.values()) {
       timer.cancel();

@@ -59,6 +59,12 @@ interface LeaderWithPartitions extends Leader {
   readonly partitions: readonly AssignedPartition[];
 }
 
+interface LongPoll {
+  readonly leader: LeaderWithPartitions;
+  readonly memberId: string;
+  readonly done: Promise<void>;
+}
+
 /**
  * Errors that are transient for a fetch, although they are not retriable for other requests: an operator has changed the offsets of the group, or the
  * topic was recreated, and the group does not have its share state yet.
@@ -70,7 +76,7 @@ export class ShareFetcher<K, V> {
   readonly #deliveries = new Set<ShareDelivery<K, V>>();
   readonly #starts: JobStartReporter<K, V>;
   /** The long polls, by broker. */
-  readonly #polls = new Map<number, Promise<void>>();
+  readonly #polls = new Map<number, LongPoll>();
   /** Partitions with an error, and when to fetch them again. */
   readonly #pausedUntilMs = new Map<string, number>();
   readonly #reportedErrors = new Map<string, string>();
@@ -91,7 +97,7 @@ export class ShareFetcher<K, V> {
     this.#options = options;
     this.#backoff = new Backoff(options.settings.retryBackoff, options.random);
     this.#starts = new JobStartReporter(options);
-    this.#stopListening = options.metadata.onChange(() => this.#poll());
+    this.#stopListening = options.metadata.onChange(() => this.#repoll());
     this.#timer = new DeadlineTimer(options.clock, () => this.#tick());
   }
 
@@ -103,7 +109,7 @@ export class ShareFetcher<K, V> {
     }
     this.#memberId = memberId;
     this.#partitions = partitions;
-    this.#poll();
+    this.#repoll();
   }
 
   /** Returns the next record that is available. */
@@ -162,8 +168,14 @@ export class ShareFetcher<K, V> {
     this.#timer.cancel();
     this.#starts.flush();
     // An aborted request could leave records locked that the broker has just sent.
-    const { clock, settings } = this.#options;
-    await settledWithin(clock, this.#polls.values(), settings.maxWaitMs + SLOW_RESPONSE_MS);
+    const { clock, calls } = this.#options;
+    const polls = [...this.#polls.values()];
+    for (const { leader } of polls) calls.endWaits(leader.address);
+    await settledWithin(
+      clock,
+      polls.map(({ done }) => done),
+      SLOW_RESPONSE_MS,
+    );
     for (const delivery of [...this.#deliveries]) this.#release(delivery);
   }
 
@@ -186,12 +198,24 @@ export class ShareFetcher<K, V> {
       if (this.#polls.has(leader.id)) continue;
       const wanted = this.#wanted(leader, leaders.length);
       if (wanted === undefined) continue;
-      const polling = this.#fetch(leader, wanted).finally(() => {
+      const done = this.#fetch(leader, wanted).finally(() => {
         this.#polls.delete(leader.id);
         this.#poll();
       });
-      this.#polls.set(leader.id, polling);
+      this.#polls.set(leader.id, { leader, memberId: this.#memberId, done });
     }
+  }
+
+  /** Call this when partitions or their leaders may have changed. A long poll for other partitions would delay the next one. */
+  #repoll(): void {
+    if (this.#closing.signal.aborted) return;
+    const leaders = this.#polls.size === 0 ? [] : this.#leaders();
+    for (const { leader, memberId } of this.#polls.values()) {
+      const partitions = leaders.find(({ id }) => id === leader.id)?.partitions ?? [];
+      const isCurrent = memberId === this.#memberId && areSame(partitions, leader.partitions);
+      if (!isCurrent) this.#options.calls.endWaits(leader.address);
+    }
+    this.#poll();
   }
 
   #leaders(): readonly LeaderWithPartitions[] {
@@ -363,7 +387,7 @@ export class ShareFetcher<K, V> {
       }
     }
     for (const untilMs of this.#pausedUntilMs.values()) if (untilMs > nowMs) this.#timer.setAt(untilMs);
-    this.#poll();
+    this.#repoll();
   }
 
   #failed(name: string, error: TidemarkError): void {
@@ -379,6 +403,13 @@ export class ShareFetcher<K, V> {
     onError(new TidemarkError(error.error, `${name}: ${error.detail}`, { cause: error }));
   }
 }
+
+const areSame = (one: readonly AssignedPartition[], other: readonly AssignedPartition[]): boolean =>
+  one.length === other.length &&
+  one.every(({ topic, topicId, partition }, at) => {
+    const same = other[at]!;
+    return topic === same.topic && topicId === same.topicId && partition === same.partition;
+  });
 
 /** The parts of a range without these offsets, which are in ascending order. */
 function splitAround(range: AcquiredRecordsOutput, offsets: readonly number[]): AcquiredRecordsOutput[] {

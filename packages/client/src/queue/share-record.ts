@@ -6,7 +6,7 @@ import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageOf } from '../handler-outcome.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-import type { AcknowledgeType, Acknowledger, FailureDetails } from './acknowledger.ts';
+import type { AcknowledgeType, Acknowledger, ResultDetails } from './acknowledger.ts';
 import type { DeliveredRecord } from './delivery.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
 
@@ -128,6 +128,11 @@ export class ShareRecord<K, V> {
     return this.#end('accept');
   }
 
+  /** Like `accept`, for a caller that does not wait until the result is stored. @internal */
+  acceptInBackground(): void {
+    void this.#end('accept', { mayLinger: true });
+  }
+
   /**
    * The attempt has failed. The record is delivered again after a delay, or becomes a dead letter if this was the last attempt. If a shutdown
    * or a failed broker has aborted `signal`, the job is released instead, and the call resolves with false. Throws
@@ -185,7 +190,7 @@ export class ShareRecord<K, V> {
     return new TidemarkError('INVALID_RECORD_STATE', `${formatLockedRecords(this.#locked)}: ${why}`);
   }
 
-  #end(type: AcknowledgeType, { retryDelayMs, reason }: FailureDetails = {}): Promise<boolean> {
+  #end(type: AcknowledgeType, { retryDelayMs, reason, mayLinger }: ResultDetails = {}): Promise<boolean> {
     if (this.#result !== undefined) {
       const text = `${formatLockedRecords(this.#locked)}: ${type}() was called after ${this.#result}()`;
       throw new TidemarkError('INVALID_REQUEST', text);
@@ -202,10 +207,10 @@ export class ShareRecord<K, V> {
       return Promise.resolve(false);
     }
     this.#timer?.cancel();
-    return this.#send(type, { retryDelayMs, reason: text });
+    return this.#send(type, { retryDelayMs, reason: text, mayLinger });
   }
 
-  #send(type: AcknowledgeType, details: FailureDetails): Promise<boolean> {
+  #send(type: AcknowledgeType, details: ResultDetails): Promise<boolean> {
     const { acknowledger, clock, onResult, onLate, onEnd } = this.#context;
     onResult(this, clock.monotonicMs() - this.#startedMs);
     return acknowledger.send(this.#locked, type, details).then((error) => {

@@ -40,16 +40,21 @@ const nameOf = (call: Promise<object>): Promise<unknown> =>
   call.catch((error: unknown) => (error as TidemarkError).error);
 
 describe('the requests of a share consumer', () => {
-  it('share a stream, and get their own responses in any order', async () => {
+  it('share a stream and a message, and get their own responses in any order', async () => {
     const { calls, streams, clock } = fixture();
     const fetched = calls.fetch('a:1', { groupId: 'g' }, 5_000);
     const stored = calls.acknowledge('a:1', { groupId: 'g' }, 5_000);
     void calls.fetch('b:1', {}, 5_000).catch(() => undefined);
-    expect(streams.map(({ sent }) => sent.length)).to.deep.equal([2, 1]);
-    const [first, second] = streams[0]!.sent;
+    clock.advance(0);
+    expect(streams.map(({ sent }) => sent.length)).to.deep.equal([1, 1]);
+    const [first, second] = streams[0]!.sent[0]!.calls!;
     const [acknowledge, fetch] = [{ results: ['stored'] }, { results: ['fetched'] }];
-    streams[0]!.listeners['data']!({ correlationId: second!.correlationId, fetch: null, acknowledge });
-    streams[0]!.listeners['data']!({ correlationId: first!.correlationId, fetch, acknowledge: null });
+    streams[0]!.listeners['data']!({
+      results: [{ correlationId: second!.correlationId, fetch: null, acknowledge }],
+    });
+    streams[0]!.listeners['data']!({
+      results: [{ correlationId: first!.correlationId, fetch, acknowledge: null }],
+    });
     expect([await fetched, await stored]).to.deep.equal([fetch, acknowledge]);
     calls.close();
     expect(clock.pending).to.equal(0);
@@ -75,7 +80,7 @@ describe('the requests of a share consumer', () => {
     const { calls, streams } = fixture();
     const error = new TidemarkError('SASL_AUTHENTICATION_FAILED', 'authenticate again');
     const first = calls.fetch('a:1', {}, 1_000);
-    streams[0]!.listeners['data']!({ correlationId: 1, fetch: {}, acknowledge: null });
+    streams[0]!.listeners['data']!({ results: [{ correlationId: 1, fetch: {}, acknowledge: null }] });
     await first;
     const expired = nameOf(calls.acknowledge('a:1', {}, 1_000));
     streams[0]!.listeners['error']!(error);

@@ -15,6 +15,7 @@ class Fixture {
   /** The number of records that is requested from each broker, by partition. */
   readonly polls = new Map<number, number>();
   readonly #responses = new Map<number, (response: object) => void>();
+  readonly endedWaits: string[] = [];
   readonly returned: number[] = [];
   readonly errors: string[] = [];
   inProgress = 0;
@@ -28,6 +29,7 @@ class Fixture {
       onChange: () => () => undefined,
     };
     const calls = {
+      endWaits: (address: string) => this.endedWaits.push(address),
       fetch: (_address: string, { partitions = [], maxRecords: wanted = 0 }: ShareFetchRequest) =>
         new Promise((resolve) => {
           const { partition = 0 } = partitions[0]!;
@@ -115,5 +117,18 @@ describe('the fetches of a share consumer with an exact limit', () => {
     fixture.inProgress = 7;
     fixture.fetcher.jobEnded();
     expect(fixture.polls.get(1)).to.equal(3);
+  });
+
+  it('ends the long polls that are for other partitions than the assigned ones, and all when it closes', async () => {
+    const { fetcher, endedWaits } = new Fixture(1);
+    const topic = 'jobs';
+    fetcher.assign(
+      'me',
+      [1, 2].map((partition) => ({ topic, partition })),
+    );
+    expect(endedWaits.splice(0)).to.deep.equal(['broker-3']);
+    void fetcher.close();
+    await quiet();
+    expect(endedWaits).to.deep.equal(['broker-1', 'broker-2', 'broker-3']);
   });
 });

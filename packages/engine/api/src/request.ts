@@ -21,6 +21,8 @@ export interface ApiCall {
    * not wait for each other.
    */
   readonly onNextRequest?: (listener: () => void) => void;
+  /** Calls `listener` when the client asks for a response without further waiting, or at once if it has. Undefined if it cannot ask. */
+  onEndWait?(listener: () => void): void;
   /** Drops the call with everything that has not been sent yet. For clients that do not read their response. */
   reset(): void;
 }

@@ -83,7 +83,7 @@ describe('the leader of a partition with a share group', () => {
     expect(await node.took('x', 1)).equal('0-1 #1');
     node.store(false);
     const taking = node.take('x');
-    await node.clock.advance(WRITE_TIMEOUT_MS);
+    await node.clock.advance(WRITE_TIMEOUT_MS + 1);
     expect(taking.text).equal('REQUEST_TIMED_OUT');
     node.store(true);
     await node.clock.advance(1_000);

@@ -46,8 +46,12 @@ export interface ShareFetchResponseData {
   readonly rateLimited?: boolean;
 }
 
-/** Has the response to the request with this correlation ID. */
-export type ShareStreamResponseData = { readonly correlationId: number } & (
+export interface ShareStreamResponseData {
+  readonly results: readonly ShareCallResultData[];
+}
+
+/** Has the response to the call with this correlation ID. */
+export type ShareCallResultData = { readonly correlationId: number } & (
   | { readonly fetch: ShareFetchResponseData; readonly acknowledge?: undefined }
   | { readonly acknowledge: ShareAcknowledgeResponseData; readonly fetch?: undefined }
 );

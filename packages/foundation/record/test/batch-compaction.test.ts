@@ -144,7 +144,7 @@ describe('A slice of a batch', () => {
         const cursor = new RecordCursor({ codecs });
         cursor.load(sliceBatch(batchOf(all.map(([value]) => value)), ranges)!);
         const read = [];
-        while (cursor.next()) read.push([cursor.offset, [...cursor.value!]]);
+        while (cursor.next()) read.push([cursor.offset, [...cursor.value()!]]);
         expect([read, cursor.failure]).to.deep.equal([kept, undefined]);
       }),
     );

@@ -585,9 +585,9 @@ describe('RPC authorization', () => {
       );
       const responses = share[Symbol.asyncIterator]();
       const sendRequest = async (): Promise<string | undefined> => {
-        share.write({ fetch: { groupId: 'payers', memberId: 'm' } });
+        share.write({ calls: [{ fetch: { groupId: 'payers', memberId: 'm' } }] });
         const { value } = (await responses.next()) as IteratorYieldResult<ShareStreamResponseOutput>;
-        return value.fetch!.error?.name;
+        return value.results[0]!.fetch!.error?.name;
       };
       expect(await sendRequest()).to.equal(GROUP);
       await secured.allow(group('read'));

@@ -3,14 +3,23 @@
 import { status } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { groupService, logService } from '@tidemark/grpc';
-import type { ShareAcknowledgement, ShareAcknowledgeRequest, ShareFetchRequest } from '@tidemark/messages';
-import { batchOf, TestBroker } from './harness.ts';
+import type {
+  ShareAcknowledgement,
+  ShareAcknowledgeRequest,
+  ShareFetchRequest,
+  ShareStreamRequest,
+  ShareStreamResponseOutput,
+} from '@tidemark/messages';
+import { batchOf, TestBroker, type TestStream } from './harness.ts';
 
 const SETTINGS = {
   'offsets.topic.num.partitions': '1',
   'share.coordinator.state.topic.num.partitions': '1',
 };
 const orders = { topic: 'orders', partition: 0 };
+
+const resultOf = async (stream: TestStream<ShareStreamRequest, ShareStreamResponseOutput>) =>
+  (await stream.next())?.results[0];
 
 describe('share groups over gRPC', () => {
   let broker: TestBroker;
@@ -91,28 +100,46 @@ describe('share groups over gRPC', () => {
     const member = { groupId: 'workers', memberId: 'c' };
     const waiting = { ...member, partitions: [orders], maxWaitMs: 60_000 };
     const stream = broker.shareStream();
-    stream.send({ correlationId: 1, fetch: waiting });
-    stream.send({ correlationId: 2, acknowledge: { ...member, memberId: 'stranger' } });
-    const rejected = await stream.next();
+    stream.send({ calls: [{ correlationId: 1, fetch: waiting }] });
+    stream.send({ calls: [{ correlationId: 2, acknowledge: { ...member, memberId: 'stranger' } }] });
+    const rejected = await resultOf(stream);
     expect(rejected).to.deep.include({ correlationId: 2, fetch: null });
     expect(rejected!.acknowledge!.error!.name).to.equal('UNKNOWN_MEMBER_ID');
     await broker.produce({ topic: 'orders', batches: batchOf(['6']) });
-    const delivered = await stream.next();
+    const delivered = await resultOf(stream);
     expect(delivered).to.deep.include({ correlationId: 1, acknowledge: null });
     expect(delivered!.fetch!.results[0]!.acquired).to.deep.equal([
       { firstOffset: 6, lastOffset: 6, deliveryCount: 1, start: 'SHARE_START_RULE_UNSPECIFIED' },
     ]);
     const acknowledgements = [one(6, 'ACCEPT')];
     stream.send({
-      correlationId: 3,
-      acknowledge: { ...member, partitions: [{ ...orders, acknowledgements }] },
+      calls: [
+        {
+          correlationId: 3,
+          acknowledge: { ...member, partitions: [{ ...orders, acknowledgements }] },
+        },
+      ],
     });
-    expect((await stream.next())!.acknowledge).to.deep.include({ error: null });
-    stream.send({ correlationId: 4, fetch: waiting });
+    expect((await resultOf(stream))!.acknowledge).to.deep.include({ error: null });
+    stream.send({ calls: [{ correlationId: 4, fetch: waiting }] });
     stream.cancel();
     await broker.produce({ topic: 'orders', batches: batchOf(['7']) });
     expect(await fetch('c', { maxWaitMs: 60_000 })).to.equal('7-7 #1');
     expect(await acknowledge('c', [one(7, 'ACCEPT')])).to.equal('ok');
+  });
+
+  it('end the wait of a fetch on request, and limit the calls in a message', async () => {
+    await join('c');
+    const member = { groupId: 'workers', memberId: 'c' };
+    const waiting = { ...member, partitions: [orders], maxWaitMs: 600_000, maxRecords: 1, exact: true };
+    const stream = broker.shareStream();
+    stream.send({ calls: [{ correlationId: 1, fetch: waiting }] });
+    stream.send({ endsWaits: true });
+    expect((await resultOf(stream))!.fetch!.results[0]!.acquired).to.deep.equal([]);
+    stream.send({ calls: Array.from({ length: 17 }, () => ({ fetch: waiting })) });
+    expect(await stream.next().catch((error: unknown) => error)).to.include({
+      code: status.INVALID_ARGUMENT,
+    });
   });
 
   it('leave requests with the client while a stream has sixteen in progress', async () => {
@@ -121,14 +148,14 @@ describe('share groups over gRPC', () => {
     const member = { groupId: 'workers', memberId: 'c' };
     const waiting = { ...member, partitions: [orders], maxWaitMs: 60_000 };
     for (let correlationId = 1; correlationId <= 16; correlationId++) {
-      stream.send({ correlationId, fetch: waiting });
+      stream.send({ calls: [{ correlationId, fetch: waiting }] });
     }
-    stream.send({ correlationId: 17, acknowledge: member });
+    stream.send({ calls: [{ correlationId: 17, acknowledge: member }] });
     // Meanwhile, the broker would read the messages.
     for (let turn = 0; turn < 20; turn++) expect(await acknowledge('c', [])).to.equal('ok');
     await broker.produce({ topic: 'orders', batches: batchOf(['8']) });
-    expect((await stream.next())!.fetch!.results[0]!.acquired).to.have.length(1);
-    expect((await stream.next())!.correlationId).to.equal(17);
+    expect((await resultOf(stream))!.fetch!.results[0]!.acquired).to.have.length(1);
+    expect((await resultOf(stream))!.correlationId).to.equal(17);
     stream.cancel();
   });
 
@@ -153,12 +180,12 @@ describe('share groups over gRPC', () => {
     const stream = broker.shareStream();
     const request = { groupId: 'workers', memberId: 'd', partitions: [orders], maxWaitMs: 60_000 };
     const acknowledge = { groupId: 'workers', memberId: 'd' };
-    stream.send({ correlationId: 1, fetch: request });
+    stream.send({ calls: [{ correlationId: 1, fetch: request }] });
     // After this response, the broker has received the first request, too.
-    stream.send({ correlationId: 2, acknowledge });
-    expect((await stream.next())!.correlationId).to.equal(2);
+    stream.send({ calls: [{ correlationId: 2, acknowledge }] });
+    expect((await resultOf(stream))!.correlationId).to.equal(2);
     const stopped = broker.broker.close(10_000);
-    expect(await stream.next()).to.deep.include({ correlationId: 1 });
+    expect(await resultOf(stream)).to.deep.include({ correlationId: 1 });
     const ended = await stream.next().catch((error: unknown) => error);
     expect(ended).to.include({ code: status.UNAVAILABLE });
     await stopped;

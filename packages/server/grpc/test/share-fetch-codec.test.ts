@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { encodeShareFetchResponse, encodeShareStreamResponse, logService } from '@tidemark/grpc';
-import { errorDetail } from '@tidemark/messages';
+import { errorDetail, type ShareCallResultData } from '@tidemark/messages';
 
 const { responseDeserialize } = logService.ShareFetch;
 
@@ -48,8 +48,9 @@ describe('share fetch codec', () => {
   });
 
   it('writes both kinds of response to a stream', () => {
-    const read = (response: Parameters<typeof encodeShareStreamResponse>[0]) =>
-      logService.ShareStream.responseDeserialize(encodeShareStreamResponse(response).toBuffer());
+    const read = (result: ShareCallResultData) =>
+      logService.ShareStream.responseDeserialize(encodeShareStreamResponse({ results: [result] }).toBuffer())
+        .results[0]!;
     const response = { topic: 'orders', topicId: 'id', partition: 3 };
     const acquired = [{ firstOffset: 5, lastOffset: 5, deliveryCount: 1 }];
     const result = { ...response, acquired, parts: [Buffer.from('ab')], sizeBytes: 2 };

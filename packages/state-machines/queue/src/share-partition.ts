@@ -155,7 +155,7 @@ export class SharePartition {
   /** Where to read the next records to deliver. Undefined while a limit is reached. */
   get nextOffset(): number | undefined {
     const states = this.#states;
-    if (states.total(ACQUIRED) >= this.settings.maxLocks || this.#lockableCount <= 0) return undefined;
+    if (states.total(ACQUIRED) >= this.#settings.maxLocks || this.#lockableCount <= 0) return undefined;
     const { endOffset } = this.#inspection;
     // The order of the offsets closes the gaps that urgent records have left.
     const { firstAvailable = Infinity } = this.#isStateFull ? states : this.#inspection;
@@ -194,7 +194,7 @@ export class SharePartition {
 
   /** True at a limit on unfinished records. No further records are read then. */
   get isFull(): boolean {
-    const { maxIndexBytes, maxStateBytes } = this.settings;
+    const { maxIndexBytes, maxStateBytes } = this.#settings;
     return (
       this.#isStateFull || this.#inspection.sizeBytes >= maxIndexBytes || this.#stateBytes >= maxStateBytes
     );
@@ -221,7 +221,7 @@ export class SharePartition {
   #usesIndexPart(part: number): boolean {
     const isFarAhead = this.#states.total(AVAILABLE) >= LOOK_AHEAD.records;
     return (
-      this.#inspection.sizeBytes >= part * (isFarAhead ? LOOK_AHEAD.part : 1) * this.settings.maxIndexBytes
+      this.#inspection.sizeBytes >= part * (isFarAhead ? LOOK_AHEAD.part : 1) * this.#settings.maxIndexBytes
     );
   }
 
@@ -257,7 +257,7 @@ export class SharePartition {
    * its records for something else now.
    */
   inspected(found: InspectedRecords, time: ShardTime): boolean {
-    if (found.inspection !== this.settings.inspection) return false;
+    if (found.inspection !== this.#settings.inspection) return false;
     this.#finishCancelled(found.endOffset);
     for (const { firstOffset, lastOffset } of found.skipped) {
       this.#states.extendTo(firstOffset);
@@ -271,7 +271,7 @@ export class SharePartition {
 
   /** Locks records for a member, out of those that the caller has read. None if others were faster. */
   acquire(member: string, read: ReadRecords, time: ShardTime): readonly AcquiredRange[] {
-    const { lockMs, deliveryLimit, maxLocks } = this.settings;
+    const { lockMs, deliveryLimit, maxLocks } = this.#settings;
     this.#expire(time.nowMs);
     const usable = recordsBefore(Math.min(this.#inspection.endOffset, this.#changeableTo), read);
     this.#finishCancelled(usable.endOffset);
@@ -297,7 +297,7 @@ export class SharePartition {
     if (isSingle && read.reportsStarts !== true)
       this.#transitions.start(
         this.#states.runAt(only!.firstOffset, only!.lastOffset),
-        mayBeLate({}, this.settings),
+        mayBeLate({}, this.#settings),
       );
     this.#advance();
     return acquired;
@@ -317,18 +317,18 @@ export class SharePartition {
     const error = checkAcknowledgements(sorted, {
       states: this.#states,
       deletedTo: this.#deletedTo,
-      canRenew: this.settings.canRenew,
+      canRenew: this.#settings.canRenew,
       isHeld: (run, acknowledgement) => {
         const isOwn = run.state === ACQUIRED && this.#locks.get(run.hold).member === member;
         if (isOwn && (acknowledgement.deliveryCount ?? run.count) === run.count) return true;
-        if (!mayBeLate(acknowledgement, this.settings)) return false;
+        if (!mayBeLate(acknowledgement, this.#settings)) return false;
         const lock = regainedLock(run, acknowledgement, isOwn);
         if (lock !== undefined) regained.push({ run, ...lock });
         return lock !== undefined;
       },
     });
     if (error !== undefined) return error;
-    const deadlineMs = time.nowMs + this.settings.lockMs;
+    const deadlineMs = time.nowMs + this.#settings.lockMs;
     for (const { run, count, marks } of regained)
       this.#transitions.lock(run, this.#locks.lock(member, deadlineMs), count, marks);
     let renewed: AcquisitionLock | undefined;
@@ -382,7 +382,7 @@ export class SharePartition {
 
   /** Turns the inspected records before `endOffset` into dead letters, unless a member holds them. Returns their number. */
   overflow(endOffset: number): number {
-    if (!this.settings.hasDeadLetters) return 0;
+    if (!this.#settings.hasDeadLetters) return 0;
     const before = this.#states.total(DEAD);
     this.#states.eachRun(
       0,
@@ -428,7 +428,7 @@ export class SharePartition {
     const { offset, skipFrom = 0, keepsLocked, deadLetter = false } = seek;
     const states = this.#states;
     const invalid = deadLetter
-      ? (checkDeadLetterSkip(states, seek, this.settings.hasDeadLetters) ?? this.checkKnown(skipFrom))
+      ? (checkDeadLetterSkip(states, seek, this.#settings.hasDeadLetters) ?? this.checkKnown(skipFrom))
       : undefined;
     if (invalid !== undefined) return invalid;
     if (skipFrom > states.start) {
@@ -461,7 +461,7 @@ export class SharePartition {
     if (!this.#isStateFull) return undefined;
     return failure(
       'POLICY_VIOLATION',
-      `the group stores ${this.settings.maxStoredBatches} ranges of records for this partition, which is the limit: let its workers finish some first`,
+      `the group stores ${this.#settings.maxStoredBatches} ranges of records for this partition, which is the limit: let its workers finish some first`,
     );
   }
 
@@ -506,7 +506,7 @@ export class SharePartition {
       if (unknown !== undefined) return unknown;
     }
     const finished = this.finishedOf(offsets);
-    return checkRedeliverySize(finished, inspection.countBatches(), this.#stateBytes, this.settings);
+    return checkRedeliverySize(finished, inspection.countBatches(), this.#stateBytes, this.#settings);
   }
 
   /** The finished records, as in a change of the stored state. */
@@ -528,7 +528,7 @@ export class SharePartition {
     states.advance();
     inspection.advance();
     if (states.total(ARCHIVED) === 0) return;
-    const { maxIndexBytes, maxStateBytes } = this.settings;
+    const { maxIndexBytes, maxStateBytes } = this.#settings;
     const isSmall = 16 * inspection.sizeBytes < maxIndexBytes && 16 * states.sizeBytes < maxStateBytes;
     // How records were finished is only of interest to operators. It must not fill the state behind an unfinished record.
     if (isSmall && !this.#usesBatchPart(1 / 4)) return;

@@ -21,14 +21,16 @@ export class StreamedRequests {
   }
 
   received(message: unknown): void {
-    const { correlationId, fetch, acknowledge } = message as ShareStreamRequestOutput;
-    const path = this.#path.replace(/ShareStream$/, fetch === null ? 'ShareAcknowledge' : 'ShareFetch');
-    this.#onResponse.set(correlationId, this.#arrived(path, fetch ?? acknowledge));
+    for (const { correlationId, fetch, acknowledge } of (message as ShareStreamRequestOutput).calls) {
+      const path = this.#path.replace(/ShareStream$/, fetch === null ? 'ShareAcknowledge' : 'ShareFetch');
+      this.#onResponse.set(correlationId, this.#arrived(path, fetch ?? acknowledge));
+    }
   }
 
   sent(message: unknown): void {
-    const { correlationId, fetch, acknowledge } = message as ShareStreamResponseOutput;
-    for (const observe of this.#onResponse.get(correlationId) ?? []) observe(fetch ?? acknowledge);
-    this.#onResponse.delete(correlationId);
+    for (const { correlationId, fetch, acknowledge } of (message as ShareStreamResponseOutput).results) {
+      for (const observe of this.#onResponse.get(correlationId) ?? []) observe(fetch ?? acknowledge);
+      this.#onResponse.delete(correlationId);
+    }
   }
 }

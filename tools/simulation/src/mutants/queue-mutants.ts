@@ -13,7 +13,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'an acknowledgement of a queue is confirmed before it is stored',
     file: 'delivery/dist/share-partition/share-partition-leader.js',
-    find: 'const unstored = await this.#store.stored();',
+    find: 'const unstored = await this.#store.stored(lingers);',
     replace: 'void this.#store.stored(); const unstored = undefined;',
     expected: ['finished-record-delivered'],
   },

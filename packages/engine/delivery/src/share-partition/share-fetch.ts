@@ -24,7 +24,7 @@ export type ShareFetchResult = readonly (AcquiredBatches | Failure)[];
 export interface PendingShareFetch {
   /** The bytes stay reserved in the response budget. The caller releases them. */
   readonly response: Promise<ShareFetchResult>;
-  /** Called when the client has disconnected. Stops waiting. */
+  /** Stops waiting for records. */
   cancel(): void;
 }
 
@@ -42,8 +42,7 @@ export class ShareFetchPath {
   readonly #replicas: Pick<ReplicaManager, 'fetch' | 'trimmer'>;
   readonly #responses: ByteBudget;
   readonly #maxWaiting: number;
-  /** Ends the wait of each waiting request. */
-  readonly #waiting = new Set<() => void>();
+  readonly #waiting = new Set<Wait>();
   /**
    * The number of the last request that began with the partition. It is kept for each group and partition, because a common counter can give
    * one group the same start every time.
@@ -76,7 +75,11 @@ export class ShareFetchPath {
   /** Ends all waits. Later requests do not wait. */
   close(): void {
     this.#isClosed = true;
-    for (const end of [...this.#waiting]) end();
+    this.endWaits();
+  }
+
+  endWaits(): void {
+    for (const wait of [...this.#waiting]) wait.cancel();
   }
 
   async #fetch(request: ShareFetchRequest, wait: Wait): Promise<ShareFetchResult> {
@@ -122,22 +125,24 @@ export class ShareFetchPath {
   }
 
   async #take({ member, partitions, ...acquireOptions }: ShareFetchRequest): Promise<ShareFetchResult> {
+    const updated = [...partitions.keys()].filter((at) => partitions[at]!.hasUpdates(member));
+    if (updated.length === 0) return partitions.map(() => NOTHING);
     const results = partitions.map((): Promise<AcquiredBatches | Failure> => Promise.resolve(NOTHING));
-    if (!partitions.some((partition) => partition.hasUpdates(member))) {
-      return partitions.map(() => NOTHING);
+    const urgencies: number[] = [];
+    if (updated.length > 1 && partitions[0]!.hasPriorities) {
+      await Promise.all(
+        updated.map(async (at) => (urgencies[at] = await partitions[at]!.urgency(member, acquireOptions))),
+      );
     }
-    const hasPriorities = partitions.length > 1 && partitions[0]!.hasPriorities;
-    const urgencies = hasPriorities ? await urgenciesOf(partitions, member, acquireOptions) : [];
     const taken = Math.min(acquireOptions.maxBytes, partitions.length * PARTITION_BYTES);
     if (!(await this.#responses.acquire(taken))) return partitions.map(() => OVERLOADED);
     let leftBytes = taken;
     let { maxRecords } = acquireOptions;
     let minUrgency = 0;
-    for (const at of this.#order(member, partitions, urgencies)) {
+    for (const at of this.#order(updated, partitions, urgencies)) {
       // The member would not know which records of a response are the urgent ones.
       if (leftBytes <= 0 || maxRecords <= 0 || (urgencies[at] ?? 0) < minUrgency) break;
       const partition = partitions[at]!;
-      if (!partition.hasUpdates(member)) continue;
       const maxBytes = Math.min(leftBytes, PARTITION_BYTES);
       const hasOthers = maxRecords < acquireOptions.maxRecords;
       const result = await partition.deliver(member, { hasOthers, ...acquireOptions, maxBytes, maxRecords });
@@ -178,18 +183,16 @@ export class ShareFetchPath {
     );
   }
 
-  /** The indexes of the partitions with news: the most urgent first, and then the one that has not been first for the longest time. */
+  /** Sorts indexes of partitions: the most urgent first, and then the one that has not been first for the longest time. */
   #order(
-    member: string,
+    indexes: number[],
     partitions: readonly SharePartitionLeader[],
     urgencies: readonly number[],
   ): readonly number[] {
     const lastFirst = (at: number): number => this.#lastFirst.get(partitions[at]!) ?? 0;
-    const order = [...partitions.keys()]
-      .filter((at) => partitions[at]!.hasUpdates(member))
-      .sort(
-        (one, other) => (urgencies[other] ?? 0) - (urgencies[one] ?? 0) || lastFirst(one) - lastFirst(other),
-      );
+    const order = indexes.sort(
+      (one, other) => (urgencies[other] ?? 0) - (urgencies[one] ?? 0) || lastFirst(one) - lastFirst(other),
+    );
     if (order[0] !== undefined) this.#lastFirst.set(partitions[order[0]]!, ++this.#requestCount);
     return order;
   }
@@ -199,13 +202,13 @@ export class ShareFetchPath {
     return new Promise((resolve) => {
       const end = (): void => {
         timer.cancel();
-        this.#waiting.delete(end);
+        this.#waiting.delete(wait);
         for (const remove of removes) remove();
         resolve();
       };
       const timer = this.#clock.setTimer(leftMs, end);
       const removes = partitions.map((partition) => partition.onAvailable(end));
-      this.#waiting.add(end);
+      this.#waiting.add(wait);
       wait.end = end;
     });
   }
@@ -219,16 +222,6 @@ class Wait {
     this.isCancelled = true;
     this.end();
   }
-}
-
-function urgenciesOf(
-  partitions: readonly SharePartitionLeader[],
-  member: string,
-  acquireOptions: AcquireOptions,
-): Promise<readonly number[]> {
-  return Promise.all(
-    partitions.map(async (each) => (each.hasUpdates(member) ? each.urgency(member, acquireOptions) : 0)),
-  );
 }
 
 function availabilities(partitions: readonly SharePartitionLeader[]): number {

@@ -77,6 +77,8 @@ export class SharePartitionLeader implements PartitionWatcher {
   #pendingCancel: Promise<readonly (CancelOutcome | Failure)[]> | undefined;
   /** Members that wait for records, in the order of their requests. */
   readonly #waiting = new Set<() => void>();
+  /** The settings for which a waiting member was woken last. */
+  #wokenFor: ShareGroupSettings | undefined;
   #usedAtMs: number;
   #isActivating = false;
   readonly #logStall: StallLogger;
@@ -229,11 +231,12 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   /**
    * Resolves when the acknowledgements are stored. See `SharePartition.acknowledge` for the errors. If they contain a release, only
-   * REQUEST_TIMED_OUT leaves the outcome unknown.
+   * REQUEST_TIMED_OUT leaves the outcome unknown. With `mayLinger`, the last results of idle workers wait a moment for the next delivery.
    */
   async acknowledge(
     member: string,
     acknowledgements: readonly Acknowledgement[],
+    mayLinger = false,
   ): Promise<Failure | undefined> {
     // The sender need not be a member any more, so it is not remembered as one.
     const error = (this.#members.has(member) ? undefined : await this.#checkState()) ?? this.#ended;
@@ -245,7 +248,8 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#changed();
     if (failed !== undefined) return failed;
     this.#throttle.acknowledged(acknowledgements);
-    const unstored = await this.#store.stored();
+    const lingers = mayLinger && this.#records!.status.locked === 0;
+    const unstored = await this.#store.stored(lingers);
     if (unstored === undefined || !acknowledgements.some(({ types }) => types.includes('release')))
       return unstored;
     // The write may still succeed, and clients repeat a request after errors such as NOT_LEADER_OR_FOLLOWER. A repeated release could end the
@@ -419,8 +423,15 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   /** Call this when the settings of the group may have changed. */
   settingsChanged(): void {
-    this.#options.settings.invalidate();
+    const { settings } = this.#options;
+    settings.invalidate();
     this.#throttle.settingsChanged();
+    // A higher limit may allow a delivery.
+    if (this.#waiting.size > 0 && settings.current !== this.#wokenFor) {
+      this.#wokenFor = settings.current;
+      if (this.#records !== undefined) this.#records.settings = this.#settings;
+      this.#available();
+    }
   }
 
   get #canDeliver(): boolean {
@@ -448,9 +459,8 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Notifies the next waiting member if there are records to deliver. */
   wakeNext(): void {
     if (this.#throttle.hasPermits && !this.#hasRecords) this.#throttle.returnPermits();
-    if (this.#ended === undefined && !this.#canDeliver) return;
     const [next] = this.#waiting;
-    if (next === undefined) return;
+    if (next === undefined || (this.#ended === undefined && !this.#canDeliver)) return;
     this.#waiting.delete(next);
     next();
   }

@@ -184,9 +184,10 @@ export class SharePartitions implements LeadershipListener {
     member: string,
     address: PartitionAddress,
     acknowledgements: readonly Acknowledgement[],
+    mayLinger = false,
   ): Promise<Failure | undefined> {
     const leader = this.find(groupId, address);
-    return isFailure(leader) ? leader : leader.acknowledge(member, acknowledgements);
+    return isFailure(leader) ? leader : leader.acknowledge(member, acknowledgements, mayLinger);
   }
 
   /** See `SharePartitionLeader.redeliver`. */
@@ -346,6 +347,11 @@ export class SharePartitions implements LeadershipListener {
   /** Call this when the metadata has changed. */
   settingsChanged(): void {
     for (const leader of this.#leaders()) leader.settingsChanged();
+  }
+
+  /** Waiting fetches respond, so that the next ones are authorized again. */
+  endWaits(): void {
+    this.#fetches.endWaits();
   }
 
   /** Ends all waits and rejects later requests. */

@@ -3,7 +3,7 @@
 // Contract: every call settles. After a failed write, or when the state was replaced, `end` is called, and the owner must call `close`.
 
 import type { Sleeper } from '@tidemark/async';
-import { failure, isFailure, type Failure, type ShardTime } from '@tidemark/core';
+import { DeadlineTimer, failure, isFailure, type Failure, type ShardTime, type Timer } from '@tidemark/core';
 import {
   rewindStateChange,
   SharePartition,
@@ -26,7 +26,14 @@ export interface ShareStateStoreOptions extends Pick<
   readonly end: (why: Failure) => void;
 }
 
-type Respond = (outcome: Failure | undefined) => void;
+interface Waiter {
+  readonly respond: (outcome: Failure | undefined) => void;
+  /** Monotonic. */
+  readonly deadlineMs: number;
+}
+
+/** How long changes that no client waits for can wait for the next write, in ms. */
+const LINGER_MS = 10;
 
 /** Kafka's clients repeat a request after this error. */
 const RELOADING = failure('NOT_LEADER_OR_FOLLOWER', 'the state of the share group is loaded again');
@@ -40,9 +47,15 @@ export class ShareStateStore {
   #records: SharePartition | undefined;
   /** Without batches: writes need only the epochs. */
   #state: ShareSnapshot | undefined;
-  /** Responses that wait until the state is stored. */
-  #pending: Respond[] = [];
-  #isStoring = false;
+  /** Responses that wait until the state is stored, the oldest first. */
+  readonly #waiters: Waiter[] = [];
+  readonly #timeouts: DeadlineTimer;
+  #linger: Timer | undefined;
+  /** Another write is to begin as soon as possible. */
+  #isDue = false;
+  #isWriting = false;
+  /** The number of waiters whose changes are being written. */
+  #writtenCount = 0;
   /** Offsets of finished records that are to be delivered again. */
   readonly #redelivered: number[] = [];
   /** The records from this offset on are to be delivered as if they were new. */
@@ -51,10 +64,11 @@ export class ShareStateStore {
 
   constructor(options: ShareStateStoreOptions) {
     this.#options = options;
+    this.#timeouts = new DeadlineTimer(options.clock, () => this.#failLateWaiters());
   }
 
   get isStoring(): boolean {
-    return this.#isStoring;
+    return this.#waiters.length > 0;
   }
 
   /** Call this once. */
@@ -91,17 +105,18 @@ export class ShareStateStore {
     return this.#closed;
   }
 
-  /** Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. */
-  stored(): Promise<Failure | undefined> {
+  /**
+   * Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. With `mayLinger`, the write begins
+   * with that of another caller, or after `LINGER_MS`.
+   */
+  stored(mayLinger = false): Promise<Failure | undefined> {
     if (this.#closed !== undefined) return Promise.resolve(this.#closed);
-    const { clock, onFatal } = this.#options;
-    return this.#withTimeout((resolve) => {
-      this.#pending.push(resolve);
-      if (this.#isStoring) return;
-      this.#isStoring = true;
-      // At the end of the event loop's turn, so that the acknowledgements and the delivery of a request are written together.
-      clock.setTimer(0, () => void this.#store().catch(onFatal));
-    });
+    const { clock, writeTimeoutMs } = this.#options;
+    const deadlineMs = clock.monotonicMs() + writeTimeoutMs;
+    this.#timeouts.setAt(deadlineMs);
+    if (!mayLinger) this.#writeSoon();
+    else if (!this.#isDue) this.#linger ??= clock.setTimer(LINGER_MS, () => this.#writeSoon());
+    return new Promise((respond) => this.#waiters.push({ respond, deadlineMs }));
   }
 
   /** Stores finished records as available, after which the state has to be loaded again. See `SharePartition.checkRedelivery` for the errors. */
@@ -142,12 +157,23 @@ export class ShareStateStore {
 
   /** Resolves with the outcome of a read, or with REQUEST_TIMED_OUT. */
   inTime(read: Promise<Failure | undefined>): Promise<Failure | undefined> {
-    return this.#withTimeout((resolve) => void read.then(resolve));
+    const { clock, writeTimeoutMs } = this.#options;
+    return new Promise((resolve) => {
+      const timer = clock.setTimer(writeTimeoutMs, () => resolve(TOO_LATE));
+      void read.then((outcome) => {
+        timer.cancel();
+        resolve(outcome);
+      });
+    });
   }
 
   close(why: Failure): void {
     this.#closed = why;
-    for (const respond of this.#pending.splice(0)) respond(why);
+    this.#isDue = false;
+    this.#linger?.cancel();
+    // The outcome of a write in progress is still of use.
+    for (const { respond } of this.#waiters.splice(this.#writtenCount)) respond(why);
+    if (this.#waiters.length === 0) this.#timeouts.cancel();
   }
 
   #revoke(locked: ReturnType<SharePartition['locked']>): void {
@@ -155,21 +181,30 @@ export class ShareStateStore {
     revoked.add(locked, clock.monotonicMs() + settings().lockMs);
   }
 
-  #withTimeout(start: (resolve: Respond) => void): Promise<Failure | undefined> {
-    const { clock, writeTimeoutMs } = this.#options;
-    return new Promise((resolve) => {
-      const timer = clock.setTimer(writeTimeoutMs, () => resolve(TOO_LATE));
-      start((outcome) => {
-        timer.cancel();
-        resolve(outcome);
-      });
-    });
+  #writeSoon(): void {
+    const { clock, onFatal } = this.#options;
+    this.#linger?.cancel();
+    this.#linger = undefined;
+    this.#isDue = true;
+    if (this.#isWriting) return;
+    this.#isWriting = true;
+    // At the end of the event loop's turn, so that the acknowledgements and the delivery of a request are written together.
+    clock.setTimer(0, () => void this.#store().catch(onFatal));
+  }
+
+  #failLateWaiters(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const { respond, deadlineMs } of this.#waiters) {
+      if (deadlineMs <= nowMs) respond(TOO_LATE);
+      else this.#timeouts.setAt(deadlineMs);
+    }
   }
 
   /** Writes changes one after the other. Changes that arrive during a write are written together. */
   async #store(): Promise<void> {
     const { id, states, sleeper, time, end } = this.#options;
-    while (this.#pending.length > 0) {
+    while (this.#isDue) {
+      this.#isDue = false;
       const records = this.#records!;
       let change = records.takeChanges(time());
       const redelivered = records.finishedOf(this.#redelivered.splice(0));
@@ -186,14 +221,15 @@ export class ShareStateStore {
         );
       }
       this.#rewindOffset = Infinity;
-      const responses = this.#pending;
-      this.#pending = [];
+      this.#writtenCount = this.#waiters.length;
       const failed = change && (await states.write(id, this.#state!, change, sleeper));
       if (failed !== undefined) end(failed);
-      for (const respond of responses) respond(failed && this.#closed);
+      for (const { respond } of this.#waiters.splice(0, this.#writtenCount)) respond(failed && this.#closed);
+      this.#writtenCount = 0;
       if (redelivered.length > 0 || rewinds) end(RELOADING);
     }
-    this.#isStoring = false;
+    this.#isWriting = false;
+    if (this.#closed !== undefined) this.#timeouts.cancel();
   }
 }
 

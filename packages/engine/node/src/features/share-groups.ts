@@ -1,7 +1,7 @@
 // Share groups (KIP-932): the delivery of records from partition leaders, their stored states, and dead letters.
 
 import { groupConfigOf, type BrokerConfig } from '@tidemark/config';
-import type { MetadataImage } from '@tidemark/controller';
+import { havePermissionsChanged, type MetadataImage } from '@tidemark/controller';
 import {
   InternalTopic,
   readsOnlyIfBound,
@@ -138,7 +138,8 @@ export function openShareGroups(
     onError,
     onFatal,
   });
-  metadata.onImage(() => {
+  metadata.onImage((image, previous) => {
+    if (havePermissionsChanged(image.access, previous.access)) sharePartitions.endWaits();
     backlogLimits.imageChanged();
     sharePartitions.settingsChanged();
     shareStateCoordinator.settingsChanged();

@@ -5206,6 +5206,7 @@ export interface ShareAcknowledgeRequest {
   'memberId'?: (string);
   'partitions'?: (ShareAcknowledgePartition)[];
   'leaving'?: (boolean);
+  'mayLinger'?: (boolean);
 }
 
 export interface ShareAcknowledgeRequestOutput {
@@ -5213,6 +5214,7 @@ export interface ShareAcknowledgeRequestOutput {
   'memberId': (string);
   'partitions': (ShareAcknowledgePartitionOutput)[];
   'leaving': (boolean);
+  'mayLinger': (boolean);
 }
 
 export interface ShareAcknowledgeResponse {
@@ -5292,6 +5294,30 @@ export interface ShareAcknowledgementOutput {
   'deliveryCount': (number);
   'reason': (string);
   '_retryDelayMs'?: "retryDelayMs";
+}
+
+export interface ShareCall {
+  'correlationId'?: (number);
+  'fetch'?: (ShareFetchRequest | null);
+  'acknowledge'?: (ShareAcknowledgeRequest | null);
+}
+
+export interface ShareCallOutput {
+  'correlationId': (number);
+  'fetch': (ShareFetchRequestOutput | null);
+  'acknowledge': (ShareAcknowledgeRequestOutput | null);
+}
+
+export interface ShareCallResult {
+  'correlationId'?: (number);
+  'fetch'?: (ShareFetchResponse | null);
+  'acknowledge'?: (ShareAcknowledgeResponse | null);
+}
+
+export interface ShareCallResultOutput {
+  'correlationId': (number);
+  'fetch': (ShareFetchResponseOutput | null);
+  'acknowledge': (ShareAcknowledgeResponseOutput | null);
 }
 
 export interface ShareDescribeRecordsPartition {
@@ -5641,27 +5667,21 @@ export type ShareStartRule =
 export type ShareStartRuleOutput = typeof ShareStartRule[keyof typeof ShareStartRule]
 
 export interface ShareStreamRequest {
-  'correlationId'?: (number);
-  'fetch'?: (ShareFetchRequest | null);
-  'acknowledge'?: (ShareAcknowledgeRequest | null);
+  'calls'?: (ShareCall)[];
+  'endsWaits'?: (boolean);
 }
 
 export interface ShareStreamRequestOutput {
-  'correlationId': (number);
-  'fetch': (ShareFetchRequestOutput | null);
-  'acknowledge': (ShareAcknowledgeRequestOutput | null);
+  'calls': (ShareCallOutput)[];
+  'endsWaits': (boolean);
 }
 
 export interface ShareStreamResponse {
-  'correlationId'?: (number);
-  'fetch'?: (ShareFetchResponse | null);
-  'acknowledge'?: (ShareAcknowledgeResponse | null);
+  'results'?: (ShareCallResult)[];
 }
 
 export interface ShareStreamResponseOutput {
-  'correlationId': (number);
-  'fetch': (ShareFetchResponseOutput | null);
-  'acknowledge': (ShareAcknowledgeResponseOutput | null);
+  'results': (ShareCallResultOutput)[];
 }
 
 export interface StartAuthenticationRequest {

@@ -19,13 +19,17 @@ export function encodeShareFetchResponse(response: ShareFetchResponseData): Gath
   return writer.finish();
 }
 
-export function encodeShareStreamResponse(response: ShareStreamResponseData): GatheredMessage {
+export function encodeShareStreamResponse({ results }: ShareStreamResponseData): GatheredMessage {
   const writer = new MessageWriter();
-  writer.int(1, response.correlationId);
-  writer.begin(response.fetch !== undefined ? 2 : 3);
-  if (response.fetch !== undefined) writeFetchResponse(writer, response.fetch);
-  else writeAcknowledgeResponse(writer, response.acknowledge);
-  writer.end();
+  for (const result of results) {
+    writer.begin(1);
+    writer.int(1, result.correlationId);
+    writer.begin(result.fetch !== undefined ? 2 : 3);
+    if (result.fetch !== undefined) writeFetchResponse(writer, result.fetch);
+    else writeAcknowledgeResponse(writer, result.acknowledge);
+    writer.end();
+    writer.end();
+  }
   return writer.finish();
 }
 

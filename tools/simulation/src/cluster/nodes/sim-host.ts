@@ -89,6 +89,11 @@ export class SimHost {
     return this.#disk.fileSizes(path, suffix);
   }
 
+  /** See `SimDisk.observe`. Ends with the next power failure. */
+  observeDisk(observer: Parameters<SimDisk['observe']>[0]): void {
+    this.#disk.observe(observer);
+  }
+
   get key(): ReplicaKey {
     return { nodeId: this.id, directoryId: this.#directoryId };
   }

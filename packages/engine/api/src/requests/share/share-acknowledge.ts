@@ -45,7 +45,7 @@ export const shareAcknowledge = defineRequest({
     request: ShareAcknowledgeRequestOutput,
     call: ApiCall,
   ): Promise<ShareAcknowledgeResponseData> {
-    const { groupId, memberId, partitions, leaving } = request;
+    const { groupId, memberId, partitions, leaving, mayLinger } = request;
     checkPartitionCount(context.config, request);
     // Locks outlast the membership. A result must count although the group has removed its sender, or its coordinator is failing over.
     const rejected =
@@ -61,7 +61,7 @@ export const shareAcknowledge = defineRequest({
       (accepted) =>
         Promise.all(
           accepted.map(({ address, acknowledgements }) =>
-            context.sharePartitions.acknowledge(groupId, memberId, address, acknowledgements),
+            context.sharePartitions.acknowledge(groupId, memberId, address, acknowledgements, mayLinger),
           ),
         ),
       (wire, failed) => toSharePartitionResponse(context, wire, failed),

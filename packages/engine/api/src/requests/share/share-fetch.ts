@@ -71,6 +71,7 @@ export const shareFetch = defineRequest({
             partitions.length < request.partitions.length ? 0 : Math.min(request.maxWaitMs, MAX_WAIT_MS),
         });
         call.onEnd(() => fetching.cancel());
+        call.onEndWait?.(() => fetching.cancel());
         const deliveries = await fetching.response;
         sizeBytes = sizeOfDeliveries(deliveries);
         rateLimited = partitions[0]?.isRateLimited ?? false;

@@ -1,8 +1,11 @@
-// LogService.ShareStream: ShareFetch and ShareAcknowledge over a stream. Each message is a request of its own, with its own authorization, quotas
-// and metrics. Only the transport costs less.
+// LogService.ShareStream: ShareFetch and ShareAcknowledge over a stream. Each call is a request of its own, with its own authorization, quotas
+// and metrics. Calls and results of the same turn share a message.
 
+import type { Timer } from '@tidemark/core';
 import {
   MalformedRequest,
+  type ShareCallOutput,
+  type ShareCallResultData,
   type ShareStreamResponseData,
   type ShareStreamRequestOutput,
 } from '@tidemark/messages';
@@ -14,7 +17,7 @@ import { runRequest, type OnDenied } from '../../run-request.ts';
 import { shareAcknowledge } from './share-acknowledge.ts';
 import { shareFetch } from './share-fetch.ts';
 
-/** Maximum number of requests whose response the client has not received yet. Further ones stay with the client. */
+/** While the client has not received the results of this many calls, further messages stay with it. Also the limit for the calls in a message. */
 const MAX_IN_FLIGHT = 16;
 
 type Stream = MessageStream<ShareStreamRequestOutput, ShareStreamResponseData>;
@@ -30,6 +33,9 @@ class ShareStream implements StreamHandler {
   readonly #stream: Stream;
   readonly #onDenied: OnDenied | undefined;
   readonly #calls = new Set<StreamedCall>();
+  /** Results that wait for the end of the turn. */
+  #finished: { readonly call: StreamedCall; readonly result: ShareCallResultData }[] = [];
+  #turnEnd: Timer | undefined;
   #hasEnded = false;
   #onDrained: (() => void) | undefined;
 
@@ -45,6 +51,7 @@ class ShareStream implements StreamHandler {
   }
 
   close(): void {
+    this.#turnEnd?.cancel();
     for (const call of this.#calls) call.end();
   }
 
@@ -56,40 +63,51 @@ class ShareStream implements StreamHandler {
     });
   }
 
-  #onMessage(message: ShareStreamRequestOutput): void {
-    const { fetch, acknowledge } = message;
-    if ((fetch === null) === (acknowledge === null)) {
-      throw new MalformedRequest('a message needs either fetch or acknowledge');
+  #onMessage({ calls, endsWaits }: ShareStreamRequestOutput): void {
+    if (calls.length > MAX_IN_FLIGHT)
+      throw new MalformedRequest(`a message has ${calls.length} calls; the limit is ${MAX_IN_FLIGHT}`);
+    if (calls.some(({ fetch, acknowledge }) => (fetch === null) === (acknowledge === null)))
+      throw new MalformedRequest('a call needs either fetch or acknowledge');
+    for (const request of calls) {
+      const call = new StreamedCall(this.#stream, request.correlationId);
+      this.#calls.add(call);
+      this.#run(request, call).catch((thrown: unknown) => this.#stream.fail(thrown));
     }
-    const call = new StreamedCall(this.#stream, message.correlationId);
-    this.#calls.add(call);
-    this.#respond(message, call).then(
-      (response) => {
-        // If the stream ends first, `close` ends the call.
-        if (!this.#stream.isClosed) this.#stream.send(response, () => this.#ended(call));
-      },
-      (thrown: unknown) => this.#stream.fail(thrown),
-    );
+    if (endsWaits) for (const call of this.#calls) call.endWait();
     this.#flow();
   }
 
-  async #respond(
-    { correlationId, fetch, acknowledge }: ShareStreamRequestOutput,
-    call: ApiCall,
-  ): Promise<ShareStreamResponseData> {
+  async #run({ correlationId, fetch, acknowledge }: ShareCallOutput, call: StreamedCall): Promise<void> {
     const context = this.#context;
-    if (fetch !== null) {
-      const response = await runRequest(context, shareFetch, fetch, call, this.#onDenied);
-      return { correlationId, fetch: response };
-    }
-    const response = await runRequest(context, shareAcknowledge, acknowledge!, call, this.#onDenied);
-    return { correlationId, acknowledge: response };
+    const result: ShareCallResultData =
+      fetch === null
+        ? {
+            correlationId,
+            acknowledge: await runRequest(context, shareAcknowledge, acknowledge!, call, this.#onDenied),
+          }
+        : { correlationId, fetch: await runRequest(context, shareFetch, fetch, call, this.#onDenied) };
+    // If the stream ends first, `close` ends the call.
+    if (this.#stream.isClosed) return;
+    this.#finished.push({ call, result });
+    // The write that has stored an acknowledgement often completes a fetch, too.
+    if (fetch === null && this.#finished.length < this.#calls.size)
+      this.#turnEnd ??= context.clock.setTimer(0, () => this.#send());
+    else this.#send();
   }
 
-  #ended(call: StreamedCall): void {
-    this.#calls.delete(call);
-    call.end();
-    this.#flow();
+  #send(): void {
+    const finished = this.#finished;
+    this.#finished = [];
+    this.#turnEnd?.cancel();
+    this.#turnEnd = undefined;
+    if (this.#stream.isClosed) return;
+    this.#stream.send({ results: finished.map(({ result }) => result) }, () => {
+      for (const { call } of finished) {
+        this.#calls.delete(call);
+        call.end();
+      }
+      this.#flow();
+    });
   }
 
   #flow(): void {
@@ -108,6 +126,8 @@ class StreamedCall implements ApiCall {
   readonly requestId: string;
   readonly #stream: Stream;
   #listeners: (() => void)[] = [];
+  #onEndWait: (() => void) | undefined;
+  #mayWait = true;
 
   constructor(stream: Stream, correlationId: number) {
     this.#stream = stream;
@@ -123,6 +143,16 @@ class StreamedCall implements ApiCall {
   onEnd(listener: () => void): void {
     if (this.isClosed) listener();
     else this.#listeners.push(listener);
+  }
+
+  onEndWait(listener: () => void): void {
+    if (this.#mayWait) this.#onEndWait = listener;
+    else listener();
+  }
+
+  endWait(): void {
+    this.#mayWait = false;
+    this.#onEndWait?.();
   }
 
   end(): void {

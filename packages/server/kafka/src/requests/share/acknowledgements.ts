@@ -95,14 +95,22 @@ export async function acknowledge(
 ): Promise<readonly ShareAcknowledgePartitionResponse[]> {
   if (partitions.length === 0) return [];
   return resultsOrThrow(
-    await run(requests.shareAcknowledge, { groupId, memberId, partitions, leaving: false }),
+    await run(requests.shareAcknowledge, { groupId, memberId, partitions, leaving: false, mayLinger: false }),
   );
 }
 
 /** Throws if the client is not a member of the group or may not read it. Sessions of other members must not be replaced then. */
 export async function checkMember({ run }: Pick<KafkaCall, 'run'>, member: ShareMember): Promise<void> {
   const { groupId, memberId } = member;
-  resultsOrThrow(await run(requests.shareAcknowledge, { groupId, memberId, partitions: [], leaving: false }));
+  resultsOrThrow(
+    await run(requests.shareAcknowledge, {
+      groupId,
+      memberId,
+      partitions: [],
+      leaving: false,
+      mayLinger: false,
+    }),
+  );
 }
 
 /** Throws the error of a request that was rejected as a whole. */
