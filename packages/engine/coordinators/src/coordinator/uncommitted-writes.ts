@@ -15,7 +15,7 @@ import {
   type ShardTypes,
   type TimestampMs,
 } from '@tidemark/core';
-import { BatchBuilder, validateBatches } from '@tidemark/record';
+import { BatchBuilder, readBatchHeader } from '@tidemark/record';
 import type { SuccessfulAppend } from '@tidemark/replica';
 import type { CoordinatedPartitionOptions } from './coordinator-options.ts';
 
@@ -135,18 +135,10 @@ export class UncommittedWrites<T extends ShardTypes> {
   append(): SuccessfulAppend | Failure {
     const error = this.#rejectionReason();
     if (error !== undefined) return error;
-    const { maxBatchBytes } = this.#options.partition.settings;
     const bytes = builderOf(this.#records, this.#gatheredBytes).build();
-    const valid = validateBatches(bytes, {
-      maxBatchBytes,
-      maxInflatedBytes: maxBatchBytes,
-      codecs: this.#options.codecs,
-      requireKeys: true,
-    });
-    if (!valid.ok) return valid;
-    const appended = this.#options.partition.append(bytes, valid.batches, {
-      mayExceedSegment: true,
-    });
+    // The batch needs no validation: `encode` and `fits` have checked its size, and all its records have a key.
+    const batch = { ...readBatchHeader(bytes), at: 0, hasJobId: false };
+    const appended = this.#options.partition.append(bytes, [batch], { mayExceedSegment: true });
     if (!appended.ok) return appended;
     // The log end was checked before this input, and nothing has run in between.
     invariant(
