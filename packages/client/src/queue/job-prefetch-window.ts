@@ -28,7 +28,7 @@ export class JobPrefetchWindow {
   jobFinished(durationMs: number): void {
     this.#meanMs += (durationMs - this.#meanMs) * WEIGHT;
     const finishing = Math.floor((this.#concurrency * AHEAD_MS) / this.#meanMs);
-    this.#size = durationMs > AHEAD_MS ? 0 : Math.min(this.#size + 1, finishing, MAX_RECORDS);
+    this.#size = durationMs > MAX_PREFETCH_WAIT_MS ? 0 : Math.min(this.#size + 1, finishing, MAX_RECORDS);
   }
 
   /** Prefetched jobs had to be released, because the running ones take longer than their predecessors. */

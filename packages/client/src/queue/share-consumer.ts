@@ -49,7 +49,7 @@ export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
    */
   readonly forwardsJobs?: boolean | undefined;
   /**
-   * For `share.acquire.mode=record_limit`, with `max.poll.records` as the number of concurrent jobs. While jobs take less than 5 ms, fetches 5 ms of work
+   * For `share.acquire.mode=record_limit`, with `max.poll.records` as the number of concurrent jobs. While jobs take less than 50 ms, fetches 5 ms of work
    * beyond that limit. Records that have not started after 50 ms are released. Default: false.
    */
   readonly prefetchesShortJobs?: boolean | undefined;

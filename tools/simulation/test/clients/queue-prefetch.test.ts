@@ -25,6 +25,21 @@ describe('a worker of a queue', () => {
       expect(new Set(startsMs).size).to.be.below(30);
     }));
 
+  it('fetches ahead while jobs of 10 ms end every millisecond @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const queue = queueOf(fixture, 'worker');
+      await fill(queue);
+      const startsMs: number[] = [];
+      const work = (): Promise<void> => {
+        startsMs.push(fixture.nowMs);
+        return fixture.pause(10);
+      };
+      queue.process(work, { concurrency: 10 });
+      await fixture.until(() => startsMs.length === JOBS);
+      // The work takes 1 s. With a round trip between two jobs of a slot, all of them take 2.4 s.
+      expect(startsMs.at(-1)! - startsMs[0]!).to.be.below(2_000);
+    }));
+
   it('leaves the jobs behind a long one to others, without using their attempts @extended', () =>
     ClientFixture.run(async (fixture) => {
       const first = queueOf(fixture, 'first');
