@@ -31,8 +31,7 @@ import type { ScheduleState } from './schedule-state.ts';
 
 export interface ScheduleSettings {
   /**
-   * A delivery begins this long before its last record is due, because it takes time to store it, and fewer deliveries cost less. The caller waits for
-   * the rest of the time. In ms.
+   * A delivery begins this long before it is due, because it takes time to store it. The caller waits for the rest of the time. In ms.
    */
   readonly aheadMs: number;
   /** Maximum size of a delivery in bytes. A larger record is delivered alone. */
@@ -75,14 +74,18 @@ export function decideScheduleRequest(
   return { ...decision, records: [progressOf(destination)] };
 }
 
-/** The record that begins to deliver the waiting records that are due, if any. It ends at the time of the next recurring record. */
+/**
+ * The record that begins to deliver the waiting records that are due, or else those that will be due first. Later ones would make them wait, because
+ * a delivery is one batch. It ends at the time of the next recurring record.
+ */
 export function beginDelivery(
   state: DestinationState,
   timestampMs: number,
   { aheadMs, maxDeliveryRecords, maxDeliveryBytes }: ScheduleSettings,
 ): ScheduleRecord {
   const { waiting, recurring } = state;
-  const upToMs = Math.min(timestampMs + aheadMs, recurring.nextDueMs);
+  const deliveredAtMs = Math.max(timestampMs, waiting.nextDueMs);
+  const upToMs = Math.min(deliveredAtMs, timestampMs + aheadMs, recurring.nextDueMs);
   const due = waiting.due(upToMs, maxDeliveryRecords, maxDeliveryBytes);
   const nextSequence = sequenceAfter(state.progress.nextSequence, due.length);
   return progressOf(state, { nextSequence, delivering: due.map(({ offset }) => offset as Offset) });

@@ -159,9 +159,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
     const id = { destination, producerEpoch, baseSequence };
     const name = partitionName(destination.topicId, destination.partition);
     const { budget, producer } = this.#parts;
-    // It was stored a little earlier than its records are due.
-    const earlyMs = Math.max(...records.map(({ dueMs }) => dueMs)) - this.wallMs();
-    if (earlyMs > 0) await this.sleeper.sleep(Math.min(earlyMs, this.#parts.settings.aheadMs));
+    const dueMs = Math.max(...records.map((each) => each.dueMs));
     const sizeBytes = records.reduce((sum, each) => sum + each.sizeBytes, 0);
     const outcome = await this.#retried(`delivering scheduled records to ${name}`, async () => {
       let takenBytes = 0;
@@ -169,7 +167,13 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
         if (!(await budget.acquire(sizeBytes))) return failure('NOT_COORDINATOR');
         takenBytes = sizeBytes;
         const payloads = await this.payloads(records.map(({ storedAt }) => storedAt));
-        return isFailure(payloads) ? payloads : deliveryBatch(delivery, payloads, this.wallMs());
+        if (isFailure(payloads)) return payloads;
+        // The delivery was stored and read a little early, so that only the append is left when it is due.
+        const earlyMs = dueMs - this.wallMs();
+        if (earlyMs > 0) await this.sleeper.sleep(Math.min(earlyMs, this.#parts.settings.aheadMs));
+        return this.sleeper.isClosed
+          ? failure('NOT_COORDINATOR')
+          : deliveryBatch(delivery, payloads, this.wallMs());
       };
       // Releases the memory before the next attempt, so that unavailable partitions do not delay others.
       // Produce has accepted and charged scheduled records, and `#admit` recurring ones.
