@@ -106,7 +106,9 @@ export interface AccessImage {
 
 /** Whether a decision of the authorizer may have changed. */
 export const havePermissionsChanged = (now: AccessImage, before: AccessImage): boolean =>
-  now.acls !== before.acls || now.namespaceUsers !== before.namespaceUsers;
+  now.acls !== before.acls ||
+  now.namespaces !== before.namespaces ||
+  now.namespaceUsers !== before.namespaceUsers;
 
 // The separator must not occur in the parts. The handlers reject names with control characters.
 export const scramKey = ({ user, mechanism }: ScramName): string => `${mechanism}\0${user}`;

@@ -4,8 +4,10 @@ import {
   applyRecord,
   applyRecords,
   brokerConfigsChanged,
+  changedGroupConfigs,
   changedPartitions,
   changedTopics,
+  havePermissionsChanged,
   ImageBuilder,
   MetadataImage,
   NO_LEADER,
@@ -58,6 +60,13 @@ const image = (records: readonly MetadataRecord[], base = MetadataImage.empty())
   applyRecords(base, records, base.offset + 1);
 
 describe('the metadata image', () => {
+  it('reports no change of permissions or groups for a new topic', () => {
+    const before = image([topic(1), partition(1, 0)]);
+    const after = image([topic(2), partition(2, 0)], before);
+    expect(havePermissionsChanged(after.access, before.access)).to.equal(false);
+    expect(changedGroupConfigs(after, before)).to.deep.equal([]);
+  });
+
   it('finds a topic by name and id until it is deleted', () => {
     const one = image([topic(1), partition(1, 0), partition(1, 1), config(1, 'retention.ms', '5')]);
     expect(one.topicByName('topic-1')?.id).to.equal(idOf(1));

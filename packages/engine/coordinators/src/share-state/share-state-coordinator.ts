@@ -59,8 +59,8 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateShardTypes> 
     return this.rejection() ?? this.#limiters.get(groupId) ?? this.#openLimiter(groupId, undefined);
   }
 
-  settingsChanged(): void {
-    for (const limiter of [...this.#limiters.values()]) limiter.update();
+  settingsChanged(groupIds: readonly string[] = [...this.#limiters.keys()]): void {
+    for (const groupId of groupIds) this.#limiters.get(groupId)?.update();
   }
 
   describe(id: SharePartitionId): ShareSnapshot | undefined | Failure {
@@ -152,9 +152,9 @@ export class ShareStateCoordinator {
     return isFailure(found) ? found : found.limiter(groupId);
   }
 
-  /** Call this when the metadata has changed. */
-  settingsChanged(): void {
-    for (const served of this.#coordinator.partitions) served.settingsChanged();
+  /** Call this when the settings of these groups may have changed. Default: of all groups. */
+  settingsChanged(groupIds?: readonly string[]): void {
+    for (const served of this.#coordinator.partitions) served.settingsChanged(groupIds);
   }
 
   /** The committed states of all partitions that this broker serves. */

@@ -3,6 +3,7 @@
 // Contract: a limit covers the topics that the group is bound to, and topics that name it in `share.retention.groups`. Only the latter reject records,
 // so a user who may only read a topic cannot stop its producers. Create it after `SharePartitions.follow`, before the partitions are opened.
 
+import type { MetadataImage } from '@tidemark/controller';
 import { DeadlineTimer, failure, type TopicId } from '@tidemark/core';
 import { isExhausted } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
@@ -22,7 +23,7 @@ import type { ShareGroupSettings } from '../share-partition/share-settings.ts';
 import { backlogReportCodec, type BacklogReport } from './backlog-report.ts';
 import { certainlyFits, findExcess } from './excess-records.ts';
 import { GroupBacklog } from './group-backlog.ts';
-import { findLimitedGroups, type LimitedGroup } from './limited-groups.ts';
+import { findLimitedGroups, mayAffectLimits, type LimitedGroup } from './limited-groups.ts';
 import { countingRules, PartitionBacklog, type PartitionBacklogOptions } from './partition-backlog.ts';
 
 export interface BacklogLimitsOptions
@@ -69,7 +70,7 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
         return Promise.resolve(backlog?.report() ?? { ...report, partitions: [] });
       },
     });
-    this.imageChanged();
+    this.#applyLimits();
     this.#unfollow = options.replicas.followLeaderships(this);
   }
 
@@ -124,7 +125,14 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
       this.#stopCounting(groupId, partition);
   }
 
-  imageChanged(): void {
+  imageChanged(previous: MetadataImage): void {
+    const { image, settings } = this.#options;
+    const isLimited = (groupId: string): boolean =>
+      this.#limited.has(groupId) || settings(groupId).backlogLimit !== undefined;
+    if (mayAffectLimits(image(), previous, isLimited)) this.#applyLimits();
+  }
+
+  #applyLimits(): void {
     const before = this.#limited;
     this.#updateLimitedGroups();
     for (const [groupId, backlog] of this.#backlogs) {

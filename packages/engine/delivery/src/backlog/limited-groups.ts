@@ -1,7 +1,14 @@
 // Finds the share groups that have a backlog limit, and the topics that each limit covers.
 
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
-import { activeBindings, type MetadataImage, type TopicImage } from '@tidemark/controller';
+import {
+  activeBindings,
+  changedGroupConfigs,
+  changedTopics,
+  haveBindingsChanged,
+  type MetadataImage,
+  type TopicImage,
+} from '@tidemark/controller';
 import type { ShareGroupSettings } from '../share-partition/share-settings.ts';
 
 export interface LimitedGroup {
@@ -13,6 +20,20 @@ export interface LimitedGroup {
 
 const retainedBy = ({ configs }: TopicImage): readonly string[] =>
   retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG));
+
+/** False if `findLimitedGroups` has the same result for both images. `isLimited`: in either of them. */
+export function mayAffectLimits(
+  image: MetadataImage,
+  previous: MetadataImage,
+  isLimited: (groupId: string) => boolean,
+): boolean {
+  const configured = changedGroupConfigs(image, previous);
+  if (configured === undefined || configured.some(isLimited) || haveBindingsChanged(image, previous))
+    return true;
+  return changedTopics(image, previous)
+    .flatMap(({ before, after }) => [before ?? [], after ?? []].flat())
+    .some((topic) => [...retainedBy(topic), ...(image.bindings(topic.id)?.keys() ?? [])].some(isLimited));
+}
 
 /** By group ID. */
 export function findLimitedGroups(

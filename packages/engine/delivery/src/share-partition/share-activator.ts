@@ -1,14 +1,15 @@
 // Makes leaders serve share partitions that have work without any member: records that expire, and dead letters that are due. A leader does not
 // know which groups consume its partition, so the coordinator of each state notifies it.
 //
-// Contract: calls are repeated as long as there may be such work. That covers failed calls, restarts and new leaders.
+// Contract: calls are repeated as long as there may be such work. That covers failed calls, restarts and new leaders. An activated leader
+// notices new records itself, so a state whose records may only expire needs few calls. That is the state of every idle queue.
 
 import { PeriodicTask } from '@tidemark/async';
 import { integer, struct, text, uuid } from '@tidemark/codec';
 import type { TopicImage } from '@tidemark/controller';
 import type { ShareStateCoordinator } from '@tidemark/coordinators';
 import type { Failure, PartitionIndex, TopicId } from '@tidemark/core';
-import type { PagedState, SharePartitionId } from '@tidemark/queue';
+import { shareStateKey, type PagedState, type SharePartitionId } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
 import { batchedCalls, type BrokerCalls, type CallContext } from '@tidemark/replica';
 import { JOB_ID_STATE_GROUP, type SharePartitions } from './share-partitions.ts';
@@ -22,6 +23,16 @@ export interface ShareActivatorOptions extends CallContext {
 }
 
 const INTERVAL_MS = 3_000;
+/** A confirmed activation is repeated after this time, because the leader may have dropped the state since. */
+const CONFIRMED_MS = 30_000;
+
+/** Valid while neither the topic, which includes its leaders, nor the settings or the state epoch have changed. */
+interface Activation {
+  readonly topic: TopicImage;
+  readonly settings: ShareGroupSettings;
+  readonly stateEpoch: number;
+  readonly untilMs: number;
+}
 
 const codec = struct<SharePartitionId>({
   groupId: text,
@@ -33,6 +44,8 @@ export class ShareActivator {
   readonly #options: ShareActivatorOptions;
   readonly #calls: BrokerCalls<SharePartitionId, undefined>;
   readonly #task: PeriodicTask;
+  /** By `shareStateKey`. */
+  readonly #confirmed = new Map<string, Activation>();
 
   constructor(options: ShareActivatorOptions) {
     const { clock, partitions, onError } = options;
@@ -57,25 +70,36 @@ export class ShareActivator {
   }
 
   #activateAll(): void {
-    const { coordinator, settings } = this.#options;
+    const { clock, coordinator } = this.#options;
     const image = this.#options.image();
+    const nowMs = clock.monotonicMs();
+    for (const [key, { untilMs }] of this.#confirmed) if (untilMs <= nowMs) this.#confirmed.delete(key);
     for (const state of coordinator.states()) {
-      const { id } = state;
+      const { id, stateEpoch } = state;
       const topic = id.groupId === JOB_ID_STATE_GROUP ? undefined : image.topicById(id.topicId);
-      if (topic === undefined || !hasWork(state, settings(id.groupId), topic)) continue;
-      void this.#calls.callLeader(topic, id.partition, id);
+      // The first member decides where the group starts.
+      if (topic === undefined || state.startOffset < 0) continue;
+      const settings = this.#options.settings(id.groupId);
+      const key = shareStateKey(id);
+      const known = this.#confirmed.get(key);
+      const isConfirmed =
+        known?.topic === topic && known.settings === settings && known.stateEpoch === stateEpoch;
+      if (!mayHaveDeadLetters(state, settings) && (isConfirmed || !mayExpire(settings, topic))) continue;
+      void this.#calls.callLeader(topic, id.partition, id).then((failed) => {
+        if (failed === undefined)
+          this.#confirmed.set(key, { topic, settings, stateEpoch, untilMs: nowMs + CONFIRMED_MS });
+      });
     }
   }
 }
 
-function hasWork(
-  { startOffset, batches, pages = [] }: PagedState,
-  { rules, deliveryLimit }: ShareGroupSettings,
-  topic: TopicImage,
+const mayExpire = ({ rules }: ShareGroupSettings, topic: TopicImage): boolean =>
+  rules?.expiration !== undefined || topic.configs.has('share.record.ttl.ms');
+
+function mayHaveDeadLetters(
+  { batches, pages = [] }: PagedState,
+  { deliveryLimit }: ShareGroupSettings,
 ): boolean {
-  // The first member decides where the group starts.
-  if (startOffset < 0) return false;
-  if (rules?.expiration !== undefined || topic.configs.has('share.record.ttl.ms')) return true;
   // A last attempt ends when its lock expires.
   return (
     batches.some(

@@ -14,6 +14,7 @@ import {
   type Offset,
   type ShardTime,
   type TopicName,
+  type Timer,
 } from '@tidemark/core';
 import {
   DEFAULT_PRIORITY,
@@ -54,6 +55,8 @@ import { stallLogger, type StallLogger } from './stall-logger.ts';
 
 /** A request looks for records for this time before others have their turn, in ms. */
 const READ_MS = 100;
+/** How soon after a change an activated partition looks for records that expire, in ms. */
+const REACTIVATION_MS = 3_000;
 
 export class SharePartitionLeader implements PartitionWatcher {
   readonly #options: SharePartitionLeaderOptions;
@@ -80,6 +83,8 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** The settings for which a waiting member was woken last. */
   #wokenFor: ShareGroupSettings | undefined;
   #usedAtMs: number;
+  #isActivated = false;
+  #reactivation: Timer | undefined;
   #isActivating = false;
   readonly #logStall: StallLogger;
   /** Number of times that records may have become available. */
@@ -300,8 +305,9 @@ export class SharePartitionLeader implements PartitionWatcher {
     return failed ?? this.#serialize(() => this.#store.seek(seek)).finally(() => this.#changed());
   }
 
-  /** Does what needs no member: loads the state, which writes pending dead letters, and looks for records that expire or do not match. */
+  /** Does what needs no member: loads the state, which writes pending dead letters, and looks for records that expire or do not match. From then on, it looks again after changes. */
   async activate(): Promise<void> {
+    this.#isActivated = true;
     this.#usedAtMs = this.#options.clock.monotonicMs();
     if (this.#isActivating) return;
     this.#isActivating = true;
@@ -486,6 +492,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#options.partition.unwatch(this);
     this.#sleeper.close();
     this.#timer.cancel();
+    this.#reactivation?.cancel();
     this.#throttle.close();
     this.#store.close(why);
     while (this.#waiting.size > 0) this.wakeNext();
@@ -654,7 +661,16 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#deadLetters?.start();
   }
 
+  #activateLater(): void {
+    if (!this.#isActivated || this.#ended !== undefined) return;
+    this.#reactivation ??= this.#options.clock.setTimer(REACTIVATION_MS, () => {
+      this.#reactivation = undefined;
+      this.activate().catch(this.#options.onFatal);
+    });
+  }
+
   #available(): void {
+    this.#activateLater();
     this.availabilities += 1;
     this.wakeNext();
     if (this.isStalled) this.#logStall(this.#records!.status);

@@ -73,6 +73,7 @@ const NOT_STARTED: RecordProgress = { checkKnown: () => undefined, isFinished: (
 
 /** The state of a partition that no member has used for this time is dropped from memory, in ms. */
 const IDLE_MS = 300_000;
+const LOADING = failure('LEADER_NOT_AVAILABLE', 'the state of the share group is being loaded');
 /** How often the memory of all partitions is added up, in ms. */
 const MEMORY_CHECK_MS = 1_000;
 /** For metrics. The records of further groups are not counted. */
@@ -87,6 +88,8 @@ export class SharePartitions implements LeadershipListener {
   readonly #idle: PeriodicTask;
   /** By partition, and then by group. Contains only current leaderships. */
   readonly #led = new Map<Partition, LedPartition>();
+  /** The same share partitions by group. */
+  readonly #byGroup = new Map<string, Set<SharePartitionLeader>>();
   /** Records of partitions that are not served any more. */
   readonly #past = {
     droppedCount: new Map<string, number>(),
@@ -166,11 +169,14 @@ export class SharePartitions implements LeadershipListener {
       cancelled: cancelledJobs && groupId === partition.topic ? () => cancelledJobs(partition) : undefined,
       onEnd: () => {
         if (groups.get(groupId) === leader) groups.delete(groupId);
+        this.#byGroup.get(groupId)?.delete(leader);
+        if (this.#byGroup.get(groupId)?.size === 0) this.#byGroup.delete(groupId);
         if (revoked.prune(options.clock.monotonicMs())) this.#revoked.set(key, revoked);
         for (const count of COUNTS) addTo(this.#past[count], groupId, leader[count]);
       },
     });
     groups.set(groupId, leader);
+    this.#byGroup.set(groupId, (this.#byGroup.get(groupId) ?? new Set<SharePartitionLeader>()).add(leader));
     return leader;
   }
 
@@ -233,12 +239,12 @@ export class SharePartitions implements LeadershipListener {
     return failed?.error === 'FENCED_STATE_EPOCH' ? failure('LEADER_NOT_AVAILABLE', failed.message) : failed;
   }
 
-  /** See `SharePartitionLeader.activate`. Does not wait. */
+  /** See `SharePartitionLeader.activate`. Does not wait, but returns an error until the state is loaded. */
   activate({ groupId, topicId, partition }: SharePartitionId): Failure | undefined {
     const leader = this.find(groupId, { topic: undefined, topicId, partition });
     if (isFailure(leader)) return leader;
     leader.activate().catch(this.#options.onFatal);
-    return undefined;
+    return leader.status === undefined ? LOADING : undefined;
   }
 
   /** The state of one record. RESOURCE_NOT_FOUND if the group does not consume the partition. */
@@ -298,7 +304,7 @@ export class SharePartitions implements LeadershipListener {
 
   /** The member has gone. Others get its records at once. */
   memberGone(groupId: string, member: string, departure: MemberLeaveReason): void {
-    for (const { groups } of this.#led.values()) groups.get(groupId)?.memberGone(member, departure);
+    for (const leader of this.#leadersOf(groupId)) leader.memberGone(member, departure);
   }
 
   /** Number of records by state, over all partitions and groups. */
@@ -344,9 +350,9 @@ export class SharePartitions implements LeadershipListener {
     );
   }
 
-  /** Call this when the metadata has changed. */
-  settingsChanged(): void {
-    for (const leader of this.#leaders()) leader.settingsChanged();
+  /** Call this when the settings of these groups may have changed. Default: of all groups. */
+  settingsChanged(groupIds: Iterable<string> = this.#byGroup.keys()): void {
+    for (const groupId of groupIds) for (const leader of this.#leadersOf(groupId)) leader.settingsChanged();
   }
 
   /** Waiting fetches respond, so that the next ones are authorized again. */
@@ -377,6 +383,10 @@ export class SharePartitions implements LeadershipListener {
 
   #leaders(): readonly SharePartitionLeader[] {
     return [...this.#led.values()].flatMap(({ groups }) => [...groups.values()]);
+  }
+
+  #leadersOf(groupId: string): readonly SharePartitionLeader[] {
+    return [...(this.#byGroup.get(groupId) ?? [])];
   }
 
   #isMemoryLow(): boolean {

@@ -1,7 +1,12 @@
 // Share groups (KIP-932): the delivery of records from partition leaders, their stored states, and dead letters.
 
 import { groupConfigOf, type BrokerConfig } from '@tidemark/config';
-import { havePermissionsChanged, type MetadataImage } from '@tidemark/controller';
+import {
+  changedGroupConfigs,
+  haveBindingsChanged,
+  havePermissionsChanged,
+  type MetadataImage,
+} from '@tidemark/controller';
 import {
   InternalTopic,
   readsOnlyIfBound,
@@ -140,9 +145,11 @@ export function openShareGroups(
   });
   metadata.onImage((image, previous) => {
     if (havePermissionsChanged(image.access, previous.access)) sharePartitions.endWaits();
-    backlogLimits.imageChanged();
-    sharePartitions.settingsChanged();
-    shareStateCoordinator.settingsChanged();
+    backlogLimits.imageChanged(previous);
+    const groupIds = changedGroupConfigs(image, previous);
+    // A queue is paused in a topic to which it is not bound.
+    sharePartitions.settingsChanged(haveBindingsChanged(image, previous) ? undefined : groupIds);
+    shareStateCoordinator.settingsChanged(groupIds);
   });
   serveBrokerBarriers(metadata);
   groups.useShareStates(shareStates);

@@ -93,6 +93,6 @@ export function boundTopicsByGroup(parts: {
       index.get(groupId)!.push(topicId);
     }
   }
-  if (table.size > 0) indexes.set(table, index);
+  indexes.set(table, index);
   return index;
 }

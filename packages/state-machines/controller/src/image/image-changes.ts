@@ -1,7 +1,10 @@
 // Finds the differences between two images by visiting only the parts that they do not share. A listener can thus handle one changed
 // topic without checking ten thousand others.
 
+import { bindingTable } from '../bindings/binding-table.ts';
+import { queueTable } from '../queues/queue-table.ts';
 import { remoteLogTable, type RemotePartition } from '../tiering/remote-tables.ts';
+import { groupConfigTable } from './group-tables.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
 import type { PartitionImage } from './partition-image.ts';
 
@@ -29,6 +32,22 @@ export function changedPartitions({ before, after }: TopicChange): readonly Part
 /** Whether dynamic broker configs, and thus the defaults of all topics, have changed. */
 export function brokerConfigsChanged(image: MetadataImage, previous: MetadataImage): boolean {
   return image.parts.brokerConfigs !== previous.parts.brokerConfigs;
+}
+
+/** The IDs of the groups for which `groupConfigs` may differ. Undefined if that can be any group, because a namespace has changed. */
+export function changedGroupConfigs(
+  image: MetadataImage,
+  previous: MetadataImage,
+): readonly string[] | undefined {
+  if (image.access.namespaces !== previous.access.namespaces) return undefined;
+  return [
+    ...groupConfigTable.changes(image.parts, previous.parts).map(([{ groupId }]) => groupId),
+    ...queueTable.changes(image.parts, previous.parts).map(([{ name }]) => name),
+  ];
+}
+
+export function haveBindingsChanged(image: MetadataImage, previous: MetadataImage): boolean {
+  return bindingTable.of(image.parts) !== bindingTable.of(previous.parts);
 }
 
 /** The partitions whose remote log is new, changed or removed. */

@@ -34,6 +34,7 @@ const BITS = 5;
 const MASK = 31;
 
 export class PersistentMap<K extends string, V> {
+  static readonly #empty = new PersistentMap<string, unknown>(undefined, 0);
   readonly size: number;
   readonly #root: Node<V> | undefined;
 
@@ -42,8 +43,9 @@ export class PersistentMap<K extends string, V> {
     this.size = size;
   }
 
+  /** Always the same object, because callers compare maps by identity to skip work for what has not changed. */
   static empty<K extends string, V>(): PersistentMap<K, V> {
-    return new PersistentMap<K, V>(undefined, 0);
+    return PersistentMap.#empty as PersistentMap<K, V>;
   }
 
   /** Builds the map in bulk, much faster than with repeated `set` calls. The last value of a duplicate key wins. */

@@ -35,6 +35,7 @@ import {
 import { LiveGroup, type ConsumerContext } from './live-group.ts';
 import { wrongGroupTypeFailure } from './member-check.ts';
 import { handleNonHeartbeatRequest, type GroupOffsets } from './non-heartbeat-requests.ts';
+import { SubscriptionIndex } from './subscription-index.ts';
 import { matchTopics, updateSubscriptions } from './subscriptions.ts';
 import { NO_TOPICS, type TopicDirectory } from './topic-directory.ts';
 
@@ -54,6 +55,7 @@ export class ConsumerGroups {
   readonly #classicOnly = new Set<GroupId>();
   /** Includes former share groups, until the limit is reached. */
   readonly #shareGroups = new Set<GroupId>();
+  readonly #subscriptions = new SubscriptionIndex((groupId) => this.find(groupId));
   #topics: TopicDirectory = NO_TOPICS;
 
   constructor(settings: GroupSettings, newTopics: NewTopicTracker) {
@@ -106,12 +108,14 @@ export class ConsumerGroups {
     this.#records.set(offset, groupId, recordKey(record), value);
     this.#live.get(groupId)?.state.apply(record);
     this.#uncommitted.set(groupId, offset);
+    this.#subscriptions.changed(groupId);
     if (!this.has(groupId)) this.#forget(groupId);
   }
 
   #forget(groupId: GroupId): void {
     this.#live.delete(groupId);
     this.#deadlines.set(groupId, Infinity);
+    if (!this.has(groupId)) this.#subscriptions.remove(groupId);
   }
 
   /** Starts a session for each member. */
@@ -144,6 +148,7 @@ export class ConsumerGroups {
     this.#updateTopicsFirst(groupId, context);
     const live = known ?? this.#load(groupId, isShare);
     consumerHeartbeat(live, request, this.#context(live, context));
+    if (request.pattern !== undefined) this.#subscriptions.changed(groupId);
     if (request.pattern !== undefined && (live.matches.get(request.pattern)?.unchecked.size ?? 0) > 0)
       this.#outdated.add(groupId);
     if (known === undefined && context.records.length === 0) this.#forget(groupId);
@@ -292,6 +297,7 @@ export class ConsumerGroups {
   }
 
   #rebuild(groupId: GroupId): void {
+    this.#subscriptions.changed(groupId);
     const live = this.#live.get(groupId);
     if (live !== undefined) {
       const { isShare } = live.state;
@@ -311,7 +317,7 @@ export class ConsumerGroups {
   /** Replaces the directory. `changed` are the names of created, deleted and extended topics; undefined stands for all topics. */
   useTopics(topics: TopicDirectory, changed: ReadonlySet<string> | undefined): void {
     this.#topics = topics;
-    for (const groupId of this.groupIds()) {
+    for (const groupId of changed === undefined ? this.groupIds() : this.#subscriptions.groupsOf(changed)) {
       const { state, matches } = this.find(groupId)!;
       const subscribed = state.subscribedTopics();
       const isAffected = changed === undefined || [...changed].some((name) => subscribed.has(name));

@@ -1,5 +1,6 @@
 // GroupService.ShareGroupHeartbeat: the only request of members of share groups to the coordinator (KIP-932).
 
+import { haveBindingsChanged, havePermissionsChanged } from '@tidemark/controller';
 import { NO_PARTITIONS } from '@tidemark/group';
 import type { ShareGroupHeartbeatRequestOutput, ShareGroupHeartbeatResponse } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
@@ -39,7 +40,9 @@ export const shareGroupHeartbeat = defineRequest({
       rebalanceTimeoutMs: topics === undefined ? undefined : 0,
     });
     if (known === null) return heartbeat;
-    const stop = context.metadata.onImage(() => {
+    const stop = context.metadata.onImage((image, previous) => {
+      if (!haveBindingsChanged(image, previous) && !havePermissionsChanged(image.access, previous.access))
+        return;
       if (changed() !== undefined) void context.groups.send<'endWait'>({ type: 'endWait', ...member });
     });
     return { ...(await heartbeat.finally(stop)), boundTopics: changed() ?? null };
