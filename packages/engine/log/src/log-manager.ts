@@ -50,6 +50,9 @@ export interface LogManagerOptions extends LogDirSettings, LogDirEvents {
   readonly onProgress?: ((name: string, scannedBytes: number) => void) | undefined;
 }
 
+/** How many idle logs are checked for a removed segment each time the high watermarks are saved. */
+const IDLE_CHECKS = 100;
+
 export class LogManager {
   readonly directory: string;
   /** Marker of the previous run; undefined if it did not end with a successful `close`. */
@@ -70,6 +73,9 @@ export class LogManager {
   /** The running check. Two concurrent ones would remove each other's file. */
   #probe: Promise<boolean> | undefined;
   #deletions = 0;
+  /** The log end offset of each log when its active segment was last checked. */
+  readonly #checkedEnds = new WeakMap<PartitionLog, Offset>();
+  #nextIdleCheck = 0;
   #isClosed = false;
 
   private constructor(
@@ -267,7 +273,19 @@ export class LogManager {
       if (log?.isTruncating === false) saved.set(name, Math.min(offset, log.logEndOffset));
     }
     await this.#context.attempt('The high watermarks', () => saved.save());
-    for (const name of highWatermarks.keys()) await this.#open.get(name)?.checkActiveSegment();
+    await this.#checkActiveSegments([...highWatermarks.keys()].flatMap((name) => this.#open.get(name) ?? []));
+  }
+
+  /** Checks the logs whose end has moved since their last check. The others take turns. */
+  async #checkActiveSegments(logs: readonly PartitionLog[]): Promise<void> {
+    const first = this.#nextIdleCheck < logs.length ? this.#nextIdleCheck : 0;
+    this.#nextIdleCheck = first + IDLE_CHECKS;
+    for (const [at, log] of logs.entries()) {
+      const hasTurn = at >= first && at < first + IDLE_CHECKS;
+      if (!hasTurn && this.#checkedEnds.get(log) === log.logEndOffset) continue;
+      this.#checkedEnds.set(log, log.logEndOffset);
+      await log.checkActiveSegment();
+    }
   }
 
   /**

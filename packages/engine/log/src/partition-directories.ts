@@ -119,7 +119,7 @@ export class PartitionDirectories {
     this.#found.set(name, topicId);
     // Only now: an entry means that the directory has existed.
     topicIds.set(name, topicId);
-    await this.#context.attempt('The list of partitions', () => topicIds.save());
+    await this.#context.attempt('The list of partitions', () => topicIds.append());
     return acceptsLoss;
   }
 

@@ -39,12 +39,21 @@ export const readTopicId = (text: string | undefined): TopicId | undefined =>
 
 /** Keys are `<topic>-<partition>`. The lines have Kafka's format `topic partition value`. */
 export function encodePartitionCheckpoint(values: ReadonlyMap<string, number | string>): Uint8Array {
+  return encodeLines(partitionLines(values));
+}
+
+/** Lines to append to a file, which its count line does not include. See `decodeAppendedCheckpoint`. */
+export function encodeAppendedEntries(values: ReadonlyMap<string, number | string>): Uint8Array {
+  return encodeUtf8(`${partitionLines(values).join('\n')}\n`);
+}
+
+function partitionLines(values: ReadonlyMap<string, number | string>): readonly string[] {
   const lines: string[] = [];
   for (const [name, value] of values) {
     const dash = name.lastIndexOf('-');
     lines.push(`${name.slice(0, dash)} ${name.slice(dash + 1)} ${value}`);
   }
-  return encodeLines(lines);
+  return lines;
 }
 
 export function decodePartitionCheckpoint<V>(
@@ -54,13 +63,39 @@ export function decodePartitionCheckpoint<V>(
   const lines = decodeLines(bytes);
   if (lines === undefined) return undefined;
   const values = new Map<string, V>();
-  for (const [topic, partition, text, ...rest] of lines) {
-    const name = `${topic ?? ''}-${partition ?? ''}`;
-    const value = readValue(text);
-    if (value === undefined || rest.length > 0 || parsePartitionName(name) === undefined) return undefined;
-    values.set(name, value);
+  for (const line of lines) {
+    const entry = readEntry(line, readValue);
+    if (entry === undefined) return undefined;
+    values.set(...entry);
   }
   return values;
+}
+
+/** Like `decodePartitionCheckpoint`, for a file to which entries are appended. An invalid one is the end, because a crash can tear an append. */
+export function decodeAppendedCheckpoint<V>(
+  bytes: Uint8Array,
+  readValue: (text: string | undefined) => V | undefined,
+): Map<string, V> | undefined {
+  const lines = decodeUtf8(bytes).split('\n').slice(0, -1);
+  const counted = lines.splice(0, 2 + (readNumber(lines[1]) ?? 0));
+  const values = decodePartitionCheckpoint(encodeUtf8(`${counted.join('\n')}\n`), readValue);
+  for (const line of lines) {
+    const entry = readEntry(line.split(' '), readValue);
+    if (entry === undefined) break;
+    values?.set(...entry);
+  }
+  return values;
+}
+
+function readEntry<V>(
+  [topic, partition, text, ...rest]: readonly string[],
+  readValue: (text: string | undefined) => V | undefined,
+): [name: string, value: V] | undefined {
+  const name = `${topic ?? ''}-${partition ?? ''}`;
+  const value = readValue(text);
+  return value === undefined || rest.length > 0 || parsePartitionName(name) === undefined
+    ? undefined
+    : [name, value];
 }
 
 export function encodeEpochCheckpoint(entries: readonly EpochEntry[]): Uint8Array {

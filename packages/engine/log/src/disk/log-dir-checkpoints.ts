@@ -1,16 +1,19 @@
 // The checkpoint files of a log folder with Kafka's names and format: recovery points, log start offsets, high watermarks and the cleaner's
-// first dirty offsets, and in the same format the topic IDs of its partitions. Contract: files are replaced atomically. Concurrent saves are
+// first dirty offsets, and in the same format the topic IDs of its partitions. Contract: files are replaced atomically, but new topic IDs are appended. Concurrent saves are
 // combined, and each covers everything set before it was requested. Entries of partitions that are not open are kept.
 
 import { Mutex } from '@tidemark/async';
-import type { Disk, TopicId } from '@tidemark/core';
+import { DiskError, type Disk, type TopicId } from '@tidemark/core';
 import { readWholeFile, replaceFile } from './atomic-file.ts';
 import {
+  decodeAppendedCheckpoint,
   decodePartitionCheckpoint,
+  encodeAppendedEntries,
   encodePartitionCheckpoint,
   readNumber,
   readTopicId,
 } from './checkpoint-file.ts';
+import { writeFully } from './write-fully.ts';
 
 const MAX_FILE_BYTES = 256 * 1024 * 1024;
 
@@ -29,6 +32,10 @@ class Checkpoint<V extends number | string> {
   #savedVersion = 0;
   /** The version of the last removal of an entry. */
   #deletedVersion = 0;
+  /** Entries that were set since the last write began. */
+  #unsaved = new Map<string, V>();
+  /** Undefined unless this process has written the file, and its last write has succeeded. */
+  #fileBytes: number | undefined;
 
   constructor(disk: Disk, directory: string, name: string, values: Map<string, V> | undefined) {
     this.isDamaged = values === undefined;
@@ -51,6 +58,7 @@ class Checkpoint<V extends number | string> {
   set(name: string, value: V): void {
     if (this.#values.get(name) === value) return;
     this.#values.set(name, value);
+    this.#unsaved.set(name, value);
     this.#version += 1;
   }
 
@@ -63,19 +71,55 @@ class Checkpoint<V extends number | string> {
     return this.#save(this.#version);
   }
 
+  /** Like `save`, but appends the new entries if it can, so that the cost does not grow with the file. Read it with `decodeAppendedCheckpoint`. */
+  append(): Promise<void> {
+    return this.#save(this.#version, true);
+  }
+
   /** Like `save`, but only if the file may still have a deleted entry. */
   saveDeleted(): Promise<void> {
     return this.#save(this.#deletedVersion);
   }
 
-  async #save(wanted: number): Promise<void> {
+  async #save(wanted: number, mayAppend = false): Promise<void> {
     if (this.#savedVersion >= wanted) return;
     await this.#mutex.run(async () => {
       if (this.#savedVersion >= wanted) return;
       const version = this.#version;
-      await replaceFile(this.#disk, this.#directory, this.#name, encodePartitionCheckpoint(this.#values));
+      const [unsaved, fileBytes] = [this.#unsaved, this.#fileBytes];
+      this.#unsaved = new Map();
+      this.#fileBytes = undefined;
+      const appends = mayAppend && fileBytes !== undefined && this.#deletedVersion <= this.#savedVersion;
+      this.#fileBytes =
+        (appends ? await this.#append(unsaved, fileBytes) : undefined) ?? (await this.#replace());
       this.#savedVersion = version;
     });
+  }
+
+  /** Resolves with the size of the file. */
+  async #replace(): Promise<number> {
+    const bytes = encodePartitionCheckpoint(this.#values);
+    await replaceFile(this.#disk, this.#directory, this.#name, bytes);
+    return bytes.length;
+  }
+
+  /** Resolves with the size of the file, or with undefined if another program has removed it. */
+  async #append(entries: ReadonlyMap<string, V>, position: number): Promise<number | undefined> {
+    const bytes = encodeAppendedEntries(entries);
+    const file = await this.#disk
+      .open(`${this.#directory}/${this.#name}`, 'write')
+      .catch((error: unknown) => {
+        if (error instanceof DiskError && error.code === 'ENOENT') return undefined;
+        throw error;
+      });
+    if (file === undefined) return undefined;
+    try {
+      await writeFully(file, [bytes], position);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    return position + bytes.length;
   }
 }
 
@@ -122,10 +166,11 @@ export class LogDirCheckpoints {
     const load = async <V extends number | string>(
       name: string,
       readValue: (text: string | undefined) => V | undefined,
+      decode = decodePartitionCheckpoint,
     ): Promise<Checkpoint<V>> => {
       const path = `${directory}/${name}`;
       const bytes = await readWholeFile(disk, path, MAX_FILE_BYTES);
-      const values = bytes === undefined ? new Map<string, V>() : decodePartitionCheckpoint(bytes, readValue);
+      const values = bytes === undefined ? new Map<string, V>() : decode(bytes, readValue);
       if (values === undefined) onDamaged(path);
       return new Checkpoint(disk, directory, name, values);
     };
@@ -134,7 +179,7 @@ export class LogDirCheckpoints {
       logStarts: await load(LOG_START_FILE, readNumber),
       highWatermarks: await load(HIGH_WATERMARK_FILE, readNumber),
       firstDirty: await load(CLEANER_FILE, readNumber),
-      topicIds: await load(TOPIC_ID_FILE, readTopicId),
+      topicIds: await load(TOPIC_ID_FILE, readTopicId, decodeAppendedCheckpoint),
     });
   }
 
