@@ -20,9 +20,14 @@ export interface QueueRow extends Omit<JobCounts, 'isUpperBound'> {
   readonly rateLimit: { readonly max: number; readonly perMs: number } | null;
 }
 
+/** Number of queues that are counted concurrently. */
+const AT_ONCE = 16;
+
 export async function queueOverview(admin: Admin): Promise<readonly QueueRow[]> {
+  const queues = await admin.queues.list({ allowStale: true });
   const found: QueueRow[] = [];
-  for (const queue of await admin.queues.list({ allowStale: true })) found.push(await rowOf(admin, queue));
+  for (let at = 0; at < queues.length; at += AT_ONCE)
+    found.push(...(await Promise.all(queues.slice(at, at + AT_ONCE).map((queue) => rowOf(admin, queue)))));
   return found;
 }
 
