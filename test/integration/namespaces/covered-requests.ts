@@ -26,7 +26,7 @@ export const grpcCoverage: Coverage = {
     JoinGroup LeaveGroup ListConnections ListDeadLetters ListJobs ListOffsets ListPartitionReassignments ListRecurringRecords ListScheduledRecords
     OffsetForLeaderEpoch PrepareTxn Produce ProduceRecords ProduceStream PutRecurringRecords ReassignPartitions RefreshOffsets
     RemoveVoter RescheduleRecords SearchRecords SeekGroup ShareSeek ShareAcknowledge ShareDescribeRecords ShareFetch ShareGroupHeartbeat
-    ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
+    ShareGroupHeartbeatStream ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
     AddJobs CancelJob DiscardJobs FindJob GetJobCounts ListQueueJobs ProcessJobs ResendJobs
     AlterQueue DeclareQueue DeleteQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreTopic WatchMetadata`),
   neverDenied: {
@@ -36,6 +36,7 @@ export const grpcCoverage: Coverage = {
     DescribeBindings: 'topic',
     // Known bound topics are only compared with visible topics.
     ShareGroupHeartbeat: 'topicId',
+    ShareGroupHeartbeatStream: 'topicId',
   },
   filtered: names(`
     DescribeReplicas ListConfiguredGroups ListGroups ListTopicGroups ListTopicNames ListSchedules ListTransactions PollPreparedTransactions`),

@@ -92,6 +92,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     this.#limit = new TimeLimit(clients.clock, maxProcessingMs);
     this.#consumer = new ShareConsumer<string>({
       ...clients.options,
+      wirings: clients.workerWirings,
       groupId: queue,
       topics: [queue],
       // A worker locks only the jobs that it can start within moments, so the others are left for idle workers.

@@ -4,6 +4,7 @@ import { Backoff, settledUntil, sleep } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { Receipt } from '../producer/receipt.ts';
+import { ShareWiringPool } from '../queue/share-wiring.ts';
 import { Requester } from '../request/requester.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
@@ -45,6 +46,7 @@ export class SharedClients {
   readonly clock: Clock;
   readonly onError: ErrorListener;
   readonly provisioner: Provisioner;
+  readonly workerWirings: ShareWiringPool;
   readonly #records: RecordWriter;
   readonly #transactions: TransactionWriter;
   readonly #requesters = new Map<string, Requester>();
@@ -62,6 +64,7 @@ export class SharedClients {
     this.clock = clockOf(options);
     this.onError = onError;
     this.provisioner = new Provisioner(options);
+    this.workerWirings = new ShareWiringPool(options);
     this.#records = new RecordWriter(options, this.provisioner.writes);
     this.#transactions = new TransactionWriter(options, 'tidemark', this.provisioner.writes, sendTimeoutMs);
     this.#closing = new GracefulClose(this.clock, (timeout) => this.#close(timeout));

@@ -24,11 +24,14 @@ export interface ConnectionsOptions {
 export class Connections {
   readonly firstContact: FirstContact;
   readonly namespace: string | undefined;
+  readonly #options: ConnectionsOptions;
   readonly #transport: Transport;
   readonly #connections = new Map<string, Connection>();
   #closed = false;
 
-  constructor({ transport, clock, bootstrap, bootstrapTimeoutMs, namespace }: ConnectionsOptions) {
+  constructor(options: ConnectionsOptions) {
+    const { transport, clock, bootstrap, bootstrapTimeoutMs, namespace } = options;
+    this.#options = options;
     this.namespace = namespace;
     this.#transport = namespace === undefined ? transport : namespaceTransport(transport, namespace);
     this.firstContact = new FirstContact({
@@ -42,6 +45,11 @@ export class Connections {
 
   get closed(): boolean {
     return this.#closed;
+  }
+
+  /** Returns further connections with the same options. They are closed separately. */
+  separate(): Connections {
+    return new Connections(this.#options);
   }
 
   /** `address` is `host:port`. */

@@ -105,18 +105,29 @@ export class CoordinatorCalls {
   }
 
   /** Returns the response unless its error is retriable. Rejects with the last retriable error at the deadline. */
-  async call<Request, Response extends GroupResponse>(
+  call<Request, Response extends GroupResponse>(
     method: CallDefinition<Request, Response>,
     request: () => Request,
     options: CoordinatorCallOptions = {},
   ): Promise<Response> {
+    const { transport } = this.#options;
+    return this.callWith((address, attempt) => transport.unary(address, method, request(), attempt), options);
+  }
+
+  /** Like `call`, for a request that `send` sends to the address of the coordinator. */
+  async callWith<Response extends GroupResponse>(
+    send: (
+      address: string,
+      attempt: { timeoutMs: number; signal: AbortSignal | undefined },
+    ) => Promise<Response>,
+    options: CoordinatorCallOptions,
+  ): Promise<Response> {
     return this.#persist(options, async (timeoutMs) => {
       const coordinator = this.#coordinator ?? (await this.#find(options.signal, timeoutMs));
       this.#coordinator = coordinator;
-      const { transport } = this.#options;
       const attempt = { timeoutMs: options.timeoutMs ?? timeoutMs, signal: options.signal };
       try {
-        const response = await transport.unary(coordinator.address, method, request(), attempt);
+        const response = await send(coordinator.address, attempt);
         const error = errorFromDetail(response.error);
         if (error?.retriable !== true) return response;
         throw error;

@@ -1,5 +1,5 @@
 // The client's view of the cluster: brokers, topics and leaders. Refreshed on errors that prove it stale, after metadata.max.age.ms, and
-// for unknown topics. Only one refresh runs at a time; requests made meanwhile wait for the next one. While a leader is in doubt, the
+// for unknown topics. Only one refresh runs at a time; requests made meanwhile wait for the next one. New topics are requested alone. While a leader is in doubt, the
 // client also watches one broker for changes and polls the others. Brokers that recently failed to respond are queried last. A partition
 // never returns to an older leader epoch (KIP-320).
 import { backoffMs, type BackoffRange } from '@tidemark/async';
@@ -68,6 +68,8 @@ export class ClusterMetadata {
   #tracksAll = false;
   /** Settled by the next successful refresh that starts after they were added. */
   #fresh: FreshWaiter[] = [];
+  /** Topics whose first response is missing. While there are some, `#lookUpNew` runs. */
+  readonly #newTopics = new Set<string>();
   readonly #topics = new TopicMetadataCache();
   readonly #addresses: BrokerAddresses;
   readonly #listeners = new Set<() => void>();
@@ -171,9 +173,9 @@ export class ClusterMetadata {
       this.#tracksAll = true;
       return isNew;
     }
-    const isNew = this.#tracked.use(names, this.#options.clock.monotonicMs());
-    if (isNew) this.#watch.topicsChanged();
-    return isNew && !this.#tracksAll;
+    const added = this.#tracked.use(names, this.#options.clock.monotonicMs());
+    if (added.length > 0) this.#watch.add(added);
+    return added.length > 0 && !this.#tracksAll;
   }
 
   /** Keeps the topics that `topics` returns, even if they are idle. Returns a function that stops this. */
@@ -183,7 +185,7 @@ export class ClusterMetadata {
 
   /** Marks the topic as used. If it was forgotten while idle, its metadata is requested again. */
   use(topic: string): void {
-    if (this.track([topic])) this.#scheduleRequest();
+    if (this.track([topic])) this.#requestNew(topic);
   }
 
   /**
@@ -246,7 +248,7 @@ export class ClusterMetadata {
       return Promise.resolve(known);
     }
     if (this.#closed) return Promise.reject(new TidemarkError('NETWORK_EXCEPTION', 'the client is closed'));
-    this.track([name]);
+    const isNew = this.track([name]);
     return new Promise((resolve, reject) => {
       const { clock, unknownTopicTimeoutMs } = this.#options;
       const timeout = clock.setTimer(timeoutMs, () => {
@@ -268,7 +270,8 @@ export class ClusterMetadata {
         isLate: false,
       };
       this.#waiters.add(waiter);
-      this.#scheduleRequest();
+      if (isNew) this.#requestNew(name);
+      else if (!this.#newTopics.has(name)) this.#scheduleRequest();
     });
   }
 
@@ -300,6 +303,28 @@ export class ClusterMetadata {
     const waitMs = this.#refreshedMs + leastMs - clock.monotonicMs();
     if (waitMs > 0) this.#refreshIn(waitMs);
     else void this.#refresh();
+  }
+
+  /** A refresh would have to wait for the previous one, and cost as much as the client has topics. */
+  #requestNew(topic: string): void {
+    const isFirst = !this.#refreshing && this.#refreshedMs === -Infinity;
+    if (isFirst) this.#scheduleRequest();
+    else if (this.#newTopics.add(topic).size === 1) void this.#lookUpNew();
+  }
+
+  /** Requests each new topic once, and leaves the retries to refreshes. Never rejects. */
+  async #lookUpNew(): Promise<void> {
+    const { skipTopicCreation = false } = this.#options;
+    while (this.#newTopics.size > 0) {
+      const names = [...this.#newTopics];
+      const response = await this.#send({ topics: names.map((name) => ({ name })), skipTopicCreation });
+      if (this.#closed) return;
+      if (response !== undefined) this.#received(response, false);
+      for (const name of names) this.#newTopics.delete(name);
+      const isMissing = (name: string): boolean => this.topic(name) === undefined;
+      const isAwaited = [...this.#waiters].some(({ topic }) => names.includes(topic));
+      if (isAwaited || names.some(isMissing)) this.#scheduleRequest();
+    }
   }
 
   /** The broker does not respond. Query others for the current leaders and watch another broker. */
@@ -361,7 +386,9 @@ export class ClusterMetadata {
     this.#timer?.cancel();
     this.#timer = undefined;
     const all = this.#tracksAll;
-    for (const name of this.#tracked.sweep(clock.monotonicMs())) {
+    const idle = this.#tracked.sweep(clock.monotonicMs());
+    if (idle.length > 0) this.#watch.restart();
+    for (const name of idle) {
       // With `all`, every refresh updates its metadata.
       if (all) this.#topics.forgetError(name);
       else this.#topics.forget(name);
@@ -377,10 +404,7 @@ export class ClusterMetadata {
     const before = this.#topics.leadersLearned;
     if (response !== undefined) {
       this.#noteUnknown(waiting, response);
-      // The watch would not repeat what an older response replaces.
-      const isOutdated = this.#watch.covers(all) && response.metadataOffset < this.#watchedOffset;
-      if (isOutdated) this.#settleWaiters();
-      else this.#learn(response, all);
+      this.#received(response, all);
       this.#fresh = this.#fresh.filter((each) => !requested.includes(each));
       for (const { settle } of requested) settle();
     }
@@ -458,6 +482,13 @@ export class ClusterMetadata {
   /** A method prevents the compiler from narrowing the value across an `await`. */
   #isClosed(): boolean {
     return this.#closed;
+  }
+
+  #received(response: MetadataResponse, all: boolean): void {
+    // The watch would not repeat what an older response replaces.
+    const isOutdated = this.#watch.covers(all) && response.metadataOffset < this.#watchedOffset;
+    if (isOutdated) this.#settleWaiters();
+    else this.#learn(response, all);
   }
 
   #learn(response: MetadataResponse, all: boolean): void {

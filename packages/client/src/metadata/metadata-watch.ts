@@ -20,7 +20,7 @@ export interface MetadataWatchOptions {
   /** Number of known addresses. */
   readonly addressCount: () => number;
   readonly topics: () => readonly string[];
-  /** `all` is true if the metadata contains all topics. */
+  /** `all` is true if the metadata contains all topics. Otherwise, it has those that are new or have changed. */
   readonly onMetadata: (metadata: WatchedMetadata, all: boolean) => void;
 }
 
@@ -80,7 +80,7 @@ export class MetadataWatch {
     if (this.#closed) return () => undefined;
     this.#holders += 1;
     if (all) this.#holdersOfAll += 1;
-    if (all && this.#holdersOfAll === 1) this.topicsChanged();
+    if (all && this.#holdersOfAll === 1) this.restart();
     this.#begin();
     let isHeld = true;
     return () => {
@@ -93,8 +93,13 @@ export class MetadataWatch {
     };
   }
 
+  /** The broker sends these topics at once, and then their changes. */
+  add(names: readonly string[]): void {
+    this.#stream?.write({ topics: names.map((name) => ({ name })) });
+  }
+
   /** Restarts the stream with the current topics. */
-  topicsChanged(): void {
+  restart(): void {
     if (this.#stream === undefined) return;
     this.#drop();
     this.#open();
@@ -145,7 +150,6 @@ export class MetadataWatch {
       onMetadata(metadata, all);
     });
     stream.write(all ? { allTopics: true } : { topics: topics().map((name) => ({ name })) });
-    stream.end();
     this.#timer = clock.setTimer(FIRST_RESPONSE_MS, ended);
   }
 

@@ -18,11 +18,14 @@ export class TrackedTopics {
     return this.#usedMs.has(name);
   }
 
-  /** Marks the topics as used. Returns true if one of them is new. */
-  use(names: readonly string[], nowMs: number): boolean {
-    const before = this.#usedMs.size;
-    for (const name of names) this.#usedMs.set(name, nowMs);
-    return this.#usedMs.size > before;
+  /** Marks the topics as used. Returns the new ones. */
+  use(names: readonly string[], nowMs: number): readonly string[] {
+    const added: string[] = [];
+    for (const name of names) {
+      if (!this.#usedMs.has(name)) added.push(name);
+      this.#usedMs.set(name, nowMs);
+    }
+    return added;
   }
 
   /** Keeps the topics that `needed` returns, even if they are idle. Returns a function that stops this. */

@@ -14,7 +14,7 @@ import { UnauthorizedTopics } from '../metadata/unauthorized-topics.ts';
 import { UnknownTopics } from '../metadata/unknown-topics.ts';
 import { ReplySender, type ReplyOptions } from '../request/reply-sender.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
-import { createWiring, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
+import type { ClientOptions } from '../settings/client-settings.ts';
 import { requireNonEmptyList } from '../settings/option-checks.ts';
 import { queueSettings, type QueueSettings } from '../settings/queue-settings.ts';
 import { Acknowledger } from './acknowledger.ts';
@@ -24,6 +24,7 @@ import { runJobs, type ShareRecordHandler, type ShareRunOptions } from './queue-
 import { ShareCalls } from './share-calls.ts';
 import { ShareFetcher, type JobDemand } from './share-fetcher.ts';
 import { ShareMembership } from './share-membership.ts';
+import { ShareWiringPool, type ShareWiring } from './share-wiring.ts';
 
 export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientOptions {
   /** The share group. All its consumers together get each record once, unless an attempt fails. */
@@ -59,6 +60,8 @@ export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
   readonly runsJobsRemotely?: boolean | undefined;
   /** The consumer also reads the topics to which its group is bound. @internal */
   readonly followsBindings?: boolean;
+  /** Of consumers with the same `ClientOptions`. Default: one for this consumer. @internal */
+  readonly wirings?: ShareWiringPool;
   /** See `ShareMembershipOptions`. @internal */
   readonly onTopic?: (topic: string, topicId: string) => void;
 }
@@ -85,7 +88,7 @@ const MAX_PROCESSING_MS = 60 * 60_000;
 export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   readonly #options: ShareConsumerOptions<K, V>;
   readonly #settings: QueueSettings;
-  readonly #wiring: Wiring;
+  readonly #wiring: ShareWiring;
   readonly #acknowledger: Acknowledger;
   readonly #fetcher: ShareFetcher<K, V>;
   readonly #jobContext: JobContext<K, V>;
@@ -104,7 +107,8 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   readonly #waiting: (() => void)[] = [];
   #membership: ShareMembership | undefined;
   #memberId = '';
-  #isFollowing = false;
+  /** Stop following the metadata. Undefined before the first job is requested. */
+  #unfollow: readonly (() => void)[] | undefined;
   #boundTopics: BoundTopicsOutput['topics'] = [];
   /** Thrown by the next read. */
   #failure: TidemarkError | undefined;
@@ -115,12 +119,12 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     requireNonEmptyList('topics', options.topics, 'topic');
     this.#options = options;
     this.#settings = queueSettings(options.config, options.groupId);
-    this.#wiring = createWiring(options);
+    this.#wiring = (options.wirings ?? new ShareWiringPool(options)).acquire();
     this.#onError = options.onError ?? warnOfError;
     this.#renewals = new DeadlineTimer(this.#wiring.clock, () => {
       for (const job of this.#open) job.scheduleRenewals();
     });
-    this.#calls = new ShareCalls(this.#wiring);
+    this.#calls = new ShareCalls({ ...this.#wiring, connections: this.#wiring.recordConnections });
     this.#replies = new ReplySender(options, new LeaderCalls({ ...this.#wiring, ...this.#settings }));
     const parts = { settings: this.#settings, ...this.#wiring, calls: this.#calls };
     this.#acknowledger = new Acknowledger({ ...parts, deletedTopics: new DeletedTopics(this.#wiring) });
@@ -260,7 +264,6 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   }
 
   async #close(wait: (work: readonly Promise<void>[]) => Promise<void>, leftMs: () => number): Promise<void> {
-    const { metadata, connections } = this.#wiring;
     this.#wake();
     this.#unknown.want([]);
     const fetching = this.#fetcher.close();
@@ -270,9 +273,9 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     else await this.#acknowledger.idle(leftMs());
     await this.#acknowledger.leave(this.#memberId, this.#fetcher.usedAddresses, leftMs());
     await Promise.all([this.#membership?.close(leftMs()), this.#replies.close(leftMs())]);
-    metadata.close();
+    for (const stop of this.#unfollow ?? []) stop();
     this.#calls.close();
-    connections.close();
+    this.#wiring.release();
     this.#acknowledger.close();
   }
 
@@ -291,7 +294,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   #join(): void {
     if (this.#membership !== undefined || this.#failure !== undefined) return;
     const { topics } = this.#options;
-    const { clock, random } = this.#wiring;
+    const { clock, random, heartbeats } = this.#wiring;
     const settings = this.#settings;
     this.#followTopics(topics);
     this.#membership = new ShareMembership({
@@ -299,6 +302,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       topics,
       clock,
       random,
+      heartbeats,
       calls: new CoordinatorCalls({ ...settings, clock, random, transport: transportOf(this.#wiring) }),
       onTopic: this.#options.onTopic,
       onBoundTopics:
@@ -319,16 +323,18 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   }
 
   #followTopics(topics: readonly string[]): void {
-    if (this.#isFollowing) return;
-    this.#isFollowing = true;
+    if (this.#unfollow !== undefined) return;
     const { metadata } = this.#wiring;
-    metadata.track(topics);
-    metadata.keepTopics(() => [...topics, ...this.#boundTopics.map(({ topic }) => topic)]);
-    // Reports new leaders at once.
-    metadata.watchTopics('tracked');
-    const unauthorized = new UnauthorizedTopics(metadata, this.#onError);
-    metadata.onChange(() => unauthorized.check(topics));
+    // Also requests their metadata.
     this.#unknown.want(topics);
+    const unauthorized = new UnauthorizedTopics(metadata, this.#onError);
+    this.#unfollow = [
+      metadata.keepTopics(() => [...topics, ...this.#boundTopics.map(({ topic }) => topic)]),
+      // Reports new leaders at once.
+      metadata.watchTopics('tracked'),
+      metadata.onChange(() => unauthorized.check(topics)),
+    ];
+    unauthorized.check(topics);
   }
 
   #followBoundTopics({ topics, unauthorizedCount }: BoundTopicsOutput): void {

@@ -3,21 +3,24 @@
 // Contract: a member that the coordinator has removed joins again with a new ID. Its records may already belong to others.
 import { Backoff, sleep } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
-import { errorFromDetail, groupService } from '@tidemark/grpc';
+import { errorFromDetail } from '@tidemark/grpc';
 import type {
   BoundTopicsOutput,
   GroupPartitionOutput,
+  ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponseOutput,
 } from '@tidemark/messages';
-import type { CoordinatorCalls } from '../group/coordinator-calls.ts';
+import type { CoordinatorCallOptions, CoordinatorCalls } from '../group/coordinator-calls.ts';
 import { MEMBER_REMOVED_ERRORS, newMemberId } from '../group/member-identity.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 import type { AssignedPartition } from './share-fetcher.ts';
+import { MAX_HEARTBEAT_WAIT_MS, type ShareHeartbeats } from './share-heartbeats.ts';
 
 export interface ShareMembershipOptions {
   readonly settings: QueueSettings;
   readonly topics: readonly string[];
   readonly calls: CoordinatorCalls;
+  readonly heartbeats: ShareHeartbeats;
   readonly clock: Clock;
   readonly random: () => number;
   /** Called with each new assignment, and without partitions when the group has removed the member. */
@@ -30,8 +33,6 @@ export interface ShareMembershipOptions {
   readonly onFailed: (error: TidemarkError) => void;
 }
 
-/** How long a response may wait for a new assignment, in ms. The broker waits at most for its heartbeat interval. */
-const MAX_WAIT_MS = 5_000;
 const UNCERTAIN_LEAVE_MS = 1_000;
 const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
@@ -58,7 +59,7 @@ export class ShareMembership {
 
   /** Leaves the group. Resolves when the coordinator has confirmed it, at most after `timeoutMs`. */
   async close(timeoutMs: number): Promise<void> {
-    const { calls, clock, settings } = this.#options;
+    const { clock, settings } = this.#options;
     this.#closing.abort(new Error('the consumer is closing'));
     await this.#loop;
     if (!this.#hasRequested) return;
@@ -67,7 +68,7 @@ export class ShareMembership {
     const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs, limitMs);
     const request = { groupId: settings.groupId, memberId: this.#memberId, memberEpoch: LEAVE_EPOCH };
     try {
-      await calls.call(groupService.ShareGroupHeartbeat, () => request, { deadlineMs });
+      await this.#call(() => request, { deadlineMs });
     } catch (error) {
       // The session expires on its own, which only takes longer.
       if (!(error instanceof TidemarkError)) throw error;
@@ -109,29 +110,37 @@ export class ShareMembership {
 
   /** Returns when to send the next heartbeat. Retries transient errors. */
   async #heartbeat(signal: AbortSignal): Promise<number> {
-    const { calls, settings, topics, onBoundTopics } = this.#options;
+    const { heartbeats, settings, topics, onBoundTopics } = this.#options;
     const names = [...new Set([...topics, ...this.#bound.topics.map(({ topic }) => topic)])];
     let attempts = 0;
     this.#hasRequested = true;
-    const response = await calls.call(
-      groupService.ShareGroupHeartbeat,
+    const response = await this.#call(
       () => ({
         groupId: settings.groupId,
         memberId: this.#memberId,
         memberEpoch: this.#epoch,
         clientId: settings.clientId,
-        maxWaitMs: MAX_WAIT_MS,
+        // A new member needs enough time to get its first partitions.
+        maxWaitMs: this.#epoch === JOIN_EPOCH ? MAX_HEARTBEAT_WAIT_MS : heartbeats.waitMs,
         // After a lost response, the coordinator must send the whole assignment again.
         subscribedTopics:
           this.#epoch === JOIN_EPOCH || this.#hasNewTopics || attempts++ > 0 ? { names } : null,
         knownBoundTopics: onBoundTopics === undefined ? null : this.#bound,
       }),
-      { timeoutMs: Math.max(settings.requestTimeoutMs, 2 * MAX_WAIT_MS), signal },
+      { timeoutMs: Math.max(settings.requestTimeoutMs, 2 * MAX_HEARTBEAT_WAIT_MS), signal },
     );
     const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
     this.#received(response);
-    return this.#hasNewTopics ? 0 : response.heartbeatIntervalMs;
+    return this.#hasNewTopics ? 0 : heartbeats.pauseMs(response.heartbeatIntervalMs);
+  }
+
+  #call(
+    request: () => ShareGroupHeartbeatRequest,
+    options: CoordinatorCallOptions,
+  ): Promise<ShareGroupHeartbeatResponseOutput> {
+    const { calls, heartbeats } = this.#options;
+    return calls.callWith((address, attempt) => heartbeats.send(address, request(), attempt), options);
   }
 
   #received({ memberEpoch, assignment, boundTopics }: ShareGroupHeartbeatResponseOutput): void {

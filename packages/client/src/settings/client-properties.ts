@@ -34,6 +34,7 @@ const properties = {
   forwardsJobs: true,
   demand: true,
   followsBindings: true,
+  wirings: true,
   runsJobsRemotely: true,
   onTopic: true,
   prefetchesShortJobs: true,

@@ -6,7 +6,6 @@ import {
   ServerCredentials,
   status,
   type ServerDuplexStream,
-  type ServerWritableStream,
   type UntypedServiceImplementation,
   type handleUnaryCall,
 } from '@grpc/grpc-js';
@@ -183,7 +182,9 @@ const detail = (name: ErrorName, message: string = errorTable[name].message) => 
 });
 
 type ProduceCall = ServerDuplexStream<ProduceStreamRequestOutput, ProduceStreamResponse>;
-type WatchCall = ServerWritableStream<WatchMetadataRequestOutput, unknown>;
+type WatchCall = ServerDuplexStream<WatchMetadataRequestOutput, unknown> & {
+  request?: WatchMetadataRequestOutput;
+};
 type FetchCall = ServerDuplexStream<FetchStreamRequestOutput, FetchStreamResponse>;
 
 function unary<Request, Response>(
@@ -421,17 +422,24 @@ export class FakeBroker {
       call.end();
       return;
     }
-    this.watches.add(call);
     const forget = (): void => void this.watches.delete(call);
     call.on('cancelled', forget);
     call.on('error', forget);
-    this.#notify(call);
+    call.on('data', ({ topics, allTopics }: WatchMetadataRequestOutput) => {
+      if (call.cancelled) return;
+      call.request = {
+        topics: [...(call.request?.topics ?? []), ...topics],
+        allTopics: call.request?.allTopics === true || allTopics,
+      };
+      this.watches.add(call);
+      this.#notify(call);
+    });
   }
 
   #notify(call: WatchCall): void {
     if (this.isFrozen) return;
-    const names = call.request.topics.map(({ name }) => name);
-    call.write({ metadata: this.cluster.metadata(names, call.request.allTopics) });
+    const names = call.request!.topics.map(({ name }) => name);
+    call.write({ metadata: this.cluster.metadata(names, call.request!.allTopics) });
   }
 
   #produceStream(call: ProduceCall): void {

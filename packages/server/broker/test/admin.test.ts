@@ -205,4 +205,19 @@ describe('GetMetadata', () => {
     expect((await stream.next())?.metadata?.topics[0]?.partitions).to.have.length(2);
     stream.cancel();
   });
+
+  it('WatchMetadata sends only the topics that were added to it or have changed', async () => {
+    const { path, requestSerialize, responseDeserialize } = clusterService.WatchMetadata;
+    const call = broker.client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
+    const stream = new TestStream<never, WatchMetadataResponseOutput>(call);
+    const next = async (): Promise<unknown> =>
+      (await stream.next())?.metadata?.topics.map(({ name }) => name);
+    for (const names of [['first', 'second'], ['third'], ['first']]) {
+      call.write({ topics: names.map((name) => ({ name })) });
+      expect(await next()).to.deep.equal(names);
+    }
+    await broker.createTopic('second');
+    expect(await next()).to.deep.equal(['second']);
+    stream.cancel();
+  });
 });

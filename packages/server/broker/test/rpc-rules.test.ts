@@ -19,7 +19,7 @@ import {
   securityService,
   transactionService,
 } from '@tidemark/grpc';
-import type { ShareStreamResponseOutput } from '@tidemark/messages';
+import type { ShareGroupHeartbeatStreamResponseOutput, ShareStreamResponseOutput } from '@tidemark/messages';
 import { until } from '../../../../test/eventually.ts';
 import { batchOf } from './harness.ts';
 import {
@@ -58,6 +58,7 @@ const elsewhere: Readonly<Record<string, string>> = {
   'LogService/ProduceStream': 'a stream, below',
   'LogService/FetchStream': 'a stream, below',
   'LogService/ShareStream': 'a stream, below',
+  'GroupService/ShareGroupHeartbeatStream': 'a stream, below',
   'ClusterService/WatchMetadata': 'a stream, below',
   'GroupService/CommitOffsets': 'two questions, below',
   'GroupService/SeekGroup': 'two questions, below',
@@ -594,6 +595,22 @@ describe('RPC authorization', () => {
       expect(await sendRequest()).to.equal('GROUP_ID_NOT_FOUND');
       share.on('error', () => undefined);
       share.cancel();
+    });
+
+    it('authorizes each heartbeat of a stream on its own', async () => {
+      const { path, requestSerialize, responseDeserialize } = groupService.ShareGroupHeartbeatStream;
+      await secured.allow(group('read'));
+      const stream = ann.client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
+      const heartbeats = ['others', 'payers'].map((groupId, correlationId) => {
+        return { correlationId, request: { groupId, memberId: 'm', memberEpoch: 1 } };
+      });
+      stream.end({ heartbeats });
+      const errors: (string | undefined)[] = [];
+      for await (const { results } of stream as AsyncIterable<ShareGroupHeartbeatStreamResponseOutput>) {
+        for (const { correlationId, response } of results) errors[correlationId] = response!.error?.name;
+      }
+      expect(errors[0]).to.equal(GROUP);
+      expect(errors[1]).to.be.a('string').and.not.equal(GROUP);
     });
   });
 });

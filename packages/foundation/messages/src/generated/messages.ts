@@ -5488,6 +5488,22 @@ export interface ShareGroupHeartbeatResponseOutput {
   'boundTopics': (BoundTopicsOutput | null);
 }
 
+export interface ShareGroupHeartbeatStreamRequest {
+  'heartbeats'?: (StreamedHeartbeat)[];
+}
+
+export interface ShareGroupHeartbeatStreamRequestOutput {
+  'heartbeats': (StreamedHeartbeatOutput)[];
+}
+
+export interface ShareGroupHeartbeatStreamResponse {
+  'results'?: (StreamedHeartbeatResult)[];
+}
+
+export interface ShareGroupHeartbeatStreamResponseOutput {
+  'results': (StreamedHeartbeatResultOutput)[];
+}
+
 export interface ShareGroupOffset {
   'topic'?: (string);
   'topicId'?: (string);
@@ -5714,6 +5730,26 @@ export interface StoredOffsets {
 export interface StoredOffsetsOutput {
   'baseOffset': (number);
   'endOffset': (number);
+}
+
+export interface StreamedHeartbeat {
+  'correlationId'?: (number);
+  'request'?: (ShareGroupHeartbeatRequest | null);
+}
+
+export interface StreamedHeartbeatOutput {
+  'correlationId': (number);
+  'request': (ShareGroupHeartbeatRequestOutput | null);
+}
+
+export interface StreamedHeartbeatResult {
+  'correlationId'?: (number);
+  'response'?: (ShareGroupHeartbeatResponse | null);
+}
+
+export interface StreamedHeartbeatResultOutput {
+  'correlationId': (number);
+  'response': (ShareGroupHeartbeatResponseOutput | null);
 }
 
 export interface SyncGroupRequest {

@@ -81,6 +81,18 @@ function distinct(topics: readonly TopicRefOutput[]): readonly TopicRefOutput[] 
   return [...new Map(topics.map((topic) => [`${topic.name}/${topic.topicId}`, topic])).values()];
 }
 
+export function describeTopic(
+  context: NodeContext,
+  reference: TopicRefOutput,
+  permission: TopicPermission,
+): TopicMetadata {
+  const { name, topicId } = reference;
+  const topic = permission({ topic: name, topicId }) ?? findTopic(context, reference);
+  return isFailure(topic)
+    ? { name, topicId, error: failureDetail(topic) }
+    : topicResponse(context.metadata.image, topic);
+}
+
 /** Omits topics that the client may not describe. If such a topic is requested by name, it gets an error. */
 export function metadataResponse(
   context: NodeContext,
@@ -93,13 +105,7 @@ export function metadataResponse(
         .filter(({ name }) => permission({ topic: name, topicId: '' }) === undefined)
         .sort((a, b) => (a.name < b.name ? -1 : 1))
         .map((topic) => topicResponse(image, topic))
-    : distinct(query.topics).map((reference): TopicMetadata => {
-        const { name, topicId } = reference;
-        const topic = permission({ topic: name, topicId }) ?? findTopic(context, reference);
-        return isFailure(topic)
-          ? { name: reference.name, topicId: reference.topicId, error: failureDetail(topic) }
-          : topicResponse(image, topic);
-      });
+    : distinct(query.topics).map((reference) => describeTopic(context, reference, permission));
   return {
     clusterId: context.clusterId,
     controllerId: context.metadata.leader?.nodeId ?? -1,

@@ -9,11 +9,10 @@ import {
   type ShareStreamResponseData,
   type ShareStreamRequestOutput,
 } from '@tidemark/messages';
-import type { Caller } from '../../access/caller.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import type { ApiCall } from '../../request.ts';
 import { runRequest, type OnDenied } from '../../run-request.ts';
+import { StreamedCall } from '../../streamed-call.ts';
 import { shareAcknowledge } from './share-acknowledge.ts';
 import { shareFetch } from './share-fetch.ts';
 
@@ -116,50 +115,5 @@ class ShareStream implements StreamHandler {
     else this.#stream.resume();
     if (isIdle) this.#onDrained?.();
     if (isIdle && this.#hasEnded && !this.#stream.isClosed) this.#stream.end();
-  }
-}
-
-/** One request of the stream. It ends when the transport has accepted the response, or with the stream. */
-class StreamedCall implements ApiCall {
-  readonly caller: Caller;
-  readonly traceParent: string | undefined;
-  readonly requestId: string;
-  readonly #stream: Stream;
-  #listeners: (() => void)[] = [];
-  #onEndWait: (() => void) | undefined;
-  #mayWait = true;
-
-  constructor(stream: Stream, correlationId: number) {
-    this.#stream = stream;
-    this.caller = stream.caller;
-    this.traceParent = stream.traceParent;
-    this.requestId = `${correlationId}`;
-  }
-
-  get isClosed(): boolean {
-    return this.#stream.isClosed;
-  }
-
-  onEnd(listener: () => void): void {
-    if (this.isClosed) listener();
-    else this.#listeners.push(listener);
-  }
-
-  onEndWait(listener: () => void): void {
-    if (this.#mayWait) this.#onEndWait = listener;
-    else listener();
-  }
-
-  endWait(): void {
-    this.#mayWait = false;
-    this.#onEndWait?.();
-  }
-
-  end(): void {
-    for (const listener of this.#listeners.splice(0)) listener();
-  }
-
-  reset(): void {
-    this.#stream.reset();
   }
 }

@@ -18,7 +18,7 @@ export interface ClusterServiceHandlers extends grpc.UntypedServiceImplementatio
   
   GetMetadata: grpc.handleUnaryCall<_tidemark_v1_GetMetadataRequestOutput, _tidemark_v1_GetMetadataResponse>;
   
-  WatchMetadata: grpc.handleServerStreamingCall<_tidemark_v1_WatchMetadataRequestOutput, _tidemark_v1_WatchMetadataResponse>;
+  WatchMetadata: grpc.handleBidiStreamingCall<_tidemark_v1_WatchMetadataRequestOutput, _tidemark_v1_WatchMetadataResponse>;
   
 }
 

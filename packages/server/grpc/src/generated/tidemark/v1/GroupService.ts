@@ -42,6 +42,8 @@ import type { SeekGroupRequest as _tidemark_v1_SeekGroupRequest, SeekGroupReques
 import type { SeekGroupResponse as _tidemark_v1_SeekGroupResponse, SeekGroupResponseOutput as _tidemark_v1_SeekGroupResponseOutput } from '@tidemark/messages';
 import type { ShareGroupHeartbeatRequest as _tidemark_v1_ShareGroupHeartbeatRequest, ShareGroupHeartbeatRequestOutput as _tidemark_v1_ShareGroupHeartbeatRequestOutput } from '@tidemark/messages';
 import type { ShareGroupHeartbeatResponse as _tidemark_v1_ShareGroupHeartbeatResponse, ShareGroupHeartbeatResponseOutput as _tidemark_v1_ShareGroupHeartbeatResponseOutput } from '@tidemark/messages';
+import type { ShareGroupHeartbeatStreamRequest as _tidemark_v1_ShareGroupHeartbeatStreamRequest, ShareGroupHeartbeatStreamRequestOutput as _tidemark_v1_ShareGroupHeartbeatStreamRequestOutput } from '@tidemark/messages';
+import type { ShareGroupHeartbeatStreamResponse as _tidemark_v1_ShareGroupHeartbeatStreamResponse, ShareGroupHeartbeatStreamResponseOutput as _tidemark_v1_ShareGroupHeartbeatStreamResponseOutput } from '@tidemark/messages';
 import type { SyncGroupRequest as _tidemark_v1_SyncGroupRequest, SyncGroupRequestOutput as _tidemark_v1_SyncGroupRequestOutput } from '@tidemark/messages';
 import type { SyncGroupResponse as _tidemark_v1_SyncGroupResponse, SyncGroupResponseOutput as _tidemark_v1_SyncGroupResponseOutput } from '@tidemark/messages';
 
@@ -86,6 +88,8 @@ export interface GroupServiceHandlers extends grpc.UntypedServiceImplementation 
   
   ShareGroupHeartbeat: grpc.handleUnaryCall<_tidemark_v1_ShareGroupHeartbeatRequestOutput, _tidemark_v1_ShareGroupHeartbeatResponse>;
   
+  ShareGroupHeartbeatStream: grpc.handleBidiStreamingCall<_tidemark_v1_ShareGroupHeartbeatStreamRequestOutput, _tidemark_v1_ShareGroupHeartbeatStreamResponse>;
+  
   SyncGroup: grpc.handleUnaryCall<_tidemark_v1_SyncGroupRequestOutput, _tidemark_v1_SyncGroupResponse>;
   
 }
@@ -111,5 +115,6 @@ export interface GroupServiceDefinition extends grpc.ServiceDefinition {
   RefreshOffsets: MethodDefinition<_tidemark_v1_RefreshOffsetsRequest, _tidemark_v1_RefreshOffsetsResponse, _tidemark_v1_RefreshOffsetsRequestOutput, _tidemark_v1_RefreshOffsetsResponseOutput>
   SeekGroup: MethodDefinition<_tidemark_v1_SeekGroupRequest, _tidemark_v1_SeekGroupResponse, _tidemark_v1_SeekGroupRequestOutput, _tidemark_v1_SeekGroupResponseOutput>
   ShareGroupHeartbeat: MethodDefinition<_tidemark_v1_ShareGroupHeartbeatRequest, _tidemark_v1_ShareGroupHeartbeatResponse, _tidemark_v1_ShareGroupHeartbeatRequestOutput, _tidemark_v1_ShareGroupHeartbeatResponseOutput>
+  ShareGroupHeartbeatStream: MethodDefinition<_tidemark_v1_ShareGroupHeartbeatStreamRequest, _tidemark_v1_ShareGroupHeartbeatStreamResponse, _tidemark_v1_ShareGroupHeartbeatStreamRequestOutput, _tidemark_v1_ShareGroupHeartbeatStreamResponseOutput>
   SyncGroup: MethodDefinition<_tidemark_v1_SyncGroupRequest, _tidemark_v1_SyncGroupResponse, _tidemark_v1_SyncGroupRequestOutput, _tidemark_v1_SyncGroupResponseOutput>
 }

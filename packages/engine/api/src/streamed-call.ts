@@ -1,0 +1,52 @@
+// A request that has arrived on a stream, and is handled like a call of its own.
+
+import type { Caller } from './access/caller.ts';
+import type { MessageStream } from './message-stream.ts';
+import type { ApiCall } from './request.ts';
+
+type Stream = Pick<MessageStream<never, never>, 'caller' | 'isClosed' | 'reset' | 'traceParent'>;
+
+/** Ends when the transport has accepted the response, or with the stream. */
+export class StreamedCall implements ApiCall {
+  readonly caller: Caller;
+  readonly traceParent: string | undefined;
+  readonly requestId: string;
+  readonly #stream: Stream;
+  #listeners: (() => void)[] = [];
+  #onEndWait: (() => void) | undefined;
+  #mayWait = true;
+
+  constructor(stream: Stream, correlationId: number) {
+    this.#stream = stream;
+    this.caller = stream.caller;
+    this.traceParent = stream.traceParent;
+    this.requestId = `${correlationId}`;
+  }
+
+  get isClosed(): boolean {
+    return this.#stream.isClosed;
+  }
+
+  onEnd(listener: () => void): void {
+    if (this.isClosed) listener();
+    else this.#listeners.push(listener);
+  }
+
+  onEndWait(listener: () => void): void {
+    if (this.#mayWait) this.#onEndWait = listener;
+    else listener();
+  }
+
+  endWait(): void {
+    this.#mayWait = false;
+    this.#onEndWait?.();
+  }
+
+  end(): void {
+    for (const listener of this.#listeners.splice(0)) listener();
+  }
+
+  reset(): void {
+    this.#stream.reset();
+  }
+}
