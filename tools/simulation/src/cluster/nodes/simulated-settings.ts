@@ -145,6 +145,8 @@ function configOf(
     'transaction.state.log.num.partitions=2',
     'share.coordinator.state.topic.num.partitions=2',
     'schedules.topic.num.partitions=2',
+    // Faults set the clock of a leader back by a day, and it would reject all records from then on.
+    `log.message.timestamp.after.max.ms=${365 * 86_400_000}`,
     ...(hasRacks ? [`broker.rack=${rackOfNode(self.nodeId)}`] : []),
     ...(tiering === undefined ? [] : ['remote.log.storage.url=s3://simulated']),
     ...(later?.maxWaiting === undefined ? [] : [`schedules.max.records.per.partition=${later.maxWaiting}`]),
