@@ -10,7 +10,7 @@ import type { LogState } from '../log-state.ts';
 import { openForWriting } from '../segment/segment-opening.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { AppendAdmission } from './admission.ts';
-import type { CommitQueue, WriteGroup, RollSnapshot, SegmentWrite } from './commit-queue.ts';
+import type { CommitQueue, WriteGroup, RollSnapshot } from './commit-queue.ts';
 
 export interface CommitEvents {
   /** Called when a group is in the page cache, with its number of records and the producer snapshots of the segments it started. */
@@ -63,7 +63,11 @@ export class CommitLoop {
     for (let group = this.#queue.take(); group !== undefined; group = this.#queue.take()) {
       if (isOffline(this.#context)) break;
       try {
-        for (const run of group.runs) await this.#write(run);
+        for (const { segment, parts, position } of group.runs) {
+          // An open file needs no await.
+          const { file } = segment.file ?? (await openForWriting(segment, this.#state, this.#context));
+          if (parts.length > 0) await writeFully(file, parts, position);
+        }
       } catch (error) {
         await this.#failed(error);
         continue;
@@ -73,13 +77,6 @@ export class CommitLoop {
       this.#written(group);
     }
     this.#running = undefined;
-  }
-
-  async #write(run: SegmentWrite): Promise<void> {
-    const { segment } = run;
-    // An open file needs no await.
-    const { file } = segment.file ?? (await openForWriting(segment, this.#state, this.#context));
-    if (run.parts.length > 0) await writeFully(file, run.parts, run.position);
   }
 
   #written(group: WriteGroup): void {

@@ -39,18 +39,16 @@ export class NodeDiskFile implements DiskFile {
     return done;
   }
 
-  async write(parts: readonly Uint8Array[], position: number): Promise<number> {
-    this.#check('write', position, true);
+  write(parts: readonly Uint8Array[], position: number): Promise<number> {
+    if (!this.#allows(position, true)) return Promise.reject(new DiskError('EINVAL', this.path, 'write'));
     const filled = parts.filter((part) => part.length > 0);
     const [first] = filled;
-    if (first === undefined) return 0;
+    if (first === undefined) return Promise.resolve(0);
     // Even small writes use the thread pool. On the event loop, a write that hangs would keep the node from reporting its disk.
-    if (filled.length === 1) {
-      return this.#call<number>('write', (settled) =>
-        write(this.#descriptor, first, 0, first.length, position, settled),
-      );
-    }
-    return this.#call<number>('write', (settled) => writev(this.#descriptor, filled, position, settled));
+    return this.#call<number>('write', (settled) => {
+      if (filled.length === 1) write(this.#descriptor, first, 0, first.length, position, settled);
+      else writev(this.#descriptor, filled, position, settled);
+    });
   }
 
   async sync(): Promise<void> {
@@ -100,12 +98,16 @@ export class NodeDiskFile implements DiskFile {
   }
 
   #check(operation: string, position: number, writing = false): void {
-    const valid =
+    if (!this.#allows(position, writing)) throw new DiskError('EINVAL', this.path, operation);
+  }
+
+  #allows(position: number, writing: boolean): boolean {
+    return (
       this.#closing === undefined &&
       (this.#writable || !writing) &&
       Number.isSafeInteger(position) &&
-      position >= 0;
-    if (!valid) throw new DiskError('EINVAL', this.path, operation);
+      position >= 0
+    );
   }
 
   #call<T>(
