@@ -30,11 +30,20 @@ export class RecordWriter {
     this.#stalled = stalled;
   }
 
-  /** All deadlines must have the same timeout. */
-  async write(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
-    const { topic } = write.record;
+  /** All deadlines must have the same timeout. Throws what `write.setUp` throws. */
+  write(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
     const setUp = write.setUp();
-    if (this.#finishedSetUps.has(setUp) && this.#lanes.isIdle(topic)) return this.#send(write, deadline);
+    const isReady = this.#finishedSetUps.has(setUp) && this.#lanes.isIdle(write.record.topic);
+    return isReady ? this.#send(write, deadline) : this.#sendAfter(setUp, write, deadline);
+  }
+
+  async close(timeoutMs: number): Promise<void> {
+    this.#isClosed = true;
+    await this.#producer?.close({ timeoutMs });
+  }
+
+  async #sendAfter(setUp: Promise<unknown>, write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
+    const { topic } = write.record;
     // The setup can fail before it is this write's turn.
     setUp.catch(() => undefined);
     const { receipt } = await this.#lanes.run(topic, writeBytes(write), async () => {
@@ -44,11 +53,6 @@ export class RecordWriter {
       return { receipt: this.#send(write, deadline) };
     });
     return receipt;
-  }
-
-  async close(timeoutMs: number): Promise<void> {
-    this.#isClosed = true;
-    await this.#producer?.close({ timeoutMs });
   }
 
   async #send(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
