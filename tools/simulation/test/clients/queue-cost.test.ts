@@ -153,7 +153,7 @@ describe('a delayed job', () => {
       await queue.add(0, { delay: 1 });
       await fixture.until(async () => (await queue.counts()).waiting === 1);
       const wallMs = (): number => fixture.main.options.clock!.wallMs();
-      const dueMs = [2_000, 2_019].map((delayMs) => wallMs() + delayMs);
+      const dueMs = [2_000, 2_010, 2_022].map((delayMs) => wallMs() + delayMs);
       await Promise.all(dueMs.map((atMs) => queue.add(atMs, { at: new Date(atMs) })));
       await fixture.pause(1_000);
       const committedMs: number[] = [];
@@ -161,7 +161,7 @@ describe('a delayed job', () => {
         if (topic === 'jobs') committedMs.push(wallMs());
       });
       await fixture.pause(2_000);
-      expect(committedMs).to.have.length(2);
+      expect(committedMs).to.have.length(3);
       for (const [at, atMs] of dueMs.entries()) expect(committedMs[at]! - atMs).to.be.within(0, 10);
     }));
 });
