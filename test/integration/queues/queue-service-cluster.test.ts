@@ -50,7 +50,8 @@ describe('QueueService in a cluster', () => {
     const jobs = [{ data: 'again', id: 'one' }, 'after'];
     expect(await queue.tryAdd(jobs, { timeoutMs: 120_000 })).to.deep.equal(['duplicate', 'added']);
     expect(await attemptOf(worker)).to.equal('after 1');
-    expect(await queue.counts()).to.equal('active 1');
+    // A result that is repeated after the failover can arrive later than the next fetch.
+    await queue.untilCounts('active 1');
     expect(worker.lost).to.deep.equal([]);
   });
 

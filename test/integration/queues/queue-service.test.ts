@@ -135,7 +135,7 @@ describe('QueueService', () => {
       worker.call.write({ slots: 2 });
       const third = await worker.next();
       expect([first, second, third].map(textOf)).to.deep.equal(['a', 'b', 'c']);
-      expect(await queue.counts()).to.equal('waiting 2, active 2');
+      await queue.untilCounts('waiting 2, active 2');
       worker.call.write({ slots: 0 });
       worker.finish(second);
       worker.finish(third);
