@@ -23,20 +23,14 @@ export type { ClientOptions } from './settings/client-settings.ts';
 export type { ConfigOptions } from './settings/config-values.ts';
 
 export type { JobCounts, JobState } from './admin/job-types.ts';
+export type { AddResult } from './connect/add-result.ts';
 export { connect, type ConnectOptions, type Tidemark } from './connect/connect.ts';
 export type { Duration } from './connect/duration.ts';
 export type { JobInfo } from './connect/job-info.ts';
 export { HandlerError } from './connect/job-results.ts';
 export type { MaxBacklog, RateLimit } from './admin/queue-options.ts';
 export type { QueueJob } from './connect/queue-worker.ts';
-export type {
-  AddOptions,
-  AddResult,
-  CronOptions,
-  ProcessOptions,
-  Queue,
-  QueueOptions,
-} from './connect/queue.ts';
+export type { AddOptions, CronOptions, ProcessOptions, Queue, QueueOptions } from './connect/queue.ts';
 export type { SendOptions } from './connect/record-options.ts';
 export { UnrecoverableError } from './connect/retries.ts';
 export type { ErrorListener, Worker } from './connect/shared-clients.ts';

@@ -14,7 +14,7 @@ const loadJobs = () => import('../commands/queue/jobs.ts');
 const loadClose = () => import('../commands/dlq/close.ts');
 const loadDefinition = () => import('../commands/queue/definition.ts');
 const queue = (): Argument => new Argument('<queue>', 'name of a queue');
-const jobId = (): Argument => new Argument('<id>', 'ID with which the job was added');
+const jobId = (): Argument => new Argument('<id>', 'ID of a job');
 const deadJobs = (): Argument =>
   new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of dead jobs as listed, or of their original records');
 

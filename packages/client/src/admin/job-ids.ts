@@ -3,9 +3,17 @@ import { inspect } from 'node:util';
 import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
 import { type Clock, failure, isFailure, TidemarkError, deadLetterTopicName } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
-import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
+import {
+  DEAD_LETTER_HEADER_PREFIX,
+  DERIVED_JOB_ID_HEADER,
+  JOB_ID_HEADER,
+  parseDerivedJobId,
+  validateJobId,
+} from '@tidemark/record';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import type { JobLocation, StoredJob } from './job-types.ts';
+import type { AdminContext } from './admin-context.ts';
+import { JobLocator, type LocatedJob } from './job-locator.ts';
+import type { StoredJob } from './job-types.ts';
 import type { JobAdmin, Jobs } from './jobs.ts';
 import { toDelayedJob } from './stored-jobs.ts';
 
@@ -17,11 +25,6 @@ import { toDelayedJob } from './stored-jobs.ts';
  */
 export type CancelJobOutcome = 'cancelled' | 'active' | 'finished' | 'not-found';
 
-export interface LocatedJob extends JobLocation {
-  /** The job is a scheduled record. It gets another offset when it is due. */
-  readonly isDelayed: boolean;
-}
-
 const OUTCOMES: Readonly<Record<string, CancelJobOutcome>> = {
   CANCEL_JOB_OUTCOME_CANCELLED: 'cancelled',
   CANCEL_JOB_OUTCOME_ACTIVE: 'active',
@@ -31,24 +34,26 @@ const OUTCOMES: Readonly<Record<string, CancelJobOutcome>> = {
 const DELIVERY_PAUSE_MS = 20;
 
 /** Throws INVALID_REQUEST. */
-export function requireJobId(id: unknown): void {
-  const fault = typeof id === 'string' ? validateJobId(id) : `is ${inspect(id)}; pass a string`;
+export function requireJobId(id: unknown, validate = validateJobId): void {
+  const fault = typeof id === 'string' ? validate(id) : `is ${inspect(id)}; pass a string`;
   if (fault !== undefined) throw new TidemarkError('INVALID_REQUEST', `the job ID ${fault}`);
 }
 
 export class JobIds {
   readonly #admin: JobAdmin;
   readonly #jobs: Jobs;
+  readonly #locator: JobLocator;
   readonly #calls: LeaderCalls;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
 
-  constructor(admin: JobAdmin, jobs: Jobs, calls: LeaderCalls, clock: Clock, timeoutMs: number) {
+  constructor(context: AdminContext, admin: JobAdmin, jobs: Jobs) {
     this.#admin = admin;
     this.#jobs = jobs;
-    this.#calls = calls;
-    this.#clock = clock;
-    this.#timeoutMs = timeoutMs;
+    this.#locator = new JobLocator(context, admin);
+    this.#calls = context.leaders;
+    this.#clock = context.wiring.clock;
+    this.#timeoutMs = context.settings.apiTimeoutMs;
   }
 
   async find(topic: string, id: string): Promise<StoredJob | undefined> {
@@ -73,22 +78,18 @@ export class JobIds {
 
   async locate(topic: string, id: string): Promise<LocatedJob | undefined> {
     requireJobId(id);
-    const jobs = [{ topic, partition: 0, id }];
-    const [result] = await this.#calls.call(
-      jobs,
-      (channel, _jobs, timeoutMs) => channel.unary(logService.FindJobs, { jobs }, { timeoutMs }),
-      this.#timeoutMs,
-    );
-    const { topicId, job } = result!;
-    return job === null
-      ? undefined
-      : { topic, topicId, partition: job.partition, offset: job.offset, isDelayed: job.delayed };
+    return this.#locator.locate(topic, id);
   }
 
   async cancel(topic: string, id: string): Promise<CancelJobOutcome> {
     for (;;) {
       const job = await this.locate(topic, id);
       if (job === undefined) return 'not-found';
+      if (job.topic !== topic) {
+        if (job.isFinished) return 'finished';
+        const text = `job ${id} is in the bound topic ${job.topic}, whose jobs cannot be cancelled: skip its record with "tidemark group skip"`;
+        throw new TidemarkError('INVALID_REQUEST', text);
+      }
       const jobs = [{ topic, topicId: job.topicId, partition: job.partition, offset: job.offset, id }];
       let attempts = 0;
       const [result] = await this.#calls.call(
@@ -112,7 +113,7 @@ export class JobIds {
 
   /** Searches the dead-letter topic from its first open dead letter on. */
   async #findDead(queue: string, id: string): Promise<StoredJob | undefined> {
-    const selectors = [`"${JOB_ID_HEADER}" = '${id.replaceAll("'", "''")}'`];
+    const selectors = [deadLetterSelector(id)];
     let latest: StoredJob | undefined;
     for (const letters of await this.#admin.groups.deadLetterPartitions(queue, deadLetterTopicName(queue))) {
       const { offsets, endOffset } = await this.#admin.groups.listDeadLetters(letters, { maxCount: 1 });
@@ -128,7 +129,7 @@ export class JobIds {
         for (const record of found.records) {
           const job = await this.#jobs.get(queue, { record });
           if (
-            job !== undefined &&
+            job?.id === id &&
             (latest?.record.partition === partition || job.ageMs <= (latest?.ageMs ?? Infinity))
           )
             latest = job;
@@ -138,4 +139,11 @@ export class JobIds {
     }
     return latest;
   }
+}
+
+/** Can also match the dead letters of other jobs. */
+function deadLetterSelector(id: string): string {
+  const derived = parseDerivedJobId(id);
+  if (derived === undefined) return `"${JOB_ID_HEADER}" = '${id.replaceAll("'", "''")}'`;
+  return `"${DEAD_LETTER_HEADER_PREFIX}offset" = '${derived.offset}' OR "${DERIVED_JOB_ID_HEADER}" LIKE '%${id}'`;
 }

@@ -40,8 +40,8 @@ export interface JobRecord extends JobLocation {
 
 /** A job as the brokers know it, with its data as bytes. */
 export interface StoredJob {
-  /** Undefined if the job was added without an ID. */
-  readonly id: string | undefined;
+  /** The ID with which the job was added, or else one that is derived from its first position. */
+  readonly id: string;
   readonly state: JobState;
   readonly key: string | undefined;
   /** The bound topic to which the job was sent, or the name of the queue if it was added directly. */

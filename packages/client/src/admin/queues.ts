@@ -6,7 +6,8 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import type { AdminContext } from './admin-context.ts';
 import type { DeadLetterPartition } from './dead-letters.ts';
-import { JobIds, type CancelJobOutcome, type LocatedJob } from './job-ids.ts';
+import { JobIds, type CancelJobOutcome } from './job-ids.ts';
+import type { LocatedJob } from './job-locator.ts';
 import type { JobState, StoredJob } from './job-types.ts';
 import {
   Jobs,
@@ -53,7 +54,7 @@ export class QueueCalls {
     const { leaders, wiring, settings } = context;
     this.#startedAtMs = wiring.clock.monotonicMs();
     this.#jobs = new Jobs(admin, leaders, wiring, settings.apiTimeoutMs);
-    this.#jobIds = new JobIds(admin, this.#jobs, leaders, wiring.clock, settings.apiTimeoutMs);
+    this.#jobIds = new JobIds(context, admin, this.#jobs);
   }
 
   /**

@@ -1,7 +1,7 @@
 // Converts what brokers list into jobs.
 import { decodeUtf8, localName } from '@tidemark/core';
 import type { JobState as WireState, ListedJobOutput } from '@tidemark/messages';
-import { JOB_ID_HEADER, readDeadLetterHeaders, routingKeyOf } from '@tidemark/record';
+import { jobIdOf, readDeadLetterHeaders, routingKeyOf } from '@tidemark/record';
 import { jobTopic, type JobQueue } from './job-topic.ts';
 import type { JobLocation, JobRecord, JobState, StoredJob } from './job-types.ts';
 
@@ -51,9 +51,11 @@ export function toDelayedJob(location: JobLocation, content: Content, dueMs: num
 
 export function toDeadJob(partition: Partition, letter: Listed, nowMs: number): StoredJob {
   const job = storedJob('dead', partition, letter, nowMs);
-  const { topic, deliveryCount, message } = readDeadLetterHeaders(job.record.headers);
+  const origin = readDeadLetterHeaders(job.record.headers);
+  const { topic, deliveryCount, message } = origin;
   return {
     ...job,
+    id: jobIdOf(job.record.headers, origin),
     topic: jobTopic(partition, localName(partition.namespace, topic) ?? topic, job.record.headers),
     attempts: deliveryCount || 0,
     lastError: message.replace(CAUSE, '') || undefined,
@@ -76,9 +78,8 @@ function storedJob(
   const { offset, timestampMs, key = null, value = null } = listed;
   const headers = listed.headers.map((header) => ({ key: header.key, value: header.value ?? null }));
   const record: JobRecord = { topic, topicId, partition, offset, key, value, headers };
-  const id = headers.findLast((header) => header.key === JOB_ID_HEADER)?.value;
   return {
-    id: id == null ? undefined : decodeUtf8(id),
+    id: jobIdOf(headers, record),
     state,
     key: key === null ? undefined : decodeUtf8(key),
     topic: jobTopic(queue, topic, headers),

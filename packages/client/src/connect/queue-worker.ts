@@ -1,6 +1,6 @@
 // Implements `Queue.process` with a ShareConsumer.
 import { qualifiedName, replyTopicName } from '@tidemark/core';
-import { jobHeaders } from '@tidemark/record';
+import { jobIdOf } from '@tidemark/record';
 import { jobTopic, type JobQueue } from '../admin/job-topic.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
@@ -27,8 +27,8 @@ type LockedJob = ShareRecord<string, Uint8Array>;
  * });
  */
 export class QueueJob<T> {
-  /** Undefined if the job was added without an ID. */
-  readonly id: string | undefined;
+  /** The `id` that `add` has resolved with. */
+  readonly id: string;
   readonly data: T;
   readonly key: string | undefined;
   /** The bound topic to which the job was sent, or the name of the queue if it was added directly. */
@@ -41,7 +41,8 @@ export class QueueJob<T> {
 
   /** @internal */
   constructor(queue: JobQueue, job: LockedJob, data: T) {
-    this.id = jobHeaders(job.record.headers)?.id;
+    const { headers, partition, offset } = job.record;
+    this.id = jobIdOf(headers, { topicId: job.locked.topicId, partition, offset });
     this.data = data;
     this.key = job.record.key ?? undefined;
     this.topic = jobTopic(queue, job.record.topic, job.record.headers);

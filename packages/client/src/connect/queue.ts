@@ -1,7 +1,7 @@
 // A job queue for applications. The broker creates it and enforces its guarantees, so Kafka and gRPC clients can share it.
 import { settledWithin, sleep } from '@tidemark/async';
 import { replyTopicName, TidemarkError } from '@tidemark/core';
-import { JOB_ID_HEADER, type RecordHeader } from '@tidemark/record';
+import { JOB_ID_HEADER, validateNewJobId, type RecordHeader } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
 import type { DrainOptions } from '../admin/queue-drain.ts';
 import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
@@ -17,13 +17,13 @@ import {
 } from '../admin/queue-options.ts';
 import type { Binding } from '../binding.ts';
 import { partitionForKey } from '../producer/partitioner.ts';
-import type { Receipt } from '../producer/receipt.ts';
 import { MAX_PREFETCH_WAIT_MS } from '../queue/job-prefetch-window.ts';
 import {
   createPropertyCheck,
   requireKnownProperties,
   type PropertyCheck,
 } from '../settings/option-checks.ts';
+import { addResult, type AddResult } from './add-result.ts';
 import {
   requireHandler,
   requireName,
@@ -54,11 +54,6 @@ export interface AddOptions extends SendOptions {
   readonly priority?: number | undefined;
   /** 1 to 256 bytes. The job is dropped if the queue has an unfinished job with this ID, or one that was added within `deduplicationWindow`. */
   readonly id?: string | undefined;
-}
-
-export interface AddResult {
-  /** The job was dropped because its ID is taken. Absent in a transaction, where the commit decides that. */
-  readonly isDuplicate?: boolean;
 }
 
 export interface CronOptions extends Pick<AddOptions, 'headers' | 'key' | 'priority' | 'routingKey'> {
@@ -159,9 +154,6 @@ function given<Limit>(option: string, limit: Limit | undefined): Limit {
   throw new TidemarkError('INVALID_REQUEST', `${option} is undefined; pass a limit, or null for no limit`);
 }
 
-const addResult = (receipt?: Receipt): AddResult =>
-  receipt === undefined ? {} : { isDuplicate: receipt.isDuplicateJob === true };
-
 /**
  * A job queue. `T` is the type of the jobs' data, `R` that of the handler's result. Durations are milliseconds, or strings such as `'10s'`.
  *
@@ -206,15 +198,17 @@ export class Queue<T = unknown, R = unknown> {
    */
   add(data: T, options?: AddOptions): Promise<AddResult>;
   add(data: T, options: AddOptions = {}, third?: unknown): Promise<AddResult> {
+    let write: BufferedWrite;
     return this.#clients.write(
       () => {
         if (third !== undefined)
           throw new TidemarkError('INVALID_REQUEST', `add has three arguments: ${NO_NAMES}`);
         requireKnownProperties('add', typeof data === 'string' ? addOptionsAfterText : addOptions, options);
-        return { record: this.#record(data, options), setUp: this.#declare, onStored: this.#onTopic };
+        write = { record: this.#record(data, options), setUp: this.#declare, onStored: this.#onTopic };
+        return write;
       },
       options.transaction,
-      addResult,
+      (receipt) => addResult(options.id, receipt, () => write),
     );
   }
 
@@ -525,7 +519,7 @@ export class Queue<T = unknown, R = unknown> {
     const added: RecordHeader[] =
       priority === undefined ? [] : [{ key: 'JMSPriority', value: Buffer.from(`${priority}`) }];
     if (id !== undefined) {
-      requireJobId(id);
+      requireJobId(id, validateNewJobId);
       added.push({ key: JOB_ID_HEADER, value: Buffer.from(id) });
     }
     return toProducerRecord(this.name, this.#format.encode(data), options, added);

@@ -1,7 +1,13 @@
 // The options that jobs and records of topics have in common.
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
-import { JOB_ID_HEADER, JOB_OWNER_HEADER, JOB_TOPIC_HEADER, type RecordHeader } from '@tidemark/record';
+import {
+  DERIVED_JOB_ID_HEADER,
+  JOB_ID_HEADER,
+  JOB_OWNER_HEADER,
+  JOB_TOPIC_HEADER,
+  type RecordHeader,
+} from '@tidemark/record';
 import {
   recordHeaders,
   validateRoutingKey,
@@ -49,13 +55,13 @@ export function toProducerRecord(
   };
 }
 
+const JOB_HEADERS = new Set([JOB_ID_HEADER, DERIVED_JOB_ID_HEADER, JOB_OWNER_HEADER, JOB_TOPIC_HEADER]);
+
 /** With the ID of another job, the record would be dropped as a duplicate. With its reply address, the caller could get the wrong result. */
 function ownHeaders(given: HeadersInput | undefined): readonly RecordHeader[] {
   const headers = recordHeaders(given);
   if (!Array.isArray(given)) return headers;
-  return withoutRequestHeaders(headers).filter(
-    ({ key }) => key !== JOB_ID_HEADER && key !== JOB_OWNER_HEADER && key !== JOB_TOPIC_HEADER,
-  );
+  return withoutRequestHeaders(headers).filter(({ key }) => !JOB_HEADERS.has(key));
 }
 
 const invalid = (text: string): TidemarkError => new TidemarkError('INVALID_REQUEST', text);

@@ -3,6 +3,7 @@
 import { TidemarkError } from '@tidemark/core';
 import type { RecordHeader } from '@tidemark/record';
 import type { ProducerRecord } from '../producer/producer-record.ts';
+import type { Receipt } from '../producer/receipt.ts';
 
 /** A serialized record. */
 export interface BufferedWrite {
@@ -11,6 +12,8 @@ export interface BufferedWrite {
   readonly setUp: () => Promise<unknown>;
   /** Called when the record is stored, or once after the commit of a transaction. Must not reject. */
   readonly onStored?: (topicId: string) => Promise<void> | undefined;
+  /** Set when the transaction of the record is committed. */
+  receipt?: Receipt | undefined;
 }
 
 /** The default of a producer's `buffer.memory`. */

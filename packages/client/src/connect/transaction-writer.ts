@@ -36,6 +36,8 @@ interface Commit {
   readonly stop: AbortSignal;
   /** The topics that have refused a record. Further attempts write to them first, and to the others only if that succeeds. */
   readonly refusals: Map<string, TidemarkError>;
+  /** Those of the last attempt. */
+  readonly receipts: Map<BufferedWrite, Receipt>;
   /** The producer of the running attempt. */
   producer: Producer | undefined;
   /** The running attempt has stored all records, so it may be committed. */
@@ -131,6 +133,7 @@ export class TransactionWriter {
       consumed,
       stop: stop.signal,
       refusals: new Map(),
+      receipts: new Map(),
       producer: undefined,
       isEnding: false,
     };
@@ -144,7 +147,11 @@ export class TransactionWriter {
     );
     const isInTime = await deadline.isMetBy(committed);
     this.#running.delete(stop);
-    if (isInTime) return committed;
+    if (isInTime) {
+      const checks = await committed;
+      for (const [write, receipt] of commit.receipts) write.receipt = receipt;
+      return checks;
+    }
     const error = timeoutError(commit, deadline);
     stop.abort(error);
     // Closing it drops the records that are not sent, and aborts the transaction unless its commit has begun.
@@ -209,10 +216,12 @@ async function storeAll(
   const { writes, consumed, refusals, stop } = commit;
   const checks = new Map<NonNullable<BufferedWrite['onStored']>, Promise<Receipt>>();
   const store = (some: readonly BufferedWrite[]): Promise<unknown> => {
-    const receipts = some.map(({ record, onStored }) => {
+    const receipts = some.map((write) => {
+      const { record, onStored } = write;
       const receipt = transaction.send(record);
       if (onStored !== undefined) checks.set(onStored, receipt);
-      return receipt.catch((error: unknown) => {
+      const kept = receipt.then((stored) => commit.receipts.set(write, stored));
+      return kept.catch((error: unknown) => {
         // The other records fail with an error that has this one as its cause.
         const refusal =
           (error as TidemarkError).error === 'TRANSACTION_ABORTABLE' ? undefined : refusalIn(error);

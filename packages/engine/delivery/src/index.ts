@@ -41,3 +41,4 @@ export {
   type BacklogLimit,
   type ShareGroupSettings,
 } from './share-partition/share-settings.ts';
+export { DerivedJobIds, type JobPlace } from './job-ids/derived-job-ids.ts';

@@ -44,6 +44,7 @@ import {
   requestedDelivery,
   type RequestedDelivery,
   withoutHeaders,
+  withSameJobId,
 } from '@tidemark/record';
 import { destinationCodec } from './schedule-record.ts';
 import type { ScheduledRecord } from './schedule-request.ts';
@@ -244,25 +245,28 @@ export function readStagedRecords(staged: Uint8Array, codecs: Codecs): readonly 
 
 /**
  * The batch of a delivery. `payloads`: those of its records, in the same order. The timestamp of a record is its due time, or `nowMs` if that is more
- * than a minute later or the record is forwarded.
+ * than a minute later or the record is forwarded. `areJobs`: the destination is the topic of a queue, whose jobs keep their IDs.
  */
 export function deliveryBatch(
   delivery: ScheduledDelivery,
   payloads: readonly Uint8Array[],
   nowMs: TimestampMs,
+  areJobs = false,
 ): Uint8Array {
-  const { producerId, producerEpoch, baseSequence, records } = delivery;
+  const { destination, producerId, producerEpoch, baseSequence, records } = delivery;
   const builder = new BatchBuilder({ capacityBytes: 1_024 });
   payloads.forEach((bytes, at) => {
     const { key, value, headers } = decodePayload(bytes);
-    const { dueMs } = records[at]!;
+    const { dueMs, offset } = records[at]!;
     // A stored recurring record can have such headers.
     const kept = headers.filter((header) => !isScheduleHeader(header));
+    // Recurring and forwarded records had no position in this partition.
+    const wasDelayedJob = areJobs && offset >= 0 && destination.origin === undefined;
     builder.append(
-      delivery.destination.origin !== undefined || nowMs - dueMs > MAX_LATE_MS ? nowMs : dueMs,
+      destination.origin !== undefined || nowMs - dueMs > MAX_LATE_MS ? nowMs : dueMs,
       key,
       value,
-      kept,
+      wasDelayedJob ? withSameJobId(kept, { ...destination, offset }, destination.topicId) : kept,
     );
   });
   return builder.build({ producerId, producerEpoch, baseSequence });

@@ -120,7 +120,9 @@ describe('a queue that accepts nothing', () => {
         await expectPrompt(fixture, mails.add('meanwhile'));
       }
       await holder.commitTransaction();
-      expect(await Promise.all(waiting)).to.deep.equal(repeat(7, () => ({ isDuplicate: true })));
+      expect((await Promise.all(waiting)).map(({ isDuplicate }) => isDuplicate)).to.deep.equal(
+        repeat(7, () => true),
+      );
     }));
 
   it('delays neither other transactions nor the workers of queues in its own transaction', () =>

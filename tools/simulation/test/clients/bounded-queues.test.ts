@@ -193,7 +193,7 @@ describe('a queue that rejects jobs', () => {
         expect(accepted.length).to.be.within(10, max);
         expect(await q.jobs('waiting')).to.deep.equal(accepted);
         await q.queue.setMaxBacklog(null);
-        expect(await q.queue.add(299, { id: '299' })).to.deep.equal({ isDuplicate: false });
+        expect(await q.queue.add(299, { id: '299' })).to.include({ isDuplicate: false });
       }),
     );
   }
@@ -261,10 +261,10 @@ describe('a queue that rejects jobs', () => {
     'reports duplicates while it is full, and reuses the space of cancelled, deleted and drained jobs @extended',
     scenario({ jobs: 2 }, 1, async (q, fixture) => {
       for (const id of ['a', 'a', 'b']) await q.queue.add(1, { id });
-      expect(await q.queue.add(2, { id: 'b' })).to.deep.equal({ isDuplicate: true });
+      expect(await q.queue.add(2, { id: 'b' })).to.include({ isDuplicate: true });
       expect(await failureOf(q.queue.add(3, { id: 'c' }))).to.match(FULL);
       await q.queue.cancel('b');
-      expect(await q.queue.add(3, { id: 'c' })).to.deep.equal({ isDuplicate: false });
+      expect(await q.queue.add(3, { id: 'c' })).to.include({ isDuplicate: false });
       await fixture.admin.topics.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 1 }]);
       expect(await q.send([4, 5])).to.deep.equal([4]);
       await q.queue.drain();

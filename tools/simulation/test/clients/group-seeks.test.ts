@@ -128,7 +128,7 @@ describe('draining a queue', () => {
       expect(await queue.counts()).to.include({ waiting: 0, retrying: 0, delayed: 120 });
       expect(await failureOf(queue.drain(true as never))).to.contain('{ delayed: true }');
       await queue.drain({ delayed: true });
-      expect(await queue.add(4, { key: 'a', id: '7' })).to.deep.equal({ isDuplicate: false });
+      expect(await queue.add(4, { key: 'a', id: '7' })).to.include({ isDuplicate: false });
       await fixture.restartBrokers();
       expect(await queue.counts()).to.include({ waiting: 1, retrying: 0, delayed: 0 });
       await queue.resume();

@@ -54,7 +54,7 @@ describe('job IDs', () => {
       expect(await producer.send(record)).to.include({ isDuplicateJob: true });
       expect(await isDuplicate(tidemark.queue('others'), 'x')).to.equal(false);
       const done: string[] = [];
-      queue.process(({ data, id }) => done.push(`${data} ${id ?? '-'}`));
+      queue.process(({ data, id }) => done.push(`${data} ${id.startsWith('@') ? '-' : id}`));
       await fixture.pause(2_000);
       expect(done.filter((each) => each !== 'once x')).to.deep.equal(['first -', '0 a', '1 -', '3 b', '5 -']);
       expect(done).to.have.length(6);

@@ -188,7 +188,7 @@ describe('a topic that forwards unroutable records', () => {
       await queue.add(1, { id: 'x', routingKey: 'us.1' });
       await expectValues(fixture, 'other', ['1']);
       expect(await queue.counts()).to.include({ waiting: 0, delayed: 0 });
-      expect(await queue.add(2, { id: 'x', routingKey: 'eu.2' })).to.deep.equal({ isDuplicate: false });
+      expect(await queue.add(2, { id: 'x', routingKey: 'eu.2' })).to.include({ isDuplicate: false });
     }),
   );
 

@@ -37,7 +37,7 @@ export function jobRow({
   delete content['timestamp'];
   return {
     record: formatRecordAddress(record),
-    id: id ?? null,
+    id,
     sourceTopic: topic,
     routingKey: routingKey ?? null,
     state,
@@ -52,7 +52,7 @@ export function jobRow({
 
 const columns: readonly Column<ReturnType<typeof jobRow>>[] = [
   { header: 'record', cell: ({ record }) => record },
-  { header: 'id', cell: ({ id }) => id ?? '-' },
+  { header: 'id', cell: ({ id }) => id },
   { header: 'state', cell: ({ state }) => state },
   { header: 'attempts', cell: ({ attempts }) => attempts, align: 'right' },
   {

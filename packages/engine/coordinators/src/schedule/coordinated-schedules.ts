@@ -39,6 +39,7 @@ export interface CoordinatedSchedulesOptions {
     'authorizeHeaders' | 'charge' | 'isThrottled' | 'check' | 'validate' | 'write'
   >;
   readonly admission: RecurringAdmission;
+  readonly isQueueTopic: (topicId: TopicId) => boolean;
   /** Memory for deliveries of all partitions. */
   readonly budget: Pick<ByteBudget, 'release' | 'acquire'>;
 }
@@ -173,7 +174,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
         if (earlyMs > 0) await this.sleeper.sleep(Math.min(earlyMs, this.#parts.settings.aheadMs));
         return this.sleeper.isClosed
           ? failure('NOT_COORDINATOR')
-          : deliveryBatch(delivery, payloads, this.wallMs());
+          : deliveryBatch(delivery, payloads, this.wallMs(), this.#parts.isQueueTopic(destination.topicId));
       };
       // Releases the memory before the next attempt, so that unavailable partitions do not delay others.
       // Produce has accepted and charged scheduled records, and `#admit` recurring ones.

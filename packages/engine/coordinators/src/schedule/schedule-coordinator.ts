@@ -36,7 +36,7 @@ import type { ScheduleCallResponse, ScheduleCallRequest, ScheduleCall } from './
 export interface ScheduleCoordinatorOptions
   extends
     CoordinatorOptions,
-    Omit<CoordinatedSchedulesOptions, 'admission' | 'budget'>,
+    Omit<CoordinatedSchedulesOptions, 'admission' | 'budget' | 'isQueueTopic'>,
     Pick<RecurringAdmissionOptions, 'onPaused'> {
   readonly self: BrokerId;
   /** The metadata image that the local partitions have applied. */
@@ -67,12 +67,17 @@ export class ScheduleCoordinator {
   constructor(options: ScheduleCoordinatorOptions) {
     this.#options = options;
     const admission = new RecurringAdmission(options);
+    const isQueueTopic = (topicId: TopicId): boolean => {
+      const image = options.image();
+      const topic = image.topicById(topicId);
+      return topic !== undefined && image.queueOwning(topic.name)?.role === 'jobs';
+    };
     this.#coordinator = new Coordinator({
       ...options,
       topic: SCHEDULES_TOPIC,
       keyName: 'the schedules of',
       open: (partition) =>
-        new CoordinatedSchedules(partition, { ...options, admission, budget: this.#budget }),
+        new CoordinatedSchedules(partition, { ...options, admission, isQueueTopic, budget: this.#budget }),
     });
   }
 

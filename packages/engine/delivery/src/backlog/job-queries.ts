@@ -64,7 +64,7 @@ export class JobQueries {
     address: PartitionAddress,
     deadlineMs: number,
   ): Promise<PartitionJobCounts | Failure> {
-    const view = await this.#view(groupId, address, deadlineMs);
+    const view = await this.view(groupId, address, deadlineMs);
     if (isFailure(view)) return view;
     const { partition, jobs, selection } = view;
     const scheduled = await this.#scheduled(partition);
@@ -132,7 +132,7 @@ export class JobQueries {
     address: PartitionAddress,
     range: JobRange,
   ): Promise<(JobPage & { readonly topicId: string }) | Failure> {
-    const view = await this.#view(groupId, address, this.#options.clock.monotonicMs() + LIST_MS);
+    const view = await this.view(groupId, address, this.#options.clock.monotonicMs() + LIST_MS);
     if (isFailure(view)) return view;
     const { topicId, log } = view.partition;
     // Finished records would be listed as waiting.
@@ -148,7 +148,8 @@ export class JobQueries {
     return isFailure(page) ? page : { ...page, topicId };
   }
 
-  async #view(groupId: string, address: PartitionAddress, deadlineMs: number): Promise<View | Failure> {
+  /** The states of a group's records at this moment. Until `deadlineMs`, it inspects those whose state is not certain. */
+  async view(groupId: string, address: PartitionAddress, deadlineMs: number): Promise<View | Failure> {
     const { clock, codecs, replicas, sharePartitions } = this.#options;
     const partition = replicas.findPartition(address);
     if (isFailure(partition)) return partition;

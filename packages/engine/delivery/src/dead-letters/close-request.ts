@@ -12,7 +12,13 @@ import type { InternalProducer } from '@tidemark/replica';
 import type { JobIds } from '../job-ids/job-ids.ts';
 import { sizeOfRecord } from '../scan/scanned-records.ts';
 import type { DeadLetterClosure } from './dead-letter-closures.ts';
-import { addedHeaderBytes, buildCopyBatch, copyPartition, movedFrom } from './dead-letter-copies.ts';
+import {
+  addedHeaderBytes,
+  buildCopyBatch,
+  copyPartition,
+  movedFrom,
+  queueTopicIdOf,
+} from './dead-letter-copies.ts';
 import type { DeadLetterLog } from './dead-letter-log.ts';
 import type { OriginCalls } from './origin-calls.ts';
 import { THROTTLED, type PendingResends } from './pending-resends.ts';
@@ -168,7 +174,14 @@ export class CloseRequest {
       if (blocked !== undefined) return blocked.type === 'throttled' ? THROTTLED : blocked.error;
       const target = { topicId: topic.id, partition: partitionOf(first) };
       const from = movedFrom({ groupId, source: first.origin, target });
-      const batch = buildCopyBatch(letters, source.clock.wallMs(), { codecs: source.codecs }, from);
+      const queueTopicId = queueTopicIdOf(image(), { groupId, target });
+      const batch = buildCopyBatch(
+        letters,
+        source.clock.wallMs(),
+        { codecs: source.codecs },
+        from,
+        queueTopicId,
+      );
       const invalid = producer.validate(
         topic.name,
         batch,

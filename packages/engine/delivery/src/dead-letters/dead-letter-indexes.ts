@@ -10,7 +10,7 @@ import { OriginCalls, type OriginCallsOptions } from './origin-calls.ts';
 import { ResendProducers } from './resend-producers.ts';
 
 export interface DeadLetterIndexesOptions
-  extends Omit<DeadLetterIndexOptions, 'origins' | 'producers'>, OriginCallsOptions {
+  extends Omit<DeadLetterIndexOptions, 'image' | 'origins' | 'producers'>, OriginCallsOptions {
   readonly replicas: Pick<ReplicaManager, 'findPartition'>;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
 }

@@ -5,10 +5,11 @@
 // repeated, because the group cannot tell it from a new one.
 
 import { retry } from '@tidemark/async';
+import type { MetadataImage } from '@tidemark/controller';
 import { failure, isFailure, type ErrorName, type Failure } from '@tidemark/core';
 import type { InternalProducer } from '@tidemark/replica';
 import type { ResendProducer } from './dead-letter-closures.ts';
-import { buildCopyBatch, movedFrom } from './dead-letter-copies.ts';
+import { buildCopyBatch, movedFrom, queueTopicIdOf } from './dead-letter-copies.ts';
 import type { DeadLetterLog } from './dead-letter-log.ts';
 import type { DecidedResend } from './dead-letter-scan.ts';
 import type { OriginCalls } from './origin-calls.ts';
@@ -21,6 +22,7 @@ export interface PendingResendsOptions {
   readonly origins: OriginCalls;
   /** Called when an error is retried, for the process log. */
   readonly onError: (cause: unknown, doing: string) => void;
+  readonly image: () => MetadataImage;
   /** A bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
 }
@@ -120,8 +122,11 @@ export class PendingResends {
     // Retention has deleted them.
     if (read.letters.length === 0) return undefined;
     const options = { ...producer, codecs: source.codecs };
+    const queueTopicId = queueTopicIdOf(this.#options.image(), closure);
     const batch = (): Promise<Uint8Array> =>
-      Promise.resolve(buildCopyBatch(read.letters, source.clock.wallMs(), options, movedFrom(closure)));
+      Promise.resolve(
+        buildCopyBatch(read.letters, source.clock.wallMs(), options, movedFrom(closure), queueTopicId),
+      );
     const outcome = await this.#options.producer.write({
       ...closure.target!,
       owner: undefined,

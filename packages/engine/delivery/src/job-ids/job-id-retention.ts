@@ -26,7 +26,7 @@ export class JobIdRetention implements RetentionHolder {
   readonly name = 'jobs that hold IDs';
   readonly #options: JobIdRetentionOptions;
   readonly #sleeper: Sleeper;
-  /** The last known start offset of each partition's job IDs. It only rises, so an outdated one keeps more records. */
+  /** The last known start offset of each partition's job IDs. Only a cancellation lowers it, so an outdated one keeps all IDs. */
   readonly #startOffsets = new WeakMap<Partition, number>();
 
   constructor(options: JobIdRetentionOptions) {

@@ -89,8 +89,9 @@ export class JobIdState {
         const message = `${name} remembers ${batches.length} ranges of cancelled jobs, which is the limit: try again when the jobs before them are finished and their window has passed`;
         return failure('POLICY_VIOLATION', message);
       }
+      // A job with a derived ID can be before the start offset.
       return this.#write(
-        startOffset,
+        Math.min(startOffset, offsets[0]!),
         offsets.map((at) => ({ firstOffset: at, lastOffset: at, state: 'archived', deliveryCount: 0 })),
       );
     }));
@@ -124,8 +125,17 @@ export class JobIdState {
 
   async #write(startOffset: number, batches: readonly StateBatch[]): Promise<Failure | undefined> {
     const state = this.#state!;
-    invariant(startOffset >= state.startOffset, 'the start offset of the job IDs never moves back');
-    const change = { startOffset, completeCount: 0, batches };
+    const movesBack = startOffset < state.startOffset;
+    invariant(
+      !movesBack || batches.length > 0,
+      'only a cancellation moves the start offset of the job IDs back',
+    );
+    const change = {
+      startOffset,
+      ...(movesBack && { formerStartOffset: state.startOffset }),
+      completeCount: 0,
+      batches,
+    };
     const failed = await this.#states.write(this.#id, state, change, this.#sleeper);
     if (failed !== undefined) return failed;
     this.#state = { ...state, startOffset, batches: mergeBatches(state.batches, batches, startOffset) };

@@ -22,7 +22,7 @@ import {
 } from '@tidemark/core';
 import type { StateBatch } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
-import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
+import { JOB_ID_HEADER, validateNewJobId } from '@tidemark/record';
 import {
   JOB_ID_CLAIM_LOST,
   type JobIdClaim,
@@ -39,6 +39,7 @@ import {
   type JobTransaction,
 } from '@tidemark/replica';
 import { checkOwner, type ScheduleChangeRequester } from '@tidemark/schedule';
+import type { JobPlace } from './derived-job-ids.ts';
 import { jobIdSizeBytes } from './job-id-memory.ts';
 import {
   jobIdHoldersCodec,
@@ -114,7 +115,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       return failure('INVALID_RECORD', message);
     }
     for (const id of ids) {
-      const fault = validateJobId(id);
+      const fault = validateNewJobId(id);
       if (fault !== undefined) return failure('INVALID_RECORD', `a job ID (${JOB_ID_HEADER}) ${fault}`);
     }
     return undefined;
@@ -214,6 +215,25 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     if (job.transactionOf !== undefined || job.decidedAt >= partition.highWatermark) return UNDECIDED;
     const denied = checkOwner(requester, job.owner.name, `job ${JSON.stringify(id)}`);
     return denied ?? retriable(await this.#within(TIMEOUT_MS, jobs.cancel(id, job, requester)));
+  }
+
+  /** Like `cancel`, for the job with a derived ID that `DerivedJobIds` has found. Only a delayed one has an owner. */
+  async cancelAt(
+    partition: Partition,
+    id: string,
+    { offset, isDelayed }: JobPlace,
+    requester: ScheduleChangeRequester,
+  ): Promise<JobCancellation | undefined | Failure> {
+    if (!isDelayed && !requester.mayDelete) {
+      const message = `job ${id} has no owner, because it was added without an ID: to cancel it, ${requester.caller.principal} needs the permission to delete on the topic`;
+      return failure('TOPIC_AUTHORIZATION_FAILED', message);
+    }
+    const jobs = await this.#within(TIMEOUT_MS, this.#jobsOf(partition));
+    if (isFailure(jobs)) return retriable(jobs);
+    if (jobs.isClosed) return movedError(partition);
+    const isCancelled = this.#led.get(partition)!.state.isCancelled(offset);
+    const job = { offset, sourceOffset: isDelayed ? -1 : undefined, isCancelled };
+    return retriable(await this.#within(TIMEOUT_MS, jobs.cancel(id, job, requester)));
   }
 
   async #tryClaim(

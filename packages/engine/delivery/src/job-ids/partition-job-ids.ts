@@ -114,7 +114,7 @@ export class PartitionJobIds {
   /** The job must be decided. Undefined: it has left `__schedules` in the meantime. */
   async cancel(
     id: string,
-    job: IndexedJob,
+    job: Pick<IndexedJob, 'isCancelled' | 'offset' | 'sourceOffset'>,
     requester: ScheduleChangeRequester,
   ): Promise<JobCancellation | undefined | Failure> {
     const { sharePartitions, schedules, forwarder } = this.#options;

@@ -2,6 +2,7 @@
 
 import {
   DeadLetterIndexes,
+  DerivedJobIds,
   JobIdMemory,
   JobIdRetention,
   JobIds,
@@ -17,6 +18,7 @@ export interface JobServices {
   readonly jobIds: JobIds;
   readonly jobs: {
     readonly queries: JobQueries;
+    readonly derivedIds: DerivedJobIds;
     readonly deadLetters: DeadLetterIndexes;
     readonly metrics: JobMetrics;
     readonly waiting: WaitingJobs;
@@ -57,6 +59,7 @@ export function openJobs(
 
   const options = { ...sources, jobIds, onError, onFatal: context.fatalIn('counting or resending jobs') };
   const queries = new JobQueries(options);
+  const derivedIds = new DerivedJobIds({ clock, queries, schedules, forwarder: scheduleForwarder });
   const deadLetters = new DeadLetterIndexes({
     ...options,
     readBarrier,
@@ -67,7 +70,7 @@ export function openJobs(
   const metrics = new JobMetrics({ ...options, queries, deadLetters });
   const waiting = new WaitingJobs({ clock, replicas, metrics, queries });
   return {
-    services: { jobIds, jobs: { queries, deadLetters, metrics, waiting } },
+    services: { jobIds, jobs: { queries, derivedIds, deadLetters, metrics, waiting } },
     close: () => {
       deadLetters.close();
       jobIds.close();

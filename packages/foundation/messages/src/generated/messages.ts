@@ -88,11 +88,13 @@ export interface ActivitySampleOutput {
 export interface AddJobResult {
   'error'?: (ErrorDetail | null);
   'duplicate'?: (boolean);
+  'id'?: (string);
 }
 
 export interface AddJobResultOutput {
   'error': (ErrorDetailOutput | null);
   'duplicate': (boolean);
+  'id': (string);
 }
 
 export interface AddJobsRequest {
@@ -2927,12 +2929,14 @@ export interface JobLocation {
   'partition'?: (number);
   'offset'?: (number);
   'delayed'?: (boolean);
+  'finished'?: (boolean);
 }
 
 export interface JobLocationOutput {
   'partition': (number);
   'offset': (number);
   'delayed': (boolean);
+  'finished': (boolean);
 }
 
 export const JobOutcome = {
@@ -3014,6 +3018,7 @@ export interface JobToFind {
   'topicId'?: (string);
   'partition'?: (number);
   'id'?: (string);
+  'queue'?: (string);
 }
 
 export interface JobToFindOutput {
@@ -3021,6 +3026,7 @@ export interface JobToFindOutput {
   'topicId': (string);
   'partition': (number);
   'id': (string);
+  'queue': (string);
 }
 
 export interface JoinGroupRequest {

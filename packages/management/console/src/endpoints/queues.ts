@@ -25,7 +25,7 @@ import {
 } from './backlog-rows.ts';
 
 const job = z.object({
-  id: z.string().optional(),
+  id: z.string(),
   record: addressOutput.extend({ topicId: z.string() }),
   origin: addressOutput.optional().describe('The original record of a dead letter.'),
   key: payloadSchema,

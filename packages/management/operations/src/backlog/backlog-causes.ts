@@ -101,7 +101,7 @@ const failingJobs: Rule = ({ jobs, failing }) => {
   const { key = '', attempts, id } = failing.job;
   const { topic, partition, offset } = failing.job.record;
   const record = { topic, partition, offset };
-  const detail = `Jobs with the key "${shortened(key)}" run in order. They wait for job ${id ?? formatRecordAddress(record)}, which has failed ${attempts === 1 ? 'once' : `${attempts} times`}.${error}`;
+  const detail = `Jobs with the key "${shortened(key)}" run in order. They wait for job ${id}, which has failed ${attempts === 1 ? 'once' : `${attempts} times`}.${error}`;
   return { type: 'failing-key', title: 'Failing key', detail, record };
 };
 

@@ -39,7 +39,7 @@ export const addJobs = defineRequest({
 
 async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall): Promise<AddJobResult> {
   const { data, id, key, priority, delayMs, deliverAtMs, headers } = job;
-  const { isDuplicate = false } = await queue.add(data.length === 0 ? undefined : data, {
+  const added = await queue.add(data.length === 0 ? undefined : data, {
     id: id || undefined,
     key: key || undefined,
     priority,
@@ -48,7 +48,7 @@ async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall
     headers: headers.map((header) => ({ key: header.key, value: header.value ?? null })),
   });
   caller.connection?.addWritten(queue.name, data.length);
-  return { duplicate: isDuplicate };
+  return { duplicate: added.isDuplicate === true, id: added.id };
 }
 
 function requestBytes({ jobs }: AddJobsRequestOutput): number {

@@ -41,7 +41,7 @@ export function parseReference(reference: string): JobReference {
 }
 
 export function jobInfoMessage(job: JobInfo<JobData>): JobInfoMessage {
-  const { data, id = '', key = '', attempts, topic, lastError = '', ageMs, dueAt, record } = job;
+  const { data, id, key = '', attempts, topic, lastError = '', ageMs, dueAt, record } = job;
   return {
     reference: [record.topic, record.topicId, record.partition, record.offset].join(':'),
     state: STATES[job.state],
@@ -58,7 +58,7 @@ export function jobInfoMessage(job: JobInfo<JobData>): JobInfoMessage {
 }
 
 export function deliveredJobMessage(deliveryId: number, job: QueueJob<JobData>): DeliveredJob {
-  const { data, id = '', key = '', attempt, topic, record } = job;
+  const { data, id, key = '', attempt, topic, record } = job;
   return {
     deliveryId,
     ...(data && { data }),

@@ -1,7 +1,9 @@
 // LogService.CancelJobs. As for scheduled records, a writer may cancel its own jobs, and a user who may delete records any job.
 
-import { isFailure } from '@tidemark/core';
+import { isFailure, type Offset } from '@tidemark/core';
 import type { CancelJobsRequestOutput, CancelJobsResponse } from '@tidemark/messages';
+import { parseDerivedJobId } from '@tidemark/record';
+import type { Partition } from '@tidemark/replica';
 import { onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -29,9 +31,22 @@ export const cancelJobs = defineRequest({
       const offset = checkOffset(wire.offset, 'offset');
       if (isFailure(offset)) return offset;
       const requester = requesterOf(context, caller, partition.topic);
-      const outcome = await context.jobIds.cancel(partition, { id: wire.id, offset }, requester);
+      const outcome = await cancel(context, partition, { id: wire.id, offset }, requester);
       return isFailure(outcome) ? outcome : { outcome: OUTCOMES[outcome ?? 'absent'] };
     });
     return { results };
   },
 });
+
+async function cancel(
+  { jobIds, jobs }: BrokerContext,
+  partition: Partition,
+  job: { readonly id: string; readonly offset: Offset },
+  requester: ReturnType<typeof requesterOf>,
+): ReturnType<typeof jobIds.cancel> {
+  if (parseDerivedJobId(job.id) === undefined) return jobIds.cancel(partition, job, requester);
+  const found = await jobs.derivedIds.find(partition.topic, partition, [job.id]);
+  if (isFailure(found)) return found;
+  const place = found.get(job.id);
+  return place?.offset === job.offset ? jobIds.cancelAt(partition, job.id, place, requester) : undefined;
+}

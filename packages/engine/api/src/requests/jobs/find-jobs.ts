@@ -1,21 +1,54 @@
 // LogService.FindJobs. It returns no content, and a producer learns by adding a job whether its ID is taken, so `describe` is enough.
 
 import { isFailure } from '@tidemark/core';
-import type { FindJobsRequestOutput, FindJobsResponse } from '@tidemark/messages';
+import type { DerivedJobIds } from '@tidemark/delivery';
+import type { FindJobsRequestOutput, FindJobsResponse, JobToFindOutput } from '@tidemark/messages';
+import { parseDerivedJobId } from '@tidemark/record';
+import type { Partition } from '@tidemark/replica';
 import { onTopics } from '../../access/access-rule.ts';
+import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { defineRequest } from '../../request.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
 import { forEachJob } from './job-id-requests.ts';
 
 export const findJobs = defineRequest({
   name: 'FindJobs',
   allow: onTopics('jobs', 'describe'),
-  async handle(context: BrokerContext, { jobs }: FindJobsRequestOutput): Promise<FindJobsResponse> {
-    const results = await forEachJob(context, jobs, async ({ id }, partition) => {
-      const job = await context.jobIds.find(partition, id);
+  async handle(
+    context: BrokerContext,
+    { jobs }: FindJobsRequestOutput,
+    { caller }: ApiCall,
+  ): Promise<FindJobsResponse> {
+    const permission = topicPermission(context, caller, 'describe');
+    /** The derived IDs of a queue in a partition share their reads. */
+    const lookups = new Map<string, ReturnType<DerivedJobIds['find']>>();
+    const findDerived = async (wire: JobToFindOutput, partition: Partition) => {
+      const queue = wire.queue || partition.topic;
+      const denied = permission({ topic: queue, topicId: '' });
+      if (denied !== undefined) return denied;
+      const key = lookupKey(wire);
+      if (!lookups.has(key)) {
+        const same = jobs.filter((job) => lookupKey(job) === key && parseDerivedJobId(job.id) !== undefined);
+        const ids = same.map(({ id }) => id);
+        lookups.set(key, context.jobs.derivedIds.find(queue, partition, ids));
+      }
+      const found = await lookups.get(key)!;
+      if (isFailure(found)) return found;
+      const place = found.get(wire.id);
+      return place && { ...place, partition: partition.index };
+    };
+    const results = await forEachJob(context, jobs, async (wire, partition) => {
+      const job = await (parseDerivedJobId(wire.id) === undefined
+        ? context.jobIds.find(partition, wire.id)
+        : findDerived(wire, partition));
       if (isFailure(job)) return job;
-      return { job: job ? { partition: job.partition, offset: job.offset, delayed: job.isDelayed } : null };
+      if (job === undefined) return { job: null };
+      const { offset, isDelayed: delayed, isFinished: finished } = job;
+      return { job: { partition: job.partition, offset, delayed, finished } };
     });
     return { results };
   },
 });
+
+const lookupKey = ({ queue, topic, topicId, partition }: JobToFindOutput): string =>
+  `${queue} ${topic} ${topicId} ${partition}`;

@@ -6,11 +6,11 @@ import { PayloadLine } from '../../components/payload.tsx';
 import type { Column } from '../../components/table.tsx';
 import { recordHref, Time } from '../../components/values.tsx';
 import { formatDuration, UNKNOWN } from '../../format.ts';
-import { formatAddress, type Group } from '../groups/backlog.tsx';
+import type { Group } from '../groups/backlog.tsx';
 import { Skip } from '../groups/group-actions.tsx';
 import { DeadJobActions, type Job } from './dead-jobs.tsx';
 
-const nameOf = ({ id, origin, record }: Job): string => id ?? formatAddress(origin ?? record);
+const nameOf = ({ id }: Job): string => id;
 
 /** A delayed job has no record to link to until it is due. */
 const identity = (isLinked: boolean): Column<Job> => ({

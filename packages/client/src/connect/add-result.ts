@@ -1,0 +1,35 @@
+// What `Queue.add` resolves with.
+import { TidemarkError } from '@tidemark/core';
+import { derivedJobId } from '@tidemark/record';
+import type { Receipt } from '../producer/receipt.ts';
+import type { BufferedWrite } from './transaction-buffer.ts';
+
+export interface AddResult {
+  /**
+   * The option `id`, or else an ID that is derived from the position of the job, such as `@Xk3f9aQ1:3:1042`. In a transaction, a job gets its
+   * position with the commit, so reading a derived ID earlier throws INVALID_TXN_STATE.
+   */
+  readonly id: string;
+  /** The job was dropped because its ID is taken. Absent in a transaction, where the commit decides that. */
+  readonly isDuplicate?: boolean;
+}
+
+/** A job in a transaction has no receipt yet. `write` gets it with the commit. */
+export function addResult(
+  id: string | undefined,
+  receipt: Receipt | undefined,
+  write: () => BufferedWrite,
+): AddResult {
+  if (receipt !== undefined)
+    return { id: id ?? derivedJobId(receipt), isDuplicate: receipt.isDuplicateJob === true };
+  if (id !== undefined) return { id };
+  const get = (): string => {
+    const committed = write().receipt;
+    if (committed !== undefined) return derivedJobId(committed);
+    const text =
+      'the job has no ID until its transaction is committed; read it afterwards, or add the job with the option id';
+    throw new TidemarkError('INVALID_TXN_STATE', text);
+  };
+  // Not enumerable, so that logging the result does not throw.
+  return Object.defineProperty({}, 'id', { get }) as AddResult;
+}

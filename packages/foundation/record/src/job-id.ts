@@ -1,0 +1,73 @@
+// The ID of a job. A job that was added without one has an ID that is derived from its position, which costs no memory and no bytes in the log.
+//
+// Contract: a job keeps its ID. When a broker moves it to another position, because it is due or resent, it uses `withSameJobId`.
+
+import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
+import { JOB_ID_HEADER, validateJobId } from './job-headers.ts';
+import type { RecordHeader } from './record-header.ts';
+
+/** The value is the tag of the topic that has the record, and then the ID. So the header means nothing in a copy in another topic. */
+export const DERIVED_JOB_ID_HEADER = 'tidemark.job.derived.id';
+
+export interface JobPosition {
+  readonly topicId: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export interface DerivedJobId {
+  /** The beginning of the topic's ID. It distinguishes bound topics, and a queue from an earlier one with the same name. */
+  readonly topicTag: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+const TAG_LENGTH = 8;
+const DERIVED = /^@([\w-]{8}):(0|[1-9]\d{0,8}):(0|[1-9]\d{0,14})$/;
+
+/** For example `@Xk3f9aQ1:3:1042`. */
+export const derivedJobId = ({ topicId, partition, offset }: JobPosition): string =>
+  `@${topicId.slice(0, TAG_LENGTH)}:${partition}:${offset}`;
+
+/** Undefined for an ID that an application has chosen. */
+export function parseDerivedJobId(id: string): DerivedJobId | undefined {
+  const match = id.startsWith('@') ? DERIVED.exec(id) : null;
+  return match === null
+    ? undefined
+    : { topicTag: match[1]!, partition: Number(match[2]), offset: Number(match[3]) };
+}
+
+/** The ID of the job whose record has these headers and this position. */
+export function jobIdOf(headers: readonly RecordHeader[], position: JobPosition): string {
+  let chosen: Uint8Array | null = null;
+  let moved: Uint8Array | null = null;
+  for (const { key, value } of headers) {
+    if (key === JOB_ID_HEADER) chosen = value;
+    else if (key === DERIVED_JOB_ID_HEADER) moved = value;
+  }
+  if (chosen !== null && chosen.length > 0) return decodeUtf8(chosen);
+  if (moved !== null) {
+    const text = decodeUtf8(moved);
+    const id = text.slice(TAG_LENGTH);
+    if (position.topicId.startsWith(text.slice(0, TAG_LENGTH)) && DERIVED.test(id)) return id;
+  }
+  return derivedJobId(position);
+}
+
+/** The headers with which the job at `from` keeps its ID in the topic `toTopicId`. */
+export function withSameJobId(
+  headers: readonly RecordHeader[],
+  from: JobPosition,
+  toTopicId: string,
+): RecordHeader[] {
+  const others = headers.filter(({ key }) => key !== DERIVED_JOB_ID_HEADER);
+  if (headers.some(({ key }) => key === JOB_ID_HEADER)) return others;
+  const value = encodeUtf8(toTopicId.slice(0, TAG_LENGTH) + jobIdOf(headers, from));
+  return [...others, { key: DERIVED_JOB_ID_HEADER, value }];
+}
+
+/** Why a job cannot be added with this ID, as the end of a sentence. Undefined if it can. */
+export const validateNewJobId = (id: string): string | undefined =>
+  parseDerivedJobId(id) === undefined
+    ? validateJobId(id)
+    : 'has the form of the IDs that brokers derive for jobs without one: add a prefix to it';
