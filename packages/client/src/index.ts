@@ -28,7 +28,7 @@ export { connect, type ConnectOptions, type Tidemark } from './connect/connect.t
 export type { Duration } from './connect/duration.ts';
 export type { JobInfo } from './connect/job-info.ts';
 export { HandlerError } from './connect/job-results.ts';
-export type { MaxBacklog, RateLimit } from './admin/queue-options.ts';
+export type { KeepFinished, MaxBacklog, RateLimit } from './admin/queue-options.ts';
 export type { QueueJob } from './connect/queue-worker.ts';
 export type { AddOptions, CronOptions, ProcessOptions, Queue, QueueOptions } from './connect/queue.ts';
 export type { SendOptions } from './connect/record-options.ts';

@@ -41,6 +41,7 @@ describe('queues on the command line @extended', () => {
       rateLimit: { max: 10, per: 1_000 },
       maxBacklog: { jobs: 5, bytes: 1_024, overflow: 'dead-letter' },
       deduplicationWindow: 120_000,
+      keepFinished: { age: 86_400_000, bytes: 268_435_456 },
       paused: false,
     });
     await run('queue alter mails --rate-limit none --max-jobs none --max-bytes none');
@@ -102,13 +103,13 @@ namespaces:
 queues: [${queues}]
 topics: [{ name: shop.orders, partitions: ${partitions} }, { name: shop.mails, configs: {} }]`;
     const mails = '{ name: shop.mails, partitions: 1 }';
-    await apply(file(3, mails));
+    await apply(file(4, mails));
     expect(await optionsOf('shop.mails')).to.include({ attempts: 7 });
     const more = `${mails}, { name: shop.bills, partitions: 1, attempts: 2 }`;
-    expect((await cli('topic apply -f - -y', file(3, more))).stderr).to.match(
-      /nothing was changed.*limit of 3/,
+    expect((await cli('topic apply -f - -y', file(4, more))).stderr).to.match(
+      /nothing was changed.*limit of 4/,
     );
-    await apply(file(6, more, 2));
+    await apply(file(8, more, 2));
     expect(await run('topic apply -f - -y', await run('topic export'))).to.equal(UNCHANGED);
     const scoped = await run('topic export --namespace shop');
     expect(scoped)

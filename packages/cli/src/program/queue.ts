@@ -137,6 +137,8 @@ const withQueueOptions = (command: Command): Command =>
       ]),
     )
     .option('--deduplication-window <duration>', 'how long the ID of a finished job stays taken')
+    .option('--keep-finished <duration>', 'how long states, results and failures of jobs are kept')
+    .option('--keep-finished-bytes <size>', 'maximum size of what is kept about them')
     .option('--dry-run', 'only check whether it would succeed');
 
 function declareDefinitionCommands(host: ProgramHost, queues: Command): void {

@@ -29,6 +29,14 @@ export interface MaxBacklog {
   readonly overflow?: 'reject' | 'dead-letter' | undefined;
 }
 
+/** The oldest events of jobs are deleted at either limit, a quarter at a time. A limit that is left out has its default. */
+export interface KeepFinished {
+  /** From 1 s. Default: `'1d'`. */
+  readonly age?: Duration | undefined;
+  /** From 1 MiB. Default: 256 MiB. A completed job takes about 100 bytes and its result. */
+  readonly bytes?: number | undefined;
+}
+
 /** Options that apply to all jobs and workers of the queue. An option that is left out keeps its value. */
 export interface StoredQueueOptions extends RetryOptions {
   /** Limits how many attempts start, over all workers. Null removes the limit. */
@@ -37,6 +45,8 @@ export interface StoredQueueOptions extends RetryOptions {
   readonly maxBacklog?: MaxBacklog | null | undefined;
   /** How long after `add` the ID of a finished job stays taken. Default: `'1h'`. */
   readonly deduplicationWindow?: Duration | undefined;
+  /** How long the states, results and failures of jobs are kept. */
+  readonly keepFinished?: KeepFinished | undefined;
 }
 
 export interface NewQueueOptions extends StoredQueueOptions {
@@ -64,6 +74,7 @@ export interface QueueDescription {
     readonly rateLimit: { readonly max: number; readonly per: number } | null;
     readonly maxBacklog: MaxBacklog | null;
     readonly deduplicationWindow: number;
+    readonly keepFinished: { readonly age: number; readonly bytes: number };
     readonly paused: boolean;
   };
 }
@@ -74,6 +85,7 @@ const storedOptions = {
   rateLimit: true,
   maxBacklog: true,
   deduplicationWindow: true,
+  keepFinished: true,
 } as const satisfies Record<keyof StoredQueueOptions, true>;
 
 /** The names of the options for a new queue, in the form that `createPropertyCheck` takes. */
@@ -94,6 +106,7 @@ export function toWireOptions(options: QueueChanges): WireOptions {
     ...(deduplicationWindow !== undefined && {
       deduplicationWindowMs: durationMs('deduplicationWindow', deduplicationWindow),
     }),
+    ...(options.keepFinished !== undefined && { keepFinished: toWireKeepFinished(options.keepFinished) }),
     ...(paused !== undefined && { paused }),
   };
 }
@@ -113,6 +126,7 @@ export function toWireDeclaration(options: NewQueueOptions) {
 export function toQueueDescription(queue: DescribedQueueOutput): QueueDescription {
   const { attempts, backoff, rateLimit, maxBacklog, deduplicationWindowMs, paused } = queue.options!;
   const { jobs, bytes, overflow } = maxBacklog!;
+  const kept = queue.options!.keepFinished!;
   const backlog = { ...(jobs > 0 && { jobs }), ...(bytes > 0 && { bytes }), overflow } as MaxBacklog;
   return {
     name: queue.queue,
@@ -125,6 +139,7 @@ export function toQueueDescription(queue: DescribedQueueOutput): QueueDescriptio
       rateLimit: rateLimit!.max > 0 ? { max: rateLimit!.max, per: rateLimit!.perMs } : null,
       maxBacklog: jobs > 0 || bytes > 0 ? backlog : null,
       deduplicationWindow: deduplicationWindowMs!,
+      keepFinished: { age: kept.ageMs, bytes: kept.bytes },
       paused: paused!,
     },
   };
@@ -133,6 +148,31 @@ export function toQueueDescription(queue: DescribedQueueOutput): QueueDescriptio
 function toWireBackoff(backoff: RetryOptions['backoff']) {
   const policy = retryPolicy(backoff);
   return policy.kind === 'list' ? { delaysMs: [...policy.delaysMs] } : { initialMs: policy.firstMs };
+}
+
+const keepFinishedOptions = createPropertyCheck<KeepFinished>(
+  { age: true, bytes: true },
+  { count: 'use bytes' },
+);
+
+function toWireKeepFinished(limit: KeepFinished) {
+  // JavaScript callers may pass anything.
+  const given: unknown = limit;
+  if (typeof given !== 'object' || given === null)
+    throw new TidemarkError(
+      'INVALID_REQUEST',
+      `keepFinished is ${inspect(limit)}; use for example { age: '7d' }`,
+    );
+  requireKnownProperties('keepFinished', keepFinishedOptions, limit);
+  const { age, bytes } = limit;
+  requireInteger('keepFinished.bytes', bytes, 1024 * 1024, Number.MAX_SAFE_INTEGER);
+  const ageMs = age === undefined ? 0 : durationMs('keepFinished.age', age);
+  if (age !== undefined && ageMs < 1_000)
+    throw new TidemarkError(
+      'INVALID_REQUEST',
+      `keepFinished.age is ${durationText(age)}; it must be at least 1s`,
+    );
+  return { ageMs, bytes: bytes ?? 0 };
 }
 
 const rateLimitOptions = createPropertyCheck<RateLimit>({ max: true, per: true }, { duration: 'use per' });

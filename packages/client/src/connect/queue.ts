@@ -78,7 +78,7 @@ export interface ProcessOptions extends TimeLimitOptions {
 }
 
 const PER_QUEUE = 'set it for the whole queue, in tidemark.queue(name, options)';
-const NO_REMOVAL = 'leave it out: retention deletes completed jobs, and dead ones stay until discard()';
+const NO_REMOVAL = 'use keepFinished of the queue; dead jobs stay until discard()';
 const NO_NAMES = 'jobs have no names; call add(data, options)';
 const queueOptions = createPropertyCheck<QueueOptions<never>>(
   { ...newQueueOptionNames, serializer: true, deserializer: true },

@@ -262,6 +262,7 @@ export class ReplicaManager implements TransactionPartitions {
       codecs,
       limits,
       observer,
+      image: () => this.image,
       find: (address) => this.#hosted.find(address),
       validations: batchWorker && new ValidationQueue(clock, batchWorker),
       unroutable: this.unroutable,

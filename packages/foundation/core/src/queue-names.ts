@@ -3,20 +3,21 @@
 import { isTopicName } from './ids.ts';
 import { isInternalTopic } from './internal-topics.ts';
 
-const SUFFIXES = { 'dead-letters': '-dead', replies: '-replies' } as const;
-const MAX_QUEUE_NAME_LENGTH = 249 - SUFFIXES.replies.length;
+const SUFFIXES = { 'dead-letters': '-dead', 'job-events': '-job-events' } as const;
+const MAX_QUEUE_NAME_LENGTH = 249 - SUFFIXES['job-events'].length;
 
 export type QueueTopicRole = 'jobs' | keyof typeof SUFFIXES;
 
 export const deadLetterTopicName = (queue: string): string => queue + SUFFIXES['dead-letters'];
-export const replyTopicName = (queue: string): string => queue + SUFFIXES.replies;
+export const jobEventsTopicName = (queue: string): string => queue + SUFFIXES['job-events'];
+export const replyTopicName = (queue: string): string => `${queue}-replies`;
 
 /** The queue to which a topic with this name belongs if that queue exists, and what the topic stores. */
 export function parseQueueTopicName(topic: string): {
   readonly queue: string;
   readonly role: QueueTopicRole;
 } {
-  for (const role of ['dead-letters', 'replies'] as const) {
+  for (const role of ['dead-letters', 'job-events'] as const) {
     if (topic.endsWith(SUFFIXES[role])) return { queue: topic.slice(0, -SUFFIXES[role].length), role };
   }
   return { queue: topic, role: 'jobs' };

@@ -39,7 +39,7 @@ describe('queues', () => {
         ageMs: 0,
         createOnly: false,
         mayCreate: true,
-        alterableTopics: ['mails', 'mails-dead', 'mails-replies', 'orders'],
+        alterableTopics: ['mails', 'mails-dead', 'mails-job-events', 'orders'],
         validateOnly: false,
         ...fields,
       }),
@@ -81,7 +81,7 @@ describe('queues', () => {
   describe('a declaration', () => {
     it('creates everything with one command, and nothing when it is repeated', () => {
       expect(declare({ partitionCount: 3, changes: rate(5) })).to.equal('ok');
-      expect(topicNames()).to.deep.equal(['mails', 'mails-dead']);
+      expect(topicNames()).to.deep.equal(['mails', 'mails-dead', 'mails-job-events']);
       expect(cluster.image.topicByName('mails')!.partitions).to.have.length(3);
       expect(cluster.image.topicConfigs('mails-dead').get('retention.ms')).to.equal('-1');
       expect(Object.fromEntries(cluster.image.groupConfigs('mails'))).to.include({
@@ -106,9 +106,9 @@ describe('queues', () => {
 
     it('rejects names that belong to other queues', () => {
       expect(declare({ name: 'mails-dead' })).to.contain('reserved for the dead letters of the queue mails');
-      expect(declare({ name: 'mails-replies' })).to.contain('reserved for the replies');
+      expect(declare({ name: 'mails-job-events' })).to.contain('reserved for the job events');
       expect(declare({ name: '__consumer_offsets' })).to.contain('internal topic');
-      expect(declare({ name: 'x'.repeat(242) })).to.contain('1 to 241');
+      expect(declare({ name: 'x'.repeat(239) })).to.contain('1 to 238');
     });
 
     it('adopts topics, settings and bindings that were first', () => {
@@ -132,11 +132,23 @@ describe('queues', () => {
       ]);
     });
 
-    it('does not shorten the retention of a topic with the name of its replies', () => {
-      createTopic('mails-replies');
-      expect(declare()).to.equal('ok');
-      expect(configure('topic', 'mails-replies', 'segment.ms', '60000')).to.equal('ok');
-      expect(cluster.image.topicConfigs('mails-replies').has('retention.ms')).to.equal(false);
+    it('does not adopt a topic with the name of its event log', () => {
+      createTopic('mails-job-events');
+      expect(declare()).to.contain('needs the name mails-job-events');
+    });
+
+    it('gives the event log the retention of keepFinished, which nothing else changes', () => {
+      const keep = (ageMs: number) => queueOptionChanges({ keepFinished: { ageMs, bytes: 0 } });
+      const retention = () => cluster.image.topicConfigs('mails-job-events').get('retention.ms');
+      declare({ changes: keep(5_000) });
+      expect(retention()).to.equal('5000');
+      alter(keep(6_000));
+      expect(retention()).to.equal('6000');
+      configure('group', 'mails', 'share.finished.retention.ms', '7000');
+      expect(configure('topic', 'mails-job-events', 'retention.ms', '1')).to.contain('--keep-finished');
+      expect(configure('topic', 'mails-job-events', 'retention.ms')).to.equal('ok');
+      expect(retention()).to.equal('7000');
+      expect(widen('mails-job-events')).to.contain('always has one partition');
     });
 
     it('does not adopt a compacted topic or the dead letters of another group', () => {
@@ -202,7 +214,7 @@ describe('queues', () => {
       expect(configure('group', 'mails', 'errors.deadletterqueue.topic.name', '')).to.contain('is always');
       expect(configure('topic', 'mails', 'share.retention.groups', '')).to.contain('must contain mails');
       expect(configure('topic', 'mails-dead', 'cleanup.policy', 'compact')).to.contain('always delete');
-      expect(createTopic('mails-replies', { 'cleanup.policy': 'compact' })).to.contain('always delete');
+      expect(configure('topic', 'mails-job-events', 'cleanup.policy', 'compact')).to.contain('always delete');
       expect(configure('group', 'other', 'errors.deadletterqueue.topic.name', 'mails-dead')).to.contain(
         'belongs',
       );
@@ -220,7 +232,7 @@ describe('queues', () => {
     });
 
     it('cannot delete a part', () => {
-      for (const name of ['mails', 'mails-dead'])
+      for (const name of ['mails', 'mails-dead', 'mails-job-events'])
         expect(outcome(cluster.run({ type: 'deleteTopics', topics: [{ name }] }))).to.contain(
           'queue delete mails',
         );
@@ -238,7 +250,6 @@ describe('queues', () => {
   describe('a deletion', () => {
     it('removes all parts, and the next queue starts afresh', () => {
       declare({ changes: rate(5) });
-      createTopic('mails-replies');
       createTopic('orders', { 'share.retention.groups': 'mails' });
       bind('orders');
       const { id } = cluster.image.queue('mails')!;

@@ -52,3 +52,4 @@ export type { SharePartitionSettings } from './share-partition-settings.ts';
 export { RevokedLocks } from './revoked-locks.ts';
 export { rewindStateChange, type ShareSeek } from './share-seek.ts';
 export * from './backlog/backlog-limit.ts';
+export * from './events/job-event.ts';

@@ -1,5 +1,5 @@
-// Gives the dead-letter topic of a queue the permissions of the queue's topic, whose jobs it holds. An ACL that matches the dead-letter topic can
-// allow more, and a denial of either topic wins. Brokers write the dead letters, so permission to add jobs does not include writing there.
+// Gives the dead-letter topic and the event log of a queue the permissions of the queue's topic. An ACL that matches one of them can allow more, and a
+// denial of either topic wins. Brokers write their records, so permission to add jobs does not include writing there.
 
 import type { MetadataImage } from '@tidemark/controller';
 import type { AclOperation, AclResourceType } from '@tidemark/core';
@@ -43,6 +43,6 @@ export class QueueAuthorizer implements Authorizer {
 
   #queueOf(operation: AclOperation, type: AclResourceType, name: string): string | undefined {
     const owner = type === 'topic' && operation !== 'write' ? this.#image().queueOwning(name) : undefined;
-    return owner?.role === 'dead-letters' ? owner.queue.name : undefined;
+    return owner?.role === 'jobs' ? undefined : owner?.queue.name;
   }
 }

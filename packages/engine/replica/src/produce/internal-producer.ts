@@ -104,7 +104,8 @@ export class InternalProducer {
     if (topic === undefined) return retriable(failure('UNKNOWN_TOPIC_ID'));
     // An earlier attempt may have stored accepted records. Only the leader knows that, and only until it forgets the producer.
     const closed =
-      checkProducible(topic) ?? (isAccepted === true ? undefined : checkAccessMode(found, 'write'));
+      checkProducible(this.#options.image(), topic) ??
+      (isAccepted === true ? undefined : checkAccessMode(found, 'write'));
     if (closed !== undefined) return { type: 'rejected', scope: 'destination', error: closed };
     if (owner === undefined && source === undefined) return undefined;
     const policy = this.#policy;
@@ -122,7 +123,10 @@ export class InternalProducer {
 
   /** The error with which Produce would reject the batch. See `InternalWrite.addedBytes`. */
   validate(topic: TopicName, batch: Uint8Array, addedBytes = 0): Failure | undefined {
-    return checkProducible(topic) ?? this.#options.replicas.validate(topic, batch, addedBytes);
+    return (
+      checkProducible(this.#options.image(), topic) ??
+      this.#options.replicas.validate(topic, batch, addedBytes)
+    );
   }
 
   /** The error with which Produce would reject these headers of the owner. Call `check` first. */

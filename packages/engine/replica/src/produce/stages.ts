@@ -1,5 +1,6 @@
 // The stages of the write path, in order. The first error is the response, and a stage is not reached while an earlier one waits.
 
+import type { MetadataImage } from '@tidemark/controller';
 import type { Clock } from '@tidemark/core';
 import { accessModeCheck } from './checks/access-mode.ts';
 import { backlogLimitCheck, type BacklogAdmission } from './checks/backlog-limit.ts';
@@ -34,6 +35,7 @@ export interface ProduceFeatures {
 
 export interface StageOptions extends ProduceFeatures, RulesOptions {
   readonly clock: Clock;
+  readonly image: () => MetadataImage;
   /** Without it, all batches are validated at once. */
   readonly validations: ValidationQueue | undefined;
   readonly unroutable: UnroutableRecords;
@@ -43,7 +45,7 @@ export interface StageOptions extends ProduceFeatures, RulesOptions {
 
 export function createStages(options: StageOptions): readonly AppendStage[] {
   return [
-    leaderCheck,
+    leaderCheck(options),
     validateRecords(options),
     // From here on, `sent` has valid batches.
     accessModeCheck,

@@ -23,6 +23,9 @@ import { checkShareFilter, shareFilterSpecs } from './share-filter.ts';
 import { checkShareRetry, shareRetrySpecs } from './share-retry.ts';
 
 export const DEAD_LETTER_TOPIC_CONFIG = 'errors.deadletterqueue.topic.name';
+export const FINISHED_AGE_CONFIG = 'share.finished.retention.ms';
+export const FINISHED_BYTES_CONFIG = 'share.finished.retention.bytes';
+export const FINISHED_DEFAULTS = { ageMs: 86_400_000, bytes: 256 * 1024 * 1024 };
 export const PAUSED_CONFIG = 'share.paused';
 export const RATE_LIMIT_MAX_CONFIG = 'share.rate.limit.max';
 export const RATE_LIMIT_WINDOW_CONFIG = 'share.rate.limit.window.ms';
@@ -96,6 +99,20 @@ export const groupOnlySpecs = {
     min: 0,
     unit: 'ms',
     doc: 'For the topic with the name of the group: how long after a job was added its ID (header `tidemark.job.id`) stays taken. It also stays taken until the group has finished the job. Brokers drop records whose ID is taken.',
+  }),
+  [FINISHED_AGE_CONFIG]: long(FINISHED_DEFAULTS.ageMs, {
+    ...ofGroup,
+    own: true,
+    min: 1_000,
+    unit: 'ms',
+    doc: 'For a queue: how long its event log keeps the states, results and failures of jobs. It is the `retention.ms` of the topic `NAME-job-events`.',
+  }),
+  [FINISHED_BYTES_CONFIG]: long(FINISHED_DEFAULTS.bytes, {
+    ...ofGroup,
+    own: true,
+    min: 1024 * 1024,
+    unit: 'bytes',
+    doc: 'For a queue: the size above which its event log deletes the oldest events. It is the `retention.bytes` of the topic `NAME-job-events`.',
   }),
   'share.priority.enable': boolean(false, {
     ...ofGroup,

@@ -3,6 +3,8 @@
 import type { ConfigOverrides } from '../overrides.ts';
 import { NO_LIMIT } from '../no-limit.ts';
 import {
+  FINISHED_AGE_CONFIG,
+  FINISHED_BYTES_CONFIG,
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
@@ -22,6 +24,7 @@ export interface QueueOptionValues {
   readonly rateLimit: { readonly max: number; readonly perMs: number };
   readonly maxBacklog: { readonly jobs: number; readonly bytes: number; readonly overflow: string };
   readonly deduplicationWindowMs: number;
+  readonly keepFinished: { readonly ageMs: number; readonly bytes: number };
   readonly paused: boolean;
 }
 
@@ -82,6 +85,11 @@ const options: { readonly [Name in keyof QueueOptionValues]: QueueOption<QueueOp
     settings: ['share.deduplication.window.ms'],
     write: (windowMs) => [windowMs],
     read: (config) => config.get('share.deduplication.window.ms'),
+  },
+  keepFinished: {
+    settings: [FINISHED_AGE_CONFIG, FINISHED_BYTES_CONFIG],
+    write: ({ ageMs, bytes }) => [ageMs || undefined, bytes || undefined],
+    read: (config) => ({ ageMs: config.get(FINISHED_AGE_CONFIG), bytes: config.get(FINISHED_BYTES_CONFIG) }),
   },
   paused: {
     settings: [PAUSED_CONFIG],

@@ -3,12 +3,18 @@
 import { deadLetterTopicName, type QueueTopicRole } from '@tidemark/core';
 import type { ConfigOverrides } from '../overrides.ts';
 import { RETENTION_GROUPS_CONFIG } from '../topic/topic-configs.ts';
-import { DEAD_LETTER_TOPIC_CONFIG } from './group-overrides.ts';
+import {
+  DEAD_LETTER_TOPIC_CONFIG,
+  FINISHED_AGE_CONFIG,
+  FINISHED_BYTES_CONFIG,
+  FINISHED_DEFAULTS,
+} from './group-overrides.ts';
 
 /** Dead letters are larger than their jobs, whose topic may allow more than the default. */
 const MAX_DEAD_LETTER_BYTES = 8 * 1024 * 1024;
-/** Requests have timed out long before. */
-const REPLY_RETENTION_MS = 3_600_000;
+/** Retention deletes whole segments, so an event log has about this many. */
+const EVENT_SEGMENTS = 4;
+const MIB = 1024 * 1024;
 
 /** The settings of a queue's group that cannot be changed. */
 export const fixedGroupSettings = (queue: string): ConfigOverrides =>
@@ -27,7 +33,19 @@ export function queueTopicSettings(queue: string, role: QueueTopicRole): ConfigO
       'retention.bytes': '-1',
       'max.message.bytes': `${MAX_DEAD_LETTER_BYTES}`,
     },
-    replies: { 'retention.ms': `${REPLY_RETENTION_MS}` },
+    'job-events': {},
   }[role];
   return new Map([['cleanup.policy', 'delete'], ...Object.entries<string>(own)]);
+}
+
+/** The settings of a queue's event log that follow from the option `keepFinished`. `group` has the settings of the queue's group. */
+export function eventLogRetention(group: ConfigOverrides): ConfigOverrides {
+  const ageMs = Number(group.get(FINISHED_AGE_CONFIG) ?? FINISHED_DEFAULTS.ageMs);
+  const bytes = Number(group.get(FINISHED_BYTES_CONFIG) ?? FINISHED_DEFAULTS.bytes);
+  return new Map([
+    ['retention.ms', `${ageMs}`],
+    ['retention.bytes', `${bytes}`],
+    ['segment.ms', `${Math.ceil(ageMs / EVENT_SEGMENTS)}`],
+    ['segment.bytes', `${Math.min(Math.max(Math.ceil(bytes / EVENT_SEGMENTS), MIB), 1024 * MIB)}`],
+  ]);
 }

@@ -4293,6 +4293,16 @@ export interface QueueBackoffOutput {
   'delaysMs': (number)[];
 }
 
+export interface QueueFinishedRetention {
+  'ageMs'?: (number);
+  'bytes'?: (number);
+}
+
+export interface QueueFinishedRetentionOutput {
+  'ageMs': (number);
+  'bytes': (number);
+}
+
 export const QueueJobState = {
   QUEUE_JOB_STATE_UNSPECIFIED: 'QUEUE_JOB_STATE_UNSPECIFIED',
   QUEUE_JOB_STATE_WAITING: 'QUEUE_JOB_STATE_WAITING',
@@ -4325,6 +4335,7 @@ export interface QueueOptions {
   'maxBacklog'?: (QueueBacklogLimit | null);
   'deduplicationWindowMs'?: (number);
   'paused'?: (boolean);
+  'keepFinished'?: (QueueFinishedRetention | null);
   '_attempts'?: "attempts";
   '_deduplicationWindowMs'?: "deduplicationWindowMs";
   '_paused'?: "paused";
@@ -4337,6 +4348,7 @@ export interface QueueOptionsOutput {
   'maxBacklog': (QueueBacklogLimitOutput | null);
   'deduplicationWindowMs'?: (number);
   'paused'?: (boolean);
+  'keepFinished': (QueueFinishedRetentionOutput | null);
   '_attempts'?: "attempts";
   '_deduplicationWindowMs'?: "deduplicationWindowMs";
   '_paused'?: "paused";

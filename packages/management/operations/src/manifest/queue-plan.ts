@@ -4,11 +4,12 @@ import {
   fixedGroupSettings,
   hasRetentionGroup,
   queueOptionName,
+  eventLogRetention,
   queueTopicSettings,
   RETENTION_GROUPS_CONFIG,
   retentionGroupsOf,
 } from '@tidemark/config';
-import { deadLetterTopicName, namespacePart, parseQueueTopicName, replyTopicName } from '@tidemark/core';
+import { deadLetterTopicName, jobEventsTopicName, namespacePart, parseQueueTopicName } from '@tidemark/core';
 import {
   formatQueueOption,
   namedOptions,
@@ -40,7 +41,7 @@ export const queueNamesIn = (...manifests: readonly Pick<Manifest, 'queues'>[]):
 export const topicsOfQueue = (name: string): readonly string[] => [
   name,
   deadLetterTopicName(name),
-  replyTopicName(name),
+  jobEventsTopicName(name),
 ];
 
 /** The settings that a topic has because it belongs to one of the queues. */
@@ -48,6 +49,12 @@ function settingsFromQueue(topic: string, queues: ReadonlySet<string>): Configs 
   const { queue, role } = parseQueueTopicName(topic);
   return queues.has(queue) ? Object.fromEntries(queueTopicSettings(queue, role)) : {};
 }
+
+const EVENT_LOG_RETENTION = eventLogRetention(new Map());
+
+/** Whether a setting of a queue's topic follows from the option `keepFinished`. */
+const isDerived = (topic: string, setting: string): boolean =>
+  parseQueueTopicName(topic).role === 'job-events' && EVENT_LOG_RETENTION.has(setting);
 
 /** `wanted` with the settings that a queue gives its topics, so that a file need not repeat them. */
 export function withQueueSettings(current: Manifest, wanted: Manifest): Manifest {
@@ -103,6 +110,9 @@ function topicConflicts({ name, configs = {} }: TopicManifest, queues: ReadonlyS
   if (!queues.has(queue)) return [];
   const { 'cleanup.policy': policy = 'delete', [RETENTION_GROUPS_CONFIG]: groups = queue } = configs;
   const rules = [
+    ...Object.keys(configs).flatMap((setting) =>
+      isDerived(name, setting) ? [`${setting} follows from keepFinished`] : [],
+    ),
     ...(policy === 'delete' ? [] : ['cleanup.policy is always delete']),
     ...(role !== 'jobs' || hasRetentionGroup(groups, queue)
       ? []
@@ -177,7 +187,7 @@ export function afterQueueChanges(current: Manifest, wanted: Manifest): Manifest
   const [queues, topics, listed] = [byName(current.queues), byName(current.topics), byName(wanted.topics)];
   const all = queueNamesIn(current, wanted);
   for (const queue of (wanted.queues ?? []).filter(({ name }) => !queues.has(name))) {
-    const [jobs, dead] = [queue.name, deadLetterTopicName(queue.name)];
+    const jobs = queue.name;
     const { partitions, replicas } = { ...listed.get(jobs), ...queue };
     if (!topics.has(jobs))
       topics.set(jobs, {
@@ -185,8 +195,8 @@ export function afterQueueChanges(current: Manifest, wanted: Manifest): Manifest
         ...(partitions && { partitions }),
         ...(replicas && { replicas }),
       });
-    if (!topics.has(dead))
-      topics.set(dead, { ...topics.get(jobs), ...listed.get(dead), name: dead, partitions: 1, configs: {} });
+    for (const name of topicsOfQueue(jobs).filter((each) => !topics.has(each)))
+      topics.set(name, { ...topics.get(jobs), ...listed.get(name), name, partitions: 1, configs: {} });
     for (const topic of topicsOfQueue(jobs).flatMap((name) => topics.get(name) ?? [])) {
       const groups = new Set([...retentionGroupsOf(topic.configs?.[RETENTION_GROUPS_CONFIG]), jobs]);
       const retention = topic.name === jobs && { [RETENTION_GROUPS_CONFIG]: [...groups].join() };
@@ -210,7 +220,12 @@ export function afterQueueChanges(current: Manifest, wanted: Manifest): Manifest
     };
     return { name, configs: filtered(configs, isManaged) };
   });
-  return { ...current, topics: [...topics.values()], groups };
+  const managed = [...topics.values()].map((topic) =>
+    topic.configs && all.has(parseQueueTopicName(topic.name).queue)
+      ? { ...topic, configs: filtered(topic.configs, (setting) => !isDerived(topic.name, setting)) }
+      : topic,
+  );
+  return { ...current, topics: managed, groups };
 }
 
 /**
@@ -238,11 +253,12 @@ export function withoutQueueParts(
     const { queue, role } = parseQueueTopicName(name);
     if (!names.has(queue)) return [topic];
     const implied = settingsFromQueue(name, names);
-    const configs = filtered(topic.configs, (setting, value) => implied[setting] !== value);
+    const configs = filtered(
+      topic.configs,
+      (setting, value) => implied[setting] !== value && !isDerived(name, setting),
+    );
     if (role === 'dead-letters' && partitions > 1) return [{ name, partitions, configs }];
-    if (Object.keys(configs).length === 0) return [];
-    // The first request creates the topic for replies, so it may have to be created from this entry.
-    return [role === 'replies' ? { ...topic, configs } : { name, configs }];
+    return Object.keys(configs).length === 0 ? [] : [{ name, configs }];
   };
   const ownGroup = (group: GroupManifest): readonly GroupManifest[] => {
     const queue = known.get(group.name);

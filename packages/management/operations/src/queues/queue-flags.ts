@@ -13,20 +13,27 @@ export const queueFlagNames = [
   'maxBytes',
   'overflow',
   'deduplicationWindow',
+  'keepFinished',
+  'keepFinishedBytes',
 ] as const;
 type FlagName = (typeof queueFlagNames)[number];
 export type QueueFlags = { readonly [Name in FlagName]?: string | undefined };
 
 const NONE = 'none';
 
-/** The parts of the backlog limit that have no flag keep their values in `current`. Throws an `OperationError`. */
+/** The parts of a limit that have no flag keep their values in `current`. Throws an `OperationError`. */
 export function parseQueueFlags(flags: QueueFlags, current: QueueOptions = {}): QueueOptions {
   const { backoff, rateLimit, maxJobs, maxBytes, overflow } = flags;
+  const {
+    keepFinished: age = current.keepFinished?.age,
+    keepFinishedBytes: bytes = current.keepFinished?.bytes,
+  } = flags;
   return parseQueueOptions({
     ...flags,
     ...(backoff?.includes(',') && { backoff: backoff.replace(/,$/, '').split(',') }),
     ...(rateLimit !== undefined && { rateLimit: parseRateLimit(rateLimit) }),
     ...((maxJobs ?? maxBytes ?? overflow) !== undefined && { maxBacklog: parseMaxBacklog(flags, current) }),
+    ...((flags.keepFinished ?? flags.keepFinishedBytes) !== undefined && { keepFinished: { age, bytes } }),
   });
 }
 
@@ -64,6 +71,8 @@ export function formatQueueFlags(options: Required<QueueOptions>): Record<FlagNa
     maxBytes: `${maxBacklog?.bytes ?? NONE}`,
     overflow: maxBacklog?.overflow ?? 'reject',
     deduplicationWindow: formatDuration(options.deduplicationWindow),
+    keepFinished: formatDuration(options.keepFinished.age),
+    keepFinishedBytes: `${options.keepFinished.bytes}`,
   };
 }
 

@@ -1,6 +1,6 @@
 // The options of a queue as operators write and read them, in a manifest and on the command line. The brokers check their ranges.
 import type { QueueDescription } from '@tidemark/client/admin';
-import { overflowPolicies, parseQuantity, type QueueOptionValues } from '@tidemark/config';
+import { FINISHED_DEFAULTS, overflowPolicies, parseQuantity, type QueueOptionValues } from '@tidemark/config';
 import { fieldsOf, type Fields } from '../manifest/manifest-fields.ts';
 import { invalidInputError } from '../operation-error.ts';
 
@@ -97,6 +97,17 @@ const options: { readonly [Name in QueueOptionName]: Option<Values[Name]> } = {
     storedAs: 'deduplicationWindowMs',
     parse: (value, where) => numberOf('ms', value, where),
     format: formatDuration,
+  },
+  keepFinished: {
+    storedAs: 'keepFinished',
+    parse(value, where) {
+      const { age = FINISHED_DEFAULTS.ageMs, bytes = FINISHED_DEFAULTS.bytes } = fieldsOf(value, where, [
+        'age',
+        'bytes',
+      ]);
+      return { age: numberOf('ms', age, `${where}.age`), bytes: numberOf('bytes', bytes, `${where}.bytes`) };
+    },
+    format: ({ age, bytes }) => `${formatDuration(age)} or ${bytes} bytes`,
   },
 };
 

@@ -36,10 +36,10 @@ export async function queueNames(admin: Admin): Promise<ReadonlySet<string>> {
   return new Set((await admin.queues.list({ allowStale: true })).map(({ name }) => name));
 }
 
-/** The queue without which the topic cannot be deleted. The topic for replies can be deleted alone. */
+/** The queue without which the topic cannot be deleted. */
 export function queueNeeding(topic: string, queues: ReadonlySet<string>): string | undefined {
-  const { queue, role } = parseQueueTopicName(topic);
-  return role !== 'replies' && queues.has(queue) ? queue : undefined;
+  const { queue } = parseQueueTopicName(topic);
+  return queues.has(queue) ? queue : undefined;
 }
 
 export async function inspectQueue(

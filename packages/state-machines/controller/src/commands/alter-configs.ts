@@ -32,7 +32,7 @@ import { changePartition } from '../partitions/partition-change.ts';
 import { topicsOf } from '../partitions/partition-reconciliation.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { alteredQueue, configChange, type ConfigChange } from '../queues/queue-changes.ts';
-import { withQueueTopicSettings } from '../queues/queue-parts.ts';
+import { queueRecords, withQueueTopicSettings } from '../queues/queue-parts.ts';
 import { checkTiering, tieringRecords } from '../tiering/tiering-rules.ts';
 import { UnroutableTopicChanges } from '../unroutable-topics.ts';
 import { defineCommand, commandResult, type CommandContext } from './command.ts';
@@ -113,7 +113,7 @@ export const alterConfigs = defineCommand({
       if (queue !== undefined) {
         const altered = alteredQueue(queue, all, context.wallMs);
         if (isFailure(altered)) return { ...altered, resource };
-        if (altered !== queue) records.push({ type: 'queue', ...altered });
+        if (altered !== queue) records.push(...queueRecords(image, altered));
         return { ok: true, resource };
       }
       const values = new Map(all.map(({ name, value = '' }) => [name, value]));

@@ -4,7 +4,7 @@
 import { flag, listOf, text } from '@tidemark/codec';
 import { isFailure } from '@tidemark/core';
 import { alteredQueue, configChange } from '../queues/queue-changes.ts';
-import { queueNotFound } from '../queues/queue-parts.ts';
+import { queueNotFound, queueRecords } from '../queues/queue-parts.ts';
 import { commandResult, defineCommand } from './command.ts';
 
 /** Errors: RESOURCE_NOT_FOUND, INVALID_CONFIG. */
@@ -17,6 +17,6 @@ export const alterQueue = defineCommand({
     const before = image.queue(name);
     const queue = before === undefined ? queueNotFound(name) : alteredQueue(before, changes, wallMs);
     if (isFailure(queue)) return queue;
-    return commandResult({}, queue === before || validateOnly ? [] : [{ type: 'queue', ...queue }]);
+    return commandResult({}, queue === before || validateOnly ? [] : queueRecords(image, queue));
   },
 });

@@ -1,6 +1,7 @@
 // DeclareQueue: creates a queue with everything that it needs, or merges the options in the code of a process into an existing one. It can be repeated.
 //
-// A topic that already has the name of one of its topics becomes part of the queue, because a Kafka client, a reader or a restore may have been first.
+// An existing topic for its jobs or dead letters becomes part of the queue, because a Kafka client, a reader or a restore may have been first. Its event
+// log is always new, because brokers trust its records.
 
 import { flag, listOf, text } from '@tidemark/codec';
 import {
@@ -17,9 +18,9 @@ import {
   deadLetterTopicName,
   failure,
   isFailure,
+  jobEventsTopicName,
   parseQueueTopicName,
   queueNameProblem,
-  replyTopicName,
   type Failure,
   type QueueTopicRole,
 } from '@tidemark/core';
@@ -30,6 +31,7 @@ import type { MetadataRecord } from '../metadata-record.ts';
 import { ConfiguredGroupQuota } from '../namespaces/configured-group-quota.ts';
 import { originalReplicas } from '../partitions/reassignment.ts';
 import { alteredQueue, configChange, declaredQueue } from '../queues/queue-changes.ts';
+import { eventLogSettings, queueRecords } from '../queues/queue-parts.ts';
 import type { QueueImage } from '../queues/queue-table.ts';
 import { commandResult, defineCommand, type CommandContext } from './command.ts';
 import { createTopics, generateTopicId } from './create-topics.ts';
@@ -59,15 +61,14 @@ export const declareQueue = defineCommand({
     const { image, wallMs: nowMs } = context;
     const existing = image.queue(name);
     if (existing !== undefined && createOnly) return commandResult({ isCreated: false });
-    const parts = existing === undefined ? newParts(command, context) : [];
-    if (isFailure(parts)) return parts;
     const before = existing ?? newQueue(name, context);
     const queue = createOnly
       ? alteredQueue(before, changes, nowMs)
       : declaredQueue(before, changes, { nowMs, ageMs });
     if (isFailure(queue)) return queue;
-    const records =
-      queue === existing || validateOnly ? [] : [...parts, { type: 'queue', ...queue } as const];
+    const parts = existing === undefined ? newParts(command, queue, context) : [];
+    if (isFailure(parts)) return parts;
+    const records = queue === existing || validateOnly ? [] : [...parts, ...queueRecords(image, queue)];
     return commandResult({ isCreated: existing === undefined }, records);
   },
 });
@@ -88,13 +89,22 @@ const newQueue = (name: string, { image, prng }: CommandContext): QueueImage => 
   history: [],
 });
 
-function newParts(declaration: Declaration, context: CommandContext): readonly MetadataRecord[] | Failure {
+function newParts(
+  declaration: Declaration,
+  queue: QueueImage,
+  context: CommandContext,
+): readonly MetadataRecord[] | Failure {
   const { name, mayCreate, alterableTopics } = declaration;
   const { image } = context;
   const problem = queueNameProblem(name);
   if (problem !== undefined)
     return failure('INVALID_TOPIC_EXCEPTION', `The queue name ${name.slice(0, 249)} ${problem}.`);
   if (!mayCreate) return failure('TOPIC_AUTHORIZATION_FAILED', `The queue ${name} does not exist any more.`);
+  const events = jobEventsTopicName(name);
+  if (image.topicByName(events) !== undefined) {
+    const message = `The queue ${name} needs the name ${events} for its event log, but that topic exists. Use another name, or delete the topic first.`;
+    return failure('INVALID_CONFIG', message);
+  }
   const adopted = topicsToAdopt(image, name);
   const foreign = adopted.find(({ topic }) => !alterableTopics.includes(topic.name));
   if (foreign !== undefined) {
@@ -105,7 +115,7 @@ function newParts(declaration: Declaration, context: CommandContext): readonly M
     checkDeadLetterTopic(image, name) ??
     adopted.map((each) => checkNotCompacted(context, name, each)).find(isFailure) ??
     new ConfiguredGroupQuota(image).admit(name) ??
-    missingTopics(declaration, context);
+    missingTopics(declaration, queue, context);
   if (isFailure(created)) return created;
   return [
     ...created,
@@ -121,7 +131,7 @@ interface Adoption {
 
 /** The existing topics whose settings change when the queue is created. */
 export function topicsToAdopt(image: MetadataImage, queue: string): readonly Adoption[] {
-  const names = { jobs: queue, 'dead-letters': deadLetterTopicName(queue), replies: replyTopicName(queue) };
+  const names = { jobs: queue, 'dead-letters': deadLetterTopicName(queue) };
   const own = Object.entries(names).flatMap(([role, name]) => {
     const topic = image.topicByName(name);
     return topic === undefined ? [] : [{ topic, role: role as QueueTopicRole }];
@@ -138,8 +148,6 @@ const hasPlaceholder = (image: MetadataImage, { id }: TopicImage, queue: string)
 
 function adoptionRecords(queue: string, { topic, role }: Adoption): readonly MetadataRecord[] {
   const settings = new Map(role === 'bound' ? [] : queueTopicSettings(queue, role));
-  // The topic may be a stream, such as `comment-replies`, whose records the short retention of replies would delete.
-  if (role === 'replies') settings.delete('retention.ms');
   if (role === 'bound' || role === 'jobs') {
     const groups = retentionGroupsOf(topic.configs.get(RETENTION_GROUPS_CONFIG));
     settings.set(RETENTION_GROUPS_CONFIG, [...new Set([...groups, queue])].join());
@@ -175,6 +183,7 @@ function checkDeadLetterTopic(image: MetadataImage, queue: string): Failure | un
 
 function missingTopics(
   { name, partitionCount, replicationFactor }: Declaration,
+  queue: QueueImage,
   context: CommandContext,
 ): readonly MetadataRecord[] | Failure {
   const { image } = context;
@@ -184,11 +193,15 @@ function missingTopics(
     partitionCount: count,
     replicationFactor: first === undefined ? replicationFactor : originalReplicas(first).length,
     assignments: [],
-    configs: queueTopicSettings(name, role),
+    configs: new Map([
+      ...queueTopicSettings(name, role),
+      ...(role === 'job-events' ? eventLogSettings(image, queue) : []),
+    ]),
   });
   const topics = [
     topic(name, 'jobs', partitionCount),
     topic(deadLetterTopicName(name), 'dead-letters', 1),
+    topic(jobEventsTopicName(name), 'job-events', 1),
   ].filter((each) => image.topicByName(each.name) === undefined);
   const created = createTopics.handle({ topics, validateOnly: false }, context);
   if (!created.ok) return created;

@@ -2,7 +2,7 @@
 
 import { text, uuid } from '@tidemark/codec';
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
-import { deadLetterTopicName, failure, replyTopicName } from '@tidemark/core';
+import { deadLetterTopicName, failure, jobEventsTopicName } from '@tidemark/core';
 import { PLACEHOLDER_BINDING } from '../bindings/binding-table.ts';
 import type { TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
@@ -19,7 +19,7 @@ export const deleteQueue = defineCommand({
   handle: ({ name, id }, { image, config, nextOffset }) => {
     if (image.queue(name)?.id !== id) return queueNotFound(name);
     if (!config.get('delete.topic.enable')) return failure('TOPIC_DELETION_DISABLED');
-    const own = [name, deadLetterTopicName(name), replyTopicName(name)].flatMap(
+    const own = [name, deadLetterTopicName(name), jobEventsTopicName(name)].flatMap(
       (topic) => image.topicByName(topic) ?? [],
     );
     const stays = (topic: TopicImage): boolean => !own.includes(topic);

@@ -1,14 +1,32 @@
 // The rules with which other commands leave a queue intact.
 
 import {
+  eventLogRetention,
   hasRetentionGroup,
   queueTopicSettings,
   RETENTION_GROUPS_CONFIG,
   type ConfigOverrides,
 } from '@tidemark/config';
-import { failure, type Failure } from '@tidemark/core';
+import { failure, jobEventsTopicName, type Failure } from '@tidemark/core';
 import { activeBindings } from '../bindings/binding-table.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
+import type { MetadataRecord } from '../metadata-record.ts';
+import type { QueueImage } from './queue-table.ts';
+
+/** The settings of the group apply to the event log as they are when the queue is changed, including the defaults of its namespace. */
+export const eventLogSettings = (image: MetadataImage, { name, settings }: QueueImage): ConfigOverrides =>
+  eventLogRetention(new Map([...(image.namespaceOf(name)?.groupDefaults ?? []), ...settings]));
+
+/** Stores a changed queue, with the settings of its event log that follow from it. */
+export function queueRecords(image: MetadataImage, queue: QueueImage): readonly MetadataRecord[] {
+  const topic = image.topicByName(jobEventsTopicName(queue.name));
+  const changed = [...eventLogSettings(image, queue)].flatMap(([name, value]): MetadataRecord[] =>
+    topic === undefined || topic.configs.get(name) === value
+      ? []
+      : [{ type: 'topicConfig', topicId: topic.id, name, value }],
+  );
+  return [...changed, { type: 'queue', ...queue }];
+}
 
 /** `overrides` with the missing settings of a queue's topic, or INVALID_CONFIG if they would lose jobs. Other topics keep `overrides`. */
 export function withQueueTopicSettings(
@@ -24,15 +42,25 @@ export function withQueueTopicSettings(
     const message = `${topic} belongs to the queue ${name}, so its cleanup.policy is always delete. Use another topic.`;
     return failure('INVALID_CONFIG', message);
   }
+  if (owner.role === 'job-events') {
+    const stored = image.topicConfigs(topic);
+    for (const [setting, derived] of eventLogSettings(image, owner.queue)) {
+      const value = stored.get(setting) ?? derived;
+      if ((all.get(setting) ?? value) !== value) {
+        const message = `${setting} of ${topic} follows from the option keepFinished of its queue. To change it, run: tidemark queue alter ${name} --keep-finished DURATION --keep-finished-bytes SIZE`;
+        return failure('INVALID_CONFIG', message);
+      }
+      all.set(setting, value);
+    }
+  }
   if (owner.role !== 'jobs' || hasRetentionGroup(all.get(RETENTION_GROUPS_CONFIG), name)) return all;
   const message = `${RETENTION_GROUPS_CONFIG} must contain ${name}, or retention would delete unfinished jobs of that queue. To limit them, run: tidemark queue alter ${name} --max-jobs N`;
   return failure('INVALID_CONFIG', message);
 }
 
-/** The topic for replies can be deleted alone, because the next request creates it again. */
 export function checkTopicDeletion(image: MetadataImage, topic: string): Failure | undefined {
   const owner = image.queueOwning(topic);
-  if (owner === undefined || owner.role === 'replies') return undefined;
+  if (owner === undefined) return undefined;
   const { name } = owner.queue;
   return failure(
     'POLICY_VIOLATION',
@@ -42,6 +70,11 @@ export function checkTopicDeletion(image: MetadataImage, topic: string): Failure
 
 /** With more partitions, a new job would overtake an unfinished one with the same key, which is in another partition. */
 export function checkAddedPartitions(image: MetadataImage, { id, name }: TopicImage): Failure | undefined {
+  if (image.queueOwning(name)?.role === 'job-events')
+    return failure(
+      'POLICY_VIOLATION',
+      `${name} is the event log of a queue, which always has one partition.`,
+    );
   const bound = [...(image.bindings(id)?.entries() ?? [])].flatMap(([groupId, bindings]) =>
     activeBindings(bindings).length > 0 ? [groupId] : [],
   );

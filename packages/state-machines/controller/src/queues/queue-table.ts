@@ -1,4 +1,4 @@
-// A queue in the metadata image. Contract: as long as it exists, so do its topic and its dead-letter topic, with the settings of `queueTopicSettings`.
+// A queue in the metadata image. Contract: as long as it exists, so do its three topics, with the settings of `queueTopicSettings`.
 
 import { listOf, struct, text, uuid, type CodecValue } from '@tidemark/codec';
 import { int64, textMap } from '../field-codecs.ts';

@@ -120,5 +120,5 @@ function chargeCreation(
   caller: Caller,
 ): Failure | undefined {
   const jobPartitions = Math.max(0, partitionCount) || context.config.get('num.partitions');
-  return validateOnly ? undefined : chargeMutations(context, caller, jobPartitions + 1);
+  return validateOnly ? undefined : chargeMutations(context, caller, jobPartitions + 2);
 }

@@ -1,7 +1,7 @@
 // AdminService.DeleteQueue. It waits for all brokers, which would otherwise tell the next declaration that the queue exists.
 
 import { queueNotFound, type QueueImage } from '@tidemark/controller';
-import { deadLetterTopicName, failure, isFailure, replyTopicName, type Failure } from '@tidemark/core';
+import { deadLetterTopicName, failure, isFailure, jobEventsTopicName, type Failure } from '@tidemark/core';
 import { failureDetail, type DeleteQueueRequestOutput, type DeleteQueueResponse } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import { authorizationErrorMessage } from '../../access/authorization-messages.ts';
@@ -34,7 +34,7 @@ async function remove(
   if (queue === undefined || ![queue.id, ''].includes(queueId)) return queueNotFound(name);
   const response =
     checkNotDenied(context, call.caller, name) ??
-    chargeMutations(context, call.caller, image.topicByName(name)!.partitions.length + 1) ??
+    chargeMutations(context, call.caller, image.topicByName(name)!.partitions.length + 2) ??
     (await submitToController(context, call, { type: 'deleteQueue', name, id: queue.id }, 0));
   if (isFailure(response)) return response;
   // The queue is deleted, whatever these steps return. A repeated request would not find it.
@@ -49,7 +49,7 @@ function checkNotDenied(
   caller: Caller,
   queue: string,
 ): Failure | undefined {
-  const denied = [deadLetterTopicName(queue), replyTopicName(queue)].find(
+  const denied = [deadLetterTopicName(queue), jobEventsTopicName(queue)].find(
     (topic) =>
       metadata.image.topicByName(topic) !== undefined &&
       authorizer.explain(caller, 'delete', 'topic', topic).reason === 'denied-by-acl',

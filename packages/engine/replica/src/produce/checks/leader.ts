@@ -1,23 +1,40 @@
 // This broker must lead the partition, with enough in-sync replicas for the `acks` of the request.
 
-import { failure, isInternalTopic, partitionName, type Failure, type TopicName } from '@tidemark/core';
+import type { MetadataImage } from '@tidemark/controller';
+import {
+  failure,
+  isInternalTopic,
+  jobEventsTopicName,
+  partitionName,
+  type Failure,
+  type TopicName,
+} from '@tidemark/core';
 import type { AppendCheck, PendingAppend } from '../pending-append.ts';
 
-export const leaderCheck: AppendCheck = (append) => {
-  const { request, entry, partition } = append;
-  return (
-    checkProducible(partition.topic) ??
-    partition.checkLeader(entry.currentLeaderEpoch) ??
-    (partition.leaderEpoch === append.leaderEpoch
-      ? partition.checkAppend(request.acks)
-      : newLeadership(append))
-  );
-};
+const JOB_EVENTS_SUFFIX = jobEventsTopicName('');
 
-/** Rejects internal topics. */
-export function checkProducible(topic: TopicName): Failure | undefined {
-  if (!isInternalTopic(topic)) return undefined;
-  return failure('INVALID_TOPIC_EXCEPTION', `only brokers can write to ${topic}; commit offsets instead`);
+export const leaderCheck =
+  ({ image }: { readonly image: () => MetadataImage }): AppendCheck =>
+  (append) => {
+    const { request, entry, partition } = append;
+    return (
+      checkProducible(image(), partition.topic) ??
+      partition.checkLeader(entry.currentLeaderEpoch) ??
+      (partition.leaderEpoch === append.leaderEpoch
+        ? partition.checkAppend(request.acks)
+        : newLeadership(append))
+    );
+  };
+
+/** Rejects internal topics and the event logs of queues. */
+export function checkProducible(image: MetadataImage, topic: TopicName): Failure | undefined {
+  if (isInternalTopic(topic))
+    return failure('INVALID_TOPIC_EXCEPTION', `only brokers can write to ${topic}; commit offsets instead`);
+  if (!topic.endsWith(JOB_EVENTS_SUFFIX) || image.queueOwning(topic) === undefined) return undefined;
+  return failure(
+    'INVALID_TOPIC_EXCEPTION',
+    `only brokers can write to ${topic}, which is the event log of a queue`,
+  );
 }
 
 /** What was prepared holds for one leadership. Another broker may have led in between, and have ended the producer's transaction. */

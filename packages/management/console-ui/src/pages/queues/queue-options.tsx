@@ -16,6 +16,8 @@ const FIELDS: Readonly<Record<keyof Options, readonly [label: string, hint?: str
   maxBytes: ['Maximum backlog in bytes', 'For example 64MiB, or none.'],
   overflow: ['When the backlog is full'],
   deduplicationWindow: ['Deduplication window'],
+  keepFinished: ['Keep finished jobs for', 'For example 1d.'],
+  keepFinishedBytes: ['Keep finished jobs up to', 'For example 256MiB.'],
 };
 const NAMES = Object.keys(FIELDS) as (keyof Options)[];
 
