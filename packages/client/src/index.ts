@@ -32,7 +32,7 @@ export type { KeepFinished, MaxBacklog, RateLimit } from './admin/queue-options.
 export type { QueueJob } from './connect/queue-worker.ts';
 export type { AddOptions, CronOptions, ProcessOptions, Queue, QueueOptions } from './connect/queue.ts';
 export type { SendOptions } from './connect/record-options.ts';
-export { UnrecoverableError } from './connect/retries.ts';
+export { Postpone, RetryAfter, UnrecoverableError } from './connect/retries.ts';
 export type { ErrorListener, Worker } from './connect/shared-clients.ts';
 export type { TopicEvent } from './connect/topic-event.ts';
 export type { Topic, TopicOptions, TopicProcessOptions } from './connect/topic.ts';

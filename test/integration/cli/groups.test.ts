@@ -205,6 +205,7 @@ describe('tidemark group and consume -g @extended', () => {
       expect(rows.find(({ name }) => name === 'letters')).to.include({ isPaused });
     }
     expect(await json(['queue', 'find', 'letters', 'letter-1'])).to.include({ state: 'waiting' });
+    expect((await cli(['queue', 'run-now', 'letters', 'letter-1'])).stderr).to.contain('is waiting; only');
     expect(await cli(['queue', 'cancel', 'letters', 'letter-1'])).to.include({ code: 0 });
     expect(await cli(['queue', 'cancel', 'letters', 'letter-1'])).to.include({ code: 4 });
   });

@@ -30,7 +30,9 @@ describe('queues on the command line @extended', () => {
   }
 
   it('creates a queue, and changes only the given options', async () => {
-    await run('queue create mails -p 2 --attempts 3 --backoff 1s,1m --rate-limit 10/s --max-jobs 5');
+    await run(
+      'queue create mails -p 2 --attempts 3 --backoff 1s,1m --jitter 0.5 --rate-limit 10/s --max-jobs 5',
+    );
     expect((await cli('queue create mails')).stderr).to.include('already exists');
     expect(await run('queue create mails --attempts 9 --if-not-exists')).to.equal('queue mails exists\n');
     await run('queue alter mails --max-bytes 1KiB --overflow dead-letter --deduplication-window 2m');
@@ -38,6 +40,7 @@ describe('queues on the command line @extended', () => {
     expect(await optionsOf('mails')).to.deep.equal({
       attempts: 3,
       backoff: [1_000, 60_000],
+      jitter: 0.5,
       rateLimit: { max: 10, per: 1_000 },
       maxBacklog: { jobs: 5, bytes: 1_024, overflow: 'dead-letter' },
       deduplicationWindow: 120_000,
@@ -46,7 +49,7 @@ describe('queues on the command line @extended', () => {
     });
     await run('queue alter mails --rate-limit none --max-jobs none --max-bytes none');
     expect(await run('queue describe mails')).to.match(
-      /BACKOFF +\[1s, 1m]\nRATE LIMIT +none\nMAX BACKLOG +none/,
+      /BACKOFF +\[1s, 1m]\nJITTER +0.5\nRATE LIMIT +none\nMAX BACKLOG +none/,
     );
     for (const flag of ['--backoff 8d', '--rate-limit 1/8d'])
       expect((await cli(`queue alter mails ${flag}`)).stderr).to.include('is 691200000ms');

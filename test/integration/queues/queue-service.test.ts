@@ -251,6 +251,26 @@ describe('QueueService', () => {
     });
   });
 
+  it('applies the options of a job, and the delays that a worker or an operator chooses', async () => {
+    await queue.add({ data: 'a', id: 'a', name: 'hook', attempts: 2, backoffDelaysMs: [0] });
+    const worker = queue.work();
+    const runNow = async () =>
+      (await caller.call(queueService.RunJobNow, { queue: queue.name, id: 'a' })).found;
+    for (const outcome of ['JOB_OUTCOME_RELEASED', 'JOB_OUTCOME_FAILED'] as const) {
+      const job = await worker.next();
+      expect(job).to.include({ name: 'hook', attempt: 1, lastAttempt: false });
+      worker.finish(job, outcome, { delayMs: 3_600_000 });
+      await queue.untilCounts('retrying 1');
+      expect((await find('a'))!.dueAtMs).to.be.above(Date.now());
+      expect(await runNow()).to.equal(true);
+    }
+    const last = await worker.next();
+    expect(last).to.include({ attempt: 2, lastAttempt: true });
+    worker.finish(last, 'JOB_OUTCOME_FAILED');
+    await queue.untilCounts('dead 1');
+    expect([await runNow(), await worker.stop()]).to.deep.equal([false, []]);
+  });
+
   it('finds, cancels, lists, resends and discards jobs', async () => {
     const request = { queue: queue.name };
     await queue.add({ data: 'later', id: 'later', key: 'ann', delayMs: 3_600_000 }, 'a', 'b', 'c', 'd');
@@ -359,6 +379,7 @@ describe('QueueService', () => {
       'GetJobCounts',
       'FindJob',
       'CancelJob',
+      'RunJobNow',
       'ListQueueJobs',
       'ResendJobs',
       'DiscardJobs',

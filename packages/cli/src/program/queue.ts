@@ -97,6 +97,14 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
   );
   setLazyAction(
     host,
+    withClusterOptions(queues.command('run-now'))
+      .description('End the delay or the backoff of the job with an ID')
+      .addArgument(queue())
+      .addArgument(jobId()),
+    async () => (await loadJobs()).runJobNow,
+  );
+  setLazyAction(
+    host,
     withClusterOptions(queues.command('resend'))
       .description('Add dead jobs to their queue again, with new attempts')
       .addArgument(queue())
@@ -127,6 +135,7 @@ const withQueueOptions = (command: Command): Command =>
       '--backoff <duration,...>',
       'first delay after a failure, which then doubles; or a list whose last delay repeats',
     )
+    .option('--jitter <fraction>', 'shorten each backoff by a random part of up to this, from 0 to 1')
     .option('--rate-limit <count/duration>', 'how many attempts can start, e.g. 100/1s, or none')
     .option('--max-jobs <count>', 'maximum number of waiting and retrying jobs, or none')
     .option('--max-bytes <size>', 'maximum size of their keys and values, or none')

@@ -8,7 +8,7 @@ export const jobStates = ['waiting', 'delayed', 'active', 'retrying', 'dead'] as
  * - `waiting`: no attempt has counted yet. Includes jobs that wait for an earlier one with the same key.
  * - `delayed`: added with a delay, and not due yet. A cron schedule is not a job until it is due.
  * - `active`: locked by a worker.
- * - `retrying`: an attempt has failed. The job waits for its backoff or for a worker.
+ * - `retrying`: an attempt has failed, or was postponed. The job waits for its backoff or for a worker.
  * - `dead`: failed permanently, and neither resent nor discarded.
  */
 export type JobState = (typeof jobStates)[number];
@@ -42,6 +42,8 @@ export interface JobRecord extends JobLocation {
 export interface StoredJob {
   /** The ID with which the job was added, or else one that is derived from its first position. */
   readonly id: string;
+  /** Undefined if the job was added without a name. */
+  readonly name: string | undefined;
   readonly state: JobState;
   readonly key: string | undefined;
   /** The bound topic to which the job was sent, or the name of the queue if it was added directly. */

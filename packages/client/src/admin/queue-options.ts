@@ -5,7 +5,13 @@ import { TidemarkError } from '@tidemark/core';
 import type { DescribedQueueOutput, QueueOptions as WireOptions } from '@tidemark/messages';
 import { requireInteger } from '../connect/argument-checks.ts';
 import { durationMs, durationText, type Duration } from '../connect/duration.ts';
-import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from '../connect/retries.ts';
+import {
+  MAX_ATTEMPTS,
+  requireJitter,
+  retryPolicy,
+  type JobRetryOptions,
+  type RetryOptions,
+} from '../connect/retries.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 
 /** At most `max` attempts start within any period of `per`, over all workers and partitions. */
@@ -38,7 +44,7 @@ export interface KeepFinished {
 }
 
 /** Options that apply to all jobs and workers of the queue. An option that is left out keeps its value. */
-export interface StoredQueueOptions extends RetryOptions {
+export interface StoredQueueOptions extends JobRetryOptions {
   /** Limits how many attempts start, over all workers. Null removes the limit. */
   readonly rateLimit?: RateLimit | null | undefined;
   /** Limits how many jobs can wait. Null removes the limit. */
@@ -71,6 +77,7 @@ export interface QueueDescription {
   readonly options: {
     readonly attempts: number;
     readonly backoff: number | readonly number[];
+    readonly jitter: number;
     readonly rateLimit: { readonly max: number; readonly per: number } | null;
     readonly maxBacklog: MaxBacklog | null;
     readonly deduplicationWindow: number;
@@ -82,6 +89,7 @@ export interface QueueDescription {
 const storedOptions = {
   attempts: true,
   backoff: true,
+  jitter: true,
   rateLimit: true,
   maxBacklog: true,
   deduplicationWindow: true,
@@ -96,11 +104,13 @@ export const queueChangeNames = { ...storedOptions, paused: true } as const;
 export function toWireOptions(options: QueueChanges): WireOptions {
   const { attempts, backoff, rateLimit, maxBacklog, deduplicationWindow, paused } = options;
   requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);
+  requireJitter(options.jitter);
   if (paused !== undefined && typeof (paused as unknown) !== 'boolean')
     throw new TidemarkError('INVALID_REQUEST', `paused is ${inspect(paused)}; use true or false`);
   return {
     ...(attempts !== undefined && { attempts }),
     ...(backoff !== undefined && { backoff: toWireBackoff(backoff) }),
+    ...(options.jitter !== undefined && { jitter: options.jitter }),
     ...(rateLimit !== undefined && { rateLimit: toWireRateLimit(rateLimit) }),
     ...(maxBacklog !== undefined && { maxBacklog: toWireMaxBacklog(maxBacklog) }),
     ...(deduplicationWindow !== undefined && {
@@ -136,6 +146,7 @@ export function toQueueDescription(queue: DescribedQueueOutput): QueueDescriptio
     options: {
       attempts: attempts!,
       backoff: backoff!.delaysMs.length > 0 ? backoff!.delaysMs : backoff!.initialMs,
+      jitter: queue.options!.jitter!,
       rateLimit: rateLimit!.max > 0 ? { max: rateLimit!.max, per: rateLimit!.perMs } : null,
       maxBacklog: jobs > 0 || bytes > 0 ? backlog : null,
       deduplicationWindow: deduplicationWindowMs!,

@@ -28,6 +28,7 @@ import {
   type QueueChanges,
   type QueueDescription,
 } from './queue-options.ts';
+import { runJobNow } from './run-now.ts';
 
 const newQueueOptions = createPropertyCheck<NewQueueOptions>(newQueueOptionNames);
 const queueChanges = createPropertyCheck<QueueChanges>(queueChangeNames);
@@ -178,6 +179,15 @@ export class QueueCalls {
   /** Cancels a delayed, waiting or retrying job. The caller must have added the job, or have permission to delete the records of the topic. */
   cancelJob(queue: string, id: string): Promise<CancelJobOutcome> {
     return this.#jobIds.cancel(queue, id);
+  }
+
+  /**
+   * Ends the delay or the backoff of a job. Resolves with false if no delayed or retrying job has this ID. Needs the permissions of `findJob`, and for
+   * a delayed job also those of `cancelJob`.
+   */
+  async runJobNow(queue: string, id: string): Promise<boolean> {
+    const job = await this.findJob(queue, id);
+    return job !== undefined && runJobNow(this.#context, this.#admin, queue, job);
   }
 
   /**

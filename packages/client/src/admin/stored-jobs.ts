@@ -1,7 +1,7 @@
 // Converts what brokers list into jobs.
 import { decodeUtf8, localName } from '@tidemark/core';
 import type { JobState as WireState, ListedJobOutput } from '@tidemark/messages';
-import { jobIdOf, readDeadLetterHeaders, routingKeyOf } from '@tidemark/record';
+import { jobIdOf, jobNameOf, readDeadLetterHeaders, routingKeyOf } from '@tidemark/record';
 import { jobTopic, type JobQueue } from './job-topic.ts';
 import type { JobLocation, JobRecord, JobState, StoredJob } from './job-types.ts';
 
@@ -80,6 +80,7 @@ function storedJob(
   const record: JobRecord = { topic, topicId, partition, offset, key, value, headers };
   return {
     id: jobIdOf(headers, record),
+    name: jobNameOf(headers),
     state,
     key: key === null ? undefined : decodeUtf8(key),
     topic: jobTopic(queue, topic, headers),

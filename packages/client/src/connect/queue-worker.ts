@@ -1,6 +1,6 @@
 // Implements `Queue.process` with a ShareConsumer.
 import { qualifiedName, replyTopicName } from '@tidemark/core';
-import { jobIdOf } from '@tidemark/record';
+import { JOB_TIMEOUT_GRACE_MS, jobIdOf, jobOptionsOf, type JobOptions } from '@tidemark/record';
 import { jobTopic, type JobQueue } from '../admin/job-topic.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
@@ -12,9 +12,9 @@ import type { DataFormat } from './data-format.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { errorReply, resultReply, type JobReply } from './job-results.ts';
 import { JobReleased, type RemoteOptions, type RemoteProcessing } from './remote-worker.ts';
-import { UnrecoverableError } from './retries.ts';
+import { Postpone, RetryAfter, UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
-import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
+import { TimeLimit, TimeLimitExceeded, type JobTimeout } from './time-limit.ts';
 
 type LockedJob = ShareRecord<string, Uint8Array>;
 
@@ -29,24 +29,30 @@ type LockedJob = ShareRecord<string, Uint8Array>;
 export class QueueJob<T> {
   /** The `id` that `add` has resolved with. */
   readonly id: string;
+  /** Undefined if the job was added without a name. */
+  readonly name: string | undefined;
   readonly data: T;
   readonly key: string | undefined;
   /** The bound topic to which the job was sent, or the name of the queue if it was added directly. */
   readonly topic: string;
   /** 1 for the first attempt. */
   readonly attempt: number;
+  /** Whether the job is dead if this attempt fails. */
+  readonly isLastAttempt: boolean;
   /** The record of the job, with its headers, partition and offset. */
   readonly record: ConsumerRecord<string, Uint8Array>;
   readonly #job: LockedJob;
 
   /** @internal */
-  constructor(queue: JobQueue, job: LockedJob, data: T) {
+  constructor(queue: JobQueue, job: LockedJob, data: T, options: JobOptions | undefined) {
     const { headers, partition, offset } = job.record;
     this.id = jobIdOf(headers, { topicId: job.locked.topicId, partition, offset });
+    this.name = options?.name;
     this.data = data;
     this.key = job.record.key ?? undefined;
     this.topic = jobTopic(queue, job.record.topic, job.record.headers);
     this.attempt = job.deliveryCount;
+    this.isLastAttempt = job.deliveryCount >= (options?.attempts ?? job.locked.deliveryLimit);
     this.record = job.record;
     this.#job = job;
   }
@@ -145,7 +151,18 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
 
   #callHandler(job: LockedJob): unknown {
     const { handler, format } = this.#options;
-    return this.#limit.apply(handler(new QueueJob(this.#queue, job, format.decode(job.record.valueBytes))));
+    const options = jobOptionsOf(job.record.headers);
+    const timeout = options?.timeoutMs === undefined ? undefined : this.#startTimeout(job, options.timeoutMs);
+    const data = format.decode(job.record.valueBytes);
+    return this.#limit.apply(handler(new QueueJob(this.#queue, job, data, options)), timeout);
+  }
+
+  /** The broker counts from the delivery. If that was slow, the handler gets less time, so that it is aborted before others can get the job. */
+  #startTimeout(job: LockedJob, timeoutMs: number): JobTimeout {
+    const { lockedUntilMs, lockMs } = job.locked;
+    const latestStartMs = lockedUntilMs - lockMs + 0.9 * JOB_TIMEOUT_GRACE_MS;
+    job.renewFor(timeoutMs);
+    return { timeoutMs, deadlineMs: Math.min(this.#clients.clock.monotonicMs(), latestStartMs) + timeoutMs };
   }
 
   async #process(job: LockedJob): Promise<void> {
@@ -155,7 +172,10 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       if (this.#options.remote !== undefined) job.acceptInBackground();
     } catch (error) {
       if (error instanceof JobReleased) return void job.release();
+      if (error instanceof Postpone) return void job.release({ delayMs: error.delayMs });
       if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
+      if (error instanceof RetryAfter)
+        void job.fail({ delayMs: error.delayMs, reason: errorMessageWithCauses(error) });
       if (error instanceof UnrecoverableError) void job.reject({ reason: errorMessageWithCauses(error) });
       throw error;
     }

@@ -1,7 +1,7 @@
 // A job queue for applications. The broker creates it and enforces its guarantees, so Kafka and gRPC clients can share it.
 import { settledWithin, sleep } from '@tidemark/async';
 import { replyTopicName, TidemarkError } from '@tidemark/core';
-import { JOB_ID_HEADER, validateNewJobId, type RecordHeader } from '@tidemark/record';
+import { JOB_ID_HEADER, validateNewJobId } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
 import type { DrainOptions } from '../admin/queue-drain.ts';
 import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
@@ -34,6 +34,7 @@ import {
 import { DataFormat, type FormatOptions } from './data-format.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { jobInfo, type JobInfo } from './job-info.ts';
+import { jobOptionNames, toJobHeaders, type JobOptions } from './job-options.ts';
 import { decodeJobResult } from './job-results.ts';
 import type { Declare, QueueDeclaration } from './queue-declaration.ts';
 import { QueueWorker, type QueueJob, type QueueWorkerOptions } from './queue-worker.ts';
@@ -49,14 +50,15 @@ import type { BufferedWrite } from './transaction-buffer.ts';
  */
 export interface QueueOptions<T> extends NewQueueOptions, FormatOptions<T> {}
 
-export interface AddOptions extends SendOptions {
+export interface AddOptions extends SendOptions, JobOptions {
   /** From 0 to 9. Higher priorities run first, among the partitions of each broker. Default: 4. */
   readonly priority?: number | undefined;
   /** 1 to 256 bytes. The job is dropped if the queue has an unfinished job with this ID, or one that was added within `deduplicationWindow`. */
   readonly id?: string | undefined;
 }
 
-export interface CronOptions extends Pick<AddOptions, 'headers' | 'key' | 'priority' | 'routingKey'> {
+export interface CronOptions
+  extends Pick<AddOptions, 'headers' | 'key' | 'priority' | 'routingKey'>, JobOptions {
   /** An IANA name, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string | undefined;
 }
@@ -79,7 +81,7 @@ export interface ProcessOptions extends TimeLimitOptions {
 
 const PER_QUEUE = 'set it for the whole queue, in tidemark.queue(name, options)';
 const NO_REMOVAL = 'use keepFinished of the queue; dead jobs stay until discard()';
-const NO_NAMES = 'jobs have no names; call add(data, options)';
+const NAME_IS_OPTION = 'the name of a job is an option; call add(data, { name })';
 const queueOptions = createPropertyCheck<QueueOptions<never>>(
   { ...newQueueOptionNames, serializer: true, deserializer: true },
   {
@@ -94,6 +96,7 @@ const queueOptions = createPropertyCheck<QueueOptions<never>>(
 );
 const addOptions = createPropertyCheck<AddOptions>(
   {
+    ...jobOptionNames,
     id: true,
     key: true,
     routingKey: true,
@@ -104,8 +107,6 @@ const addOptions = createPropertyCheck<AddOptions>(
     transaction: true,
   },
   {
-    attempts: PER_QUEUE,
-    backoff: PER_QUEUE,
     repeat: 'use cron()',
     jobId: 'use id',
     deduplication: 'use id, and deduplicationWindow of the queue',
@@ -115,7 +116,7 @@ const addOptions = createPropertyCheck<AddOptions>(
   },
 );
 const cronOptions = createPropertyCheck<CronOptions>(
-  { headers: true, key: true, priority: true, routingKey: true, timeZone: true },
+  { ...jobOptionNames, headers: true, key: true, priority: true, routingKey: true, timeZone: true },
   { tz: 'use timeZone' },
 );
 const requestOptions = createPropertyCheck<QueueRequestOptions>({
@@ -139,7 +140,7 @@ const processOptions = createPropertyCheck<ProcessOptions>(
 /** Data that is text may be the name in BullMQ's `add(name, data)`. */
 const addOptionsAfterText: PropertyCheck = (given) => {
   const problem = addOptions(given);
-  return problem && `${problem} (${NO_NAMES})`;
+  return problem && `${problem} (${NAME_IS_OPTION})`;
 };
 
 /** BullMQ's six fields have no `?`. With every weekday or named ones, they mean the same as in Quartz. The numbers of weekdays differ. */
@@ -202,7 +203,7 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.write(
       () => {
         if (third !== undefined)
-          throw new TidemarkError('INVALID_REQUEST', `add has three arguments: ${NO_NAMES}`);
+          throw new TidemarkError('INVALID_REQUEST', `add has three arguments: ${NAME_IS_OPTION}`);
         requireKnownProperties('add', typeof data === 'string' ? addOptionsAfterText : addOptions, options);
         write = { record: this.#record(data, options), setUp: this.#declare, onStored: this.#onTopic };
         return write;
@@ -223,6 +224,12 @@ export class Queue<T = unknown, R = unknown> {
   async cancel(id: string): Promise<CancelJobOutcome> {
     requireJobId(id);
     return this.#ifExists(({ queues }) => queues.cancelJob(this.name, id), 'not-found');
+  }
+
+  /** Ends the delay or the backoff of a job. Resolves with false if no delayed or retrying job has this ID. */
+  async runNow(id: string): Promise<boolean> {
+    requireJobId(id);
+    return this.#ifExists(({ queues }) => queues.runJobNow(this.name, id), false);
   }
 
   /**
@@ -277,7 +284,7 @@ export class Queue<T = unknown, R = unknown> {
   async request(data: T, options: QueueRequestOptions = {}): Promise<R> {
     requireKnownProperties('request', requestOptions, options);
     const timeoutMs = durationMs('timeout', options.timeout ?? '30s');
-    const record = this.#record(data, options);
+    const record = this.#record(data, { ...options, timeout: undefined });
     const requester = this.#clients.requester(replyTopicName(this.name));
     const { clock } = this.#clients;
     const endMs = clock.monotonicMs() + timeoutMs;
@@ -516,8 +523,8 @@ export class Queue<T = unknown, R = unknown> {
   #record(data: T, options: AddOptions): BufferedWrite['record'] {
     const { priority, id } = options;
     requireInteger('priority', priority, 0, 9);
-    const added: RecordHeader[] =
-      priority === undefined ? [] : [{ key: 'JMSPriority', value: Buffer.from(`${priority}`) }];
+    const added = toJobHeaders(options);
+    if (priority !== undefined) added.push({ key: 'JMSPriority', value: Buffer.from(`${priority}`) });
     if (id !== undefined) {
       requireJobId(id, validateNewJobId);
       added.push({ key: JOB_ID_HEADER, value: Buffer.from(id) });

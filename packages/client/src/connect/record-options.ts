@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
 import {
   DERIVED_JOB_ID_HEADER,
+  isJobOptionHeader,
   JOB_ID_HEADER,
   JOB_OWNER_HEADER,
   JOB_TOPIC_HEADER,
@@ -23,7 +24,7 @@ export interface SendOptions {
   readonly key?: string | undefined;
   /** What the bindings of queues and groups match, such as `orders.eu.created`. Up to 255 bytes in UTF-8. */
   readonly routingKey?: string | undefined;
-  /** A list, such as `job.record.headers`, is copied without the job ID and the headers of a request. */
+  /** A list, such as `job.record.headers`, is copied without the ID and options of a job, and the headers of a request. */
   readonly headers?: HeadersInput | undefined;
   /** Deliver after this time, up to 366 days. In a transaction, it is counted from the commit. */
   readonly delay?: Duration | undefined;
@@ -61,7 +62,9 @@ const JOB_HEADERS = new Set([JOB_ID_HEADER, DERIVED_JOB_ID_HEADER, JOB_OWNER_HEA
 function ownHeaders(given: HeadersInput | undefined): readonly RecordHeader[] {
   const headers = recordHeaders(given);
   if (!Array.isArray(given)) return headers;
-  return withoutRequestHeaders(headers).filter(({ key }) => !JOB_HEADERS.has(key));
+  return withoutRequestHeaders(headers).filter(
+    ({ key }) => !JOB_HEADERS.has(key) && !isJobOptionHeader({ key }),
+  );
 }
 
 const invalid = (text: string): TidemarkError => new TidemarkError('INVALID_REQUEST', text);

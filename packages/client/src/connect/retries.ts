@@ -1,6 +1,8 @@
 // How queues and processors of topics repeat a failed attempt.
-import type { RetryPolicy } from '@tidemark/config';
+import { inspect } from 'node:util';
+import { doublingRetryPolicy, type RetryPolicy } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
+import { MAX_JOB_ATTEMPTS, MAX_JOB_DURATION_MS } from '@tidemark/record';
 import { durationMs, durationText, type Duration } from './duration.ts';
 
 export interface RetryOptions {
@@ -11,6 +13,11 @@ export interface RetryOptions {
    * is at most 7 days. Default: `'10s'`.
    */
   readonly backoff?: Duration | readonly Duration[] | undefined;
+}
+
+export interface JobRetryOptions extends RetryOptions {
+  /** From 0 to 1. Each backoff is shortened by a random part of up to this fraction, which spreads the retries of jobs that fail together. Default: 0. */
+  readonly jitter?: number | undefined;
 }
 
 /**
@@ -25,16 +32,53 @@ export class UnrecoverableError extends Error {
   override readonly name = 'UnrecoverableError';
 }
 
-export const MAX_ATTEMPTS = 100;
-const HOUR_MS = 3_600_000;
-const MAX_DELAY_MS = 7 * 24 * HOUR_MS;
+/**
+ * The handler of a queue throws it to fail the attempt and choose the delay until the next one, up to 7 days. After the last attempt, the job is dead.
+ *
+ * @example
+ * tidemark.queue<{ url: string }>('webhooks').process(async ({ data }) => {
+ *   const response = await fetch(data.url, { method: 'POST' });
+ *   if (response.status === 503) throw new RetryAfter('30s', { cause: response.statusText });
+ * });
+ */
+export class RetryAfter extends Error {
+  override readonly name = 'RetryAfter';
+  /** The delay until the next attempt. */
+  readonly delayMs: number;
+
+  /** Throws INVALID_REQUEST for an invalid delay. */
+  constructor(delay: Duration, options?: ErrorOptions) {
+    super(`retry after ${durationText(delay)}`, options);
+    this.delayMs = jobDurationMs('the delay of RetryAfter', delay);
+  }
+}
+
+/**
+ * The handler of a queue throws it to run the job again after a delay of up to 7 days. That is no failure, and uses no attempt.
+ *
+ * @example
+ * tidemark.queue<{ url: string }>('exports').process(async ({ data }) => {
+ *   if ((await fetch(data.url)).status === 202) throw new Postpone('1m');
+ * });
+ */
+export class Postpone extends Error {
+  override readonly name = 'Postpone';
+  /** The delay until the job runs again. */
+  readonly delayMs: number;
+
+  /** Throws INVALID_REQUEST for an invalid delay. */
+  constructor(delay: Duration) {
+    super(`postponed by ${durationText(delay)}`);
+    this.delayMs = jobDurationMs('the delay of Postpone', delay);
+  }
+}
+
+export const MAX_ATTEMPTS = MAX_JOB_ATTEMPTS;
 
 /** Throws INVALID_REQUEST. */
 export function retryPolicy(backoff: RetryOptions['backoff'] = '10s'): RetryPolicy {
-  if (!Array.isArray(backoff)) {
-    const firstMs = delayMs(backoff as Duration);
-    return { kind: 'backoff', firstMs, multiplier: 2, maxMs: Math.max(firstMs, HOUR_MS) };
-  }
+  const delayMs = (delay: Duration): number => jobDurationMs('backoff', delay);
+  if (!Array.isArray(backoff)) return doublingRetryPolicy(delayMs(backoff as Duration));
   if (backoff.length > 0 && backoff.length <= MAX_ATTEMPTS)
     return { kind: 'list', delaysMs: backoff.map(delayMs) };
   throw new TidemarkError(
@@ -43,8 +87,18 @@ export function retryPolicy(backoff: RetryOptions['backoff'] = '10s'): RetryPoli
   );
 }
 
-function delayMs(delay: Duration): number {
-  const ms = durationMs('backoff', delay);
-  if (ms <= MAX_DELAY_MS) return ms;
-  throw new TidemarkError('INVALID_REQUEST', `backoff is ${durationText(delay)}, above the maximum of 7d`);
+/** Throws INVALID_REQUEST. */
+export function requireJitter(jitter: unknown): void {
+  if (jitter === undefined || (typeof jitter === 'number' && jitter >= 0 && jitter <= 1)) return;
+  throw new TidemarkError('INVALID_REQUEST', `jitter is ${inspect(jitter)}; use a number from 0 to 1`);
+}
+
+/** Throws INVALID_REQUEST above 7 days. */
+export function jobDurationMs(option: string, duration: Duration): number {
+  const ms = durationMs(option, duration);
+  if (ms <= MAX_JOB_DURATION_MS) return ms;
+  throw new TidemarkError(
+    'INVALID_REQUEST',
+    `${option} is ${durationText(duration)}, above the maximum of 7d`,
+  );
 }

@@ -1,6 +1,6 @@
 // Abandons handlers that take too long. JavaScript cannot stop them, so the worker only stops waiting: one that never returns would otherwise occupy
 // it until the process ends.
-import { DeadlineTimer, TidemarkError, type Clock } from '@tidemark/core';
+import { DeadlineTimer, TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { durationMs, type Duration } from './duration.ts';
 
 export interface TimeLimitOptions {
@@ -20,6 +20,13 @@ export function timeLimitMs({ maxProcessingTime = '1h' }: TimeLimitOptions): num
   throw new TidemarkError('INVALID_REQUEST', "maxProcessingTime is 0; use a longer time, such as '1h'");
 }
 
+/** Replaces the limit of the worker for one job. */
+export interface JobTimeout {
+  readonly timeoutMs: number;
+  /** Monotonic. */
+  readonly deadlineMs: number;
+}
+
 type Reject = (error: TimeLimitExceeded) => void;
 
 export class TimeLimit {
@@ -28,6 +35,7 @@ export class TimeLimit {
   /** The deadlines of the running handlers, in ascending order. They share a timer. */
   readonly #running = new Map<Reject, number>();
   readonly #timer: DeadlineTimer;
+  readonly #ownTimers = new Set<Timer>();
   #isClosed = false;
 
   constructor(clock: Clock, limitMs: number) {
@@ -37,8 +45,9 @@ export class TimeLimit {
   }
 
   /** Takes what a handler has returned. A promise is replaced by one that rejects with `TimeLimitExceeded` when the time is over. */
-  apply(result: unknown): unknown {
+  apply(result: unknown, timeout?: JobTimeout): unknown {
     if (typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then !== 'function') return result;
+    if (timeout !== undefined) return this.#applyOwn(Promise.resolve(result), timeout);
     return new Promise((resolve, reject) => {
       const deadlineMs = this.#clock.monotonicMs() + this.#limitMs;
       this.#running.set(reject, deadlineMs);
@@ -53,6 +62,32 @@ export class TimeLimit {
   close(): void {
     this.#isClosed = true;
     this.#timer.cancel();
+    for (const timer of this.#ownTimers) timer.cancel();
+  }
+
+  #applyOwn(handled: Promise<unknown>, { timeoutMs, deadlineMs }: JobTimeout): Promise<unknown> {
+    if (this.#isClosed) return handled;
+    return new Promise((resolve, reject) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#ownTimers.delete(timer);
+      };
+      const timer = this.#clock.setTimer(
+        Math.ceil(Math.max(0, deadlineMs - this.#clock.monotonicMs())),
+        () => {
+          end();
+          reject(
+            new TimeLimitExceeded(
+              'REQUEST_TIMED_OUT',
+              `the handler took longer than ${timeoutMs} ms (timeout)`,
+            ),
+          );
+        },
+      );
+      this.#ownTimers.add(timer);
+      handled.then(end, end);
+      handled.then(resolve, reject);
+    });
   }
 
   #expire(): void {

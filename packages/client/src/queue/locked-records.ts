@@ -8,6 +8,8 @@ export interface RecordLock extends TopicPartition {
   readonly topicId: string;
   /** The member that holds the lock. */
   readonly memberId: string;
+  /** `share.delivery.count.limit` at the time of the delivery. */
+  readonly deliveryLimit: number;
   /** How long a lock lasts, in ms. A renewal can change it. */
   lockMs: number;
   /** When the lock expires, on the monotonic clock. The broker may end it a little earlier. */
@@ -29,7 +31,7 @@ export interface LockedRecords extends RecordLock {
 
 /** Without a spread, which takes several times as long. */
 export function lockedRecords(
-  { topic, topicId, partition, memberId, lockMs, lockedUntilMs }: RecordLock,
+  { topic, topicId, partition, memberId, deliveryLimit, lockMs, lockedUntilMs }: RecordLock,
   firstOffset: number,
   lastOffset: number,
   deliveryCount: number,
@@ -39,6 +41,7 @@ export function lockedRecords(
     topicId,
     partition,
     memberId,
+    deliveryLimit,
     lockMs,
     lockedUntilMs,
     firstOffset,

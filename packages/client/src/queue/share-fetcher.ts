@@ -287,8 +287,8 @@ export class ShareFetcher<K, V> {
       this.#backoff.reset();
       this.usedAddresses.add(address);
       this.#starts.isUrgent = response.rateLimited;
-      const { lockDurationMs: lockMs, waitedMs } = response;
-      const lock = { memberId, lockMs, lockedUntilMs: sentMs + waitedMs + lockMs };
+      const { lockDurationMs: lockMs, waitedMs, deliveryLimit } = response;
+      const lock = { memberId, deliveryLimit, lockMs, lockedUntilMs: sentMs + waitedMs + lockMs };
       for (const result of response.results) this.#received(id, result, lock);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
@@ -301,7 +301,7 @@ export class ShareFetcher<K, V> {
   #received(
     brokerId: number,
     result: ShareFetchResultOutput,
-    lock: Pick<RecordLock, 'memberId' | 'lockMs' | 'lockedUntilMs'>,
+    lock: Omit<RecordLock, 'topic' | 'topicId' | 'partition'>,
   ): void {
     const { onUpdate, onError, deserializers, acknowledger } = this.#options;
     const { topic, topicId, partition, batches } = result;

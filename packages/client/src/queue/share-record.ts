@@ -31,6 +31,12 @@ export interface FailOptions extends RejectOptions {
   readonly delayMs?: number | undefined;
 }
 
+export interface ReleaseOptions {
+  /** The delay until the next delivery in ms, 0 to 7 days. Default: none. */
+  readonly delayMs?: number | undefined;
+}
+
+const releaseOptions = createPropertyCheck<ReleaseOptions>({ delayMs: true });
 const rejectOptions = createPropertyCheck<RejectOptions>({ reason: true });
 const failOptions = createPropertyCheck<FailOptions>({ reason: true, delayMs: true });
 
@@ -141,16 +147,15 @@ export class ShareRecord<K, V> {
   fail(options: FailOptions = {}): Promise<boolean> {
     requireKnownProperties('fail', failOptions, options);
     const { delayMs, reason } = options;
-    if (delayMs !== undefined && !(Number.isInteger(delayMs) && delayMs >= 0 && delayMs <= MAX_DELAY_MS)) {
-      const text = `delayMs is ${delayMs}; it must be a whole number from 0 to ${MAX_DELAY_MS} (7 days)`;
-      throw new TidemarkError('INVALID_REQUEST', text);
-    }
+    requireDelay(delayMs);
     return this.#end('fail', { retryDelayMs: delayMs, reason });
   }
 
-  /** The record was not processed. It is delivered again at once, and this attempt does not count. */
-  release(): Promise<boolean> {
-    return this.#end('release');
+  /** The record was not processed. It is delivered again, and this attempt does not count. Throws INVALID_REQUEST like `fail`. */
+  release(options: ReleaseOptions = {}): Promise<boolean> {
+    requireKnownProperties('release', releaseOptions, options);
+    requireDelay(options.delayMs);
+    return this.#end('release', { retryDelayMs: options.delayMs });
   }
 
   /** The record cannot be processed. It becomes a dead letter at once. */
@@ -169,6 +174,11 @@ export class ShareRecord<K, V> {
     if (this.#result !== undefined || this.#abortedBy !== undefined) return false;
     this.#renewedUntilMs = clock.monotonicMs() + maxProcessingMs;
     return this.#renew();
+  }
+
+  /** Replaces `maxProcessingMs` for this record. @internal */
+  renewFor(durationMs: number): void {
+    this.#renewedUntilMs = this.#startedMs + durationMs;
   }
 
   /** Stops renewing the lock and aborts the signal. The attempt counts. @internal */
@@ -304,6 +314,12 @@ export class ShareRecord<K, V> {
     this.#abort(error);
     this.#context.onEnd(this);
   }
+}
+
+function requireDelay(delayMs: number | undefined): void {
+  if (delayMs === undefined || (Number.isInteger(delayMs) && delayMs >= 0 && delayMs <= MAX_DELAY_MS)) return;
+  const text = `delayMs is ${delayMs}; it must be a whole number from 0 to ${MAX_DELAY_MS} (7 days)`;
+  throw new TidemarkError('INVALID_REQUEST', text);
 }
 
 /**

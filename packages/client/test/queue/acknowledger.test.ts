@@ -47,6 +47,7 @@ class Fixture {
       partition,
       memberId: 'me',
       ...range,
+      deliveryLimit: 5,
       lockMs: 30_000,
       lockedUntilMs,
     };

@@ -18,6 +18,7 @@ function deliver(batches: Uint8Array, ...acquired: readonly (readonly [first: nu
       topicId: 'id',
       partition: 0,
       memberId: 'me',
+      deliveryLimit: 5,
       lockMs: 30_000,
       lockedUntilMs: 30_000,
     },

@@ -37,6 +37,7 @@ export {
   type SharePartitionsOptions,
 } from './share-partition/share-partitions.ts';
 export {
+  queueSettings,
   shareGroupSettings,
   type BacklogLimit,
   type ShareGroupSettings,

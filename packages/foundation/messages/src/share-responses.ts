@@ -44,6 +44,7 @@ export interface ShareFetchResponseData {
   readonly lockDurationMs?: number;
   readonly waitedMs?: number;
   readonly rateLimited?: boolean;
+  readonly deliveryLimit?: number;
 }
 
 export interface ShareStreamResponseData {

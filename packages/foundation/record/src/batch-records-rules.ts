@@ -1,13 +1,14 @@
 // Validates the records of a batch: lengths and record count are consistent, no bytes are left over, offsets increase and timestamps are in
 // range. It only reads the record frames, not keys and values. Codecs get the size limit before they allocate memory.
 
-import { encodeUtf8, failure, type Failure } from '@tidemark/core';
+import { decodeUtf8, encodeUtf8, failure, type Failure } from '@tidemark/core';
 import { BATCH_HEADER_BYTES } from './batch-header.ts';
 import { validateTimestamp } from './batch-header-rules.ts';
 import { MAX_ROUTING_KEY_BYTES, ROUTING_KEY_HEADER } from './routing-key.ts';
 import type { BatchValidationError, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 import { decompressBorrowed } from './compression-type.ts';
 import { JOB_ID_HEADER } from './job-headers.ts';
+import { isJobOptionKey, validateJobOptionHeader } from './job-options.ts';
 import { MIN_RECORD_BYTES, RecordFrame } from './record-frame.ts';
 import {
   hasHeaderWithPrefix,
@@ -68,6 +69,7 @@ function walkFault(
   const dense = rules.origin !== 'replica';
   const { recordCount, lastOffsetDelta, baseTimestamp } = batch;
   const { markedHeader, headerRule } = rules;
+  const jobs: JobHeaderScan = { hasId: false, fault: undefined };
   let at = start;
   let previous = -1;
   let minDelta = Number.MAX_VALUE;
@@ -92,7 +94,12 @@ function walkFault(
     if (frame.headerCount > 0 && markedHeader !== undefined && batch.hasMarkedHeader !== true) {
       batch.hasMarkedHeader = hasHeaderWithPrefix(bytes, frame, markedHeader);
     }
-    if (frame.headerCount > 0 && dense) batch.hasJobId ||= hasHeaderWithPrefix(bytes, frame, JOB_ID_KEY);
+    if (frame.headerCount > 0 && dense) {
+      visitHeaders(bytes, frame, jobs, scanJobHeader);
+      if (jobs.fault !== undefined)
+        return invalid(`has an invalid header in record ${index}: ${jobs.fault}.`);
+      batch.hasJobId ||= jobs.hasId;
+    }
     if (dense && at - frame.headersAt > MAX_ROUTING_KEY_BYTES) {
       visitHeaders(bytes, frame, batch, markLongRoutingKey);
     }
@@ -138,6 +145,24 @@ function walkFault(
   if (text === undefined) return undefined;
   return { error: 'INVALID_TIMESTAMP', text, records: invalidRecords(bytes, start, end, batch, rules) };
 }
+
+interface JobHeaderScan {
+  hasId: boolean;
+  fault: string | undefined;
+}
+
+const scanJobHeader: HeaderVisitor<JobHeaderScan> = (scan, bytes, keyAt, keyLength, valueAt, valueLength) => {
+  if (keyLength === JOB_ID_KEY.length) {
+    let at = scan.hasId ? -1 : keyLength - 1;
+    while (at >= 0 && bytes[keyAt + at] === JOB_ID_KEY[at]) at--;
+    scan.hasId = at < 0;
+  } else if (isJobOptionKey(bytes, keyAt, keyLength)) {
+    scan.fault ??= validateJobOptionHeader({
+      key: decodeUtf8(byteView(bytes, keyAt, keyLength)),
+      value: valueLength < 0 ? null : byteView(bytes, valueAt, valueLength),
+    });
+  }
+};
 
 const markLongRoutingKey: HeaderVisitor<ValidatedBatch> = (
   batch,

@@ -110,3 +110,4 @@ export * from './job-id.ts';
 export { MAX_ROUTING_KEY_BYTES, ROUTING_KEY_HEADER, routingKeyOf } from './routing-key.ts';
 export { MAX_INVALID_RECORDS } from './batch-records-rules.ts';
 export { correctTimestamps } from './timestamp-correction.ts';
+export * from './job-options.ts';

@@ -119,6 +119,8 @@ describe('the permissions of a queue', () => {
       await until(async () => (await worker!.counts()).dead === 2);
       await running.close();
       expect(await worker!.list('delayed')).to.have.length(2);
+      const denied = await worker!.runNow('other').catch(String);
+      expect(denied).to.contain(TOPIC);
       const dead = [await worker!.find('a'), await worker!.find('b')];
       expect([await producer!.cancel('own'), await operator!.cancel('other')]).to.deep.equal([
         'cancelled',
@@ -128,6 +130,8 @@ describe('the permissions of a queue', () => {
         true,
         true,
       ]);
+      await producer!.add('later', { id: 'later', delay: '1h' });
+      expect(await operator!.runNow('later')).to.equal(true);
       expect(errors).to.deep.equal([]);
     } finally {
       await Promise.all(clients.map((each) => each.close()));

@@ -10,6 +10,7 @@ export {
   getJobCounts,
   listQueueJobs,
   resendJobs,
+  runJobNow,
 } from './queues/manage-jobs.ts';
 export { processJobs } from './queues/process-jobs.ts';
 export { QueueGateway } from './queues/queue-gateway.ts';

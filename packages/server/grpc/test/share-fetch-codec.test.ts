@@ -27,9 +27,11 @@ describe('share fetch codec', () => {
       lockDurationMs: 30_000,
       waitedMs: 40,
       rateLimited: true,
+      deliveryLimit: 5,
     });
     const decoded = responseDeserialize(encoded.toBuffer());
     expect(decoded).to.deep.include({ error: null, throttleMs: 7, lockDurationMs: 30_000, waitedMs: 40 });
+    expect(decoded.deliveryLimit).to.equal(5);
     expect(decoded.rateLimited).to.equal(true);
     expect(decoded.results[0]).to.deep.equal({
       ...response,

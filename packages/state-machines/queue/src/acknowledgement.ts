@@ -7,7 +7,7 @@ import { AVAILABLE, BLOCKED, type RecordStates, type StateRun } from './record-s
 /**
  * - `accept`: the record is finished.
  * - `fail`: the attempt counts, and the record is delivered again after a delay. This is what Kafka's clients call release.
- * - `release`: the record was not handled. The delivery does not count, and others can get it at once.
+ * - `release`: the record was not handled. The delivery does not count, and others can get it at once, or after `retryDelayMs`.
  * - `reject`: the record cannot be handled, and is not delivered again.
  * - `renew`: the member needs more time.
  * - `start`: the member begins to process the record. From now on, the delivery counts even if the lock is lost.
@@ -18,7 +18,7 @@ export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew'
 export interface Acknowledgement extends OffsetRange {
   /** One type for all records, or one for each. */
   readonly types: readonly AcknowledgeType[];
-  /** For `fail`: the delay until the next delivery in ms, instead of that of the group. */
+  /** For `fail` and `release`: the delay until the next delivery in ms, instead of the usual one. */
   readonly retryDelayMs?: number | undefined;
   /** The delivery that is acknowledged, if the member specifies it. It may have received the records again since. */
   readonly deliveryCount?: number | undefined;

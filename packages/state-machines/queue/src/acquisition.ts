@@ -2,6 +2,7 @@
 // that keeps failing is delivered in smaller and smaller parts, and at last record by record, so that one bad record does not exhaust the
 // deliveries of its neighbors. A member that does not report when it starts a record gets suspects one by one.
 
+import type { RecordPolicies } from './record-policies.ts';
 import { ACQUIRED, AVAILABLE, LOCK_LOST_MARK, type RecordStates, type StateRun } from './record-states.ts';
 
 export interface OffsetRange {
@@ -63,7 +64,7 @@ export interface AcquisitionEffects {
 }
 
 export interface AcquisitionLimits {
-  readonly deliveryLimit: number;
+  readonly policies: Pick<RecordPolicies, 'deliveryLimit' | 'evenPart'>;
   readonly maxLocks: number;
   /** No more records than this are locked, even if that divides a batch. */
   readonly maxRecords: number;
@@ -94,21 +95,23 @@ export function acquireRecords(
     passTo(firstOffset);
     states.extendTo(lastOffset + 1);
     while (at <= lastOffset) {
-      const run = evenPart(states.runAt(at, lastOffset), isWanted);
+      const found = evenPart(states.runAt(at, lastOffset), isWanted);
+      const run = found.state === AVAILABLE ? limits.policies.evenPart(found) : found;
       at = run.last + 1;
       if (run.state !== AVAILABLE || isWanted?.(run.first) === false) {
         // Behind a record whose retry is due, thousands of others may wait.
         at = Math.max(at, Math.min(lastOffset + 1, states.firstAvailable ?? Infinity));
         continue;
       }
-      if (run.count >= limits.deliveryLimit) {
+      const deliveryLimit = limits.policies.deliveryLimit(run.first);
+      if (run.count >= deliveryLimit) {
         effects.exhausted(run);
         continue;
       }
-      const start = startRule(run, limits, read);
+      const start = startRule(run, deliveryLimit, read);
       const isSingle = start === 'alone' && read.reportsStarts !== true;
       if (isSingle && read.hasOthers === true) return acquired;
-      const part = isSingle ? 1 : partSize(run.count, limits.deliveryLimit, lastOffset + 1 - firstOffset);
+      const part = isSingle ? 1 : partSize(run.count, deliveryLimit, lastOffset + 1 - firstOffset);
       const isPart = part !== Infinity;
       // Delivered alone, with the next request.
       if (isPart && acquired.length > 0) return acquired;
@@ -133,7 +136,7 @@ function wasDelivered(states: RecordStates, offset: number): boolean {
 
 function startRule(
   { count, marks }: StateRun,
-  { deliveryLimit }: AcquisitionLimits,
+  deliveryLimit: number,
   { reportsStarts = false }: ReadRecords,
 ): StartReportMode | undefined {
   if ((marks & LOCK_LOST_MARK) === 0) return reportsStarts ? 'report' : undefined;

@@ -16,6 +16,7 @@ export type { KeyedRecords } from './key-order.ts';
 export { DEFAULT_PRIORITY, type PrioritizedRecords } from './prioritized-records.ts';
 export { PERMIT_TTL_MS, RateWindow, type RateLimit } from './rate-window.ts';
 export type { DescribedRecordState, RecordDescription } from './record-description.ts';
+export type { RecordPolicy, RecordsWithPolicies } from './record-policies.ts';
 export type { MemberLeaveReason } from './record-transitions.ts';
 export { SharePartition, type SharePartitionStatus } from './share-partition.ts';
 export { allStateBatches, type PagedState } from './state/paged-state.ts';

@@ -118,5 +118,6 @@ function stateOf({ state, count }: StateRun): JobState | undefined {
   if (isFinished(state)) return undefined;
   if (state === ACQUIRED) return 'active';
   if (state === DEAD) return 'dead';
-  return count > 0 ? 'retrying' : 'waiting';
+  // A postponed record may have used no attempt.
+  return count > 0 || state === WAITING ? 'retrying' : 'waiting';
 }

@@ -9,6 +9,7 @@ import { KeyOrder, type KeyedRecords } from './key-order.ts';
 import { MergedStateBatches, type MergedRun } from './merged-runs.ts';
 import type { PrioritizedRecords } from './prioritized-records.ts';
 import { PriorityLevels } from './priority-levels.ts';
+import type { RecordPolicies, RecordsWithPolicies } from './record-policies.ts';
 import {
   ACQUIRED,
   AVAILABLE,
@@ -31,19 +32,23 @@ export interface InspectedRecords {
   readonly expiring?: ExpiringRecords | undefined;
   /** Undefined if the group delivers records in the order of their offsets. */
   readonly prioritized?: PrioritizedRecords | undefined;
+  /** Undefined if records cannot have policies. */
+  readonly withPolicies?: RecordsWithPolicies | undefined;
 }
 
 /** What is known about the records in the window. */
 export class RecordInspection {
   readonly joined: MergedStateBatches;
   readonly #states: RecordStates;
+  readonly #policies: RecordPolicies;
   /** Records from here on are not delivered until they have been inspected. Infinity if the group does not need that. */
   #endOffset: number;
   #order: KeyOrder | undefined;
   #expirations: Expirations | undefined;
   #levels: PriorityLevels | undefined;
 
-  constructor(states: RecordStates, isNeeded: boolean) {
+  constructor(states: RecordStates, policies: RecordPolicies, isNeeded: boolean) {
+    this.#policies = policies;
     this.#states = states;
     this.joined = new MergedStateBatches(states);
     this.#endOffset = isNeeded ? states.start : Infinity;
@@ -55,7 +60,10 @@ export class RecordInspection {
 
   get sizeBytes(): number {
     return (
-      (this.#order?.sizeBytes ?? 0) + (this.#expirations?.sizeBytes ?? 0) + (this.#levels?.sizeBytes ?? 0)
+      (this.#order?.sizeBytes ?? 0) +
+      (this.#expirations?.sizeBytes ?? 0) +
+      (this.#levels?.sizeBytes ?? 0) +
+      this.#policies.sizeBytes
     );
   }
 
@@ -113,12 +121,13 @@ export class RecordInspection {
   }
 
   /** The records must be in the window. */
-  add({ endOffset, keyed, expiring, prioritized }: InspectedRecords, time: ShardTime): void {
+  add({ endOffset, keyed, expiring, prioritized, withPolicies }: InspectedRecords, time: ShardTime): void {
     const states = this.#states;
     if (!this.joined.isEmpty) {
       invariant(prioritized !== undefined, 'records of joined batches are inspected for their priorities');
       this.joined.resolve(endOffset, prioritized);
     }
+    if (withPolicies !== undefined) this.#policies.addUpTo(endOffset, withPolicies, time.nowMs);
     if (keyed !== undefined) {
       this.#order ??= new KeyOrder(states, (run, state) => this.#levels?.changed(run, state));
       this.#order.add(keyed);
@@ -140,6 +149,7 @@ export class RecordInspection {
   changed(run: StateRun, state: StateRun['state']): void {
     const { first, last, state: before } = run;
     this.#levels?.changed(run, state);
+    this.#policies.changed(run, state);
     if (isTerminal(state)) {
       this.#order?.finished(first, last);
       this.#expirations?.finished(first, last);

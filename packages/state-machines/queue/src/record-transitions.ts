@@ -10,6 +10,7 @@ import type { DeadLetters } from './dead-letters.ts';
 import type { LastErrors } from './last-errors.ts';
 import { LAST_ATTEMPT_GRACE_MS, mayBeLate } from './late-acknowledgements.ts';
 import type { RecordInspection } from './record-inspection.ts';
+import { withJitter, type RecordPolicies } from './record-policies.ts';
 import {
   ACKNOWLEDGED,
   ACQUIRED,
@@ -40,10 +41,12 @@ export interface RecordTransitionsOptions {
   readonly dead: DeadLetters;
   readonly errors: LastErrors;
   readonly inspection: RecordInspection;
+  readonly policies: RecordPolicies;
   readonly settings: () => SharePartitionSettings;
 }
 
 const LOCK_LOST = 'the lock has expired, or the worker has left the group';
+const TIMED_OUT = 'the attempt took longer than the timeout of the job';
 
 export class RecordTransitions {
   readonly #states: RecordStates;
@@ -52,6 +55,7 @@ export class RecordTransitions {
   readonly #dead: DeadLetters;
   readonly #errors: LastErrors;
   readonly #inspection: RecordInspection;
+  readonly #policies: RecordPolicies;
   readonly #settings: () => SharePartitionSettings;
 
   constructor(options: RecordTransitionsOptions) {
@@ -61,6 +65,7 @@ export class RecordTransitions {
     this.#dead = options.dead;
     this.#errors = options.errors;
     this.#inspection = options.inspection;
+    this.#policies = options.policies;
     this.#settings = options.settings;
   }
 
@@ -85,7 +90,7 @@ export class RecordTransitions {
           member === undefined ? this.#locks.retry(deadlineMs) : this.#locks.lock(member, deadlineMs);
         this.#states.change(run, member === undefined ? WAITING : ACQUIRED, deliveryCount, held.id, marks);
         this.#locks.add(held, run.first, run.last);
-      } else if (deliveryCount >= this.#settings().deliveryLimit) {
+      } else if (deliveryCount >= this.#policies.deliveryLimit(run.first)) {
         // The limit is lower than before.
         this.deadLetter({ ...run, count: deliveryCount }, 'deliveries exhausted');
       } else this.#states.change(run, AVAILABLE, deliveryCount, 0, marks & LOCK_LOST_MARK);
@@ -97,14 +102,15 @@ export class RecordTransitions {
     const { firstOffset, lastOffset, types, retryDelayMs, reason } = acknowledgement;
     const allowsLate = mayBeLate(acknowledgement, this.#settings());
     const apply = (type: AcknowledgeType, first: number, last: number): void =>
-      this.#states.eachRun(first, last, (run) => {
+      (type === 'accept' ? this.#states : this.#policies).eachRun(first, last, (run) => {
         if (type === 'accept') this.finish(run, ACKNOWLEDGED);
         else if (type === 'gap') this.finish(run, ARCHIVED);
         else if (type === 'reject') this.deadLetter(run, 'rejected', reason);
         else if (type === 'renew') this.#renew(run, time.nowMs, allowsLate, renewedLock);
         else if (type === 'start') this.start(run, allowsLate);
-        else if (type === 'release') this.release(run);
-        else this.#fail(run, retryDelayMs ?? this.#settings().retryDelayMs(run.count), time.nowMs, reason);
+        else if (type === 'fail') this.#fail(run, retryDelayMs, time.nowMs, reason);
+        else if (retryDelayMs === undefined) this.release(run);
+        else this.#retry(run, run.count - 1, retryDelayMs, time.nowMs);
       });
     let from = 0;
     for (let at = 1; at <= types.length; at++) {
@@ -117,37 +123,72 @@ export class RecordTransitions {
   /** The deadline of a hold has passed, or its member has gone. */
   endHold({ id, member, ranges }: AcquisitionLock, departure: MemberLeaveReason): void {
     for (let at = 0; at < ranges.length; at += 2) {
-      this.#states.eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
-        if (run.hold !== id || (run.state !== ACQUIRED && run.state !== WAITING)) return;
-        if (run.state === ACQUIRED && departure === 'closed' && this.#settings().isQueue === true) {
-          this.release(run);
-          return;
-        }
-        // A member that closes must not use up the only attempt of records that it has not started.
-        const isLost =
-          run.state === ACQUIRED && (departure === 'lost' || this.#settings().deliveryLimit === 1);
-        const count = isLost && (run.marks & UNSTARTED_MARK) !== 0 ? run.count - 1 : run.count;
-        if (run.state === ACQUIRED && count === run.count) this.#errors.set(run, member, LOCK_LOST);
-        if (count >= this.#settings().deliveryLimit) this.deadLetter(run, 'deliveries exhausted');
-        else this.#move(run, AVAILABLE, count, 0, isLost ? LOCK_LOST_MARK : run.marks & LOCK_LOST_MARK);
-        // Otherwise, the next leader would keep the lock.
-        if (run.state === ACQUIRED) this.#changed.add(run);
+      this.#policies.eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
+        if (run.hold === id && (run.state === ACQUIRED || run.state === WAITING))
+          this.#leaveHold(run, member, departure);
       });
     }
   }
 
-  #fail(run: StateRun, delayMs: number, nowMs: number, reason: string | undefined): void {
-    this.#errors.set(run, this.#locks.get(run.hold).member, reason);
-    if (run.count >= this.#settings().deliveryLimit) this.deadLetter(run, 'deliveries exhausted', reason);
-    else if (delayMs <= 0) {
-      this.#move(run, AVAILABLE, run.count);
-      this.#changed.add(run);
-    } else {
-      const hold = this.#locks.retry(nowMs + delayMs);
-      this.#move(run, WAITING, run.count, hold.id);
-      this.#locks.add(hold, run.first, run.last);
-      this.#changed.add(run);
+  /** The attempt of a locked record has taken too long. If its member may only have fetched it, it becomes a suspect instead of failing. */
+  timeOut(run: StateRun, nowMs: number): void {
+    if ((run.marks & UNSTARTED_MARK) === 0) this.#fail(run, undefined, nowMs, TIMED_OUT);
+    else this.#leaveHold(run, this.#locks.get(run.hold).member, 'lost');
+  }
+
+  /** Makes records available that wait for their next delivery. */
+  endDelay(run: StateRun): void {
+    this.#move(run, AVAILABLE, run.count);
+    this.#changed.add(run);
+  }
+
+  /** Archives the available records of a range that have no delivery left, which is known only once their policies are. */
+  archiveExhausted(first: number, last: number): void {
+    this.#policies.eachRun(first, last, (run) => {
+      if (run.state === AVAILABLE && run.count >= this.#policies.deliveryLimit(run.first))
+        this.deadLetter(run, 'deliveries exhausted');
+    });
+  }
+
+  #leaveHold(run: StateRun, member: string | undefined, departure: MemberLeaveReason): void {
+    if (run.state === ACQUIRED && departure === 'closed' && this.#settings().isQueue === true) {
+      this.release(run);
+      return;
     }
+    const deliveryLimit = this.#policies.deliveryLimit(run.first);
+    // A member that closes must not use up the only attempt of records that it has not started.
+    const isLost = run.state === ACQUIRED && (departure === 'lost' || deliveryLimit === 1);
+    const count = isLost && (run.marks & UNSTARTED_MARK) !== 0 ? run.count - 1 : run.count;
+    if (run.state === ACQUIRED && count === run.count) this.#errors.set(run, member, LOCK_LOST);
+    if (count >= deliveryLimit) this.deadLetter(run, 'deliveries exhausted');
+    else this.#move(run, AVAILABLE, count, 0, isLost ? LOCK_LOST_MARK : run.marks & LOCK_LOST_MARK);
+    // Otherwise, the next leader would keep the lock.
+    if (run.state === ACQUIRED) this.#changed.add(run);
+  }
+
+  /** The records must have one policy. `chosenMs`: the delay that the member has chosen, which gets no jitter. */
+  #fail(run: StateRun, chosenMs: number | undefined, nowMs: number, reason: string | undefined): void {
+    const policies = this.#policies;
+    const { first, last, count } = run;
+    this.#errors.set(run, this.#locks.get(run.hold).member, reason);
+    const delayMs = chosenMs ?? policies.retryDelayMs(first, count);
+    const jitter = chosenMs === undefined ? policies.jitter(first) : 0;
+    if (count >= policies.deliveryLimit(first)) this.deadLetter(run, 'deliveries exhausted', reason);
+    else if (jitter === 0) this.#retry(run, count, delayMs, nowMs);
+    else {
+      for (let at = first; at <= last; at++)
+        this.#retry({ ...run, first: at, last: at }, count, withJitter(delayMs, jitter, at, nowMs), nowMs);
+    }
+  }
+
+  #retry(run: StateRun, count: number, delayMs: number, nowMs: number): void {
+    if (delayMs <= 0) this.#move(run, AVAILABLE, count);
+    else {
+      const hold = this.#locks.retry(nowMs + delayMs);
+      this.#move(run, WAITING, count, hold.id);
+      this.#locks.add(hold, run.first, run.last);
+    }
+    this.#changed.add(run);
   }
 
   release(run: StateRun): void {
@@ -174,9 +215,8 @@ export class RecordTransitions {
   }
 
   /** Whether a lost lock would result in a dead letter. */
-  #isLastAttempt({ count }: StateRun): boolean {
-    const { deliveryLimit, hasDeadLetters } = this.#settings();
-    return hasDeadLetters && count >= deliveryLimit;
+  #isLastAttempt({ first, count }: StateRun): boolean {
+    return this.#settings().hasDeadLetters && count >= this.#policies.deliveryLimit(first);
   }
 
   #lockWithGrace(run: StateRun, deadlineMs: number, marks: number): void {

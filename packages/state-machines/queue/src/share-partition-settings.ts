@@ -24,6 +24,10 @@ export interface SharePartitionSettings {
   readonly hasDeadLetters: boolean;
   /** How long a record waits after this number of failed deliveries, in ms. */
   readonly retryDelayMs: (failures: number) => number;
+  /** `share.retry.jitter`. Default: 0. */
+  readonly jitter?: number;
+  /** Whether records can override `deliveryLimit`, `retryDelayMs` and `jitter`. The caller then reports their policies when it inspects them. */
+  readonly hasPolicies?: boolean;
   /**
    * Set if the caller has to inspect records before they are delivered. It identifies what they are inspected for: if it changes, all records
    * that are not finished have to be inspected again.

@@ -15,6 +15,7 @@ import { LastErrors } from './last-errors.ts';
 import { mayBeLate, regainedLock } from './late-acknowledgements.ts';
 import { describeRecord, lockedRanges, type RecordDescription } from './record-description.ts';
 import { RecordInspection, recordsBefore, type InspectedRecords } from './record-inspection.ts';
+import { RecordPolicies, type RecordsWithPolicies } from './record-policies.ts';
 import {
   ACKNOWLEDGED,
   ACQUIRED,
@@ -68,6 +69,7 @@ export class SharePartition {
   #deletedTo = 0;
   #deletedCount = 0;
   readonly #inspection: RecordInspection;
+  readonly #policies: RecordPolicies;
   readonly #transitions: RecordTransitions;
 
   /** `state.startOffset` must be decided. */
@@ -77,7 +79,8 @@ export class SharePartition {
     const errors = new LastErrors(this.#states);
     this.jobs = new JobStates(this.#states, this.#locks, errors, this.#cancelled);
     this.backlog = new BacklogIndex(this.#states, this.#cancelled);
-    this.#inspection = new RecordInspection(this.#states, settings.inspection !== undefined);
+    this.#policies = new RecordPolicies(this.#states, () => this.#settings);
+    this.#inspection = new RecordInspection(this.#states, this.#policies, settings.inspection !== undefined);
     this.#changed = new ChangedRecords(this.#states, this.#locks, this.#inspection);
     this.#transitions = new RecordTransitions({
       states: this.#states,
@@ -86,6 +89,7 @@ export class SharePartition {
       dead: this.#dead,
       errors,
       inspection: this.#inspection,
+      policies: this.#policies,
       settings: () => this.#settings,
     });
     for (const batch of allStateBatches(state))
@@ -149,7 +153,11 @@ export class SharePartition {
 
   /** When to call `tick`, in monotonic ms. */
   get nextDeadlineMs(): number {
-    return Math.min(this.#locks.nextDeadlineMs, this.#inspection.nextDeadlineMs);
+    return Math.min(
+      this.#locks.nextDeadlineMs,
+      this.#inspection.nextDeadlineMs,
+      this.#policies.nextDeadlineMs,
+    );
   }
 
   /** Where to read the next records to deliver. Undefined while a limit is reached. */
@@ -258,6 +266,7 @@ export class SharePartition {
    */
   inspected(found: InspectedRecords, time: ShardTime): boolean {
     if (found.inspection !== this.#settings.inspection) return false;
+    const [{ knownTo }, { end: readTo }] = [this.#policies, this.#states];
     this.#finishCancelled(found.endOffset);
     for (const { firstOffset, lastOffset } of found.skipped) {
       this.#states.extendTo(firstOffset);
@@ -265,25 +274,57 @@ export class SharePartition {
     }
     this.#states.extendTo(found.endOffset);
     this.#inspection.add(found, time);
+    if (knownTo < readTo) this.#transitions.archiveExhausted(knownTo, Math.min(readTo, found.endOffset) - 1);
     this.#advance();
     return true;
   }
 
+  /** The records, in ascending order, whose policies the caller has to report with `policiesFound` before it applies these acknowledgements. */
+  unknownPolicies(acknowledgements: readonly Acknowledgement[]): readonly number[] {
+    const { knownTo } = this.#policies;
+    if (knownTo >= this.#states.end) return [];
+    const unknown = new Set<number>();
+    for (const { firstOffset, lastOffset, types } of acknowledgements) {
+      if (!types.some((type) => type === 'fail' || type === 'renew' || type === 'start')) continue;
+      // The range is not validated yet, and can be far larger than the number of locks.
+      const last = Math.min(lastOffset, firstOffset + this.#settings.maxLocks);
+      this.#states.eachRun(Math.max(firstOffset, knownTo), last, (run) => {
+        if (run.state !== ACQUIRED && run.marks === 0) return;
+        for (let at = run.first; at <= run.last; at++) if (!this.#policies.isKnown(at)) unknown.add(at);
+      });
+    }
+    return [...unknown].sort((one, other) => one - other);
+  }
+
+  policiesFound(offsets: readonly number[], found: RecordsWithPolicies, { nowMs }: ShardTime): void {
+    this.#policies.addAhead(offsets, found, nowMs);
+  }
+
+  /** Makes those of the records available that wait for their next delivery. */
+  endDelays(offsets: readonly number[]): void {
+    for (const offset of offsets) {
+      this.#states.eachRun(offset, offset, (run) => {
+        if (run.state === WAITING) this.#transitions.endDelay(run);
+      });
+    }
+  }
+
   /** Locks records for a member, out of those that the caller has read. None if others were faster. */
   acquire(member: string, read: ReadRecords, time: ShardTime): readonly AcquiredRange[] {
-    const { lockMs, deliveryLimit, maxLocks } = this.#settings;
+    const { lockMs, maxLocks } = this.#settings;
     this.#expire(time.nowMs);
     const usable = recordsBefore(Math.min(this.#inspection.endOffset, this.#changeableTo), read);
     this.#finishCancelled(usable.endOffset);
     let hold: AcquisitionLock | undefined;
     const acquired = acquireRecords(
       this.#states,
-      { deliveryLimit, maxLocks, maxRecords: this.#lockableCount },
+      { policies: this.#policies, maxLocks, maxRecords: this.#lockableCount },
       usable,
       {
         lock: (run) => {
           hold ??= this.#locks.lock(member, time.nowMs + lockMs);
           this.#transitions.lock(run, hold, run.count + 1, run.marks | UNSTARTED_MARK);
+          this.#policies.locked(run, time.nowMs);
         },
         exhausted: (run) => this.#transitions.deadLetter(run, 'deliveries exhausted'),
         absent: (first, last) => this.#finishAbsent(first, last),
@@ -329,8 +370,10 @@ export class SharePartition {
     });
     if (error !== undefined) return error;
     const deadlineMs = time.nowMs + this.#settings.lockMs;
-    for (const { run, count, marks } of regained)
+    for (const { run, count, marks } of regained) {
       this.#transitions.lock(run, this.#locks.lock(member, deadlineMs), count, marks);
+      this.#policies.locked(run, time.nowMs);
+    }
     let renewed: AcquisitionLock | undefined;
     const renewedLock = (): AcquisitionLock => (renewed ??= this.#locks.lock(member, deadlineMs));
     for (const acknowledgement of sorted) this.#transitions.acknowledge(acknowledgement, time, renewedLock);
@@ -356,8 +399,11 @@ export class SharePartition {
     this.#advance();
   }
 
-  /** Ends expired locks and delays, and archives expired records. */
+  /** Ends attempts that take too long, expired locks and delays, and archives expired records. */
   tick({ nowMs }: Pick<ShardTime, 'nowMs'>): void {
+    const policies = this.#policies;
+    for (let at = policies.takeTimedOut(nowMs); at !== undefined; at = policies.takeTimedOut(nowMs))
+      this.#transitions.timeOut(this.#states.runAt(at, at), nowMs);
     for (let hold = this.#locks.takeDue(nowMs); hold !== undefined; hold = this.#locks.takeDue(nowMs)) {
       this.#transitions.endHold(hold, 'lost');
     }

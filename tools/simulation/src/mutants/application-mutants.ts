@@ -30,7 +30,7 @@ export const applicationMutants: readonly Mutant[] = [
   {
     name: 'gateway: a job that its worker gives back counts as completed',
     file: 'gateway/dist/queues/worker-slots.js',
-    find: 'delivery.reject(new JobReleased());',
+    find: 'delivery.reject(delayMs === undefined ? new JobReleased() : new Postpone(delayMs));',
     replace: 'delivery.resolve();',
     clients: 'gateway',
     expected: ['key-order', 'liveness'],

@@ -245,8 +245,10 @@ describe('a queue', () => {
     scenario(async (_fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       const add = queue.add.bind(queue) as (...args: unknown[]) => Promise<unknown>;
-      expect(await failureOf(add('send', { id: 'user-1' }, { delay: 5 }))).to.contain('jobs have no names');
-      expect(await failureOf(add('send', { to: 'ann' }))).to.contain('jobs have no names');
+      expect(await failureOf(add('send', { id: 'user-1' }, { delay: 5 }))).to.contain(
+        'call add(data, { name })',
+      );
+      expect(await failureOf(add('send', { to: 'ann' }))).to.contain('call add(data, { name })');
       expect(await failureOf(queue.cron('a', { pattern: '* * * * *' } as never, 1))).to.contain('call cron(');
       expect(() => queue.process('send' as never, (() => 1) as never)).to.throw('call process(handler');
       expect(() => connect({ host: 'localhost' } as never)).to.throw("connect('localhost:9290')");

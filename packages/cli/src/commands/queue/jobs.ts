@@ -1,4 +1,4 @@
-// Implements `tidemark queue jobs`, `find` and `cancel`.
+// Implements `tidemark queue jobs`, `find`, `cancel` and `run-now`.
 import type { JobState } from '@tidemark/client';
 import type { StoredJob } from '@tidemark/client/admin';
 import { jobStates } from '@tidemark/client/internal';
@@ -21,6 +21,7 @@ interface ListOptions {
 /** A job in JSON. Its key, value and headers are as in `tidemark consume -o json`. */
 export function jobRow({
   id,
+  name,
   topic,
   routingKey,
   state,
@@ -38,6 +39,7 @@ export function jobRow({
   return {
     record: formatRecordAddress(record),
     id,
+    name: name ?? null,
     sourceTopic: topic,
     routingKey: routingKey ?? null,
     state,
@@ -53,6 +55,7 @@ export function jobRow({
 const columns: readonly Column<ReturnType<typeof jobRow>>[] = [
   { header: 'record', cell: ({ record }) => record },
   { header: 'id', cell: ({ id }) => id },
+  { header: 'name', cell: ({ name }) => name ?? '-' },
   { header: 'state', cell: ({ state }) => state },
   { header: 'attempts', cell: ({ attempts }) => attempts, align: 'right' },
   {
@@ -69,16 +72,20 @@ const columns: readonly Column<ReturnType<typeof jobRow>>[] = [
   { header: 'error', cell: ({ lastError }) => lastError?.split('\n')[0] ?? '-' },
 ];
 
-/** Only routed jobs have the columns for their origin. */
-const columnsFor = (queue: string, jobs: readonly StoredJob[]): typeof columns =>
-  jobs.every(({ topic, routingKey }) => topic === queue && routingKey === undefined)
-    ? columns
-    : columns.toSpliced(
+/** The columns for the name and the origin are shown only if a job has one. */
+function columnsFor(queue: string, jobs: readonly StoredJob[]): typeof columns {
+  const shown = columns.filter(
+    ({ header }) => header !== 'name' || jobs.some(({ name }) => name !== undefined),
+  );
+  return jobs.every(({ topic, routingKey }) => topic === queue && routingKey === undefined)
+    ? shown
+    : shown.toSpliced(
         2,
         0,
         { header: 'source', cell: ({ sourceTopic }) => sourceTopic },
         { header: 'routing-key', cell: ({ routingKey }) => routingKey ?? '-' },
       );
+}
 
 export async function listJobs(
   context: CommandContext,
@@ -146,6 +153,27 @@ export async function cancelJob(
   await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', { queue, id, outcome }, () => [text]),
+  );
+  return undefined;
+}
+
+export async function runJobNow(
+  context: CommandContext,
+  [queue = '', id = '']: readonly string[],
+): Promise<undefined> {
+  await withAdmin(context.cluster, async (admin) => {
+    await requireQueue(admin, queue);
+    if (await admin.queues.runJobNow(queue, id)) return;
+    const job = await admin.queues.findJob(queue, id);
+    if (job === undefined) throw noSuchJob(queue, id);
+    throw new CommandFailure(
+      `job ${id} of ${queue} is ${job.state}; only a delayed or retrying job can be run now`,
+    );
+  });
+  const text = `job ${id} of ${queue} is ready for a worker\n`;
+  await writeWithBackpressure(
+    context.io.stdout,
+    renderDocument(context.output ?? 'table', { queue, id }, () => [text]),
   );
   return undefined;
 }

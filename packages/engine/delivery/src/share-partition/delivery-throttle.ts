@@ -163,12 +163,13 @@ export class DeliveryThrottle {
   /** Call this with acknowledgements that were applied. */
   acknowledged(acknowledgements: readonly Acknowledgement[]): void {
     if (this.#unstarted.size === 0) return;
-    for (const { firstOffset, lastOffset, types } of acknowledgements) {
+    for (const { firstOffset, lastOffset, types, retryDelayMs } of acknowledgements) {
       for (const offset of this.#unstartedIn(firstOffset, lastOffset)) {
         const type = types[types.length === 1 ? 0 : offset - firstOffset];
         // A suspect starts only after its `start` is stored.
         if (type === 'start' && this.#unstarted.get(offset)!.range.start !== 'report') continue;
-        this.#settle(offset, type !== 'release' && type !== 'gap');
+        // A handler has run if it postpones its job.
+        this.#settle(offset, type === 'release' ? retryDelayMs !== undefined : type !== 'gap');
       }
     }
     this.#report();

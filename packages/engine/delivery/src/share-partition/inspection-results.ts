@@ -4,6 +4,7 @@ import type { InspectedRecords, OffsetRange } from '@tidemark/queue';
 import { murmur2, type RecordCursor } from '@tidemark/record';
 import type { RecordSelector } from '@tidemark/replica';
 import { HeaderValueReader } from './header-value-reader.ts';
+import { JobPolicyReader } from './job-policies.ts';
 import type { RecordExpiration } from './record-expiration.ts';
 
 /** What the records of a group are inspected for. */
@@ -15,6 +16,8 @@ export interface InspectionRules {
   readonly isBound?: boolean;
   /** Whether records with the same key are delivered one after the other. */
   readonly isOrdered: boolean;
+  /** Whether records are jobs, which can override options of their queue. */
+  readonly hasPolicies?: boolean;
   /** Undefined if records do not expire. */
   readonly expiration: RecordExpiration | undefined;
   /** How much older a record counts for each level of its priority, in ms. Undefined if priorities have no effect. */
@@ -41,6 +44,7 @@ export class InspectionResults {
   filteredCount = 0;
   readonly #rules: InspectionRules;
   readonly #priority = new HeaderValueReader(PRIORITY_HEADER, 1);
+  readonly #policies: JobPolicyReader | undefined;
   #next: number;
   /** The offset after the last record, whether it is delivered or not. */
   #seenTo: number;
@@ -49,6 +53,7 @@ export class InspectionResults {
 
   constructor(rules: InspectionRules, firstOffset: number) {
     this.#rules = rules;
+    this.#policies = rules.hasPolicies === true ? new JobPolicyReader() : undefined;
     this.#next = firstOffset;
     this.#seenTo = firstOffset;
   }
@@ -60,6 +65,7 @@ export class InspectionResults {
     if (isOrdered) this.#addKey(offset, cursor.key());
     if (expiration !== undefined) this.#addExpiration(offset, expiration.timestampOf(cursor));
     if (agingMs !== undefined) this.#addPriority(offset, cursor);
+    this.#policies?.add(cursor);
     if (filter?.matches(cursor) === false) {
       this.filteredCount += 1;
       this.#see(offset, offset);
@@ -89,6 +95,7 @@ export class InspectionResults {
       keyed: isOrdered ? keyed : undefined,
       expiring: expiration === undefined ? undefined : expiring,
       prioritized: agingMs === undefined ? undefined : { agingMs, ...prioritized },
+      withPolicies: this.#policies?.take(),
     };
   }
 

@@ -32,8 +32,10 @@ function lostRecords(stored: PagedState, logEndOffset: number): ShareStateChange
   const { startOffset } = stored;
   const batches = [...allStateBatches(stored, Math.max(startOffset, logEndOffset))];
   const firstOffset = Math.min(startOffset, logEndOffset);
-  const lost = batches.filter(({ state, deliveryCount, acknowledgedPriority, marks }) => {
-    return state !== 'available' || deliveryCount > 0 || (acknowledgedPriority ?? marks) !== undefined;
+  const lost = batches.filter(({ state, deliveryCount, acknowledgedPriority, marks, hold }) => {
+    return (
+      state !== 'available' || deliveryCount > 0 || (acknowledgedPriority ?? marks ?? hold) !== undefined
+    );
   });
   if (lost.length === 0 && startOffset <= logEndOffset) return undefined;
   const lastOffset = Math.max(startOffset - 1, lost.at(-1)?.lastOffset ?? 0);

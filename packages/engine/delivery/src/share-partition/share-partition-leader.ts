@@ -36,6 +36,7 @@ import {
 } from '@tidemark/replica';
 import { PendingDeadLetters, type PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
 import { DeliveryThrottle } from './delivery-throttle.ts';
+import { readJobPolicies } from './read-job-policies.ts';
 import { findUndeliverable } from './redelivery-check.ts';
 import {
   NOTHING,
@@ -244,7 +245,9 @@ export class SharePartitionLeader implements PartitionWatcher {
     mayLinger = false,
   ): Promise<Failure | undefined> {
     // The sender need not be a member any more, so it is not remembered as one.
-    const error = (this.#members.has(member) ? undefined : await this.#checkState()) ?? this.#ended;
+    const outdated = this.#members.has(member) ? undefined : await this.#checkState();
+    const unknown = outdated === undefined ? this.#records!.unknownPolicies(acknowledgements) : [];
+    const error = (unknown.length === 0 ? outdated : await this.#readPolicies(unknown)) ?? this.#ended;
     if (error !== undefined) return error;
     this.#usedAtMs = this.#options.clock.monotonicMs();
     this.#records!.settings = this.#settings;
@@ -271,6 +274,15 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (isFailure(errors)) return errors;
     const [error] = errors.values();
     return error ?? this.#store.redeliver(offsets);
+  }
+
+  /** Resolves when it is stored that these records do not wait for their next delivery any more. */
+  async endDelays(offsets: readonly number[]): Promise<Failure | undefined> {
+    const failed = await this.#checkState();
+    if (failed !== undefined) return failed;
+    this.#records!.endDelays(offsets);
+    this.#changed();
+    return this.#store.stored();
   }
 
   /** The records for which `redeliver` would fail. See `findUndeliverable`. */
@@ -512,7 +524,8 @@ export class SharePartitionLeader implements PartitionWatcher {
   get #settings(): SharePartitionSettings {
     const settings = this.#groupSettings;
     const hasDeadLetters = this.#deadLetterTopic !== undefined;
-    const usual = { hasDeadLetters, inspection: settings.rules?.inspection, ...settings };
+    const { inspection, hasPolicies = false } = settings.rules ?? {};
+    const usual = { hasDeadLetters, inspection, hasPolicies, ...settings };
     return this.#options.isMemoryLow() ? { ...usual, ...LOW_MEMORY_LIMITS.limits } : usual;
   }
 
@@ -560,6 +573,14 @@ export class SharePartitionLeader implements PartitionWatcher {
     const failed = this.#ended;
     if (failed === undefined) this.#records!.settings = this.#settings;
     return failed;
+  }
+
+  /** A new leader may not have inspected the records that members hold. */
+  async #readPolicies(offsets: readonly number[]): Promise<Failure | undefined> {
+    const found = await readJobPolicies(this.#options, offsets);
+    if (isFailure(found)) return found;
+    this.#records!.policiesFound(offsets, found, this.#time);
+    return undefined;
   }
 
   #serialize<T>(read: () => Promise<T>): Promise<T> {

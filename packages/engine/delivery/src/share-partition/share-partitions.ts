@@ -208,6 +208,16 @@ export class SharePartitions implements LeadershipListener {
     return this.retention.during(leader.partition, groupId, first, () => leader.redeliver(offsets));
   }
 
+  /** See `SharePartitionLeader.endDelays`. */
+  async endDelays(
+    groupId: string,
+    address: PartitionAddress,
+    offsets: readonly number[],
+  ): Promise<Failure | undefined> {
+    const leader = this.#findExisting(groupId, address);
+    return isFailure(leader) ? leader : leader.endDelays(offsets);
+  }
+
   /** See `SharePartitionLeader.undeliverable`. */
   async undeliverable(
     groupId: string,
@@ -300,6 +310,11 @@ export class SharePartitions implements LeadershipListener {
   /** How long records stay locked for the member that has received them, in ms. */
   lockMs(groupId: string): number {
     return this.#options.settings(groupId).lockMs;
+  }
+
+  /** `share.delivery.count.limit` */
+  deliveryLimit(groupId: string): number {
+    return this.#options.settings(groupId).deliveryLimit;
   }
 
   /** The member has gone. Others get its records at once. */

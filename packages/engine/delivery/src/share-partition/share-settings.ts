@@ -19,7 +19,10 @@ import {
 import type { InspectionRules } from './inspection-results.ts';
 import { RecordExpiration } from './record-expiration.ts';
 
-export interface ShareGroupSettings extends Omit<SharePartitionSettings, 'hasDeadLetters' | 'inspection'> {
+export interface ShareGroupSettings extends Omit<
+  SharePartitionSettings,
+  'hasDeadLetters' | 'hasPolicies' | 'inspection'
+> {
   /** `share.isolation.level` */
   readonly isolationLevel: IsolationLevel;
   /** `errors.deadletterqueue.topic.name`. Undefined: records that the group archives are only counted. */
@@ -77,6 +80,7 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
     maxStoredBatches: MAX_STORED_BATCHES,
     ...MEMORY_LIMITS,
     retryDelayMs: (failures) => retryDelayMs(retries, failures),
+    jitter: config.get('share.retry.jitter'),
     isolationLevel: config.get('share.isolation.level'),
     deadLetterTopic: deadLetterTopic === '' ? undefined : (deadLetterTopic as TopicName),
     deduplicationWindowMs: config.get('share.deduplication.window.ms'),
@@ -86,6 +90,14 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
     isPaused: config.get('share.paused'),
     rateLimit: max === NO_LIMIT ? undefined : { max, windowMs: config.get('share.rate.limit.window.ms') },
   };
+}
+
+/** The records of a queue are always inspected, because each job can override options of the queue. */
+export function queueSettings(config: GroupConfig): ShareGroupSettings {
+  const settings = shareGroupSettings(config);
+  const { rules = NO_RULES } = settings;
+  const jobRules = { ...rules, inspection: `${rules.inspection}\njobs`, hasPolicies: true };
+  return { ...settings, isQueue: true, rules: jobRules };
 }
 
 export interface SettingSources {

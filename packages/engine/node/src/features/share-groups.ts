@@ -22,6 +22,7 @@ import {
   DeadLetterWriter,
   RecordInspector,
   ShareActivator,
+  queueSettings,
   shareGroupSettings,
   ShareMemberVerifier,
   SharePartitions,
@@ -67,7 +68,7 @@ export function shareFeatureSettings(config: BrokerConfig, limits: CoordinatorLi
       if (before !== undefined) return before;
       // A queue never shares its overrides with another kind of group, because they include the defaults of queues.
       const isQueue = image.queue(groupId) !== undefined;
-      const settings = { ...shareGroupSettings(groupConfigOf(config, overrides)), isQueue };
+      const settings = (isQueue ? queueSettings : shareGroupSettings)(groupConfigOf(config, overrides));
       known.set(overrides, settings);
       return settings;
     },

@@ -152,6 +152,7 @@ export const groupOnlySpecs = {
   'share.retry.backoff.ms': { ...shareRetrySpecs['share.retry.backoff.ms'], ...ofGroup },
   'share.retry.backoff.multiplier': { ...shareRetrySpecs['share.retry.backoff.multiplier'], ...ofGroup },
   'share.retry.backoff.max.ms': { ...shareRetrySpecs['share.retry.backoff.max.ms'], ...ofGroup },
+  'share.retry.jitter': { ...shareRetrySpecs['share.retry.jitter'], ...ofGroup },
   ...kafkaGroupSpecs,
 };
 

@@ -21,6 +21,7 @@ import { shareRetryPolicy } from './share-retry.ts';
 export interface QueueOptionValues {
   readonly attempts: number;
   readonly backoff: { readonly initialMs: number; readonly delaysMs: readonly number[] };
+  readonly jitter: number;
   readonly rateLimit: { readonly max: number; readonly perMs: number };
   readonly maxBacklog: { readonly jobs: number; readonly bytes: number; readonly overflow: string };
   readonly deduplicationWindowMs: number;
@@ -63,6 +64,11 @@ const options: { readonly [Name in keyof QueueOptionValues]: QueueOption<QueueOp
         ? { initialMs: 0, delaysMs: policy.delaysMs }
         : { initialMs: policy.firstMs, delaysMs: [] };
     },
+  },
+  jitter: {
+    settings: ['share.retry.jitter'],
+    write: (jitter) => [jitter],
+    read: (config) => config.get('share.retry.jitter'),
   },
   rateLimit: {
     settings: [RATE_LIMIT_MAX_CONFIG, RATE_LIMIT_WINDOW_CONFIG],

@@ -50,6 +50,13 @@ export const shareRetrySpecs = {
     unit: 'ms',
     doc: 'The maximum delay before a failed record is delivered again.',
   }),
+  'share.retry.jitter': double(0, {
+    own: true,
+    dynamic: true,
+    min: 0,
+    max: 1,
+    doc: 'Shortens each retry delay by a random part of up to this fraction, so that records that have failed together are not retried together. With 0.5, a delay of 10 s lasts 5 to 10 s.',
+  }),
 };
 
 type RetrySetting = keyof typeof shareRetrySpecs;
@@ -83,6 +90,14 @@ export function shareRetryPolicy(config: ShareRetryConfig): RetryPolicy {
     maxMs: config.getInt('share.retry.backoff.max.ms'),
   };
 }
+
+/** The backoff of a queue or a job: the first delay doubles with each further failure, up to an hour. */
+export const doublingRetryPolicy = (firstMs: number): RetryPolicy => ({
+  kind: 'backoff',
+  firstMs,
+  multiplier: 2,
+  maxMs: Math.max(firstMs, HOUR_MS),
+});
 
 /** The delay before the next delivery in ms. `failures` counts the failed deliveries of the record, from 1. */
 export function retryDelayMs(policy: RetryPolicy, failures: number): number {

@@ -1489,6 +1489,8 @@ export interface DeliveredJob {
   'attempt'?: (number);
   'headers'?: (Header)[];
   'topic'?: (string);
+  'name'?: (string);
+  'lastAttempt'?: (boolean);
 }
 
 export interface DeliveredJobOutput {
@@ -1499,6 +1501,8 @@ export interface DeliveredJobOutput {
   'attempt': (number);
   'headers': (HeaderOutput)[];
   'topic': (string);
+  'name': (string);
+  'lastAttempt': (boolean);
 }
 
 export interface DescribeAclsRequest {
@@ -2907,6 +2911,7 @@ export interface JobInfo {
   'lastError'?: (string);
   'ageMs'?: (number);
   'dueAtMs'?: (number);
+  'name'?: (string);
   '_dueAtMs'?: "dueAtMs";
 }
 
@@ -2922,6 +2927,7 @@ export interface JobInfoOutput {
   'lastError': (string);
   'ageMs': (number);
   'dueAtMs'?: (number);
+  'name': (string);
   '_dueAtMs'?: "dueAtMs";
 }
 
@@ -2966,6 +2972,8 @@ export interface JobResult {
   'outcome'?: (JobOutcome);
   'error'?: (string);
   'value'?: (Uint8Array);
+  'delayMs'?: (number);
+  '_delayMs'?: "delayMs";
 }
 
 export interface JobResultOutput {
@@ -2973,6 +2981,8 @@ export interface JobResultOutput {
   'outcome': (JobOutcomeOutput);
   'error': (string);
   'value': (Uint8Array);
+  'delayMs'?: (number);
+  '_delayMs'?: "delayMs";
 }
 
 export const JobState = {
@@ -3727,9 +3737,18 @@ export interface NewJob {
   'delayMs'?: (number);
   'deliverAtMs'?: (number);
   'headers'?: (Header)[];
+  'name'?: (string);
+  'attempts'?: (number);
+  'backoffMs'?: (number);
+  'jitter'?: (number | string);
+  'timeoutMs'?: (number);
+  'backoffDelaysMs'?: (number)[];
   '_priority'?: "priority";
   '_delayMs'?: "delayMs";
   '_deliverAtMs'?: "deliverAtMs";
+  '_attempts'?: "attempts";
+  '_backoffMs'?: "backoffMs";
+  '_jitter'?: "jitter";
 }
 
 export interface NewJobOutput {
@@ -3740,9 +3759,18 @@ export interface NewJobOutput {
   'delayMs'?: (number);
   'deliverAtMs'?: (number);
   'headers': (HeaderOutput)[];
+  'name': (string);
+  'attempts'?: (number);
+  'backoffMs'?: (number);
+  'jitter'?: (number);
+  'timeoutMs': (number);
+  'backoffDelaysMs': (number)[];
   '_priority'?: "priority";
   '_delayMs'?: "delayMs";
   '_deliverAtMs'?: "deliverAtMs";
+  '_attempts'?: "attempts";
+  '_backoffMs'?: "backoffMs";
+  '_jitter'?: "jitter";
 }
 
 export interface NewPartitions {
@@ -4335,10 +4363,12 @@ export interface QueueOptions {
   'maxBacklog'?: (QueueBacklogLimit | null);
   'deduplicationWindowMs'?: (number);
   'paused'?: (boolean);
+  'jitter'?: (number | string);
   'keepFinished'?: (QueueFinishedRetention | null);
   '_attempts'?: "attempts";
   '_deduplicationWindowMs'?: "deduplicationWindowMs";
   '_paused'?: "paused";
+  '_jitter'?: "jitter";
 }
 
 export interface QueueOptionsOutput {
@@ -4348,10 +4378,12 @@ export interface QueueOptionsOutput {
   'maxBacklog': (QueueBacklogLimitOutput | null);
   'deduplicationWindowMs'?: (number);
   'paused'?: (boolean);
+  'jitter'?: (number);
   'keepFinished': (QueueFinishedRetentionOutput | null);
   '_attempts'?: "attempts";
   '_deduplicationWindowMs'?: "deduplicationWindowMs";
   '_paused'?: "paused";
+  '_jitter'?: "jitter";
 }
 
 export interface QueueRateLimit {
@@ -4995,6 +5027,26 @@ export interface RetentionGroupOutput {
   'reason': (string);
 }
 
+export interface RunJobNowRequest {
+  'queue'?: (string);
+  'id'?: (string);
+}
+
+export interface RunJobNowRequestOutput {
+  'queue': (string);
+  'id': (string);
+}
+
+export interface RunJobNowResponse {
+  'error'?: (ErrorDetail | null);
+  'found'?: (boolean);
+}
+
+export interface RunJobNowResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'found': (boolean);
+}
+
 export interface ScheduleChange {
   'topic'?: (string);
   'topicId'?: (string);
@@ -5435,6 +5487,7 @@ export interface ShareFetchResponse {
   'lockDurationMs'?: (number);
   'waitedMs'?: (number);
   'rateLimited'?: (boolean);
+  'deliveryLimit'?: (number);
 }
 
 export interface ShareFetchResponseOutput {
@@ -5444,6 +5497,7 @@ export interface ShareFetchResponseOutput {
   'lockDurationMs': (number);
   'waitedMs': (number);
   'rateLimited': (boolean);
+  'deliveryLimit': (number);
 }
 
 export interface ShareFetchResult {
@@ -5622,11 +5676,13 @@ export interface ShareRedeliverPartitionOutput {
 export interface ShareRedeliverRequest {
   'groupId'?: (string);
   'partitions'?: (ShareRedeliverPartition)[];
+  'endsDelays'?: (boolean);
 }
 
 export interface ShareRedeliverRequestOutput {
   'groupId': (string);
   'partitions': (ShareRedeliverPartitionOutput)[];
+  'endsDelays': (boolean);
 }
 
 export interface ShareRedeliverResponse {

@@ -8,6 +8,7 @@ import { requireQueue } from './queues.ts';
 export const queueFlagNames = [
   'attempts',
   'backoff',
+  'jitter',
   'rateLimit',
   'maxJobs',
   'maxBytes',
@@ -66,6 +67,7 @@ export function formatQueueFlags(options: Required<QueueOptions>): Record<FlagNa
       typeof backoff === 'number'
         ? formatDuration(backoff)
         : backoff.map(formatDuration).join() + (backoff.length === 1 ? ',' : ''),
+    jitter: `${options.jitter}`,
     rateLimit: rateLimit === null ? NONE : `${rateLimit.max}/${formatDuration(rateLimit.per)}`,
     maxJobs: `${maxBacklog?.jobs ?? NONE}`,
     maxBytes: `${maxBacklog?.bytes ?? NONE}`,

@@ -73,6 +73,15 @@ const options: { readonly [Name in QueueOptionName]: Option<Values[Name]> } = {
     format: (value) =>
       typeof value === 'number' ? formatDuration(value) : `[${value.map(formatDuration).join(', ')}]`,
   },
+  jitter: {
+    storedAs: 'jitter',
+    parse(value, where) {
+      const jitter = typeof value === 'string' && value.trim() !== '' ? Number(value) : value;
+      if (typeof jitter === 'number' && jitter >= 0 && jitter <= 1) return jitter;
+      throw invalidInputError(`${where} is ${JSON.stringify(value)}, but must be a number from 0 to 1`);
+    },
+    format: String,
+  },
   rateLimit: {
     storedAs: 'rateLimit',
     parse(value, where) {

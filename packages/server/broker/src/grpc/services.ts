@@ -23,6 +23,7 @@ import {
   processJobs,
   produceRecords,
   resendJobs,
+  runJobNow,
 } from '@tidemark/gateway';
 import {
   adminService,
@@ -101,7 +102,16 @@ export function clientServices(
 }
 
 const allStreams = { ...streams, consumeRecords, processJobs, produceRecords };
-const queueRequests = { addJobs, cancelJob, discardJobs, findJob, getJobCounts, listQueueJobs, resendJobs };
+const queueRequests = {
+  addJobs,
+  cancelJob,
+  discardJobs,
+  findJob,
+  getJobCounts,
+  listQueueJobs,
+  resendJobs,
+  runJobNow,
+};
 
 type NodeRpcs = typeof adminService & typeof clusterService & typeof quorumService & typeof securityService;
 /** The RPCs of `BROKER_SERVICES`. */

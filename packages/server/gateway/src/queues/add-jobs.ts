@@ -38,11 +38,16 @@ export const addJobs = defineRequest({
 });
 
 async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall): Promise<AddJobResult> {
-  const { data, id, key, priority, delayMs, deliverAtMs, headers } = job;
+  const { data, id, key, priority, delayMs, deliverAtMs, headers, backoffDelaysMs } = job;
   const added = await queue.add(data.length === 0 ? undefined : data, {
     id: id || undefined,
     key: key || undefined,
     priority,
+    name: job.name || undefined,
+    attempts: job.attempts,
+    backoff: backoffDelaysMs.length > 0 ? backoffDelaysMs : job.backoffMs,
+    jitter: job.jitter,
+    timeout: job.timeoutMs || undefined,
     delay: delayMs,
     at: deliverAtMs === undefined ? undefined : new Date(deliverAtMs),
     headers: headers.map((header) => ({ key: header.key, value: header.value ?? null })),
@@ -53,8 +58,8 @@ async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall
 
 function requestBytes({ jobs }: AddJobsRequestOutput): number {
   let bytes = CALL_BYTES;
-  for (const { data, id, key, headers } of jobs) {
-    bytes += JOB_BYTES + data.length + id.length + key.length;
+  for (const { data, id, key, name, backoffDelaysMs, headers } of jobs) {
+    bytes += JOB_BYTES + data.length + id.length + key.length + name.length + 10 * backoffDelaysMs.length;
     for (const header of headers) bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);
   }
   return bytes;

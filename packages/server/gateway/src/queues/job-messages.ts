@@ -48,6 +48,7 @@ export function jobInfoMessage(job: JobInfo<JobData>): JobInfoMessage {
     ...(data && { data }),
     id,
     key,
+    name: job.name ?? '',
     attempts,
     headers: headerMessages(record.headers),
     topic,
@@ -64,7 +65,9 @@ export function deliveredJobMessage(deliveryId: number, job: QueueJob<JobData>):
     ...(data && { data }),
     id,
     key,
+    name: job.name ?? '',
     attempt,
+    lastAttempt: job.isLastAttempt,
     headers: headerMessages(record.headers),
     topic,
   };

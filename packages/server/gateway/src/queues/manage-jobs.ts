@@ -1,4 +1,4 @@
-// The calls of QueueService that count, find, cancel, list, resend and discard jobs. None of them creates a queue.
+// The calls of QueueService that count, find, cancel, run, list, resend and discard jobs. None of them creates a queue.
 
 import { allowAuthenticated, defineRequest, type ApiCall, type RequestDefinition } from '@tidemark/api';
 import type { Queue } from '@tidemark/client';
@@ -16,6 +16,8 @@ import type {
   ResendJobsRequestOutput,
   ResendJobsResponse,
   ResponseError,
+  RunJobNowRequestOutput,
+  RunJobNowResponse,
 } from '@tidemark/messages';
 import { fieldInRange } from '../field-range.ts';
 import { MEMORY_PER_STREAM_BYTES } from '../gateway-memory.ts';
@@ -58,6 +60,14 @@ export const cancelJob = defineQueueCall(
   CALL_BYTES,
   async (queue, { id }: CancelJobRequestOutput): Promise<CancelJobResponse> => ({
     outcome: CANCEL_OUTCOMES[await queue.cancel(id)],
+  }),
+);
+
+export const runJobNow = defineQueueCall(
+  'RunJobNow',
+  LARGE_CALL_BYTES,
+  async (queue, { id }: RunJobNowRequestOutput): Promise<RunJobNowResponse> => ({
+    found: await queue.runNow(id),
   }),
 );
 

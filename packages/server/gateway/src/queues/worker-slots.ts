@@ -2,7 +2,7 @@
 //
 // Contract: a job keeps its slot until the worker sends a result, also if it is lost, because the worker may still be busy with it.
 
-import { UnrecoverableError, type QueueJob } from '@tidemark/client';
+import { Postpone, RetryAfter, UnrecoverableError, type QueueJob } from '@tidemark/client';
 import { exchangeOf, JobReleased, type RemoteWorker } from '@tidemark/client/internal';
 import { decodeUtf8, TidemarkError } from '@tidemark/core';
 import type { JobResultOutput } from '@tidemark/messages';
@@ -30,7 +30,7 @@ class JobFailed extends Error {}
 
 /** The worker has reported this failure itself, so it need not be told. */
 export const isReportedFailure = (error: unknown): boolean =>
-  error instanceof JobFailed || error instanceof UnrecoverableError;
+  error instanceof JobFailed || error instanceof RetryAfter || error instanceof UnrecoverableError;
 
 export class WorkerSlots implements RemoteWorker {
   readonly #stream: JobStream;
@@ -85,7 +85,7 @@ export class WorkerSlots implements RemoteWorker {
   }
 
   /** Throws INVALID_REQUEST. */
-  finish({ deliveryId, outcome, error, value }: JobResultOutput): void {
+  finish({ deliveryId, outcome, error, value, delayMs }: JobResultOutput): void {
     const delivery = this.#deliveries.get(deliveryId);
     if (delivery?.isSent !== true) {
       const text = `this stream has no job with delivery_id ${deliveryId}; send one result for each job, on the stream that has delivered it`;
@@ -93,9 +93,13 @@ export class WorkerSlots implements RemoteWorker {
     }
     const message = error || 'the worker has reported a failure without a reason';
     if (outcome === 'JOB_OUTCOME_COMPLETED') delivery.resolve(jsonResult(value));
-    else if (outcome === 'JOB_OUTCOME_FAILED') delivery.reject(new JobFailed(message));
+    else if (outcome === 'JOB_OUTCOME_FAILED')
+      delivery.reject(
+        delayMs === undefined ? new JobFailed(message) : new RetryAfter(delayMs, { cause: message }),
+      );
     else if (outcome === 'JOB_OUTCOME_UNRECOVERABLE') delivery.reject(new UnrecoverableError(message));
-    else if (outcome === 'JOB_OUTCOME_RELEASED') delivery.reject(new JobReleased());
+    else if (outcome === 'JOB_OUTCOME_RELEASED')
+      delivery.reject(delayMs === undefined ? new JobReleased() : new Postpone(delayMs));
     else {
       const text = `the outcome of delivery_id ${deliveryId} is ${outcome}; use for example JOB_OUTCOME_COMPLETED`;
       throw new TidemarkError('INVALID_REQUEST', text);

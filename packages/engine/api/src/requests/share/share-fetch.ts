@@ -88,7 +88,8 @@ export const shareFetch = defineRequest({
     const lockDurationMs = context.sharePartitions.lockMs(groupId);
     const waitedMs = lockedAtMs === Infinity ? 0 : Math.floor(lockedAtMs - startedMs);
     const throttleMs = quota.sent(sizeBytes);
-    return { results, throttleMs, lockDurationMs, waitedMs, rateLimited };
+    const deliveryLimit = context.sharePartitions.deliveryLimit(groupId);
+    return { results, throttleMs, lockDurationMs, waitedMs, rateLimited, deliveryLimit };
   },
 });
 

@@ -37,10 +37,11 @@ export const shareRedeliver = defineRequest({
         return error ?? { address, offsets: wire.offsets };
       },
       async (accepted) => {
-        await chargeResendQuota(context, call, accepted);
+        const action = request.endsDelays ? 'endDelays' : 'redeliver';
+        if (action === 'redeliver') await chargeResendQuota(context, call, accepted);
         return Promise.all(
           accepted.map(({ address, offsets }) =>
-            context.sharePartitions.redeliver(request.groupId, address, offsets),
+            context.sharePartitions[action](request.groupId, address, offsets),
           ),
         );
       },

@@ -18,6 +18,8 @@ import type { ProcessJobsRequest as _tidemark_v1_ProcessJobsRequest, ProcessJobs
 import type { ProcessJobsResponse as _tidemark_v1_ProcessJobsResponse, ProcessJobsResponseOutput as _tidemark_v1_ProcessJobsResponseOutput } from '@tidemark/messages';
 import type { ResendJobsRequest as _tidemark_v1_ResendJobsRequest, ResendJobsRequestOutput as _tidemark_v1_ResendJobsRequestOutput } from '@tidemark/messages';
 import type { ResendJobsResponse as _tidemark_v1_ResendJobsResponse, ResendJobsResponseOutput as _tidemark_v1_ResendJobsResponseOutput } from '@tidemark/messages';
+import type { RunJobNowRequest as _tidemark_v1_RunJobNowRequest, RunJobNowRequestOutput as _tidemark_v1_RunJobNowRequestOutput } from '@tidemark/messages';
+import type { RunJobNowResponse as _tidemark_v1_RunJobNowResponse, RunJobNowResponseOutput as _tidemark_v1_RunJobNowResponseOutput } from '@tidemark/messages';
 
 export interface QueueServiceHandlers extends grpc.UntypedServiceImplementation {
   AddJobs: grpc.handleUnaryCall<_tidemark_v1_AddJobsRequestOutput, _tidemark_v1_AddJobsResponse>;
@@ -36,6 +38,8 @@ export interface QueueServiceHandlers extends grpc.UntypedServiceImplementation 
   
   ResendJobs: grpc.handleUnaryCall<_tidemark_v1_ResendJobsRequestOutput, _tidemark_v1_ResendJobsResponse>;
   
+  RunJobNow: grpc.handleUnaryCall<_tidemark_v1_RunJobNowRequestOutput, _tidemark_v1_RunJobNowResponse>;
+  
 }
 
 export interface QueueServiceDefinition extends grpc.ServiceDefinition {
@@ -47,4 +51,5 @@ export interface QueueServiceDefinition extends grpc.ServiceDefinition {
   ListQueueJobs: MethodDefinition<_tidemark_v1_ListQueueJobsRequest, _tidemark_v1_ListQueueJobsResponse, _tidemark_v1_ListQueueJobsRequestOutput, _tidemark_v1_ListQueueJobsResponseOutput>
   ProcessJobs: MethodDefinition<_tidemark_v1_ProcessJobsRequest, _tidemark_v1_ProcessJobsResponse, _tidemark_v1_ProcessJobsRequestOutput, _tidemark_v1_ProcessJobsResponseOutput>
   ResendJobs: MethodDefinition<_tidemark_v1_ResendJobsRequest, _tidemark_v1_ResendJobsResponse, _tidemark_v1_ResendJobsRequestOutput, _tidemark_v1_ResendJobsResponseOutput>
+  RunJobNow: MethodDefinition<_tidemark_v1_RunJobNowRequest, _tidemark_v1_RunJobNowResponse, _tidemark_v1_RunJobNowRequestOutput, _tidemark_v1_RunJobNowResponseOutput>
 }

@@ -1,0 +1,46 @@
+// The options with which one job gets a name, and overrides those of its queue.
+import { inspect } from 'node:util';
+import { TidemarkError } from '@tidemark/core';
+import { jobOptionHeaders, MAX_JOB_NAME_BYTES, type RecordHeader } from '@tidemark/record';
+import { requireInteger } from './argument-checks.ts';
+import type { Duration } from './duration.ts';
+import { jobDurationMs, MAX_ATTEMPTS, requireJitter, retryPolicy, type JobRetryOptions } from './retries.ts';
+
+/** `attempts`, `backoff` and `jitter` default to those of the queue. */
+export interface JobOptions extends JobRetryOptions {
+  /** Tells handlers and operators what kind of job it is. 1 to 256 bytes. */
+  readonly name?: string | undefined;
+  /** After this time, an attempt has failed and its signal is aborted. Up to 7 days. Default: `maxProcessingTime` of the worker. */
+  readonly timeout?: Duration | undefined;
+}
+
+export const jobOptionNames = {
+  name: true,
+  attempts: true,
+  backoff: true,
+  jitter: true,
+  timeout: true,
+} as const;
+
+/** Throws INVALID_REQUEST. */
+export function toJobHeaders({ name, attempts, backoff, jitter, timeout }: JobOptions): RecordHeader[] {
+  const isPlain = name === undefined && attempts === undefined && backoff === undefined;
+  if (isPlain && jitter === undefined && timeout === undefined) return [];
+  if (
+    name !== undefined &&
+    (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > MAX_JOB_NAME_BYTES)
+  ) {
+    const given = inspect(name, { maxStringLength: 40 });
+    throw new TidemarkError(
+      'INVALID_REQUEST',
+      `name is ${given}; use text of 1 to ${MAX_JOB_NAME_BYTES} bytes`,
+    );
+  }
+  requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);
+  requireJitter(jitter);
+  const timeoutMs = timeout === undefined ? undefined : jobDurationMs('timeout', timeout);
+  if (timeoutMs === 0)
+    throw new TidemarkError('INVALID_REQUEST', "timeout is 0; use a longer time, such as '30s'");
+  const policy = backoff === undefined ? undefined : retryPolicy(backoff);
+  return jobOptionHeaders({ name, attempts, backoff: policy, jitter, timeoutMs });
+}

@@ -1,0 +1,54 @@
+// Finds the jobs that override the attempts, backoff, jitter or timeout of their queue.
+
+import { retryDelayMs } from '@tidemark/config';
+import type { RecordPolicy, RecordsWithPolicies } from '@tidemark/queue';
+import {
+  isJobOptionKey,
+  JOB_NAME_HEADER,
+  JOB_TIMEOUT_GRACE_MS,
+  jobOptionsOf,
+  type HeaderVisitor,
+  type JobOptions,
+  type RecordCursor,
+} from '@tidemark/record';
+
+const NONE: RecordsWithPolicies = { offsets: [], policies: [] };
+
+export class JobPolicyReader {
+  #found: { offsets: number[]; policies: RecordPolicy[] } | undefined;
+  #hasPolicy = false;
+
+  /** Adds the current record of the cursor. Allocates nothing for a job without a policy. */
+  add(cursor: RecordCursor): void {
+    if (cursor.headerCount === 0) return;
+    cursor.visitHeaders(this, JobPolicyReader.#visit);
+    if (!this.#hasPolicy) return;
+    this.#hasPolicy = false;
+    this.#found ??= { offsets: [], policies: [] };
+    this.#found.offsets.push(cursor.offset);
+    this.#found.policies.push(policyOf(jobOptionsOf(cursor.headers())!));
+  }
+
+  /** Returns what was found since the last call. */
+  take(): RecordsWithPolicies {
+    const found = this.#found ?? NONE;
+    this.#found = undefined;
+    return found;
+  }
+
+  static readonly #visit: HeaderVisitor<JobPolicyReader> = (self, bytes, keyAt, keyLength) => {
+    // No other option has a key with the length of that of the name.
+    self.#hasPolicy ||= keyLength !== JOB_NAME_HEADER.length && isJobOptionKey(bytes, keyAt, keyLength);
+  };
+}
+
+function policyOf({ attempts, backoff, jitter, timeoutMs }: JobOptions): RecordPolicy {
+  const delays = backoff?.kind === 'list' ? `${backoff.delaysMs.join()},` : backoff?.firstMs;
+  return {
+    key: [attempts, delays, jitter, timeoutMs].join(' '),
+    ...(attempts !== undefined && { deliveryLimit: attempts }),
+    ...(backoff !== undefined && { retryDelayMs: (failures: number) => retryDelayMs(backoff, failures) }),
+    ...(jitter !== undefined && { jitter }),
+    ...(timeoutMs !== undefined && { timeoutMs: timeoutMs + JOB_TIMEOUT_GRACE_MS }),
+  };
+}
