@@ -36,20 +36,22 @@ describe('queues on the command line @extended', () => {
     expect((await cli('queue create mails')).stderr).to.include('already exists');
     expect(await run('queue create mails --attempts 9 --if-not-exists')).to.equal('queue mails exists\n');
     await run('queue alter mails --max-bytes 1KiB --overflow dead-letter --deduplication-window 2m');
+    await run('queue alter mails --max-active 4');
     await run('queue alter mails --attempts 7 --dry-run');
     expect(await optionsOf('mails')).to.deep.equal({
       attempts: 3,
       backoff: [1_000, 60_000],
       jitter: 0.5,
       rateLimit: { max: 10, per: 1_000 },
+      maxActive: 4,
       maxBacklog: { jobs: 5, bytes: 1_024, overflow: 'dead-letter' },
       deduplicationWindow: 120_000,
       keepFinished: { age: 86_400_000, bytes: 268_435_456 },
       paused: false,
     });
-    await run('queue alter mails --rate-limit none --max-jobs none --max-bytes none');
+    await run('queue alter mails --rate-limit none --max-active none --max-jobs none --max-bytes none');
     expect(await run('queue describe mails')).to.match(
-      /BACKOFF +\[1s, 1m]\nJITTER +0.5\nRATE LIMIT +none\nMAX BACKLOG +none/,
+      /BACKOFF +\[1s, 1m]\nJITTER +0.5\nRATE LIMIT +none\nMAX ACTIVE +none\nMAX BACKLOG +none/,
     );
     for (const flag of ['--backoff 8d', '--rate-limit 1/8d'])
       expect((await cli(`queue alter mails ${flag}`)).stderr).to.include('is 691200000ms');

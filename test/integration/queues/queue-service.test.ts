@@ -199,6 +199,26 @@ describe('QueueService', () => {
       worker.call.cancel();
     });
 
+    it('tells the worker that its job is cancelled, and applies maxActive and debouncing', async () => {
+      await declare({ maxActive: 1 });
+      await queue.add({ data: 'running', id: 'one' }, { data: 'replaced', id: 'two', debounceMs: 3_600_000 });
+      const worker = queue.work(2);
+      const running = await worker.next();
+      const { caller, name } = queue;
+      const jobs = [{ data: Buffer.from('last'), id: 'two', debounceMs: 0 }];
+      const { results } = await caller.call(queueService.AddJobs, { queue: name, jobs });
+      expect(results[0]).to.include({ duplicate: false, replaced: true });
+      const { outcome } = await caller.call(queueService.CancelJob, { queue: name, id: 'one' });
+      expect(outcome).to.equal('CANCEL_OUTCOME_CANCELLED');
+      await until(() => worker.lost.length > 0);
+      expect(worker.lost[0]!.reason).to.contain('the job was cancelled');
+      expect(await queue.counts()).to.equal('waiting 1, active 1');
+      worker.finish(running, 'JOB_OUTCOME_FAILED');
+      expect(textOf(await worker.next())).to.equal('last');
+      await queue.untilCounts('active 1');
+      worker.call.cancel();
+    });
+
     it('sends few jobs to a worker that does not read, and uses no attempt for the others', async () => {
       const total = 40;
       for (let at = 0; at < total; at += 4)

@@ -90,7 +90,7 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
   setLazyAction(
     host,
     withClusterOptions(queues.command('cancel'))
-      .description('Remove the delayed, waiting or retrying job with an ID')
+      .description('Cancel the job with an ID, also if it is running')
       .addArgument(queue())
       .addArgument(jobId()),
     async () => (await loadJobs()).cancelJob,
@@ -137,6 +137,7 @@ const withQueueOptions = (command: Command): Command =>
     )
     .option('--jitter <fraction>', 'shorten each backoff by a random part of up to this, from 0 to 1')
     .option('--rate-limit <count/duration>', 'how many attempts can start, e.g. 100/1s, or none')
+    .option('--max-active <count>', 'how many jobs can run at once over all workers, or none')
     .option('--max-jobs <count>', 'maximum number of waiting and retrying jobs, or none')
     .option('--max-bytes <size>', 'maximum size of their keys and values, or none')
     .addOption(

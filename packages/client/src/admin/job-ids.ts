@@ -18,16 +18,14 @@ import type { JobAdmin, Jobs } from './jobs.ts';
 import { toDelayedJob } from './stored-jobs.ts';
 
 /**
- * - `cancelled`: the job will not start again, and its ID is free.
- * - `active`: a worker has the job. Nothing was changed, so the job is repeated if it fails.
+ * - `cancelled`: the job will not start again or complete, and its ID is free. If a handler is running, its signal is aborted.
  * - `finished`: the job was completed or has become a dead letter. Its ID stays taken until the window has passed.
  * - `not-found`: no job has this ID. It was never added, was cancelled earlier, or is finished and its window has passed.
  */
-export type CancelJobOutcome = 'cancelled' | 'active' | 'finished' | 'not-found';
+export type CancelJobOutcome = 'cancelled' | 'finished' | 'not-found';
 
 const OUTCOMES: Readonly<Record<string, CancelJobOutcome>> = {
   CANCEL_JOB_OUTCOME_CANCELLED: 'cancelled',
-  CANCEL_JOB_OUTCOME_ACTIVE: 'active',
   CANCEL_JOB_OUTCOME_FINISHED: 'finished',
 };
 

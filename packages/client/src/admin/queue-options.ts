@@ -47,6 +47,8 @@ export interface KeepFinished {
 export interface StoredQueueOptions extends JobRetryOptions {
   /** Limits how many attempts start, over all workers. Null removes the limit. */
   readonly rateLimit?: RateLimit | null | undefined;
+  /** Limits how many jobs run at the same time, over all workers and partitions. At least 1. Null removes the limit. */
+  readonly maxActive?: number | null | undefined;
   /** Limits how many jobs can wait. Null removes the limit. */
   readonly maxBacklog?: MaxBacklog | null | undefined;
   /** How long after `add` the ID of a finished job stays taken. Default: `'1h'`. */
@@ -79,6 +81,7 @@ export interface QueueDescription {
     readonly backoff: number | readonly number[];
     readonly jitter: number;
     readonly rateLimit: { readonly max: number; readonly per: number } | null;
+    readonly maxActive: number | null;
     readonly maxBacklog: MaxBacklog | null;
     readonly deduplicationWindow: number;
     readonly keepFinished: { readonly age: number; readonly bytes: number };
@@ -91,6 +94,7 @@ const storedOptions = {
   backoff: true,
   jitter: true,
   rateLimit: true,
+  maxActive: true,
   maxBacklog: true,
   deduplicationWindow: true,
   keepFinished: true,
@@ -105,6 +109,8 @@ export function toWireOptions(options: QueueChanges): WireOptions {
   const { attempts, backoff, rateLimit, maxBacklog, deduplicationWindow, paused } = options;
   requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);
   requireJitter(options.jitter);
+  const { maxActive } = options;
+  requireInteger('maxActive', maxActive ?? undefined, 1, 2 ** 31 - 1);
   if (paused !== undefined && typeof (paused as unknown) !== 'boolean')
     throw new TidemarkError('INVALID_REQUEST', `paused is ${inspect(paused)}; use true or false`);
   return {
@@ -112,6 +118,7 @@ export function toWireOptions(options: QueueChanges): WireOptions {
     ...(backoff !== undefined && { backoff: toWireBackoff(backoff) }),
     ...(options.jitter !== undefined && { jitter: options.jitter }),
     ...(rateLimit !== undefined && { rateLimit: toWireRateLimit(rateLimit) }),
+    ...(maxActive !== undefined && { maxActive: maxActive ?? 0 }),
     ...(maxBacklog !== undefined && { maxBacklog: toWireMaxBacklog(maxBacklog) }),
     ...(deduplicationWindow !== undefined && {
       deduplicationWindowMs: durationMs('deduplicationWindow', deduplicationWindow),
@@ -148,6 +155,7 @@ export function toQueueDescription(queue: DescribedQueueOutput): QueueDescriptio
       backoff: backoff!.delaysMs.length > 0 ? backoff!.delaysMs : backoff!.initialMs,
       jitter: queue.options!.jitter!,
       rateLimit: rateLimit!.max > 0 ? { max: rateLimit!.max, per: rateLimit!.perMs } : null,
+      maxActive: queue.options!.maxActive! > 0 ? queue.options!.maxActive! : null,
       maxBacklog: jobs > 0 || bytes > 0 ? backlog : null,
       deduplicationWindow: deduplicationWindowMs!,
       keepFinished: { age: kept.ageMs, bytes: kept.bytes },

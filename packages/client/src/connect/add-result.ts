@@ -12,16 +12,20 @@ export interface AddResult {
   readonly id: string;
   /** The job was dropped because its ID is taken. Absent in a transaction, where the commit decides that. */
   readonly isDuplicate?: boolean;
+  /** Only with `debounce`: an earlier job with this ID was cancelled in favor of this one. */
+  readonly hasReplaced?: boolean;
 }
 
 /** A job in a transaction has no receipt yet. `write` gets it with the commit. */
 export function addResult(
-  id: string | undefined,
+  { id, debounce }: { readonly id?: string | undefined; readonly debounce?: unknown },
   receipt: Receipt | undefined,
   write: () => BufferedWrite,
 ): AddResult {
-  if (receipt !== undefined)
-    return { id: id ?? derivedJobId(receipt), isDuplicate: receipt.isDuplicateJob === true };
+  if (receipt !== undefined) {
+    const result = { id: id ?? derivedJobId(receipt), isDuplicate: receipt.isDuplicateJob === true };
+    return debounce === undefined ? result : { ...result, hasReplaced: receipt.hasReplacedJob === true };
+  }
   if (id !== undefined) return { id };
   const get = (): string => {
     const committed = write().receipt;

@@ -32,6 +32,7 @@ import {
   requireInteger,
 } from './argument-checks.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
+import { debounced } from './debounce.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { jobInfo, type JobInfo } from './job-info.ts';
 import { jobOptionNames, toJobHeaders, type JobOptions } from './job-options.ts';
@@ -55,6 +56,11 @@ export interface AddOptions extends SendOptions, JobOptions {
   readonly priority?: number | undefined;
   /** 1 to 256 bytes. The job is dropped if the queue has an unfinished job with this ID, or one that was added within `deduplicationWindow`. */
   readonly id?: string | undefined;
+  /**
+   * With `id`, instead of `delay`: the job is due after this time, and replaces a job with the same ID that is not active. So the last data always
+   * runs. The ID is the default `key`, so it runs after an active job. Not in a transaction.
+   */
+  readonly debounce?: Duration | undefined;
 }
 
 export interface CronOptions
@@ -91,13 +97,14 @@ const queueOptions = createPropertyCheck<QueueOptions<never>>(
       'the dead jobs of a queue are always in NAME-dead; bind another queue to that topic to collect them',
     connection: 'pass the addresses of the brokers to connect()',
     defaultJobOptions: 'set attempts and backoff directly in the options of the queue',
-    concurrency: 'set it in process(handler, options)',
+    concurrency: 'set it in process(handler, options), or use maxActive for all workers together',
   },
 );
 const addOptions = createPropertyCheck<AddOptions>(
   {
     ...jobOptionNames,
     id: true,
+    debounce: true,
     key: true,
     routingKey: true,
     headers: true,
@@ -109,7 +116,7 @@ const addOptions = createPropertyCheck<AddOptions>(
   {
     repeat: 'use cron()',
     jobId: 'use id',
-    deduplication: 'use id, and deduplicationWindow of the queue',
+    deduplication: 'use id with debounce, or with deduplicationWindow of the queue',
     group: 'use key',
     removeOnComplete: NO_REMOVAL,
     removeOnFail: NO_REMOVAL,
@@ -209,7 +216,7 @@ export class Queue<T = unknown, R = unknown> {
         return write;
       },
       options.transaction,
-      (receipt) => addResult(options.id, receipt, () => write),
+      (receipt) => addResult(options, receipt, () => write),
     );
   }
 
@@ -220,7 +227,7 @@ export class Queue<T = unknown, R = unknown> {
     return job && jobInfo(job, this.#format);
   }
 
-  /** Removes a delayed, waiting or retrying job. Only after `'cancelled'` it is certain that the job does not start. */
+  /** Cancels an unfinished job for good. If a handler is running, its signal is aborted, and its result is ignored. */
   async cancel(id: string): Promise<CancelJobOutcome> {
     requireJobId(id);
     return this.#ifExists(({ queues }) => queues.cancelJob(this.name, id), 'not-found');
@@ -398,6 +405,11 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.call(() => this.#alter({ rateLimit: given('rateLimit', rateLimit) }));
   }
 
+  /** Changes how many jobs may run at the same time over all workers, or removes the limit with null. Running jobs continue. */
+  setMaxActive(maxActive: number | null): Promise<void> {
+    return this.#clients.call(() => this.#alter({ maxActive: given('maxActive', maxActive) }));
+  }
+
   /**
    * Replaces the backlog limit, or removes it with null. It stays until code with another `maxBacklog` is deployed. With `overflow: 'dead-letter'`,
    * the oldest jobs above a lower limit become dead. Rejects with INVALID_CONFIG if the cluster cannot enforce the limit.
@@ -529,6 +541,7 @@ export class Queue<T = unknown, R = unknown> {
       requireJobId(id, validateNewJobId);
       added.push({ key: JOB_ID_HEADER, value: Buffer.from(id) });
     }
-    return toProducerRecord(this.name, this.#format.encode(data), options, added);
+    const sent = options.debounce === undefined ? options : debounced(options, added);
+    return toProducerRecord(this.name, this.#format.encode(data), sent, added);
   }
 }

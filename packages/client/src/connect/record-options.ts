@@ -6,6 +6,7 @@ import {
   isJobOptionHeader,
   JOB_ID_HEADER,
   JOB_OWNER_HEADER,
+  JOB_REPLACE_HEADER,
   JOB_TOPIC_HEADER,
   type RecordHeader,
 } from '@tidemark/record';
@@ -56,7 +57,13 @@ export function toProducerRecord(
   };
 }
 
-const JOB_HEADERS = new Set([JOB_ID_HEADER, DERIVED_JOB_ID_HEADER, JOB_OWNER_HEADER, JOB_TOPIC_HEADER]);
+const JOB_HEADERS = new Set([
+  JOB_ID_HEADER,
+  JOB_REPLACE_HEADER,
+  DERIVED_JOB_ID_HEADER,
+  JOB_OWNER_HEADER,
+  JOB_TOPIC_HEADER,
+]);
 
 /** With the ID of another job, the record would be dropped as a duplicate. With its reply address, the caller could get the wrong result. */
 function ownHeaders(given: HeadersInput | undefined): readonly RecordHeader[] {

@@ -129,7 +129,7 @@ export class ProduceResponseHandler {
     }
     const failed = failureFromDetail(result.error);
     if (failed === undefined) {
-      this.#succeedAll(entry, result, result.duplicateJobs);
+      this.#succeedAll(entry, result, result.duplicateJobs, result.replacingJobs);
       return;
     }
     if (this.#failRecords(entry, result.invalidRecords, failed)) return;
@@ -189,15 +189,18 @@ export class ProduceResponseHandler {
     { queue, batches }: SentBatches,
     receipt: BatchReceipt,
     duplicateJobs: readonly number[] = [],
+    replacingJobs: readonly number[] = [],
   ): void {
     const dropped = duplicateJobs.length === 0 ? undefined : new Set(duplicateJobs);
+    const replacing = replacingJobs.length === 0 ? undefined : new Set(replacingJobs);
     let { baseOffset } = receipt;
     for (const batch of batches) {
       // Read the count first: settling resets it.
       const { recordCount } = batch;
       const first = baseOffset - receipt.baseOffset;
       const isDuplicateJob = dropped && ((index: number): boolean => dropped.has(first + index));
-      this.#succeed({ queue, batch }, { isDuplicateJob, ...receipt, baseOffset });
+      const hasReplacedJob = replacing && ((index: number): boolean => replacing.has(first + index));
+      this.#succeed({ queue, batch }, { isDuplicateJob, hasReplacedJob, ...receipt, baseOffset });
       if (baseOffset >= 0) baseOffset += recordCount;
     }
   }

@@ -163,6 +163,7 @@ export class ProducerBatch implements BatchPosition {
         onDisk,
         duplicate,
       };
+      if (receipt.hasReplacedJob?.(index) === true) Object.assign(stored, { hasReplacedJob: true });
       callback(
         undefined,
         receipt.isDuplicateJob?.(index) === true ? { ...stored, isDuplicateJob: true } : stored,

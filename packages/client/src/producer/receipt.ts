@@ -20,6 +20,8 @@ export interface Receipt {
   readonly duplicate: boolean;
   /** Set if the record was dropped because its job ID (header `tidemark.job.id`) is taken. No record has its offset then. */
   readonly isDuplicateJob?: true;
+  /** Set if an earlier job with the same ID was cancelled in favor of this record (header `tidemark.job.replace`). */
+  readonly hasReplacedJob?: true;
 }
 
 /** Called once for each record, in the order in which batches complete. Exactly one argument is defined. */
@@ -37,4 +39,5 @@ export interface BatchReceipt {
   readonly duplicate: boolean;
   /** By the index of a record in the batch. Undefined if the request had no duplicate jobs. */
   readonly isDuplicateJob?: ((index: number) => boolean) | undefined;
+  readonly hasReplacedJob?: ((index: number) => boolean) | undefined;
 }

@@ -65,7 +65,8 @@ export async function runJobs<K, V>({
           if (!job.isAcknowledged && !job.wasInterrupted) job.acceptInBackground();
         } catch (error) {
           if (!job.isAcknowledged) void job.fail({ reason: errorMessageWithCauses(error) });
-          onError(error, job);
+          // A handler that stops as it was told to has not failed.
+          if (!job.isCancelled) onError(error, job);
         }
       }
     } catch (error) {

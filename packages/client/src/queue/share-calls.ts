@@ -6,6 +6,7 @@
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { errorFromStatus, logService } from '@tidemark/grpc';
 import type {
+  CancelledRecordsOutput,
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponseOutput,
   ShareCall,
@@ -46,15 +47,19 @@ export class ShareCalls {
   readonly #connections: Pick<Connections, 'channel'>;
   readonly #clock: Clock;
   readonly #streams = new Map<string, OpenStream>();
+  readonly #onCancelled: ((records: CancelledRecordsOutput) => void) | undefined;
   #lastId = 0;
 
   constructor({
     connections,
     clock,
+    onCancelled,
   }: {
     readonly connections: Pick<Connections, 'channel'>;
     readonly clock: Clock;
+    readonly onCancelled?: (records: CancelledRecordsOutput) => void;
   }) {
+    this.#onCancelled = onCancelled;
     this.#connections = connections;
     this.#clock = clock;
   }
@@ -77,6 +82,10 @@ export class ShareCalls {
   ): Promise<ShareAcknowledgeResponseOutput> {
     const response = await this.#call(address, { acknowledge }, timeoutMs);
     return response.acknowledge ?? unexpected(address);
+  }
+
+  hasStream(address: string): boolean {
+    return this.#streams.has(address);
   }
 
   /** Makes the broker respond to the pending fetches without waiting for records. */
@@ -121,8 +130,9 @@ export class ShareCalls {
     const stream: Stream = this.#connections.channel(address).stream(logService.ShareStream);
     const open: OpenStream = { address, stream, pending: new Map(), hasResponded: false, next: undefined };
     this.#streams.set(address, open);
-    stream.on('data', ({ results }) => {
+    stream.on('data', ({ results, cancelled }) => {
       open.hasResponded = true;
+      if (cancelled !== null) this.#onCancelled?.(cancelled);
       for (const result of results) {
         const pending = open.pending.get(result.correlationId);
         open.pending.delete(result.correlationId);

@@ -18,6 +18,7 @@ import type { ClientOptions } from '../settings/client-settings.ts';
 import { requireNonEmptyList } from '../settings/option-checks.ts';
 import { queueSettings, type QueueSettings } from '../settings/queue-settings.ts';
 import { Acknowledger } from './acknowledger.ts';
+import { CancelledJobs } from './cancelled-jobs.ts';
 import { JobPrefetchWindow } from './job-prefetch-window.ts';
 import { ShareRecord, type JobContext } from './share-record.ts';
 import { runJobs, type ShareRecordHandler, type ShareRunOptions } from './queue-run.ts';
@@ -102,6 +103,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   readonly #renewals: DeadlineTimer;
   readonly #replies: ReplySender;
   readonly #calls: ShareCalls;
+  readonly #cancelled: CancelledJobs;
   readonly #runs = new Set<Promise<void>>();
   /** Iterations that wait for a job. */
   readonly #waiting: (() => void)[] = [];
@@ -124,9 +126,14 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     this.#renewals = new DeadlineTimer(this.#wiring.clock, () => {
       for (const job of this.#open) job.scheduleRenewals();
     });
-    this.#calls = new ShareCalls({ ...this.#wiring, connections: this.#wiring.recordConnections });
+    this.#calls = new ShareCalls({
+      ...this.#wiring,
+      connections: this.#wiring.recordConnections,
+      onCancelled: (records) => this.#cancelled.reported(records),
+    });
     this.#replies = new ReplySender(options, new LeaderCalls({ ...this.#wiring, ...this.#settings }));
     const parts = { settings: this.#settings, ...this.#wiring, calls: this.#calls };
+    this.#cancelled = new CancelledJobs({ ...parts, running: this.#open });
     this.#acknowledger = new Acknowledger({ ...parts, deletedTopics: new DeletedTopics(this.#wiring) });
     const prefetch =
       options.prefetchesShortJobs === true ? new JobPrefetchWindow(this.#settings.maxRecords) : undefined;
@@ -333,6 +340,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       // Reports new leaders at once.
       metadata.watchTopics('tracked'),
       metadata.onChange(() => unauthorized.check(topics)),
+      metadata.onChange(() => this.#cancelled.followLeaders()),
     ];
     unauthorized.check(topics);
   }
@@ -355,7 +363,13 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   #next(): ShareRecord<K, V> | undefined {
     this.#join();
     this.#throwFailure();
-    const delivered = this.#fetcher.take();
+    let delivered = this.#fetcher.take();
+    for (
+      ;
+      delivered !== undefined && this.#cancelled.take(delivered.locked);
+      delivered = this.#fetcher.take()
+    )
+      void this.#acknowledger.send(delivered.locked, 'release');
     if (delivered === undefined) return undefined;
     const job = new ShareRecord<K, V>(delivered, this.#jobContext);
     this.#open.add(job);

@@ -70,6 +70,8 @@ export class ShareRecord<K, V> {
   #controller: AbortController | undefined;
   /** Why others can get the record. */
   #abortedBy: TidemarkError | undefined;
+  /** Set if the job was cancelled. Its lock is still renewed, so that the next job with its key waits for the handler. */
+  #cancelledBy: TidemarkError | undefined;
   /** For the next renewal, and then for the end of the lock. */
   #timer: Timer | undefined;
   #renewedUntilMs: number;
@@ -103,13 +105,14 @@ export class ShareRecord<K, V> {
 
   /**
    * Aborted before others can get the record: shortly before the lock expires without a renewal, when the group has removed the consumer, and when
-   * `close` stops waiting for the job. Not after the job is acknowledged. If the application blocks the event loop, listeners are called late, but `aborted`
+   * `close` stops waiting for the job. Also when the job is cancelled. Not after the job is acknowledged. If the application blocks the event loop, listeners are called late, but `aborted`
    * and `throwIfAborted()` are up to date.
    */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = lockController(() => this.#checkLock());
-      if (this.#abortedBy !== undefined) this.#controller.abort(this.#abortedBy);
+      const reason = this.#cancelledBy ?? this.#abortedBy;
+      if (reason !== undefined) this.#controller.abort(reason);
     }
     return this.#controller.signal;
   }
@@ -117,6 +120,11 @@ export class ShareRecord<K, V> {
   /** The application has the signal, and it is aborted. It may therefore have stopped early. @internal */
   get wasInterrupted(): boolean {
     return this.#controller !== undefined && this.#abortedBy !== undefined;
+  }
+
+  /** The broker ignores the result. @internal */
+  get isCancelled(): boolean {
+    return this.#cancelledBy !== undefined;
   }
 
   /** @internal */
@@ -194,6 +202,12 @@ export class ShareRecord<K, V> {
     this.#isExcused = true;
     this.#abort(this.#error(why));
     this.#releaseInterrupted();
+  }
+
+  /** Aborts the signal, because the broker has reported that the job is cancelled. @internal */
+  cancel(): void {
+    this.#cancelledBy ??= this.#error('the job was cancelled');
+    this.#controller?.abort(this.#cancelledBy);
   }
 
   #error(why: string): TidemarkError {

@@ -16,6 +16,7 @@ import {
   RecordInspector,
   ShareActivator,
   SharePartitions,
+  ActiveLimiterClient,
   RateLimiterClient,
   sizeOfDeliveries,
   type ShareFetchResult,
@@ -94,6 +95,7 @@ export class ShareNode extends ReplicaNode {
       ...shared,
       codecs: {} as Codecs,
       rateLimit: () => this.settings.rateLimit,
+      maxActive: () => this.settings.maxActive,
       limits: defaultCoordinatorLimits,
       pageBatches: 256,
       commitTimeout: { ms: 600_000, setting: 'share.coordinator.write.timeout.ms' },
@@ -128,6 +130,7 @@ export class ShareNode extends ReplicaNode {
       settings: () => this.settings,
       lacksBinding: () => false,
       permits: new RateLimiterClient({ ...shared, requests }, this.#coordinator),
+      slots: new ActiveLimiterClient({ ...shared, requests }, this.#coordinator),
       onRetentionHeld: (_partition, { groupId, offset }) =>
         this.retentionWarnings.push(`${groupId} ${offset}`),
       codecs,

@@ -87,6 +87,8 @@ export interface AppendReceipt {
   readonly duplicate: boolean;
   /** The indexes of the records that were dropped because their job ID is taken. Absent if there are none. */
   readonly duplicateJobs?: readonly number[];
+  /** The indexes of the records for which an earlier job with their ID was cancelled. Absent if there are none. */
+  readonly replacingJobs?: readonly number[];
 }
 
 export interface ProduceOutcome extends PartitionAddress {

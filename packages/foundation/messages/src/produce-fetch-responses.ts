@@ -18,6 +18,8 @@ export interface ProducePartitionResponse {
   readonly duplicate: boolean;
   /** The records that were dropped because their job ID is taken, by their index in the request. */
   readonly duplicateJobs?: readonly number[];
+  /** The records for which an earlier job with their ID was cancelled, by their index in the request. */
+  readonly replacingJobs?: readonly number[];
   /** The records for which the batch was rejected, by their index in it. */
   readonly invalidRecords?: readonly number[];
   /** How many of the first rejected records a bounded queue has space for. */

@@ -49,6 +49,11 @@ export interface ShareFetchResponseData {
 
 export interface ShareStreamResponseData {
   readonly results: readonly ShareCallResultData[];
+  readonly cancelled?: {
+    readonly topicId: string;
+    readonly partition: number;
+    readonly offsets: readonly number[];
+  };
 }
 
 /** Has the response to the call with this correlation ID. */

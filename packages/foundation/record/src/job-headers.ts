@@ -8,6 +8,8 @@ import type { RecordHeader } from './record-header.ts';
 export const JOB_ID_HEADER = 'tidemark.job.id';
 /** The principal that has added a job with an ID. The broker replaces that of a client, and adds it unless the client is anonymous. */
 export const JOB_OWNER_HEADER = 'tidemark.job.owner';
+/** With any value: the record is not dropped if its ID is taken. It replaces the earlier job in its partition, unless that is active or finished. */
+export const JOB_REPLACE_HEADER = 'tidemark.job.replace';
 /** The bound topic from which a job has come, if a resend has copied it to the topic of its queue. */
 export const JOB_TOPIC_HEADER = 'tidemark.job.topic';
 

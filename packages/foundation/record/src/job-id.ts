@@ -3,7 +3,7 @@
 // Contract: a job keeps its ID. When a broker moves it to another position, because it is due or resent, it uses `withSameJobId`.
 
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
-import { JOB_ID_HEADER, validateJobId } from './job-headers.ts';
+import { JOB_ID_HEADER, JOB_REPLACE_HEADER, validateJobId } from './job-headers.ts';
 import type { RecordHeader } from './record-header.ts';
 
 /** The value is the tag of the topic that has the record, and then the ID. So the header means nothing in a copy in another topic. */
@@ -61,9 +61,17 @@ export function withSameJobId(
   toTopicId: string,
 ): RecordHeader[] {
   const others = headers.filter(({ key }) => key !== DERIVED_JOB_ID_HEADER);
-  if (headers.some(({ key }) => key === JOB_ID_HEADER)) return others;
-  const value = encodeUtf8(toTopicId.slice(0, TAG_LENGTH) + jobIdOf(headers, from));
-  return [...others, { key: DERIVED_JOB_ID_HEADER, value }];
+  const has = (name: string): boolean => headers.some(({ key }) => key === name);
+  if (has(JOB_ID_HEADER) && !has(JOB_REPLACE_HEADER)) return others;
+  // Several debounced jobs have the same ID, so their former positions distinguish them.
+  const id = has(JOB_ID_HEADER) ? derivedJobId(from) : jobIdOf(headers, from);
+  return [...others, { key: DERIVED_JOB_ID_HEADER, value: encodeUtf8(toTopicId.slice(0, TAG_LENGTH) + id) }];
+}
+
+/** The offset at which a moved job was added, if `withSameJobId` has recorded it. */
+export function formerJobOffset(headers: readonly RecordHeader[]): number | undefined {
+  const value = headers.find(({ key }) => key === DERIVED_JOB_ID_HEADER)?.value;
+  return value == null ? undefined : parseDerivedJobId(decodeUtf8(value).slice(TAG_LENGTH))?.offset;
 }
 
 /** Why a job cannot be added with this ID, as the end of a sentence. Undefined if it can. */

@@ -126,6 +126,7 @@ describe('produce codec', () => {
                   onDisk: true,
                   duplicate: false,
                   duplicateJobs: isr,
+                  replacingJobs: isr,
                   invalidRecords: isr,
                   fittingRecords: 3,
                   currentLeader: { leaderId: -1, leaderEpoch: 7 },

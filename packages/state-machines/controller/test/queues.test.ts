@@ -83,7 +83,7 @@ describe('queues', () => {
       expect(declare({ partitionCount: 3, changes: rate(5) })).to.equal('ok');
       expect(topicNames()).to.deep.equal(['mails', 'mails-dead', 'mails-job-events']);
       expect(cluster.image.topicByName('mails')!.partitions).to.have.length(3);
-      expect(cluster.image.topicConfigs('mails-dead').get('retention.ms')).to.equal('-1');
+      expect(cluster.image.topicConfigs('mails-dead').get('retention.ms')).to.equal('604800000');
       expect(Object.fromEntries(cluster.image.groupConfigs('mails'))).to.include({
         'share.auto.offset.reset': 'earliest',
         'share.isolation.level': 'read_committed',
@@ -226,7 +226,7 @@ describe('queues', () => {
     it('remove a setting by restoring the value of the queue, not that of the cluster', () => {
       expect(configure('topic', 'mails-dead', 'retention.ms', '1000')).to.equal('ok');
       expect(configure('topic', 'mails-dead', 'retention.ms')).to.equal('ok');
-      expect(cluster.image.topicConfigs('mails-dead').get('retention.ms')).to.equal('-1');
+      expect(cluster.image.topicConfigs('mails-dead').get('retention.ms')).to.equal('604800000');
       expect(configure('group', 'mails', 'share.auto.offset.reset')).to.equal('ok');
       expect(setting('share.auto.offset.reset')).to.equal('earliest');
     });

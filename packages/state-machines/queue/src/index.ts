@@ -15,6 +15,8 @@ export { OpenDeadLetters, deadLetterSourceKey, type DeadLetterSource } from './o
 export type { KeyedRecords } from './key-order.ts';
 export { DEFAULT_PRIORITY, type PrioritizedRecords } from './prioritized-records.ts';
 export { PERMIT_TTL_MS, RateWindow, type RateLimit } from './rate-window.ts';
+export { SlotTable, type HeldSlots, type SlotRequestId } from './slot-table.ts';
+export type { StoredSlots } from './state/slots-record.ts';
 export type { DescribedRecordState, RecordDescription } from './record-description.ts';
 export type { RecordPolicy, RecordsWithPolicies } from './record-policies.ts';
 export type { MemberLeaveReason } from './record-transitions.ts';

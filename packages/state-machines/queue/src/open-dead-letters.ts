@@ -53,6 +53,17 @@ export class OpenDeadLetters {
     return this.#unindexedCount;
   }
 
+  /** The first dead letter that is open, stands for an open one, or was only counted. Infinity if there is none. */
+  get firstOffset(): number {
+    let first = this.#unindexedFrom;
+    for (const { letters, firsts } of this.#sources.values()) {
+      const [oldest = Infinity] = letters.values();
+      first = Math.min(first, oldest);
+      for (const offset of firsts.values()) first = Math.min(first, offset);
+    }
+    return first;
+  }
+
   get #size(): number {
     return this.#count + SOURCE_SIZE * this.#sources.size;
   }

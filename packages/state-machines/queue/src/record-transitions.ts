@@ -5,6 +5,7 @@
 import type { ShardTime } from '@tidemark/core';
 import type { Acknowledgement, AcknowledgeType } from './acknowledgement.ts';
 import type { AcquisitionLocks, AcquisitionLock } from './acquisition-locks.ts';
+import type { CancelledLocks } from './cancelled-locks.ts';
 import type { ChangedRecords } from './changed-records.ts';
 import type { DeadLetters } from './dead-letters.ts';
 import type { LastErrors } from './last-errors.ts';
@@ -37,6 +38,7 @@ export type MemberLeaveReason = 'lost' | 'closed';
 export interface RecordTransitionsOptions {
   readonly states: RecordStates;
   readonly locks: AcquisitionLocks;
+  readonly cancelledLocks: CancelledLocks;
   readonly changed: ChangedRecords;
   readonly dead: DeadLetters;
   readonly errors: LastErrors;
@@ -51,6 +53,7 @@ const TIMED_OUT = 'the attempt took longer than the timeout of the job';
 export class RecordTransitions {
   readonly #states: RecordStates;
   readonly #locks: AcquisitionLocks;
+  readonly #cancelledLocks: CancelledLocks;
   readonly #changed: ChangedRecords;
   readonly #dead: DeadLetters;
   readonly #errors: LastErrors;
@@ -61,6 +64,7 @@ export class RecordTransitions {
   constructor(options: RecordTransitionsOptions) {
     this.#states = options.states;
     this.#locks = options.locks;
+    this.#cancelledLocks = options.cancelledLocks;
     this.#changed = options.changed;
     this.#dead = options.dead;
     this.#errors = options.errors;
@@ -101,8 +105,11 @@ export class RecordTransitions {
   acknowledge(acknowledgement: Acknowledgement, time: ShardTime, renewedLock: () => AcquisitionLock): void {
     const { firstOffset, lastOffset, types, retryDelayMs, reason } = acknowledgement;
     const allowsLate = mayBeLate(acknowledgement, this.#settings());
-    const apply = (type: AcknowledgeType, first: number, last: number): void =>
+    const apply = (type: AcknowledgeType, first: number, last: number): void => {
+      if (type !== 'renew' && type !== 'start') this.endCancelled(first, last);
       (type === 'accept' ? this.#states : this.#policies).eachRun(first, last, (run) => {
+        // The record was cancelled.
+        if (run.state !== ACQUIRED) return;
         if (type === 'accept') this.finish(run, ACKNOWLEDGED);
         else if (type === 'gap') this.finish(run, ARCHIVED);
         else if (type === 'reject') this.deadLetter(run, 'rejected', reason);
@@ -112,6 +119,7 @@ export class RecordTransitions {
         else if (retryDelayMs === undefined) this.release(run);
         else this.#retry(run, run.count - 1, retryDelayMs, time.nowMs);
       });
+    };
     let from = 0;
     for (let at = 1; at <= types.length; at++) {
       if (types[at] === types[from] && at < types.length) continue;
@@ -123,6 +131,7 @@ export class RecordTransitions {
   /** The deadline of a hold has passed, or its member has gone. */
   endHold({ id, member, ranges }: AcquisitionLock, departure: MemberLeaveReason): void {
     for (let at = 0; at < ranges.length; at += 2) {
+      this.endCancelled(ranges[at]!, ranges[at + 1]!, (run) => run.hold === id);
       this.#policies.eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
         if (run.hold === id && (run.state === ACQUIRED || run.state === WAITING))
           this.#leaveHold(run, member, departure);
@@ -131,9 +140,22 @@ export class RecordTransitions {
   }
 
   /** The attempt of a locked record has taken too long. If its member may only have fetched it, it becomes a suspect instead of failing. */
-  timeOut(run: StateRun, nowMs: number): void {
-    if ((run.marks & UNSTARTED_MARK) === 0) this.#fail(run, undefined, nowMs, TIMED_OUT);
-    else this.#leaveHold(run, this.#locks.get(run.hold).member, 'lost');
+  timeOut({ first, last }: StateRun, nowMs: number): void {
+    this.endCancelled(first, last);
+    this.#states.eachRun(first, last, (run) => {
+      if (run.state !== ACQUIRED) return;
+      if ((run.marks & UNSTARTED_MARK) === 0) this.#fail(run, undefined, nowMs, TIMED_OUT);
+      else this.#leaveHold(run, this.#locks.get(run.hold).member, 'lost');
+    });
+  }
+
+  /** Finishes the cancelled records of a range, whose locks are about to end. See `CancelledLocks`. */
+  endCancelled(first: number, last: number, isEnding?: (run: StateRun) => boolean): void {
+    if (this.#cancelledLocks.isEmpty) return;
+    for (const offset of this.#cancelledLocks.within(first, last)) {
+      const run = this.#states.runAt(offset, offset);
+      if (isEnding?.(run) !== false) this.finish(run, ACKNOWLEDGED);
+    }
   }
 
   /** Makes records available that wait for their next delivery. */
@@ -250,6 +272,7 @@ export class RecordTransitions {
     if (run.state === ACQUIRED || run.state === WAITING) {
       this.#locks.leave(run.hold, run.last + 1 - run.first);
     }
+    if (run.state === ACQUIRED && state !== ACQUIRED) this.#cancelledLocks.delete(run);
     if (run.state === DEAD) this.#dead.finished(run, this.#states.total(DEAD));
     this.#inspection.changed(run, state);
   }

@@ -8,6 +8,7 @@ import { checkAcknowledgements, type Acknowledgement } from './acknowledgement.t
 import { AcquisitionLocks, type AcquisitionLock } from './acquisition-locks.ts';
 import { acquireRecords, type AcquiredRange, type OffsetRange, type ReadRecords } from './acquisition.ts';
 import { BacklogIndex, isInBacklog } from './backlog/backlog-index.ts';
+import { CancelledLocks } from './cancelled-locks.ts';
 import { ChangedRecords } from './changed-records.ts';
 import { DeadLetters, type DeadLetter } from './dead-letters.ts';
 import { JobStates } from './job-states.ts';
@@ -58,6 +59,7 @@ export class SharePartition {
   readonly jobs: JobStates;
   /** Empty unless the caller fills it. */
   readonly backlog: BacklogIndex;
+  readonly cancelledLocks: CancelledLocks;
   #settings: SharePartitionSettings;
   readonly #states: RecordStates;
   readonly #locks = new AcquisitionLocks();
@@ -79,12 +81,14 @@ export class SharePartition {
     const errors = new LastErrors(this.#states);
     this.jobs = new JobStates(this.#states, this.#locks, errors, this.#cancelled);
     this.backlog = new BacklogIndex(this.#states, this.#cancelled);
+    this.cancelledLocks = new CancelledLocks(this.#states, this.#locks);
     this.#policies = new RecordPolicies(this.#states, () => this.#settings);
     this.#inspection = new RecordInspection(this.#states, this.#policies, settings.inspection !== undefined);
     this.#changed = new ChangedRecords(this.#states, this.#locks, this.#inspection);
     this.#transitions = new RecordTransitions({
       states: this.#states,
       locks: this.#locks,
+      cancelledLocks: this.cancelledLocks,
       changed: this.#changed,
       dead: this.#dead,
       errors,
@@ -346,13 +350,15 @@ export class SharePartition {
 
   /**
    * Applies acknowledgements of a member, or none of them: INVALID_RECORD_STATE if the member has lost the lock of a record and cannot get it back,
-   * or must not renew it, INVALID_REQUEST if a record was never delivered or the request is malformed.
+   * or must not renew it, INVALID_REQUEST if a record was never delivered or the request is malformed. Renewals get at most `freeCount` lost locks back.
    */
   acknowledge(
     member: string,
     acknowledgements: readonly Acknowledgement[],
     time: ShardTime,
+    freeCount = Infinity,
   ): Failure | undefined {
+    let leftCount = freeCount;
     const sorted = [...acknowledgements].sort((one, other) => one.firstOffset - other.firstOffset);
     const regained: (Pick<StateRun, 'count' | 'marks'> & { readonly run: StateRun })[] = [];
     const error = checkAcknowledgements(sorted, {
@@ -363,6 +369,8 @@ export class SharePartition {
         const isOwn = run.state === ACQUIRED && this.#locks.get(run.hold).member === member;
         if (isOwn && (acknowledgement.deliveryCount ?? run.count) === run.count) return true;
         if (!mayBeLate(acknowledgement, this.#settings)) return false;
+        const isLockedAgain = run.state !== ACQUIRED && acknowledgement.types.includes('renew');
+        if (isLockedAgain && (leftCount -= run.last + 1 - run.first) < 0) return false;
         const lock = regainedLock(run, acknowledgement, isOwn);
         if (lock !== undefined) regained.push({ run, ...lock });
         return lock !== undefined;
@@ -384,13 +392,15 @@ export class SharePartition {
   /** Undoes deliveries that the member has not received, as far as it still holds the records. They are not counted. */
   takeBack(member: string, ranges: readonly AcquiredRange[]): void {
     for (const { firstOffset, lastOffset, deliveryCount } of ranges) {
+      // The lock may have expired, and another request of the member may have received the records since.
+      const isHeld = ({ count, state, hold }: StateRun): boolean =>
+        count === deliveryCount && state === ACQUIRED && this.#locks.get(hold).member === member;
+      this.#transitions.endCancelled(firstOffset, lastOffset, isHeld);
       this.#states.eachRun(firstOffset, lastOffset, (run) => {
-        // The lock may have expired, and another request of the member may have received the records since.
-        if (run.count !== deliveryCount) return;
-        if (run.state === ACQUIRED && this.#locks.get(run.hold).member === member)
-          this.#transitions.release(run);
+        if (isHeld(run)) this.#transitions.release(run);
       });
     }
+    this.#advance();
   }
 
   /** The member has gone. Others can get its records at once. */
@@ -456,7 +466,7 @@ export class SharePartition {
   }
 
   /**
-   * Finishes records without a delivery. Locked records stay with their members. `takeChanges` has records only once they are read, so the caller
+   * Finishes records without a delivery. Locked records are finished when their locks end. `takeChanges` has records only once they are read, so the caller
    * repeats this call after loading the state.
    */
   cancel(firstOffset: number, lastOffset: number): void {
@@ -482,6 +492,7 @@ export class SharePartition {
       if (error !== undefined) return error;
       states.extendTo(skipFrom);
     }
+    if (!keepsLocked) this.#transitions.endCancelled(skipFrom, offset - 1);
     this.#states.eachRun(skipFrom, offset - 1, (run) => {
       if (isTerminal(run.state) || (keepsLocked && run.state === ACQUIRED)) return;
       if (deadLetter)
@@ -521,7 +532,7 @@ export class SharePartition {
   isFinished(offset: number): boolean {
     const { start, end } = this.#states;
     if (offset >= end) return includesOffset(this.#cancelled, offset);
-    return offset < start || isTerminal(this.#states.stateAt(offset));
+    return offset < start || isTerminal(this.#states.stateAt(offset)) || this.cancelledLocks.has(offset);
   }
 
   describe(offset: number): RecordDescription {
@@ -592,7 +603,8 @@ export class SharePartition {
       count += 1;
       this.#states.extendTo(lastOffset + 1);
       this.#states.eachRun(firstOffset, lastOffset, (run) => {
-        if (run.state !== ACQUIRED && !isTerminal(run.state)) this.#transitions.finish(run, ACKNOWLEDGED);
+        if (run.state === ACQUIRED) this.cancelledLocks.add(run);
+        else if (!isTerminal(run.state)) this.#transitions.finish(run, ACKNOWLEDGED);
       });
     }
     if (count > 0) this.#cancelled.splice(0, count);

@@ -1,7 +1,13 @@
 // Producers add jobs with the same IDs to different partitions, some of them delayed or in transactions that may abort. One client cancels IDs, each
 // once. No run is longer than the window, so only a cancellation frees an ID.
 
-import { Producer, ShareConsumer, stringDeserializer, type Receipt } from '@tidemark/client';
+import {
+  Producer,
+  ShareConsumer,
+  stringDeserializer,
+  type Receipt,
+  type ShareRecord,
+} from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { JOB_ID_HEADER } from '@tidemark/record';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
@@ -22,7 +28,7 @@ interface IdHistory {
   /** Whether a cancellation may have freed the ID. */
   mayBeCancelled: boolean;
   /** The job whose cancellation was confirmed. */
-  cancelled: string | undefined;
+  cancelled: { readonly value: string | undefined; readonly atMs: number } | undefined;
 }
 
 const QUEUE = `${JOB_TOPIC_PREFIX}ids`;
@@ -38,6 +44,13 @@ const SETTINGS = {
   'share.deduplication.window.ms': `${10 * 365 * 86_400_000}`,
 };
 const TIMEOUTS = { 'request.timeout.ms': 1_000 };
+
+/** Whether a broker has locked the job less than `agoMs` ago. A job that was locked before its cancellation can still start. */
+export function wasLockedAfter(job: object, { clock }: ClientProcess, agoMs: number): boolean {
+  // The property is internal.
+  const { locked } = job as { readonly locked: { readonly lockedUntilMs: number; readonly lockMs: number } };
+  return clock.monotonicMs() - (locked.lockedUntilMs - locked.lockMs) < agoMs;
+}
 
 export class JobIdLoad {
   readonly clients = ['id-producer-1', 'id-producer-2', 'id-transactor', 'id-canceller', 'id-worker'];
@@ -118,7 +131,8 @@ export class JobIdLoad {
       if (history.mayBeCancelled) return;
       const [holder] = history.stored;
       history.mayBeCancelled = true;
-      if ((await admin.queues.cancelJob(QUEUE, id)) === 'cancelled') history.cancelled = holder;
+      if ((await admin.queues.cancelJob(QUEUE, id)) === 'cancelled')
+        history.cancelled = { value: holder, atMs: this.#world.clock.monotonicMs() };
       if (this.#prng.chance(20)) await this.#topics.extend(() => Promise.resolve());
     });
   }
@@ -140,17 +154,21 @@ export class JobIdLoad {
       onLate: (_job, error) => this.#note(error),
       onError: (error) => this.#note(error),
     });
-    const run = async (value: string): Promise<void> => {
+    const run = async (job: ShareRecord<unknown, string>): Promise<void> => {
+      const value = job.record.value!;
       const id = value.split('/')[0]!;
       const { started, cancelled } = this.#historyOf(id);
-      if (cancelled === value)
+      if (
+        cancelled?.value === value &&
+        wasLockedAfter(job, process, this.#world.clock.monotonicMs() - cancelled.atMs)
+      )
         this.#world.violations.report('cancelled-job-started', `job ${value} was started`);
       started.add(value);
       this.#stored(id, value);
       if (!this.#faultsStopped) await process.pause(this.#prng.below(120));
     };
     for (;;) {
-      await consumer.run(({ record }) => run(record.value!)).catch((error: unknown) => this.#note(error));
+      await consumer.run(run).catch((error: unknown) => this.#note(error));
       await process.pause(200);
     }
   }

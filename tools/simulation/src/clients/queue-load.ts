@@ -12,6 +12,7 @@ import type { SimPrng } from '../ports/sim-prng.ts';
 import type { ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
 import { JobIdLoad } from './job-id-load.ts';
+import { JobLimitLoad } from './job-limit-load.ts';
 import { QueueHistory } from './queue-history.ts';
 import { QueueWorker } from './queue-worker.ts';
 import { STUCK_JOB_GROUP, STUCK_JOB_SETTINGS, StuckJobGroup } from './stuck-job-group.ts';
@@ -44,6 +45,8 @@ export interface QueueLoadOptions {
   readonly hasRetention?: boolean;
   /** See `JobIdLoad`. */
   readonly hasJobIds?: boolean;
+  /** See `JobLimitLoad`. */
+  readonly hasJobLimits?: boolean;
 }
 
 type ConfigChange = Parameters<Admin['configs']['alter']>[0];
@@ -69,6 +72,7 @@ export class QueueLoad {
   readonly #writer: TopicWriter;
   readonly #workers: QueueWorker[] = [];
   readonly #jobIds: JobIdLoad | undefined;
+  readonly #jobLimits: JobLimitLoad | undefined;
   #stuckJob: StuckJobGroup | undefined;
   #starts = 0;
   #faultsStopped = false;
@@ -102,6 +106,8 @@ export class QueueLoad {
       keys > 0 ? recordKey : undefined,
     );
     if (options.hasJobIds === true) this.#jobIds = new JobIdLoad(world, network, prng.fork('job IDs'));
+    if (options.hasJobLimits === true)
+      this.#jobLimits = new JobLimitLoad(world, network, prng.fork('job limits'));
     const { largeOneIn } = options;
     if (largeOneIn !== undefined)
       this.#writer.padding = (number) => (number % largeOneIn === 0 ? PADDING : '');
@@ -114,6 +120,7 @@ export class QueueLoad {
       this.#writer.name,
       AUDITOR,
       ...(this.#jobIds?.clients ?? []),
+      ...(this.#jobLimits?.clients ?? []),
     ];
   }
 
@@ -129,6 +136,7 @@ export class QueueLoad {
   stopFaults(): void {
     this.#faultsStopped = true;
     this.#jobIds?.stopFaults();
+    this.#jobLimits?.stopFaults();
     void this.#topics.settle(false);
     this.#writer.finish(Array.from({ length: this.#options.partitions }, (_, partition) => partition));
   }
@@ -138,7 +146,13 @@ export class QueueLoad {
     if (!this.#writer.isDone) return `an acknowledgement for ${JOBS} (${this.#writer.lastFailure})`;
     const blocked = this.#isLimited ? this.#missingSmall() : undefined;
     if (blocked !== undefined) return `${blocked}, while the dead-letter topic rejects larger jobs`;
-    return this.#history.missing ?? this.#stuckJob?.missing ?? this.#jobIds?.missing ?? this.#unfinished();
+    return (
+      this.#history.missing ??
+      this.#stuckJob?.missing ??
+      this.#jobIds?.missing ??
+      this.#jobLimits?.missing ??
+      this.#unfinished()
+    );
   }
 
   check(): void {
@@ -156,6 +170,7 @@ export class QueueLoad {
     const alter: Alter = (resource, changes) => this.#alter(process, admin, { resource, changes });
     await this.#configure(alter);
     void this.#jobIds?.start((name, changes) => alter({ type: 'group', name }, changes));
+    void this.#jobLimits?.start((name, changes) => alter({ type: 'group', name }, changes));
     if (this.#options.hasStuckJob === true) {
       await alter({ type: 'group', name: STUCK_JOB_GROUP }, STUCK_JOB_SETTINGS);
       this.#stuckJob = new StuckJobGroup(this.#world, {

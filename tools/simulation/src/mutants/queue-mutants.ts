@@ -150,6 +150,20 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     replace: 'false ?',
     expected: ['cancelled-job-started'],
   },
+  {
+    name: 'a job that was cancelled while it ran is retried',
+    file: 'queue/dist/record-transitions.js',
+    find: 'if (this.#cancelledLocks.isEmpty)',
+    replace: 'if (true)',
+    expected: ['cancelled-job-started'],
+  },
+  {
+    name: 'a new coordinator forgets which slots of the limit on active jobs are taken',
+    file: 'coordinators/dist/share-state/active-limiter.js',
+    find: 'new SlotTable(stored?.partitions ?? [])',
+    replace: 'new SlotTable([])',
+    expected: ['too-many-active-jobs'],
+  },
 ];
 
 export const queueMutants: readonly Mutant[] = mutants.map((mutant) => ({ ...mutant, clients: 'queue' }));

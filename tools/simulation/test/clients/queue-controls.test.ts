@@ -242,7 +242,7 @@ describe('retention of a queue @extended', () => {
         expect(await startsOf(fixture)).to.deep.equal([0, 0, 0]);
         await fixture.until(() => started.length === 4);
         expect(await startsOf(fixture)).to.deep.equal([3, 3, 3]);
-        expect(await settingsOf(fixture, 'topic', 'jobs-dead')).to.include({ 'retention.ms': '-1' });
+        expect(await settingsOf(fixture, 'topic', 'jobs-dead')).to.include({ 'retention.bytes': '-1' });
       },
       { hasCleanup: true },
     ));

@@ -145,10 +145,8 @@ export async function cancelJob(
     return admin.queues.cancelJob(queue, id);
   });
   if (outcome === 'not-found') throw noSuchJob(queue, id);
-  if (outcome !== 'cancelled') {
-    const why = outcome === 'active' ? 'a worker is running it' : 'it is finished';
-    throw new CommandFailure(`job ${id} of ${queue} was not cancelled: ${why}`);
-  }
+  if (outcome === 'finished')
+    throw new CommandFailure(`job ${id} of ${queue} was not cancelled: it is finished`);
   const text = `cancelled job ${id} of ${queue}\n`;
   await writeWithBackpressure(
     context.io.stdout,

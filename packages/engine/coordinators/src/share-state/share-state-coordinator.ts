@@ -12,12 +12,14 @@ import {
   type ShareStateRequest,
   type ShareStateShardTypes,
   type StoredRateWindow,
+  type StoredSlots,
 } from '@tidemark/queue';
 import type { LeadershipListener } from '@tidemark/replica';
 import { CoordinatedPartition, type WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatedPartitionOptions, CoordinatorOptions } from '../coordinator/coordinator-options.ts';
 import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
 import { DeletedTopicCleaner } from '../coordinator/deleted-topic-cleaner.ts';
+import { ActiveLimiter } from './active-limiter.ts';
 import { RateLimiter } from './rate-limiter.ts';
 
 export interface ShareStateCoordinatorOptions extends CoordinatorOptions {
@@ -26,32 +28,43 @@ export interface ShareStateCoordinatorOptions extends CoordinatorOptions {
   readonly image: () => MetadataImage;
   /** The current rate limit of a group. */
   readonly rateLimit: (groupId: string) => RateLimit | undefined;
+  /** The current `share.max.active.records` of a group. */
+  readonly maxActive: (groupId: string) => number | undefined;
   /** The maximum number of batches in a page of a state. */
   readonly pageBatches: number;
 }
 
 const MAX_RECORDS_PER_WRITE = 1_000;
 
+/** False if the group can only get the records of one partition, whose leader then counts the active records itself. */
+export function needsSlotCoordinator(image: MetadataImage, groupId: string): boolean {
+  const ownTopic = image.queue(groupId) && image.topicByName(groupId);
+  return ownTopic?.partitions.length !== 1 || image.boundTopics(groupId).length > 0;
+}
+
 class CoordinatedShareStates extends CoordinatedPartition<ShareStateShardTypes> {
   readonly #shard: ShareStateShard;
   readonly #rateLimit: ShareStateCoordinatorOptions['rateLimit'];
   /** By group. A group without one has no recent starts. */
   readonly #limiters = new Map<string, RateLimiter>();
+  readonly #activeLimiters = new Map<string, ActiveLimiter>();
+  readonly #settings: Pick<ShareStateCoordinatorOptions, 'image' | 'maxActive'>;
   #grantCount = 0;
 
   constructor(
     options: CoordinatedPartitionOptions,
-    { pageBatches, rateLimit }: ShareStateCoordinatorOptions,
+    { pageBatches, rateLimit, image, maxActive }: ShareStateCoordinatorOptions,
   ) {
     const shard = new ShareStateShard({ pageBatches });
     super(options, shard);
     this.#shard = shard;
     this.#rateLimit = rateLimit;
+    this.#settings = { image, maxActive };
   }
 
   override end(): void {
     super.end();
-    for (const limiter of [...this.#limiters.values()]) limiter.close();
+    for (const limiter of [...this.#limiters.values(), ...this.#activeLimiters.values()]) limiter.close();
   }
 
   /** Undefined if the group has no rate limit. */
@@ -59,8 +72,16 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateShardTypes> 
     return this.rejection() ?? this.#limiters.get(groupId) ?? this.#openLimiter(groupId, undefined);
   }
 
-  settingsChanged(groupIds: readonly string[] = [...this.#limiters.keys()]): void {
-    for (const groupId of groupIds) this.#limiters.get(groupId)?.update();
+  /** Undefined if the group needs no slots from a coordinator. */
+  activeLimiter(groupId: string): ActiveLimiter | Failure | undefined {
+    return (
+      this.rejection() ?? this.#activeLimiters.get(groupId) ?? this.#openActiveLimiter(groupId, undefined)
+    );
+  }
+
+  settingsChanged(groupIds?: readonly string[]): void {
+    for (const limiters of [this.#limiters, this.#activeLimiters])
+      for (const groupId of groupIds ?? [...limiters.keys()]) limiters.get(groupId)?.update();
   }
 
   describe(id: SharePartitionId): ShareSnapshot | undefined | Failure {
@@ -81,6 +102,28 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateShardTypes> 
       if (limiter === undefined) void this.#storeStarts(groupId, undefined);
       else limiter.update();
     }
+    for (const [groupId, stored] of [...this.#shard.slots()])
+      if (this.#openActiveLimiter(groupId, stored) === undefined) void this.#storeSlots(groupId, undefined);
+  }
+
+  #openActiveLimiter(groupId: string, stored: StoredSlots | undefined): ActiveLimiter | undefined {
+    const { image, maxActive } = this.#settings;
+    const options = {
+      clock: this.options.clock,
+      limit: () => (needsSlotCoordinator(image(), groupId) ? maxActive(groupId) : undefined),
+      topicExists: (topicId: string) => image().topicById(topicId as TopicId) !== undefined,
+      store: (slots: StoredSlots | undefined) => this.#storeSlots(groupId, slots),
+      onEnd: () => void this.#activeLimiters.delete(groupId),
+    };
+    if (options.limit() === undefined) return undefined;
+    const limiter = new ActiveLimiter(options, stored);
+    this.#activeLimiters.set(groupId, limiter);
+    return limiter;
+  }
+
+  async #storeSlots(groupId: string, value: StoredSlots | undefined): Promise<Failure | undefined> {
+    const response = await this.send({ type: 'writeSlots', groupId, value }).response;
+    return response.ok ? undefined : response;
   }
 
   #openLimiter(groupId: string, stored: StoredRateWindow | undefined): RateLimiter | undefined {
@@ -150,6 +193,12 @@ export class ShareStateCoordinator {
   limiter(groupId: string): RateLimiter | Failure | undefined {
     const found = this.#coordinator.find(groupId);
     return isFailure(found) ? found : found.limiter(groupId);
+  }
+
+  /** The limiter of a group's active records, if this broker coordinates it. Undefined if the group needs none. */
+  activeLimiter(groupId: string): ActiveLimiter | Failure | undefined {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? found : found.activeLimiter(groupId);
   }
 
   /** Call this when the settings of these groups may have changed. Default: of all groups. */

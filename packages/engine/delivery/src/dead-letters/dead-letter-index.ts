@@ -83,6 +83,16 @@ export class DeadLetterIndex {
     return this.#log.source.partition.topicId;
   }
 
+  /** See `DeadLetterScan.neededFrom`. */
+  get neededFrom(): number {
+    return this.#log.scan.neededFrom;
+  }
+
+  /** Reads what was appended, for a limited time. After an error, `neededFrom` only stays lower. */
+  async catchUp(): Promise<void> {
+    await this.#mutex.run(() => this.#log.catchUp(this.#options.clock.monotonicMs() + RESUME_MS));
+  }
+
   /** Only a count can be an upper bound. Other queries fail with the retriable OFFSET_NOT_AVAILABLE until the log is read. */
   async list(query: DeadLetterQuery): Promise<DeadLetterPage | Failure> {
     const page = await this.#mutex.run(() => this.#list(query));

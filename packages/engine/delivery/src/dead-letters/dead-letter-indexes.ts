@@ -34,7 +34,7 @@ export class DeadLetterIndexes implements LeadershipListener {
   began(partition: Partition): void {
     const { log, topic } = partition;
     if (this.#isClosed || log.nextOffset === log.logStartOffset) return;
-    for (const groupId of this.#groupsOf(topic))
+    for (const groupId of this.groupsOf(topic))
       this.#indexOf(partition, groupId).resume().catch(this.#options.onFatal);
   }
 
@@ -68,10 +68,9 @@ export class DeadLetterIndexes implements LeadershipListener {
   }
 
   /** The groups with this dead-letter topic. */
-  #groupsOf(topic: string): readonly string[] {
+  groupsOf(topic: string): readonly string[] {
     const image = this.#options.image();
     const owner = image.queueOwning(topic);
-    if (owner?.role === 'dead-letters') return [owner.queue.name];
     let groups = this.#groups.get(image);
     if (groups === undefined) {
       this.#groups.set(image, (groups = new Map<string, string[]>()));
@@ -80,7 +79,8 @@ export class DeadLetterIndexes implements LeadershipListener {
         if (groups.get(name)?.push(groupId) === undefined) groups.set(name, [groupId]);
       }
     }
-    return groups.get(topic) ?? [];
+    const others = groups.get(topic) ?? [];
+    return owner?.role === 'dead-letters' ? [owner.queue.name, ...others] : others;
   }
 
   #indexOf(partition: Partition, groupId: string): DeadLetterIndex {

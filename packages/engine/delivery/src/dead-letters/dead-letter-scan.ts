@@ -46,6 +46,14 @@ export class DeadLetterScan {
     return this.#endOffset;
   }
 
+  /** All earlier dead letters are closed, and their resends are complete. */
+  get neededFrom(): number {
+    let first = Math.min(this.#endOffset, this.open.firstOffset);
+    for (const { closure } of this.pending.values())
+      for (const offset of closure.offsets) first = Math.min(first, offset);
+    return first;
+  }
+
   closedBy(requestId: string): readonly number[] {
     return [...(this.#requests.get(requestId) ?? [])];
   }

@@ -49,6 +49,7 @@ import {
   type JobIdQuery,
 } from './job-id-queries.ts';
 import { JobIdState, type JobIdStates } from './job-id-state.ts';
+import type { IndexedJob } from './job-index.ts';
 import { PartitionJobIds, type JobCancellation, type PartitionJobIdsOptions } from './partition-job-ids.ts';
 
 export interface JobIdsOptions extends CallContext, PartitionJobIdsOptions {
@@ -240,7 +241,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     partition: Partition,
     led: Leadership,
     claimed: ReadonlySet<string>,
-    { ids, owner = ANONYMOUS, transaction }: JobIdClaimRequest,
+    { ids, replacing, owner = ANONYMOUS, transaction }: JobIdClaimRequest,
     startedMs: number,
   ): Promise<JobIdClaim | Failure> {
     const { clock, memory } = this.#options;
@@ -256,23 +257,41 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     }
     const duplicates: number[] = [];
     const added: string[] = [];
+    /** The last record of the request that replaces each ID. */
+    const successors = new Map([...replacing].map((at) => [ids.get(at)!, at]));
     for (const [at, id] of ids) {
-      if (taken.has(id)) duplicates.push(at);
+      if (successors.has(id) ? successors.get(id) !== at : taken.has(id)) duplicates.push(at);
       else added.push(id);
       taken.add(id);
     }
     const { jobs } = led;
+    const replaced = new Map<string, IndexedJob>();
+    for (const { id, partition: index, offset } of holders) {
+      const job = successors.has(id) && index === partition.index ? jobs?.index.get(id) : undefined;
+      if (job?.offset === offset) replaced.set(id, job);
+    }
     const check = (): Failure | undefined => {
       if (jobs?.isLoaded !== true || jobs.isClosed || this.#versionOf(partition) !== version)
         return JOB_ID_CLAIM_LOST;
       let addedBytes = 0;
       for (const id of added) {
-        if (!claimed.has(id) || jobs.index.get(id)?.isCancelled === false) return JOB_ID_CLAIM_LOST;
+        const job = jobs.index.get(id);
+        if (!claimed.has(id) || (job?.isCancelled === false && job !== replaced.get(id)))
+          return JOB_ID_CLAIM_LOST;
         addedBytes += jobIdSizeBytes(id);
       }
       return memory.check(partition.topic, owner, addedBytes);
     };
-    return { duplicates, check };
+    const cancelReplaced = async (lastOffset: number): Promise<readonly number[]> => {
+      // A writer may cancel only its own jobs.
+      const own = [...replaced].filter(([, job]) => job.owner.name === owner);
+      const replacements = own.map(([id, job]) => jobs!.replace(id, job, lastOffset + 1));
+      const outcomes = await this.#within(TIMEOUT_MS, Promise.all(replacements));
+      return isFailure(outcomes)
+        ? []
+        : own.flatMap(([id], at) => (outcomes[at]! ? [successors.get(id)!] : []));
+    };
+    return { duplicates, check, cancelReplaced: replaced.size === 0 ? undefined : cancelReplaced };
   }
 
   /** Sends one query to each leader of the topic. */

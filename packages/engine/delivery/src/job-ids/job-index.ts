@@ -39,9 +39,20 @@ export class JobIndex {
   }
 
   /** Does nothing if a later job has the ID. */
-  add({ id, owner, offset, source, transactionOf }: StoredJob, addedMs: number, isCancelled = false): void {
+  add(
+    { id, owner, offset, source, transactionOf, formerOffset }: StoredJob,
+    addedMs: number,
+    isCancelled = false,
+  ): void {
     const earlier = this.#jobs.get(id);
     if (earlier !== undefined && earlier.offset > offset) return;
+    // A debounced job has become due just before it could be replaced.
+    if (
+      earlier?.sourceOffset !== undefined &&
+      !earlier.isCancelled &&
+      earlier.offset > (formerOffset ?? offset)
+    )
+      return;
     if (earlier !== undefined) this.delete(id, earlier);
     this.#jobs.set(id, {
       offset,

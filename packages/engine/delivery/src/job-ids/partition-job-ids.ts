@@ -45,7 +45,7 @@ export interface PartitionJobIdsOptions {
 }
 
 /** Of several cancellations of a job, only one has the result `cancelled`. */
-export type JobCancellation = CancelOutcome | 'cancelled-earlier';
+export type JobCancellation = Exclude<CancelOutcome, 'active'> | 'cancelled-earlier';
 
 const POLL_MS = 5;
 const ACCEPTED_MS = 1_000;
@@ -111,11 +111,20 @@ export class PartitionJobIds {
     return failed ?? (delayed.length === 0 ? undefined : this.#dropUnscheduled(delayed));
   }
 
-  /** The job must be decided. Undefined: it has left `__schedules` in the meantime. */
+  /** Cancels a job that a record before `endOffset` replaces, when that is committed. False if the job is active or finished, and after an error. */
+  async replace(id: string, job: IndexedJob, endOffset: number): Promise<boolean> {
+    while (this.#partition.highWatermark < endOffset) if (!(await this.#pause(1))) return false;
+    if (this.isClosed) return false;
+    const requester = { caller: { principal: job.owner.name, host: '', clientId: '' }, mayDelete: false };
+    return (await this.cancel(id, job, requester, 'replaced')) === 'cancelled';
+  }
+
+  /** The job must be decided. Undefined: it has left `__schedules` in the meantime, or it is active and was only to be replaced. */
   async cancel(
     id: string,
     job: Pick<IndexedJob, 'isCancelled' | 'offset' | 'sourceOffset'>,
     requester: ScheduleChangeRequester,
+    reason: 'cancelled' | 'replaced' = 'cancelled',
   ): Promise<JobCancellation | undefined | Failure> {
     const { sharePartitions, schedules, forwarder } = this.#options;
     const offset = job.offset as Offset;
@@ -130,7 +139,8 @@ export class PartitionJobIds {
         if (failed === undefined) markCancelled();
         return failed;
       };
-      const outcome = await sharePartitions.cancel(this.#partition, offset, store);
+      const outcome = await sharePartitions.cancel(this.#partition, offset, store, reason === 'replaced');
+      if (outcome === 'active') return undefined;
       return job.isCancelled && !isFailure(outcome) ? result : outcome;
     }
     const response =

@@ -84,7 +84,9 @@ export class ShareActivator {
       const known = this.#confirmed.get(key);
       const isConfirmed =
         known?.topic === topic && known.settings === settings && known.stateEpoch === stateEpoch;
-      if (!mayHaveDeadLetters(state, settings) && (isConfirmed || !mayExpire(settings, topic))) continue;
+      // The slots of a former leader stay taken until the next one has loaded the state.
+      const needsLeader = mayExpire(settings, topic) || settings.maxActive !== undefined;
+      if (!mayHaveDeadLetters(state, settings) && (isConfirmed || !needsLeader)) continue;
       void this.#calls.callLeader(topic, id.partition, id).then((failed) => {
         if (failed === undefined)
           this.#confirmed.set(key, { topic, settings, stateEpoch, untilMs: nowMs + CONFIRMED_MS });

@@ -30,7 +30,7 @@ export interface PendingShareFetch {
 
 /** Maximum size of the records from one partition in a response, as for other consumers (`max.partition.fetch.bytes`). */
 const PARTITION_BYTES = 1024 * 1024;
-/** A member that never waits would never get records, because their permits have to be requested first. In ms. */
+/** A member that never waits would never get records, because their permits or slots have to be requested first. In ms. */
 const PERMIT_WAIT_MS = 100;
 const OVERLOADED = failure(
   'THROTTLING_QUOTA_EXCEEDED',
@@ -84,7 +84,7 @@ export class ShareFetchPath {
 
   async #fetch(request: ShareFetchRequest, wait: Wait): Promise<ShareFetchResult> {
     const { partitions, maxWaitMs, minBytes = 1 } = request;
-    const minWaitMs = partitions[0]?.isRateLimited === true ? PERMIT_WAIT_MS : 0;
+    const minWaitMs = partitions[0]?.needsGrants === true ? PERMIT_WAIT_MS : 0;
     const endMs = this.#clock.monotonicMs() + Math.max(maxWaitMs, minWaitMs);
     if (minBytes > 1 && maxWaitMs > 0) {
       await this.#accumulate(request, minBytes, endMs, wait);

@@ -14,6 +14,8 @@ import type { Codecs } from '@tidemark/record';
 import type { Partition, LeadingReplica, PartitionAddress, ScanMeter } from '@tidemark/replica';
 import type { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts';
 import type { PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
+import type { SlotSource } from './active-slots.ts';
+import type { CancellationNotices } from './cancellation-notices.ts';
 import type { PermitSource } from './delivery-throttle.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import type { PartitionShareSettings, ShareGroupSettings } from './share-settings.ts';
@@ -29,6 +31,8 @@ export interface SharePartitionLeaderOptions {
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
   readonly inspector: Pick<RecordInspector, 'inspect'>;
   readonly permits: PermitSource;
+  readonly slots: SlotSource;
+  readonly notices: Pick<CancellationNotices, 'send'>;
   /** Outlives this instance, because the state is loaded again after a seek. */
   readonly revoked: RevokedLocks;
   /** Reads the ranges of records that must never be delivered to this group. */
@@ -87,7 +91,7 @@ export interface ObservedRecords {
 /** Reports which records a group has finished. It may learn of later changes, or not. */
 export type RecordProgress = Pick<SharePartition, 'checkKnown' | 'isFinished'>;
 
-/** `active`: a member has locked the record. */
+/** `active`: a member has locked the record, and the caller wants such a record to continue. */
 export type CancelOutcome = 'cancelled' | 'active' | 'finished';
 
 /** Records for a member, with the batches that contain them. */

@@ -35,6 +35,7 @@ import {
   checkReadable,
 } from '@tidemark/replica';
 import { PendingDeadLetters, type PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
+import { ActiveSlots } from './active-slots.ts';
 import { DeliveryThrottle } from './delivery-throttle.ts';
 import { readJobPolicies } from './read-job-policies.ts';
 import { findUndeliverable } from './redelivery-check.ts';
@@ -65,6 +66,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   readonly #store: ShareStateStore;
   readonly #reader: ShareRecordReader;
   readonly #throttle: DeliveryThrottle;
+  readonly #slots: ActiveSlots;
   readonly #timer: DeadlineTimer;
   /** Resolves when the state is loaded, or with the reason why it cannot be. */
   readonly #loaded: Promise<Failure | undefined>;
@@ -115,6 +117,14 @@ export class SharePartitionLeader implements PartitionWatcher {
       groupId: options.id.groupId,
       onChange,
     });
+    this.#slots = new ActiveSlots({
+      ...options,
+      leaderEpoch: options.leading.leaderEpoch,
+      limit: () => options.settings.current.maxActive,
+      lockedCount: () => this.status!.locked,
+      stored: () => this.#store.stored(),
+      onChange,
+    });
     this.#usedAtMs = clock.monotonicMs();
     this.#timer = new DeadlineTimer(clock, () => {
       this.#records?.tick(this.#time);
@@ -140,6 +150,11 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   get isRateLimited(): boolean {
     return this.#throttle.isLimited;
+  }
+
+  /** Whether a delivery may have to wait for permits or slots. */
+  get needsGrants(): boolean {
+    return this.isRateLimited || this.#options.settings.current.maxActive !== undefined;
   }
 
   get ended(): Failure | undefined {
@@ -252,10 +267,11 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#usedAtMs = this.#options.clock.monotonicMs();
     this.#records!.settings = this.#settings;
     const valid = this.#store.withoutRevoked(member, acknowledgements);
-    const failed = this.#records!.acknowledge(member, valid, this.#time);
+    const failed = this.#records!.acknowledge(member, valid, this.#time, this.#slots.freeCount);
     this.#changed();
     if (failed !== undefined) return failed;
     this.#throttle.acknowledged(acknowledgements);
+    this.sendCancellations(member);
     const lingers = mayLinger && this.#records!.status.locked === 0;
     const unstored = await this.#store.stored(lingers);
     if (unstored === undefined || !acknowledgements.some(({ types }) => types.includes('release')))
@@ -377,21 +393,30 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /**
-   * Finishes a record that no member holds. `store` must make `cancelled` return it first. No member gets records in the meantime, so the
-   * outcome holds even if this broker fails before the state of the group is stored.
+   * Finishes a record, or with a lock on it, has it finished when that ends. `store` must make `cancelled` return it. No member gets records in the
+   * meantime, so the outcome holds even if this broker fails before the state of the group is stored.
    */
-  async cancel(offset: number, store: () => Promise<Failure | undefined>): Promise<CancelOutcome | Failure> {
+  async cancel(
+    offset: number,
+    store: () => Promise<Failure | undefined>,
+    keepsLocked = false,
+  ): Promise<CancelOutcome | Failure> {
     const progress = await this.progress();
     if (isFailure(progress)) return progress;
     const records = this.#records!;
     const run = async (): Promise<CancelOutcome | Failure> => {
       const unknown = this.#ended ?? records.checkKnown(offset);
       if (unknown !== undefined || records.isFinished(offset)) return unknown ?? 'finished';
-      if (records.describe(offset).state === 'acquired') return 'active';
-      const failed = records.checkCancellation() ?? (await store());
+      const { state, member } = records.describe(offset);
+      if (state === 'acquired' && keepsLocked) return 'active';
+      const full = records.checkCancellation();
+      // The member's result can arrive during the write, and must not complete the record then.
+      if (state === 'acquired' && full === undefined) records.cancel(offset, offset);
+      const failed = full ?? (await store());
       if (failed !== undefined) return failed;
       records.cancel(offset, offset);
       this.#changed();
+      if (state === 'acquired') this.sendCancellations(member!);
       return 'cancelled';
     };
     // Cancellations that wait together share one turn, so that deliveries do not wait for a write of each.
@@ -402,6 +427,17 @@ export class SharePartitionLeader implements PartitionWatcher {
     });
     const outcome = (await this.#pendingCancel)[at]!;
     return isFailure(outcome) ? outcome : ((await this.#store.stored()) ?? outcome);
+  }
+
+  /** Tells a member which of its records are cancelled, when that is stored. It could otherwise stop early, and complete them at the next leader. */
+  sendCancellations(member: string): void {
+    const records = this.#records;
+    if (records === undefined || records.cancelledLocks.isEmpty) return;
+    const { notices, id } = this.#options;
+    void this.#serialize(() => Promise.resolve(records.cancelledLocks.ofMember(member))).then((offsets) => {
+      if (this.#ended === undefined)
+        notices.send(id.groupId, member, { topicId: id.topicId, partition: id.partition, offsets });
+    });
   }
 
   /** See `SharePartition.overflow`. The state must be loaded. */
@@ -444,6 +480,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     const { settings } = this.#options;
     settings.invalidate();
     this.#throttle.settingsChanged();
+    if (this.#records !== undefined) this.#slots.update();
     // A higher limit may allow a delivery.
     if (this.#waiting.size > 0 && settings.current !== this.#wokenFor) {
       this.#wokenFor = settings.current;
@@ -453,7 +490,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   get #canDeliver(): boolean {
-    return this.#throttle.isOpen && this.#hasRecords;
+    return this.#throttle.isOpen && this.#hasRecords && this.#slots.isOpen;
   }
 
   get #hasRecords(): boolean {
@@ -477,6 +514,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Notifies the next waiting member if there are records to deliver. */
   wakeNext(): void {
     if (this.#throttle.hasPermits && !this.#hasRecords) this.#throttle.returnPermits();
+    if (this.#slots.hasReusableSlots && !this.#hasRecords) this.#slots.endReuse();
     const [next] = this.#waiting;
     if (next === undefined || (this.#ended === undefined && !this.#canDeliver)) return;
     this.#waiting.delete(next);
@@ -506,6 +544,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#timer.cancel();
     this.#reactivation?.cancel();
     this.#throttle.close();
+    this.#slots.close({ isDeleted: why.error === 'RESOURCE_NOT_FOUND' });
     this.#store.close(why);
     while (this.#waiting.size > 0) this.wakeNext();
     this.#options.onEnd();
@@ -611,7 +650,10 @@ export class SharePartitionLeader implements PartitionWatcher {
       const firstOffset = records.nextOffset;
       if (!this.#reader.canRead(firstOffset)) return NOTHING;
       const wantedCount = acquireOptions.maxRecords * (1 + this.#waiting.size);
-      if (!this.#throttle.admit(wantedCount, this.#reader.endOffset - records.startOffset)) return NOTHING;
+      const maxCount = this.#reader.endOffset - records.startOffset;
+      // Slots come first, because a permit counts against the rate limit while it waits.
+      if (!this.#throttle.isOpen || !this.#slots.admit(Math.min(wantedCount, maxCount))) return NOTHING;
+      if (!this.#throttle.admit(Math.min(wantedCount, this.#slots.freeCount), maxCount)) return NOTHING;
       // Without a backlog, looking ahead has just read the records to deliver.
       const isRead = inspected?.firstOffset === firstOffset && !this.#hasNewRules;
       const found = isRead ? inspected : await this.#readAt(firstOffset, acquireOptions);
@@ -620,7 +662,7 @@ export class SharePartitionLeader implements PartitionWatcher {
       if (isFailure(found) && records.startOffset > firstOffset) continue;
       if (found === undefined || isFailure(found)) return found ?? NOTHING;
       const { batches } = found;
-      const read = { ...found, ...acquireOptions };
+      const read = this.#slots.limited({ ...found, ...acquireOptions });
       const time = this.#time;
       const acquired = records.acquire(member, this.#throttle.limited(read), time);
       this.#throttle.acquired(acquired);
@@ -661,7 +703,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (this.#hasNewRules) records.settings = this.#settings;
     const batches = deliverableBatches(
       outcome,
-      acquireOptions.withMarkers && this.#groupSettings.rules === undefined && !this.#throttle.isLimited,
+      acquireOptions.withMarkers && this.#groupSettings.rules === undefined && !this.needsGrants,
     );
     const read = { firstOffset, endOffset: outcome.nextOffset, batches };
     await this.#reader.inspect(records, read, acquireOptions.meter);
@@ -678,6 +720,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   #changed(): void {
     if (this.#records === undefined || this.#ended !== undefined) return;
     this.#timer.setAt(this.#records.nextDeadlineMs);
+    this.#slots.update();
     this.#available();
     this.#deadLetters?.start();
   }

@@ -25,6 +25,8 @@ import type {
 } from '@tidemark/replica';
 import type { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts';
 import type { PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
+import type { SlotSource } from './active-slots.ts';
+import { CancellationNotices, type CancellationListener } from './cancellation-notices.ts';
 import type { PermitSource } from './delivery-throttle.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import { ShareFetchPath, type PendingShareFetch, type ShareFetchRequest } from './share-fetch.ts';
@@ -49,6 +51,7 @@ export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onR
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
   readonly inspector: Pick<RecordInspector, 'inspect'>;
   readonly permits: PermitSource;
+  readonly slots: SlotSource;
   readonly settings: (groupId: string) => ShareGroupSettings;
   /** The group is a queue that neither owns the topic nor is bound to it. Its members can still subscribe to it. */
   readonly lacksBinding: (groupId: string, topicId: TopicId) => boolean;
@@ -85,6 +88,7 @@ export class SharePartitions implements LeadershipListener {
   readonly retention: ShareRetention;
   readonly #options: SharePartitionsOptions;
   readonly #fetches: ShareFetchPath;
+  readonly #notices = new CancellationNotices();
   readonly #idle: PeriodicTask;
   /** By partition, and then by group. Contains only current leaderships. */
   readonly #led = new Map<Partition, LedPartition>();
@@ -164,6 +168,7 @@ export class SharePartitions implements LeadershipListener {
       leading,
       id,
       revoked,
+      notices: this.#notices,
       settings: new PartitionShareSettings(options, partition, groupId),
       isMemoryLow: () => this.#isMemoryLow(),
       cancelled: cancelledJobs && groupId === partition.topic ? () => cancelledJobs(partition) : undefined,
@@ -298,13 +303,21 @@ export class SharePartitions implements LeadershipListener {
     partition: Partition,
     offset: number,
     store: () => Promise<Failure | undefined>,
+    keepsLocked = false,
   ): Promise<CancelOutcome | Failure> {
     const leader = this.#queueOf(partition);
-    const outcome = isFailure(leader) ? leader : await leader.cancel(offset, store);
+    const outcome = isFailure(leader) ? leader : await leader.cancel(offset, store, keepsLocked);
     if (!isFailure(outcome) || outcome.error !== 'RESOURCE_NOT_FOUND') return outcome;
     // Only a leader that is created from now on waits for `store`.
     if (this.#led.get(partition)?.groups.has(partition.topic) === true) return outcome;
     return (await store()) ?? 'cancelled';
+  }
+
+  /** Calls `listener` with the cancelled records that the member holds, now and later. Returns a function that removes it. */
+  onCancelled(groupId: string, member: string, listener: CancellationListener): () => void {
+    const remove = this.#notices.listen(groupId, member, listener);
+    for (const leader of this.#leadersOf(groupId)) leader.sendCancellations(member);
+    return remove;
   }
 
   /** How long records stay locked for the member that has received them, in ms. */

@@ -34,6 +34,8 @@ export interface ShareGroupSettings extends Omit<
   /** `share.paused` */
   readonly isPaused?: boolean;
   readonly rateLimit?: RateLimit | undefined;
+  /** `share.max.active.records` */
+  readonly maxActive?: number | undefined;
   readonly backlogLimit?: BacklogLimit | undefined;
 }
 
@@ -72,6 +74,7 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
   const retries = shareRetryPolicy(config);
   const backlogLimit = backlogLimitOf(config);
   const max = config.get('share.rate.limit.max');
+  const maxActive = config.get('share.max.active.records');
   return {
     lockMs: config.get('share.record.lock.duration.ms'),
     canRenew: config.get('share.renew.acknowledge.enable'),
@@ -87,6 +90,7 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
     // Only inspected records can overflow.
     rules: recordRules(config) ?? (backlogLimit?.overflow === 'dead-letter' ? NO_RULES : undefined),
     backlogLimit,
+    maxActive: maxActive === NO_LIMIT ? undefined : maxActive,
     isPaused: config.get('share.paused'),
     rateLimit: max === NO_LIMIT ? undefined : { max, windowMs: config.get('share.rate.limit.window.ms') },
   };

@@ -2,6 +2,7 @@
 
 import {
   DeadLetterIndexes,
+  DeadLetterRetention,
   DerivedJobIds,
   JobIdMemory,
   JobIdRetention,
@@ -67,6 +68,7 @@ export function openJobs(
     newProducerId: () => producerIds.next(),
   });
   replicas.followLeaderships(deadLetters);
+  replicas.floors.add(new DeadLetterRetention({ image: () => replicas.image, deadLetters }));
   const metrics = new JobMetrics({ ...options, queries, deadLetters });
   const waiting = new WaitingJobs({ clock, replicas, metrics, queries });
   return {

@@ -18,6 +18,7 @@ import {
 } from '@tidemark/coordinators';
 import type { TopicId } from '@tidemark/core';
 import {
+  ActiveLimiterClient,
   BacklogLimits,
   DeadLetterWriter,
   RecordInspector,
@@ -98,6 +99,7 @@ export function openShareGroups(
     ...coordinatorContext(context),
     onFatal,
     rateLimit: (groupId) => shares.settings(metadata.image, groupId).rateLimit,
+    maxActive: (groupId) => shares.settings(metadata.image, groupId).maxActive,
   });
   shareStateCoordinator.follow(replicas);
   const topic = new InternalTopic(metadata, shareStateTopicSettings(config));
@@ -118,6 +120,7 @@ export function openShareGroups(
     codecs,
     inspector: new RecordInspector({ clock, codecs }),
     permits: new RateLimiterClient(calls, shareStateCoordinator),
+    slots: new ActiveLimiterClient(calls, shareStateCoordinator),
     settings: (groupId) => shares.settings(metadata.image, groupId),
     lacksBinding: (groupId, topicId) => lacksBinding(metadata.image, groupId, topicId),
     onRetentionHeld: ({ log: { name } }, { groupId, offset, bytes, error }) =>

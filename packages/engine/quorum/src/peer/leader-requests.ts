@@ -55,6 +55,7 @@ export const requestKinds = {
   brokerBarrier: 70,
   sharePermits: 71,
   sharePermitReports: 72,
+  shareSlots: 90,
   namespaceUsage: 73,
   namespaceContents: 74,
   consumerLag: 75,

@@ -74,12 +74,13 @@ export function outcomeOf(partition: Partition, failed: Failure): ProduceOutcome
   return moved && leaderHint !== undefined ? { ...outcome, leaderHint } : outcome;
 }
 
-/** `shift`: see `ProducedBatches`. `duplicateJobs`: see `AppendReceipt`. */
+/** `shift`: see `ProducedBatches`. `duplicateJobs` and `replacingJobs`: see `AppendReceipt`. */
 export function receiptOf(
   partition: Partition,
   appended: SuccessfulAppend,
   shift: number,
   duplicateJobs: readonly number[],
+  replacingJobs: readonly number[] = [],
 ): ProduceOutcome {
   const { topic, topicId, index, log } = partition;
   const outcome = {
@@ -96,7 +97,7 @@ export function receiptOf(
       duplicate: appended.duplicate,
     },
   };
-  return duplicateJobs.length === 0
-    ? outcome
-    : { ...outcome, receipt: { ...outcome.receipt, duplicateJobs } };
+  if (duplicateJobs.length > 0) Object.assign(outcome.receipt, { duplicateJobs });
+  if (replacingJobs.length > 0) Object.assign(outcome.receipt, { replacingJobs });
+  return outcome;
 }

@@ -9,6 +9,8 @@ import { readJobsInBatch, type JobTransaction } from './job-batches.ts';
 export interface JobIdClaimRequest {
   /** By the index of their record in the request. */
   readonly ids: ReadonlyMap<number, string>;
+  /** The indexes of the records that replace the job with their ID. */
+  readonly replacing: ReadonlySet<number>;
   readonly owner: string | undefined;
   readonly transaction: JobTransaction | undefined;
   /** On the monotonic clock. */
@@ -20,6 +22,11 @@ export interface JobIdClaim {
   readonly duplicates: readonly number[];
   /** Call this in the turn of the append. Returns `JOB_ID_CLAIM_LOST`, or the error of `JobIdMemory.check`. */
   readonly check: () => Failure | undefined;
+  /**
+   * Set if records replace jobs. Call it after the append, which has ended at `lastOffset`. It cancels these jobs when the append is committed, so
+   * that no crash loses both, and resolves with the indexes of the records for which that has succeeded.
+   */
+  readonly cancelReplaced?: ((lastOffset: number) => Promise<readonly number[]>) | undefined;
 }
 
 /** The IDs have to be claimed again. */

@@ -6,10 +6,12 @@ import {
   batchBaseOffset,
   BatchBuilder,
   compactBatch,
+  formerJobOffset,
   toEmptyBatch,
   isScheduledBatch,
   JOB_ID_HEADER,
   JOB_OWNER_HEADER,
+  JOB_REPLACE_HEADER,
   jobHeaders,
   readBatchHeader,
   RecordCursor,
@@ -35,6 +37,8 @@ export interface StoredJob extends JobHeaders {
   readonly source: SourcePosition | undefined;
   /** The producer whose transaction contains the job. */
   readonly transactionOf: number | undefined;
+  /** Only for a debounced job that has become due: the offset in the receipt of its producer. */
+  readonly formerOffset?: number | undefined;
   /** The job is unroutable, and goes to another topic. */
   readonly isForwarded?: boolean;
 }
@@ -70,20 +74,35 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
   const transactionOf = header.isTransactional ? header.producerId : undefined;
   const cursor = cursorOn(batch, codecs);
   while (cursor.next()) {
-    const job = cursor.headerCount === 0 ? undefined : jobHeaders(cursor.headers());
+    if (cursor.headerCount === 0) continue;
+    const headers = cursor.headers();
+    const job = jobHeaders(headers);
     if (job === undefined) continue;
     const { offset, timestampMs } = cursor;
-    jobs.push({ id: job.id, owner: job.owner, offset, timestampMs, source: undefined, transactionOf });
+    jobs.push({
+      id: job.id,
+      owner: job.owner,
+      offset,
+      timestampMs,
+      source: undefined,
+      transactionOf,
+      formerOffset: formerJobOffset(headers),
+    });
   }
   return cursor.failure ?? jobs;
 }
 
-/** The IDs in a request, by the index of their record in it, and whether one of these records names an owner. Stops after more than `maxCount`. */
+/** The IDs in a request, by the index of their record in it, the indexes of those that replace jobs, and whether one names an owner. Stops after more than `maxCount`. */
 export function requestedJobIds(
   request: PartitionBatches,
   codecs: Codecs,
   maxCount: number,
-): { readonly ids: ReadonlyMap<number, string>; readonly hasOwner: boolean } {
+): {
+  readonly ids: ReadonlyMap<number, string>;
+  readonly replacing: ReadonlySet<number>;
+  readonly hasOwner: boolean;
+} {
+  const replacing = new Set<number>();
   const ids = new Map<number, string>();
   let hasOwner = false;
   let first = 0;
@@ -92,14 +111,16 @@ export function requestedJobIds(
     rewriteBatch(request.bytes, at, 0 as Offset, partitionLeaderEpoch);
     const cursor = cursorOn(request.bytes.subarray(at, at + sizeBytes), codecs);
     while (hasJobId === true && ids.size <= maxCount && cursor.next()) {
-      const job = jobHeaders(cursor.headers());
+      const headers = cursor.headers();
+      const job = jobHeaders(headers);
       if (job === undefined) continue;
+      if (headers.some(({ key }) => key === JOB_REPLACE_HEADER)) replacing.add(first + cursor.offset);
       ids.set(first + cursor.offset, job.id);
       hasOwner ||= job.owner !== ANONYMOUS;
     }
     first += recordCount;
   }
-  return { ids, hasOwner };
+  return { ids, replacing, hasOwner };
 }
 
 /** The request with `owner` as the last header of each job with an ID. */

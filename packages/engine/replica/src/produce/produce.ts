@@ -144,11 +144,15 @@ export class ProducePath {
     const { production, at, partition, jobs } = append;
     const { acks } = append.request;
     const { shift = 0 } = append.stored;
-    const settle = (dropped: readonly number[] | Failure): void =>
+    const settle = (dropped: readonly number[] | Failure, replacing?: readonly number[]): void =>
       production.settled(
         at,
-        isFailure(dropped) ? outcomeOf(partition, dropped) : receiptOf(partition, appended, shift, dropped),
+        isFailure(dropped)
+          ? outcomeOf(partition, dropped)
+          : receiptOf(partition, appended, shift, dropped, replacing),
       );
+    // The batch can be committed although its request fails, and a repetition of it claims nothing.
+    const replaced = jobs?.claim?.cancelReplaced?.(appended.lastOffset);
     production.appended(at, partition);
     awaitAcks(partition, appended, acks, {
       onWriteEnded: (isWritten) => {
@@ -159,7 +163,12 @@ export class ProducePath {
       onSettled: (failed) => {
         if (failed === undefined && acks === 'all') timing?.committed();
         if (failed !== undefined || jobs === undefined || !appended.duplicate) {
-          settle(failed ?? jobs?.duplicates ?? []);
+          if (failed !== undefined || replaced === undefined) settle(failed ?? jobs?.duplicates ?? []);
+          else
+            replaced.then(
+              (replacing) => settle(jobs!.duplicates, replacing),
+              (cause: unknown) => production.failed(cause),
+            );
           return;
         }
         // The partition is in the middle of an event, so the log is read afterwards.

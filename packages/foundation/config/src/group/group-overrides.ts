@@ -27,6 +27,7 @@ export const FINISHED_AGE_CONFIG = 'share.finished.retention.ms';
 export const FINISHED_BYTES_CONFIG = 'share.finished.retention.bytes';
 export const FINISHED_DEFAULTS = { ageMs: 86_400_000, bytes: 256 * 1024 * 1024 };
 export const PAUSED_CONFIG = 'share.paused';
+export const MAX_ACTIVE_CONFIG = 'share.max.active.records';
 export const RATE_LIMIT_MAX_CONFIG = 'share.rate.limit.max';
 export const RATE_LIMIT_WINDOW_CONFIG = 'share.rate.limit.window.ms';
 export const MAX_RATE_WINDOW_MS = 7 * 24 * 3_600_000;
@@ -131,6 +132,14 @@ export const groupOnlySpecs = {
     ...ofGroup,
     own: true,
     doc: 'Stops deliveries to the members of a share group. They can still acknowledge and renew their locked records. A request that sets it returns when all brokers have applied it.',
+  }),
+  [MAX_ACTIVE_CONFIG]: long(NO_LIMIT, {
+    ...ofGroup,
+    own: true,
+    min: 1,
+    max: 2 ** 31 - 1,
+    noLimit: -1,
+    doc: 'How many records the members of a share group may have locked at the same time, over all members and partitions. -1: no limit.',
   }),
   [RATE_LIMIT_MAX_CONFIG]: long(NO_LIMIT, {
     ...ofGroup,

@@ -5,6 +5,7 @@ import { NO_LIMIT } from '../no-limit.ts';
 import {
   FINISHED_AGE_CONFIG,
   FINISHED_BYTES_CONFIG,
+  MAX_ACTIVE_CONFIG,
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
@@ -23,6 +24,7 @@ export interface QueueOptionValues {
   readonly backoff: { readonly initialMs: number; readonly delaysMs: readonly number[] };
   readonly jitter: number;
   readonly rateLimit: { readonly max: number; readonly perMs: number };
+  readonly maxActive: number;
   readonly maxBacklog: { readonly jobs: number; readonly bytes: number; readonly overflow: string };
   readonly deduplicationWindowMs: number;
   readonly keepFinished: { readonly ageMs: number; readonly bytes: number };
@@ -77,6 +79,11 @@ const options: { readonly [Name in keyof QueueOptionValues]: QueueOption<QueueOp
       max: zeroIfUnlimited(config.get(RATE_LIMIT_MAX_CONFIG)),
       perMs: config.get(RATE_LIMIT_WINDOW_CONFIG),
     }),
+  },
+  maxActive: {
+    settings: [MAX_ACTIVE_CONFIG],
+    write: (max) => [max || UNLIMITED],
+    read: (config) => zeroIfUnlimited(config.get(MAX_ACTIVE_CONFIG)),
   },
   maxBacklog: {
     settings: [BACKLOG_MAX_RECORDS_CONFIG, BACKLOG_MAX_BYTES_CONFIG, BACKLOG_OVERFLOW_CONFIG],

@@ -10,6 +10,8 @@ import {
   FINISHED_DEFAULTS,
 } from './group-overrides.ts';
 
+/** Brokers keep open dead letters beyond this time. */
+const CLOSED_DEAD_LETTER_RETENTION_MS = 7 * 24 * 3_600_000;
 /** Dead letters are larger than their jobs, whose topic may allow more than the default. */
 const MAX_DEAD_LETTER_BYTES = 8 * 1024 * 1024;
 /** Retention deletes whole segments, so an event log has about this many. */
@@ -29,7 +31,7 @@ export function queueTopicSettings(queue: string, role: QueueTopicRole): ConfigO
   const own = {
     jobs: { [RETENTION_GROUPS_CONFIG]: queue },
     'dead-letters': {
-      'retention.ms': '-1',
+      'retention.ms': `${CLOSED_DEAD_LETTER_RETENTION_MS}`,
       'retention.bytes': '-1',
       'max.message.bytes': `${MAX_DEAD_LETTER_BYTES}`,
     },

@@ -89,12 +89,14 @@ export interface AddJobResult {
   'error'?: (ErrorDetail | null);
   'duplicate'?: (boolean);
   'id'?: (string);
+  'replaced'?: (boolean);
 }
 
 export interface AddJobResultOutput {
   'error': (ErrorDetailOutput | null);
   'duplicate': (boolean);
   'id': (string);
+  'replaced': (boolean);
 }
 
 export interface AddJobsRequest {
@@ -438,7 +440,6 @@ export interface BrokerOutput {
 export const CancelJobOutcome = {
   CANCEL_JOB_OUTCOME_UNSPECIFIED: 'CANCEL_JOB_OUTCOME_UNSPECIFIED',
   CANCEL_JOB_OUTCOME_CANCELLED: 'CANCEL_JOB_OUTCOME_CANCELLED',
-  CANCEL_JOB_OUTCOME_ACTIVE: 'CANCEL_JOB_OUTCOME_ACTIVE',
   CANCEL_JOB_OUTCOME_FINISHED: 'CANCEL_JOB_OUTCOME_FINISHED',
   CANCEL_JOB_OUTCOME_NOT_FOUND: 'CANCEL_JOB_OUTCOME_NOT_FOUND',
   CANCEL_JOB_OUTCOME_CANCELLED_EARLIER: 'CANCEL_JOB_OUTCOME_CANCELLED_EARLIER',
@@ -449,8 +450,6 @@ export type CancelJobOutcome =
   | 0
   | 'CANCEL_JOB_OUTCOME_CANCELLED'
   | 1
-  | 'CANCEL_JOB_OUTCOME_ACTIVE'
-  | 2
   | 'CANCEL_JOB_OUTCOME_FINISHED'
   | 3
   | 'CANCEL_JOB_OUTCOME_NOT_FOUND'
@@ -515,7 +514,6 @@ export interface CancelJobsResponseOutput {
 export const CancelOutcome = {
   CANCEL_OUTCOME_UNSPECIFIED: 'CANCEL_OUTCOME_UNSPECIFIED',
   CANCEL_OUTCOME_CANCELLED: 'CANCEL_OUTCOME_CANCELLED',
-  CANCEL_OUTCOME_ACTIVE: 'CANCEL_OUTCOME_ACTIVE',
   CANCEL_OUTCOME_FINISHED: 'CANCEL_OUTCOME_FINISHED',
   CANCEL_OUTCOME_NOT_FOUND: 'CANCEL_OUTCOME_NOT_FOUND',
 } as const;
@@ -525,8 +523,6 @@ export type CancelOutcome =
   | 0
   | 'CANCEL_OUTCOME_CANCELLED'
   | 1
-  | 'CANCEL_OUTCOME_ACTIVE'
-  | 2
   | 'CANCEL_OUTCOME_FINISHED'
   | 3
   | 'CANCEL_OUTCOME_NOT_FOUND'
@@ -564,6 +560,18 @@ export interface CancelScheduledRecordsResponse {
 
 export interface CancelScheduledRecordsResponseOutput {
   'results': (ScheduleChangeOutput)[];
+}
+
+export interface CancelledRecords {
+  'topicId'?: (string);
+  'partition'?: (number);
+  'offsets'?: (number)[];
+}
+
+export interface CancelledRecordsOutput {
+  'topicId': (string);
+  'partition': (number);
+  'offsets': (number)[];
 }
 
 export interface CloseConnectionRequest {
@@ -3743,12 +3751,14 @@ export interface NewJob {
   'jitter'?: (number | string);
   'timeoutMs'?: (number);
   'backoffDelaysMs'?: (number)[];
+  'debounceMs'?: (number);
   '_priority'?: "priority";
   '_delayMs'?: "delayMs";
   '_deliverAtMs'?: "deliverAtMs";
   '_attempts'?: "attempts";
   '_backoffMs'?: "backoffMs";
   '_jitter'?: "jitter";
+  '_debounceMs'?: "debounceMs";
 }
 
 export interface NewJobOutput {
@@ -3765,12 +3775,14 @@ export interface NewJobOutput {
   'jitter'?: (number);
   'timeoutMs': (number);
   'backoffDelaysMs': (number)[];
+  'debounceMs'?: (number);
   '_priority'?: "priority";
   '_delayMs'?: "delayMs";
   '_deliverAtMs'?: "deliverAtMs";
   '_attempts'?: "attempts";
   '_backoffMs'?: "backoffMs";
   '_jitter'?: "jitter";
+  '_debounceMs'?: "debounceMs";
 }
 
 export interface NewPartitions {
@@ -4171,6 +4183,7 @@ export interface ProducePartitionResult {
   'duplicateJobs'?: (number)[];
   'invalidRecords'?: (number)[];
   'fittingRecords'?: (number);
+  'replacingJobs'?: (number)[];
 }
 
 export interface ProducePartitionResultOutput {
@@ -4189,6 +4202,7 @@ export interface ProducePartitionResultOutput {
   'duplicateJobs': (number)[];
   'invalidRecords': (number)[];
   'fittingRecords': (number);
+  'replacingJobs': (number)[];
 }
 
 export interface ProduceRecordsRequest {
@@ -4365,7 +4379,9 @@ export interface QueueOptions {
   'paused'?: (boolean);
   'jitter'?: (number | string);
   'keepFinished'?: (QueueFinishedRetention | null);
+  'maxActive'?: (number);
   '_attempts'?: "attempts";
+  '_maxActive'?: "maxActive";
   '_deduplicationWindowMs'?: "deduplicationWindowMs";
   '_paused'?: "paused";
   '_jitter'?: "jitter";
@@ -4380,7 +4396,9 @@ export interface QueueOptionsOutput {
   'paused'?: (boolean);
   'jitter'?: (number);
   'keepFinished': (QueueFinishedRetentionOutput | null);
+  'maxActive'?: (number);
   '_attempts'?: "attempts";
+  '_maxActive'?: "maxActive";
   '_deduplicationWindowMs'?: "deduplicationWindowMs";
   '_paused'?: "paused";
   '_jitter'?: "jitter";
@@ -5768,10 +5786,12 @@ export interface ShareStreamRequestOutput {
 
 export interface ShareStreamResponse {
   'results'?: (ShareCallResult)[];
+  'cancelled'?: (CancelledRecords | null);
 }
 
 export interface ShareStreamResponseOutput {
   'results': (ShareCallResultOutput)[];
+  'cancelled': (CancelledRecordsOutput | null);
 }
 
 export interface StartAuthenticationRequest {

@@ -115,6 +115,16 @@ const rateLimit: Rule = ({ controls, jobs }) => {
   };
 };
 
+const maxActive: Rule = ({ controls, jobs }) => {
+  const max = controls?.maxActive ?? Infinity;
+  if (jobs === undefined || jobs.waiting === 0 || jobs.active < max) return undefined;
+  return {
+    type: 'max-active',
+    title: 'Concurrency limit',
+    detail: `All workers together run at most ${max} ${max === 1 ? 'job' : 'jobs'} at a time. More workers do not help.`,
+  };
+};
+
 const busy: Rule = ({ jobs, controls, oldestAgeMs = 0 }) => {
   if (jobs === undefined || jobs.active === 0 || oldestAgeMs < BUSY_MS) return undefined;
   const order = controls?.isOrderedByKey === true ? ' Jobs with the same key always run one at a time.' : '';
@@ -153,7 +163,7 @@ const OBSTACLES = [
   failingJobs,
 ];
 /** Bottlenecks are inferred, so only the first one is reported, and only if no obstacle explains the waiting records. */
-const BOTTLENECKS = [rateLimit, busy, slow];
+const BOTTLENECKS = [maxActive, rateLimit, busy, slow];
 
 export function backlogCauses(facts: BacklogFacts, nowMs: number): readonly BacklogCause[] {
   const apply = (rules: readonly Rule[]) => rules.flatMap((rule) => rule(facts, nowMs) ?? []);

@@ -34,6 +34,8 @@ export interface PartitionBacklog extends GroupPartition {
 export interface ShareControls {
   readonly isPaused: boolean;
   readonly rateLimit: { readonly max: number; readonly perMs: number } | null;
+  /** Absent without a limit. */
+  readonly maxActive?: number | undefined;
   readonly isOrderedByKey: boolean;
   readonly isReadCommitted: boolean;
   readonly deadLetterTopic: string | undefined;
@@ -68,6 +70,7 @@ export const BACKLOG_CAUSE_TYPES = [
   'paused-dead-letters',
   'failing-key',
   'retries',
+  'max-active',
   'rate-limit',
   'busy',
   'slow',

@@ -10,6 +10,7 @@ export const queueFlagNames = [
   'backoff',
   'jitter',
   'rateLimit',
+  'maxActive',
   'maxJobs',
   'maxBytes',
   'overflow',
@@ -33,6 +34,7 @@ export function parseQueueFlags(flags: QueueFlags, current: QueueOptions = {}): 
     ...flags,
     ...(backoff?.includes(',') && { backoff: backoff.replace(/,$/, '').split(',') }),
     ...(rateLimit !== undefined && { rateLimit: parseRateLimit(rateLimit) }),
+    ...(flags.maxActive === NONE && { maxActive: null }),
     ...((maxJobs ?? maxBytes ?? overflow) !== undefined && { maxBacklog: parseMaxBacklog(flags, current) }),
     ...((flags.keepFinished ?? flags.keepFinishedBytes) !== undefined && { keepFinished: { age, bytes } }),
   });
@@ -69,6 +71,7 @@ export function formatQueueFlags(options: Required<QueueOptions>): Record<FlagNa
         : backoff.map(formatDuration).join() + (backoff.length === 1 ? ',' : ''),
     jitter: `${options.jitter}`,
     rateLimit: rateLimit === null ? NONE : `${rateLimit.max}/${formatDuration(rateLimit.per)}`,
+    maxActive: `${options.maxActive ?? NONE}`,
     maxJobs: `${maxBacklog?.jobs ?? NONE}`,
     maxBytes: `${maxBacklog?.bytes ?? NONE}`,
     overflow: maxBacklog?.overflow ?? 'reject',

@@ -91,6 +91,11 @@ const options: { readonly [Name in QueueOptionName]: Option<Values[Name]> } = {
     },
     format: (value) => (value === null ? 'none' : `${value.max} per ${formatDuration(value.per)}`),
   },
+  maxActive: {
+    storedAs: 'maxActive',
+    parse: (value, where) => (value === null ? null : numberOf('count', value, where)),
+    format: (value) => `${value ?? 'none'}`,
+  },
   maxBacklog: {
     storedAs: 'maxBacklog',
     parse: parseMaxBacklog,

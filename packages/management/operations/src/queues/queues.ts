@@ -3,6 +3,7 @@ import type { JobCounts } from '@tidemark/client';
 import type { Admin, JobWorker, QueueDescription } from '@tidemark/client/admin';
 import {
   DEAD_LETTER_TOPIC_CONFIG,
+  MAX_ACTIVE_CONFIG,
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
@@ -77,6 +78,7 @@ export async function setGroupPaused(admin: Admin, name: string, isPaused: boole
 export async function shareControls(admin: Admin, name: string): Promise<ShareControls> {
   const keys = [
     PAUSED_CONFIG,
+    MAX_ACTIVE_CONFIG,
     RATE_LIMIT_MAX_CONFIG,
     RATE_LIMIT_WINDOW_CONFIG,
     DEAD_LETTER_TOPIC_CONFIG,
@@ -87,10 +89,12 @@ export async function shareControls(admin: Admin, name: string): Promise<ShareCo
   const values = new Map(described.entries.map((entry) => [entry.name, entry.value]));
   const max = Number(values.get(RATE_LIMIT_MAX_CONFIG));
   const perMs = Number(values.get(RATE_LIMIT_WINDOW_CONFIG));
+  const maxActive = Number(values.get(MAX_ACTIVE_CONFIG));
   const isLimited = max > 0 && Number.isSafeInteger(max);
   return {
     isPaused: values.get(PAUSED_CONFIG) === 'true',
     rateLimit: isLimited ? { max, perMs } : null,
+    ...(maxActive > 0 && Number.isSafeInteger(maxActive) && { maxActive }),
     isOrderedByKey: values.get('share.order') === 'key',
     isReadCommitted: values.get('share.isolation.level') === 'read_committed',
     deadLetterTopic: values.get(DEAD_LETTER_TOPIC_CONFIG) || undefined,

@@ -49,11 +49,12 @@ async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall
     jitter: job.jitter,
     timeout: job.timeoutMs || undefined,
     delay: delayMs,
+    debounce: job.debounceMs,
     at: deliverAtMs === undefined ? undefined : new Date(deliverAtMs),
     headers: headers.map((header) => ({ key: header.key, value: header.value ?? null })),
   });
   caller.connection?.addWritten(queue.name, data.length);
-  return { duplicate: added.isDuplicate === true, id: added.id };
+  return { duplicate: added.isDuplicate === true, id: added.id, replaced: added.hasReplaced === true };
 }
 
 function requestBytes({ jobs }: AddJobsRequestOutput): number {

@@ -32,7 +32,6 @@ const MAX_JOBS = 1_000;
 
 const CANCEL_OUTCOMES = {
   cancelled: 'CANCEL_OUTCOME_CANCELLED',
-  active: 'CANCEL_OUTCOME_ACTIVE',
   finished: 'CANCEL_OUTCOME_FINISHED',
   'not-found': 'CANCEL_OUTCOME_NOT_FOUND',
 } as const;

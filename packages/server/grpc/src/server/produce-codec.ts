@@ -208,6 +208,7 @@ function writeProduceResponse(writer: MessageWriter, response: ProduceResponseDa
     writer.bool(11, result.duplicate);
     if (result.currentLeader !== undefined) writeLeaderHint(writer, 12, result.currentLeader);
     if (result.duplicateJobs !== undefined) writer.packedInts(13, result.duplicateJobs);
+    if (result.replacingJobs !== undefined) writer.packedInts(20, result.replacingJobs);
     if (result.invalidRecords !== undefined) writer.packedInts(14, result.invalidRecords);
     writer.int(15, result.fittingRecords ?? 0);
     writer.end();

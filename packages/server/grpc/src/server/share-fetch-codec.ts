@@ -19,7 +19,7 @@ export function encodeShareFetchResponse(response: ShareFetchResponseData): Gath
   return writer.finish();
 }
 
-export function encodeShareStreamResponse({ results }: ShareStreamResponseData): GatheredMessage {
+export function encodeShareStreamResponse({ results, cancelled }: ShareStreamResponseData): GatheredMessage {
   const writer = new MessageWriter();
   for (const result of results) {
     writer.begin(1);
@@ -28,6 +28,13 @@ export function encodeShareStreamResponse({ results }: ShareStreamResponseData):
     if (result.fetch !== undefined) writeFetchResponse(writer, result.fetch);
     else writeAcknowledgeResponse(writer, result.acknowledge);
     writer.end();
+    writer.end();
+  }
+  if (cancelled !== undefined) {
+    writer.begin(2);
+    writer.string(1, cancelled.topicId);
+    writer.int(2, cancelled.partition);
+    writer.packedInts(3, cancelled.offsets);
     writer.end();
   }
   return writer.finish();

@@ -148,6 +148,8 @@ const hasPlaceholder = (image: MetadataImage, { id }: TopicImage, queue: string)
 
 function adoptionRecords(queue: string, { topic, role }: Adoption): readonly MetadataRecord[] {
   const settings = new Map(role === 'bound' ? [] : queueTopicSettings(queue, role));
+  // Retention would also delete the records that are no dead letters of this queue.
+  if (role === 'dead-letters') settings.set('retention.ms', '-1');
   if (role === 'bound' || role === 'jobs') {
     const groups = retentionGroupsOf(topic.configs.get(RETENTION_GROUPS_CONFIG));
     settings.set(RETENTION_GROUPS_CONFIG, [...new Set([...groups, queue])].join());

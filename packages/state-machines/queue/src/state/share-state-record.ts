@@ -12,6 +12,7 @@ import {
 } from '@tidemark/core';
 import { decodeRateWindowRecord, RATE_WINDOW_KEY, type RateWindowRecord } from './rate-window-record.ts';
 import { deadLetterReasons, type StateBatch, type StoredRecordState } from './share-state.ts';
+import { decodeSlotsRecord, SLOTS_KEY, type SlotsRecord } from './slots-record.ts';
 import { decodePage, type StatePage } from './state-page.ts';
 
 const { array, branded, bytes, coded, int8, int16, int32, int64, string, struct, tag, topicId } = storedTypes;
@@ -165,10 +166,11 @@ export function encodeShareStateRecord(record: ShareStateRecord): EncodedRecord 
 export function decodeShareStateRecord(
   key: Uint8Array,
   value: Uint8Array | null,
-): DecodedShardRecord<ShareStateRecord | RateWindowRecord> {
+): DecodedShardRecord<ShareStateRecord | RateWindowRecord | SlotsRecord> {
   try {
     const code = versionOf(key);
     if (code === RATE_WINDOW_KEY) return { ok: true, record: decodeRateWindowRecord(key, value) };
+    if (code === SLOTS_KEY) return { ok: true, record: decodeSlotsRecord(key, value) };
     const type = code === PAGE_TYPE ? 'page' : TYPES[code];
     if (type === undefined) return tooNew(`a key of type ${code}`);
     const id = stateKey.decode(key);

@@ -5,6 +5,7 @@ import type { PagedState } from './paged-state.ts';
 import type { StoredRateWindow } from './rate-window-record.ts';
 import type { SharePartitionId, ShareSnapshot } from './share-state-record.ts';
 import type { ShareStateChange } from './share-state.ts';
+import type { StoredSlots } from './slots-record.ts';
 
 /**
  * Creates the state of a partition that a group begins to consume, or replaces it if the state epoch is newer. A repeated request changes
@@ -61,12 +62,20 @@ export interface WriteRateWindow {
   readonly value: StoredRateWindow | undefined;
 }
 
+/** Replaces the taken slots of a group, or deletes them. */
+export interface WriteSlots {
+  readonly type: 'writeSlots';
+  readonly requestId: RequestId;
+  readonly groupId: string;
+  readonly value: StoredSlots | undefined;
+}
+
 export type ReadShareStateResponse =
   | { readonly ok: true; readonly state: PagedState & ShareSnapshot }
   | Failure;
 
 export interface ShareStateReply {
-  readonly type: ShareStateRequest['type'] | WriteRateWindow['type'];
+  readonly type: ShareStateRequest['type'] | WriteRateWindow['type'] | WriteSlots['type'];
   readonly requestId: RequestId;
   /** A success of `read` has the fields of `ReadShareStateResponse`. */
   readonly response: { readonly ok: true } | ReadShareStateResponse;

@@ -31,12 +31,18 @@ import {
   type ShareStateRecord,
   type StoredPage,
 } from './share-state-record.ts';
-import type { ShareStateReply, ShareStateRequest, WriteRateWindow } from './share-state-request.ts';
+import type {
+  ShareStateReply,
+  ShareStateRequest,
+  WriteRateWindow,
+  WriteSlots,
+} from './share-state-request.ts';
 import { MAX_WRITTEN_BATCHES, mergeBatches, type ShareStateChange, type StateBatch } from './share-state.ts';
+import { encodeSlotsRecord, type SlotsRecord, type StoredSlots } from './slots-record.ts';
 
 export interface ShareStateShardTypes {
-  readonly request: ShareStateRequest | WriteRateWindow;
-  readonly record: ShareStateRecord | RateWindowRecord;
+  readonly request: ShareStateRequest | WriteRateWindow | WriteSlots;
+  readonly record: ShareStateRecord | RateWindowRecord | SlotsRecord;
   readonly reply: ShareStateReply;
 }
 
@@ -74,6 +80,7 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
   readonly #states = new TimelineMap<KnownState>();
   /** By group. */
   readonly #starts = new TimelineMap<StoredRateWindow>();
+  readonly #slots = new TimelineMap<StoredSlots>();
   readonly #pages = new PageTable();
   readonly #paging: PagingOptions;
   /** The states whose pages may have to be written or removed, in the order of their turns. */
@@ -85,11 +92,13 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
   }
 
   encode(record: ShareStateShardTypes['record']): EncodedRecord {
+    if (record.type === 'slots') return encodeSlotsRecord(record);
     return record.type === 'starts' ? encodeRateWindowRecord(record) : encodeShareStateRecord(record);
   }
 
   nameOf(record: ShareStateShardTypes['record']): string {
     if (record.type === 'starts') return `the rate limit of share group ${record.groupId}`;
+    if (record.type === 'slots') return `the active records of share group ${record.groupId}`;
     const { id } = record;
     return `partition ${id.topicId}-${id.partition} of share group ${id.groupId}`;
   }
@@ -97,6 +106,10 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
   replay(record: ShareStateShardTypes['record'], offset: number): void {
     if (record.type === 'starts') {
       this.#starts.set(offset, record.groupId, STATE, record.value);
+      return;
+    }
+    if (record.type === 'slots') {
+      this.#slots.set(offset, record.groupId, STATE, record.value);
       return;
     }
     const key = shareStateKey(record.id);
@@ -123,6 +136,7 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
   committed(highWatermark: number, time: ShardTime): ShareStateOutput {
     this.#states.commit(highWatermark);
     this.#starts.commit(highWatermark);
+    this.#slots.commit(highWatermark);
     this.#pages.commit(highWatermark);
     return this.#nextTick(time);
   }
@@ -131,6 +145,7 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
     for (const key of this.#states.revertTo(endOffset)) this.#due.add(key);
     for (const key of this.#pages.revertTo(endOffset)) this.#due.add(key);
     this.#starts.revertTo(endOffset);
+    this.#slots.revertTo(endOffset);
   }
 
   writeFailed(_records: unknown, _failed: Failure, time: ShardTime): ShareStateOutput {
@@ -144,10 +159,12 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
   }
 
   handle(request: ShareStateShardTypes['request'], time: ShardTime): ShareStateOutput {
-    if (request.type === 'writeStarts') {
+    if (request.type === 'writeStarts' || request.type === 'writeSlots') {
       if (this.#serving !== 'active') return this.#onResponse(request, failure('NOT_COORDINATOR'));
-      const { groupId, value } = request;
-      return this.#onResponse(request, { ok: true }, [{ type: 'starts', groupId, value }]);
+      const { type, groupId, value } = request;
+      return this.#onResponse(request, { ok: true }, [
+        type === 'writeSlots' ? { type: 'slots', groupId, value } : { type: 'starts', groupId, value },
+      ]);
     }
     const key = shareStateKey(request.id);
     const state = this.#latest(key);
@@ -210,6 +227,12 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
   *starts(): Generator<readonly [string, StoredRateWindow]> {
     for (const groupId of this.#starts.committedOwners())
       yield [groupId, this.#starts.committed(groupId).get(STATE)!];
+  }
+
+  /** The committed slots, by group. */
+  *slots(): Generator<readonly [string, StoredSlots]> {
+    for (const groupId of this.#slots.committedOwners())
+      yield [groupId, this.#slots.committed(groupId).get(STATE)!];
   }
 
   /** Deletes the states of topics that do not exist. Call it again while it returns records. */

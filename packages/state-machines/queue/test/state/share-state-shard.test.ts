@@ -33,7 +33,7 @@ class Coordinator {
 
   send(request: Unnumbered<ShareStateRequest>): ReadShareStateResponse | { ok: true } {
     const output = this.shard.handle({ ...request, id, requestId: 1 as RequestId }, time);
-    for (const record of output.records) if (record.type !== 'starts') this.#append(record);
+    for (const record of output.records) if ('id' in record) this.#append(record);
     return output.replies[0]!.response;
   }
 

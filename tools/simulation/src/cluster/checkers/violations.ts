@@ -90,8 +90,10 @@ export const checkerNames = [
   'queue-option-undone',
   /** A queue exists although the deletion of its namespace was confirmed. */
   'namespace-not-deleted',
-  /** A job was started after its cancellation was confirmed. */
+  /** A job was delivered after its cancellation was confirmed. */
   'cancelled-job-started',
+  /** More handlers run with a signal that is not aborted than `share.max.active.records` allows. */
+  'too-many-active-jobs',
   /** A scheduled record was delivered twice, or although its cancellation was confirmed. */
   'scheduled-twice',
   /** A scheduled record was delivered before its time. */

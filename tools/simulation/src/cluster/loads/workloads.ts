@@ -170,6 +170,7 @@ function drawQueue(prng: SimPrng): QueueLoadOptions {
     hasStuckJob: pauseMs % 3 === 0,
     hasRetention: pauseMs % 3 === 1,
     hasJobIds: pauseMs % 3 === 2,
+    hasJobLimits: pauseMs % 3 === 1,
     hasShortJobs: pauseMs % 4 === 0,
   };
 }

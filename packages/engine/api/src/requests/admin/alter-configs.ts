@@ -1,6 +1,7 @@
 // AdminService.AlterConfigs: sets and removes dynamic configs incrementally. Configs that the request does not name keep their values.
 
 import {
+  MAX_ACTIVE_CONFIG,
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
@@ -40,7 +41,8 @@ const restrictsDeliveries = ({ changes }: AlterConfigsResourceOutput): boolean =
   changes.some(({ name, value }) =>
     name === PAUSED_CONFIG
       ? value?.trim().toLowerCase() === 'true'
-      : value !== undefined && (name === RATE_LIMIT_MAX_CONFIG || name === RATE_LIMIT_WINDOW_CONFIG),
+      : value !== undefined &&
+        [MAX_ACTIVE_CONFIG, RATE_LIMIT_MAX_CONFIG, RATE_LIMIT_WINDOW_CONFIG].includes(name),
   );
 
 /** Settings that cause errors which clients do not retry. Their changes, too, are in force when the request returns. */

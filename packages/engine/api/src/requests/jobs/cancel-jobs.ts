@@ -14,7 +14,6 @@ import { forEachJob } from './job-id-requests.ts';
 const OUTCOMES = {
   cancelled: 'CANCEL_JOB_OUTCOME_CANCELLED',
   'cancelled-earlier': 'CANCEL_JOB_OUTCOME_CANCELLED_EARLIER',
-  active: 'CANCEL_JOB_OUTCOME_ACTIVE',
   finished: 'CANCEL_JOB_OUTCOME_FINISHED',
   absent: 'CANCEL_JOB_OUTCOME_NOT_FOUND',
 } as const;

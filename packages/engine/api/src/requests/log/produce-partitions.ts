@@ -123,6 +123,7 @@ export function toProducePartitionResponse(
     onDisk: receipt?.onDisk ?? false,
     duplicate: receipt?.duplicate ?? false,
   };
+  if (receipt?.replacingJobs) Object.assign(response, { replacingJobs: receipt.replacingJobs });
   if (failed === undefined)
     return receipt?.duplicateJobs ? { duplicateJobs: receipt.duplicateJobs, ...response } : response;
   const currentLeader = outcome?.leaderHint;

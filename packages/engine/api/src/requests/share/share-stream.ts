@@ -1,5 +1,5 @@
 // LogService.ShareStream: ShareFetch and ShareAcknowledge over a stream. Each call is a request of its own, with its own authorization, quotas
-// and metrics. Calls and results of the same turn share a message.
+// and metrics. Calls and results of the same turn share a message. The stream also tells its member about cancelled records.
 
 import type { Timer } from '@tidemark/core';
 import {
@@ -18,6 +18,7 @@ import { shareFetch } from './share-fetch.ts';
 
 /** While the client has not received the results of this many calls, further messages stay with it. Also the limit for the calls in a message. */
 const MAX_IN_FLIGHT = 16;
+const MAX_UNSENT_NOTICES = 64;
 
 type Stream = MessageStream<ShareStreamRequestOutput, ShareStreamResponseData>;
 
@@ -35,6 +36,8 @@ class ShareStream implements StreamHandler {
   /** Results that wait for the end of the turn. */
   #finished: { readonly call: StreamedCall; readonly result: ShareCallResultData }[] = [];
   #turnEnd: Timer | undefined;
+  /** The member of the latest call that was accepted. */
+  #listening: { readonly groupId: string; readonly memberId: string; readonly stop: () => void } | undefined;
   #hasEnded = false;
   #onDrained: (() => void) | undefined;
 
@@ -50,6 +53,7 @@ class ShareStream implements StreamHandler {
   }
 
   close(): void {
+    this.#listening?.stop();
     this.#turnEnd?.cancel();
     for (const call of this.#calls) call.end();
   }
@@ -87,11 +91,25 @@ class ShareStream implements StreamHandler {
         : { correlationId, fetch: await runRequest(context, shareFetch, fetch, call, this.#onDenied) };
     // If the stream ends first, `close` ends the call.
     if (this.#stream.isClosed) return;
+    if ((result.fetch ?? result.acknowledge).error === undefined) this.#listen(fetch ?? acknowledge!);
     this.#finished.push({ call, result });
     // The write that has stored an acknowledgement often completes a fetch, too.
     if (fetch === null && this.#finished.length < this.#calls.size)
       this.#turnEnd ??= context.clock.setTimer(0, () => this.#send());
     else this.#send();
+  }
+
+  #listen({ groupId, memberId }: { readonly groupId: string; readonly memberId: string }): void {
+    if (this.#listening?.groupId === groupId && this.#listening.memberId === memberId) return;
+    this.#listening?.stop();
+    let unsentCount = 0;
+    const stop = this.#context.sharePartitions.onCancelled(groupId, memberId, (records) => {
+      // A client that does not read gets the notice again with its next renewal.
+      if (this.#stream.isClosed || unsentCount >= MAX_UNSENT_NOTICES) return;
+      unsentCount += 1;
+      this.#stream.send({ results: [], cancelled: records }, () => void (unsentCount -= 1));
+    });
+    this.#listening = { groupId, memberId, stop };
   }
 
   #send(): void {

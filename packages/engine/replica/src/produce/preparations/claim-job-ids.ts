@@ -4,6 +4,7 @@
 
 import { ANONYMOUS } from '@tidemark/config';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
+import { JOB_REPLACE_HEADER } from '@tidemark/record';
 import type { Partition } from '../../partition.ts';
 import { JOB_ID_CLAIM_LOST, JobAdmission, type JobIdClaim, type JobIdClaims } from '../job-admission.ts';
 import { requestedJobIds, withJobOwnerHeader } from '../job-batches.ts';
@@ -64,7 +65,7 @@ function beginClaim(
   const { codecs, jobIds } = options;
   const { request, partition, sent } = append;
   const first = sent.batches[0]!;
-  const { ids, hasOwner } = requestedJobIds(sent, codecs, MAX_IDS);
+  const { ids, replacing, hasOwner } = requestedJobIds(sent, codecs, MAX_IDS);
   jobs.ids = ids;
   // The log responds to a repeated batch with its offset. If the write of the first one fails during a wait, the next pass claims the IDs.
   if (ids.size === 0 || partition.log.producers.isDuplicate(first)) return undefined;
@@ -72,6 +73,11 @@ function beginClaim(
     const message = `the request has more than ${MAX_IDS} job IDs for one partition: send smaller batches`;
     return failure('RECORD_LIST_TOO_LARGE', message);
   }
+  if (replacing.size > 0 && first.isTransactional)
+    return failure(
+      'INVALID_RECORD',
+      `a job in a transaction cannot replace another one: remove the header ${JOB_REPLACE_HEADER}`,
+    );
   const owner = request.principal;
   const user = owner ?? ANONYMOUS;
   const invalid =
@@ -81,7 +87,13 @@ function beginClaim(
       : replaceRecords(options, append, withJobOwnerHeader(sent, user, codecs)));
   if (invalid !== undefined) return invalid;
   const transaction = first.isTransactional ? first : undefined;
-  const claimant = jobIds.claimant(partition, { ids, owner, transaction, deadlineMs: jobs.deadlineMs });
+  const claimant = jobIds.claimant(partition, {
+    ids,
+    replacing,
+    owner,
+    transaction,
+    deadlineMs: jobs.deadlineMs,
+  });
   if (isFailure(claimant)) return claimant;
   jobs.claimant = claimant;
   return claimant.acquire();

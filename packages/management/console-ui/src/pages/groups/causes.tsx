@@ -76,6 +76,13 @@ function nextStep(group: Group, { type, record, topic, transactionalId }: Cause)
           <RemoveRateLimit group={group} />
         </>
       );
+    case 'max-active':
+      return (
+        <>
+          {group.kind === 'queue' && <EditOptions name={group.groupId} label="Change the limit" />}
+          {view('Show active jobs', { state: 'active' })}
+        </>
+      );
     case 'busy':
       return view('Show active jobs', { state: 'active' });
     case 'failing-key':

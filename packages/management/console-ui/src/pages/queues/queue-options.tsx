@@ -13,6 +13,7 @@ const FIELDS: Readonly<Record<keyof Options, readonly [label: string, hint?: str
   backoff: ['Backoff', 'A first delay that doubles, or a list such as 10s,1m,1h.'],
   jitter: ['Jitter', 'From 0 to 1. Shortens each backoff by a random part.'],
   rateLimit: ['Rate limit', 'For example 100/1s, or none.'],
+  maxActive: ['Maximum active jobs', 'Over all workers. A number, or none.'],
   maxJobs: ['Maximum backlog in jobs', 'A number, or none.'],
   maxBytes: ['Maximum backlog in bytes', 'For example 64MiB, or none.'],
   overflow: ['When the backlog is full'],

@@ -1,0 +1,23 @@
+// A debounced job is a delayed one that replaces the previous job with its ID.
+import { TidemarkError } from '@tidemark/core';
+import { JOB_REPLACE_HEADER, type RecordHeader } from '@tidemark/record';
+import { durationMs, type Duration } from './duration.ts';
+import type { SendOptions } from './record-options.ts';
+
+interface DebounceOptions extends SendOptions {
+  readonly id?: string | undefined;
+  readonly debounce?: Duration | undefined;
+}
+
+/** Returns the options of the record, and adds its header to `headers`. Throws INVALID_REQUEST. */
+export function debounced(options: DebounceOptions, headers: RecordHeader[]): SendOptions {
+  const { id, key = id, debounce } = options;
+  if (id === undefined)
+    throw new TidemarkError('INVALID_REQUEST', 'debounce needs an id, which names the job to replace');
+  const other = (['delay', 'at', 'transaction'] as const).find((name) => options[name] !== undefined);
+  if (other !== undefined)
+    throw new TidemarkError('INVALID_REQUEST', `both debounce and ${other} are set; set only one`);
+  headers.push({ key: JOB_REPLACE_HEADER, value: Buffer.from('true') });
+  // The key puts all jobs with this ID into one partition, and runs them one after the other.
+  return { ...options, key, delay: durationMs('debounce', debounce!) || undefined };
+}

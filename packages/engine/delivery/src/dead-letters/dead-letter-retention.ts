@@ -1,0 +1,49 @@
+// Keeps the open dead letters of a queue, so that the retention of its dead-letter topic deletes only closed ones.
+//
+// Contract: the leader reads the log before it removes records, and keeps everything that it has not read. Followers apply no retention themselves:
+// they follow the log start offset of the leader.
+
+import type { MetadataImage } from '@tidemark/controller';
+import { isFailure, type Offset } from '@tidemark/core';
+import type { Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/replica';
+import type { DeadLetterIndex } from './dead-letter-index.ts';
+import type { DeadLetterIndexes } from './dead-letter-indexes.ts';
+
+export interface DeadLetterRetentionOptions {
+  readonly image: () => MetadataImage;
+  readonly deadLetters: Pick<DeadLetterIndexes, 'find' | 'groupsOf'>;
+}
+
+export class DeadLetterRetention implements RetentionHolder {
+  readonly name = 'dead jobs that were neither resent nor discarded';
+  readonly #options: DeadLetterRetentionOptions;
+
+  constructor(options: DeadLetterRetentionOptions) {
+    this.#options = options;
+  }
+
+  neededFrom(partition: Partition, _from: Offset, removal: RecordRemovalKind): number {
+    const offsets = this.#indexesOf(partition, removal).map((index) => index?.neededFrom ?? 0);
+    return Math.max(partition.log.logStartOffset, Math.min(...offsets));
+  }
+
+  update(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined {
+    const updates = this.#indexesOf(partition, removal).flatMap((index) => index?.catchUp() ?? []);
+    return updates.length === 0 ? undefined : Promise.all(updates).then(() => undefined);
+  }
+
+  /** One for each group that writes to the dead-letter topic of a queue. They are undefined on a follower. */
+  #indexesOf(
+    { topic, topicId, index, log }: Partition,
+    removal: RecordRemovalKind,
+  ): readonly (DeadLetterIndex | undefined)[] {
+    const { image, deadLetters } = this.#options;
+    const applies =
+      (removal === 'retention' || removal === 'remoteRetention') && log.nextOffset > log.logStartOffset;
+    if (!applies || image().queueOwning(topic)?.role !== 'dead-letters') return [];
+    return deadLetters.groupsOf(topic).map((groupId) => {
+      const found = deadLetters.find(groupId, { topic, topicId, partition: index });
+      return isFailure(found) ? undefined : found;
+    });
+  }
+}

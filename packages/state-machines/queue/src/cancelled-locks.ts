@@ -1,0 +1,48 @@
+// Records that were cancelled while a member had locked them. The member may still be working, so such a record keeps its lock, and with it its slot
+// and its turn among the records with its key. However that lock ends, the record is finished.
+//
+// Contract: nothing is stored here. The caller of `SharePartition.cancel` repeats it after loading the state.
+
+import type { AcquisitionLocks } from './acquisition-locks.ts';
+import type { RecordStates, StateRun } from './record-states.ts';
+
+export class CancelledLocks {
+  readonly #states: RecordStates;
+  readonly #locks: AcquisitionLocks;
+  readonly #offsets = new Set<number>();
+
+  constructor(states: RecordStates, locks: AcquisitionLocks) {
+    this.#states = states;
+    this.#locks = locks;
+  }
+
+  get isEmpty(): boolean {
+    return this.#offsets.size === 0;
+  }
+
+  has(offset: number): boolean {
+    return this.#offsets.has(offset);
+  }
+
+  /** The run must be locked. */
+  add({ first, last }: StateRun): void {
+    for (let offset = first; offset <= last; offset++) this.#offsets.add(offset);
+  }
+
+  /** Call this when the records of a run are unlocked. */
+  delete({ first, last }: StateRun): void {
+    for (let offset = first; offset <= last && !this.isEmpty; offset++) this.#offsets.delete(offset);
+  }
+
+  /** The offsets of the cancelled records within a range. */
+  within(first: number, last: number): readonly number[] {
+    return [...this.#offsets].filter((offset) => offset >= first && offset <= last);
+  }
+
+  /** The offsets of the cancelled records that a member holds. */
+  ofMember(member: string): readonly number[] {
+    return [...this.#offsets].filter(
+      (offset) => this.#locks.get(this.#states.runAt(offset, offset).hold).member === member,
+    );
+  }
+}
