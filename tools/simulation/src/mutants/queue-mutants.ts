@@ -158,10 +158,10 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     expected: ['cancelled-job-started'],
   },
   {
-    name: 'a new coordinator forgets which slots of the limit on active jobs are taken',
-    file: 'coordinators/dist/share-state/active-limiter.js',
-    find: 'new SlotTable(stored?.partitions ?? [])',
-    replace: 'new SlotTable([])',
+    name: 'each partition applies the limit on active jobs by itself',
+    file: 'delivery/dist/share-partition/active-limiter-client.js',
+    find: 'return needsSlotCoordinator(this.#context.image(), groupId);',
+    replace: 'return false;',
     expected: ['too-many-active-jobs'],
   },
 ];

@@ -75,6 +75,26 @@ describe('maxActive', () => {
       }));
   }
 
+  it('holds while one broker after the other fails, among them the coordinator @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      await fixture.admin.queues.create('jobs', { partitions: 3, maxActive: 2 });
+      const [handlers, producer] = [new Handlers(), new Producer(fixture.main.options)];
+      queueOf(fixture.process('worker')).process(handlers.handle, { concurrency: 9 });
+      for (const partition of [0, 1, 2]) {
+        await producer.send({ topic: 'jobs', partition, value: `"${partition}"` });
+        await fixture.until(() => handlers.running.size === Math.min(2, partition + 1));
+      }
+      for (const host of fixture.hosts) {
+        host.end('kill');
+        await fixture.pause(5_000);
+        host.start();
+        await fixture.pause(2_000);
+      }
+      expect(handlers.started).to.deep.equal(['0', '1']);
+      handlers.running.get('0')!.end();
+      await fixture.until(() => handlers.running.has('2'));
+    }));
+
   it('keeps the slot of a crashed worker until its lock expires, and follows changes @extended', () =>
     ClientFixture.run(async (fixture) => {
       await fixture.admin.queues.create('jobs', { partitions: 3, maxActive: 1 });
