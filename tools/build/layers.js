@@ -249,6 +249,7 @@ export const layers = {
       'messages',
       'controller',
       'group',
+      'queue',
       'transaction',
       'log',
       'quorum',

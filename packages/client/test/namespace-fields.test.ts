@@ -15,6 +15,7 @@ const OTHER_FIELDS = new Set(
   removeUsers requestId resourceName resourceType result selectors serverAssignor softwareName softwareVersion state states subscribedPattern timeZone token
   RestoreTopicRequest.configs RestoreTopicResponse.prefix generation sourceCluster storedTopic storedTopics warnings awaitedTopics acceptedLosses
   DoubtfulFolder.prefix deleteIds keepReason
+  ShareAcknowledgement.logs ShareAcknowledgement.stack
   topicId traceparent type user users version what`.split(/\s+/),
 );
 

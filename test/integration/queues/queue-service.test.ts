@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { connect, type Tidemark } from '@tidemark/client';
+import { connect, Consumer, type Tidemark } from '@tidemark/client';
 import type { NewQueueOptions } from '@tidemark/client/admin';
 import { queueService } from '@tidemark/grpc';
 import type { JobInfoOutput, ProcessJobsRequest } from '@tidemark/messages';
@@ -415,6 +415,44 @@ describe('QueueService', () => {
     await allow('bob', 'group', 'read');
     expect(textOf(await worker.next())).to.equal('secret');
     worker.call.cancel();
+  });
+
+  it('stores reports and results, and commits new jobs and records with a result', async () => {
+    await queue.add('a', 'b');
+    const next = new GrpcQueue(caller, `${queue.name}-next`);
+    const worker = queue.work();
+    const first = await worker.next();
+    worker.call.write({
+      reports: [{ deliveryId: first.deliveryId, progress: Buffer.from('50'), logs: ['half'] }],
+    });
+    worker.finish(first, 'JOB_OUTCOME_COMPLETED', {
+      value: Buffer.from('12345678901234567890'),
+      jobs: [{ queue: next.name, job: { data: Buffer.from('c') } }],
+      records: [{ topic: `${queue.name}-audit`, value: Buffer.from('d') }],
+    });
+    await next.untilCounts('waiting 1');
+    const lost = [{ queue: next.name, job: { data: Buffer.from('e') } }];
+    worker.finish(await worker.next(), 'JOB_OUTCOME_COMPLETED', {
+      value: Buffer.from('no JSON'),
+      jobs: lost,
+    });
+    await queue.untilCounts('dead 1');
+    await worker.stop();
+    expect(await next.counts()).to.equal('waiting 1');
+
+    const config = { 'isolation.level': 'read_committed', 'auto.offset.reset': 'earliest' } as const;
+    const consumer = new Consumer({ brokers: broker.brokers, config });
+    await consumer.assignAll([`${queue.name}-job-events`, `${queue.name}-audit`]);
+    const values: string[] = [];
+    await until(
+      async () =>
+        values.push(
+          ...(await consumer.poll({ timeoutMs: 100 })).map(({ value }) => textOf({ data: value! })),
+        ) === 6,
+    );
+    await consumer.close();
+    expect(values).to.include('d');
+    expect(values.join()).to.match(/half,.*50,.*12345678901234567890,.*is not JSON/s);
   });
 
   it('keeps the user of a namespace in it, and within its limits', async () => {

@@ -1,5 +1,6 @@
 // The methods of `Queue` that the gateway needs, and that its published types leave out.
 import type { JobReference } from '../admin/jobs.ts';
+import type { JobAttempt } from './job-attempt.ts';
 import type { QueueJob } from './queue-worker.ts';
 import type { ProcessOptions, Queue } from './queue.ts';
 import type { RemoteOptions, RemoteProcessing } from './remote-worker.ts';
@@ -21,3 +22,5 @@ export function closeDeadJobs<T>(
 ): Promise<number> {
   return queue.closeDeadJobs(action, jobs);
 }
+
+export const attemptOf = (job: QueueJob<unknown>): JobAttempt => job.writer;

@@ -10,11 +10,14 @@ import { replyAddress } from '../request/request-headers.ts';
 import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
+import { JobAttempt } from './job-attempt.ts';
+import { encodeResult, stackOf } from './job-content.ts';
 import { errorReply, resultReply, type JobReply } from './job-results.ts';
 import { JobReleased, type RemoteOptions, type RemoteProcessing } from './remote-worker.ts';
 import { Postpone, RetryAfter, UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded, type JobTimeout } from './time-limit.ts';
+import type { TransactionBuffer } from './transaction-buffer.ts';
 
 type LockedJob = ShareRecord<string, Uint8Array>;
 
@@ -41,10 +44,12 @@ export class QueueJob<T> {
   readonly isLastAttempt: boolean;
   /** The record of the job, with its headers, partition and offset. */
   readonly record: ConsumerRecord<string, Uint8Array>;
+  /** @internal */
+  readonly writer: JobAttempt;
   readonly #job: LockedJob;
 
   /** @internal */
-  constructor(queue: JobQueue, job: LockedJob, data: T, options: JobOptions | undefined) {
+  constructor(queue: JobQueue, job: LockedJob, data: T, options: JobOptions | undefined, writer: JobAttempt) {
     const { headers, partition, offset } = job.record;
     this.id = jobIdOf(headers, { topicId: job.locked.topicId, partition, offset });
     this.name = options?.name;
@@ -54,6 +59,7 @@ export class QueueJob<T> {
     this.attempt = job.deliveryCount;
     this.isLastAttempt = job.deliveryCount >= (options?.attempts ?? job.locked.deliveryLimit);
     this.record = job.record;
+    this.writer = writer;
     this.#job = job;
   }
 
@@ -65,6 +71,27 @@ export class QueueJob<T> {
   /** Aborted before another worker can get the job. A handler that returns after that has not completed the job. */
   get signal(): AbortSignal {
     return this.#job.signal;
+  }
+
+  /**
+   * Pass it to `Queue.add` and `Topic.send`. These jobs and records are committed together with the completion of this job when the handler returns,
+   * and are dropped if it throws or has lost the job. So readers with `read_committed` get them exactly once, although the handler can run twice.
+   */
+  get transaction(): TransactionBuffer {
+    return this.writer.transaction;
+  }
+
+  /**
+   * Reports how far this attempt is, as JSON of up to 4 KiB. The latest value is sent up to 5 times per second, and with the end of the attempt.
+   * Later calls have no effect. Throws INVALID_REQUEST for an invalid value.
+   */
+  progress(progress: unknown): void {
+    this.writer.progress(progress);
+  }
+
+  /** Adds a line to the log of this attempt, which keeps up to 1,000 lines and 128 KiB. A line is cut to 1,365 characters. */
+  log(line: string): void {
+    this.writer.log(line);
   }
 }
 
@@ -149,12 +176,12 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     return remote === undefined ? handling : handling.finally(() => remote.worker.onHandled(job.record));
   }
 
-  #callHandler(job: LockedJob): unknown {
+  #callHandler(job: LockedJob, attempt = new JobAttempt(job)): unknown {
     const { handler, format } = this.#options;
     const options = jobOptionsOf(job.record.headers);
     const timeout = options?.timeoutMs === undefined ? undefined : this.#startTimeout(job, options.timeoutMs);
     const data = format.decode(job.record.valueBytes);
-    return this.#limit.apply(handler(new QueueJob(this.#queue, job, data, options)), timeout);
+    return this.#limit.apply(handler(new QueueJob(this.#queue, job, data, options, attempt)), timeout);
   }
 
   /** The broker counts from the delivery. If that was slow, the handler gets less time, so that it is aborted before others can get the job. */
@@ -166,11 +193,24 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
   }
 
   async #process(job: LockedJob): Promise<void> {
+    const attempt = new JobAttempt(job);
     try {
-      await this.#callHandler(job);
-      // Unlike a local handler, a remote one does not also return when it stops early.
-      if (this.#options.remote !== undefined) job.acceptInBackground();
+      const returned = await this.#callHandler(job, attempt);
+      const transaction = attempt.end();
+      const isRemote = this.#options.remote !== undefined;
+      // Unlike a remote handler, a local one also returns when it stops early.
+      if (job.wasInterrupted && !isRemote) return;
+      const result = encodeResult(returned);
+      if (result !== undefined) job.attach({ result });
+      const writes = transaction?.writes();
+      if (writes !== undefined && writes.length > 0) {
+        await this.#clients.completeJob(writes, (producer) => job.acceptIn(producer));
+        job.committed();
+      } else if (isRemote && result !== undefined) await job.accept();
+      else job.acceptInBackground();
     } catch (error) {
+      attempt.end();
+      job.attach({ result: undefined, stack: stackOf(error) });
       if (error instanceof JobReleased) return void job.release();
       if (error instanceof Postpone) return void job.release({ delayMs: error.delayMs });
       if (error instanceof TimeLimitExceeded) job.abandon(error.detail);

@@ -4,7 +4,7 @@ import type { JobDemand } from '../queue/share-fetcher.ts';
 
 /** The other process. It starts each job that it gets, because it gets one only for a free slot. */
 export interface RemoteWorker extends JobDemand {
-  /** Called when the handler of a job has ended, and the reply to a request is stored or has failed. */
+  /** Called when the handler of a job has ended, and its result is stored or has failed. */
   onHandled(record: ConsumerRecord<string, Uint8Array>): void;
 }
 

@@ -14,7 +14,7 @@ import { Provisioner } from './provisioner.ts';
 import { RecordWriter } from './record-writer.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
 import { TransactionBuffer, type BufferedWrite } from './transaction-buffer.ts';
-import { TransactionWriter } from './transaction-writer.ts';
+import { TransactionWriter, type JobCompletion } from './transaction-writer.ts';
 
 /** `record` is set if the error concerns a job or record. */
 export type ErrorListener = (error: unknown, record?: ConsumerRecord<string, Uint8Array>) => void;
@@ -80,7 +80,7 @@ export class SharedClients {
     return this.call(async () => {
       // JavaScript callers may pass anything, such as a transaction of a Producer.
       if ((transaction as unknown) !== undefined) {
-        const text = 'transaction must be that of tidemark.transaction() or of a handler of Topic.process()';
+        const text = 'transaction must be that of tidemark.transaction() or of a handler of process()';
         throw new TidemarkError('INVALID_REQUEST', text);
       }
       return resultOf(await this.#records.write(create(), this.sendDeadline()));
@@ -99,6 +99,11 @@ export class SharedClients {
       if (writes.length > 0) await this.#transactions.commit(writes);
       return result;
     });
+  }
+
+  /** Commits the writes of a handler together with the completion of its job. Rejects like `TransactionWriter.commit`. */
+  completeJob(writes: readonly BufferedWrite[], complete: JobCompletion): Promise<void> {
+    return this.call(() => this.#transactions.commit(writes, complete));
   }
 
   /** Rejects if the client is closed. Otherwise, `close` waits for the call. */

@@ -74,11 +74,21 @@ export class TransactionBuffer {
   ): Promise<{ readonly result: Awaited<T>; readonly writes: readonly BufferedWrite[] }> {
     try {
       const result = await work();
-      if (this.#failure !== undefined) throw this.#failure.error;
-      return { result, writes: this.#writes };
+      return { result, writes: this.writes() };
     } finally {
-      this.#hasEnded = true;
+      this.end();
     }
+  }
+
+  /** Rejects further records. @internal */
+  end(): void {
+    this.#hasEnded = true;
+  }
+
+  /** Throws if one of the records has failed. @internal */
+  writes(): readonly BufferedWrite[] {
+    if (this.#failure !== undefined) throw this.#failure.error;
+    return this.#writes;
   }
 
   #push(write: BufferedWrite): void {

@@ -10,11 +10,16 @@ import { newMemberId } from '../group/member-identity.ts';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
 import { PartitionsChanged } from '../producer/outdated-batches.ts';
 import { Producer } from '../producer/producer.ts';
+import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import type { Bytes } from '../serializers.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import type { OffsetSource } from '../transaction/group-metadata.ts';
-import { ProducerFenced, TransactionOutcomeUnknown } from '../transaction/transaction-errors.ts';
+import {
+  isAbortedByCoordinator,
+  ProducerFenced,
+  TransactionOutcomeUnknown,
+} from '../transaction/transaction-errors.ts';
 import type { Transaction } from '../transaction/transaction.ts';
 import { CallLanes } from './call-lanes.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
@@ -28,10 +33,13 @@ export interface ConsumedOffsets {
   readonly offsets: readonly OffsetToCommit[];
 }
 
+/** Completes a job in the transaction. */
+export type JobCompletion = (producer: TransactionalProducer) => Promise<void>;
+
 /** A transaction with the state of its attempts. */
 interface Commit {
   readonly writes: readonly BufferedWrite[];
-  readonly consumed: ConsumedOffsets | undefined;
+  readonly consumed: ConsumedOffsets | JobCompletion | undefined;
   /** Aborted at the deadline, and when the client is closed. */
   readonly stop: AbortSignal;
   /** The topics that have refused a record. Further attempts write to them first, and to the others only if that succeeds. */
@@ -70,6 +78,10 @@ const refusalIn = (error: unknown): TidemarkError | undefined =>
       each instanceof TidemarkError && each.error === 'THROTTLING_QUOTA_EXCEEDED',
   );
 
+const isInterruption = (error: unknown): boolean =>
+  error instanceof TidemarkError &&
+  (isAbortedByCoordinator(error) || (error.retriable && error.error !== 'THROTTLING_QUOTA_EXCEEDED'));
+
 export class TransactionWriter {
   readonly #options: ClientOptions;
   readonly #idPrefix: string;
@@ -80,6 +92,7 @@ export class TransactionWriter {
   readonly #producers = new Set<Producer>();
   readonly #idle: Producer[] = [];
   readonly #running = new Set<AbortController>();
+  #completionCount = 0;
   #isClosed = false;
 
   constructor(
@@ -98,12 +111,14 @@ export class TransactionWriter {
    * Rejects like `Producer.transaction`, at the latest after the timeout. Unless the error is `TransactionOutcomeUnknown`, the transaction is not
    * committed later. The next commit works after any error.
    */
-  async commit(writes: readonly BufferedWrite[], consumed?: ConsumedOffsets): Promise<void> {
+  async commit(writes: readonly BufferedWrite[], consumed?: ConsumedOffsets | JobCompletion): Promise<void> {
     const deadline = new SendDeadline(clockOf(this.#options), this.#timeoutMs);
     const lane = [...new Set(writes.map(({ record }) => record.topic))].sort().join(', ');
     const bytes = writes.reduce((sum, write) => sum + writeBytes(write), 0);
+    // Jobs that run at the same time have no order.
+    const turns = typeof consumed === 'function' ? `${lane} (job ${++this.#completionCount})` : lane;
     // A transaction's turn comes by its deadline, because those before it have earlier ones.
-    const checks = await this.#lanes.run(lane, bytes, async () => {
+    const checks = await this.#lanes.run(turns, bytes, async () => {
       await deadline.waitForSetUp(
         lane,
         Promise.all([...new Set(writes.map(({ setUp }) => setUp))].map((setUp) => setUp())),
@@ -125,7 +140,7 @@ export class TransactionWriter {
   async #commitUntil(
     deadline: SendDeadline,
     writes: readonly BufferedWrite[],
-    consumed: ConsumedOffsets | undefined,
+    consumed: Commit['consumed'],
   ): Promise<StoredChecks> {
     const stop = new AbortController();
     const commit: Commit = {
@@ -237,15 +252,20 @@ async function storeAll(
   if (refused.size > 0) await store(writes.filter(({ record }) => refused.has(record.topic)));
   await Promise.all([
     store(writes.filter(({ record }) => !refused.has(record.topic))),
-    consumed && transaction.sendOffsets(consumed.consumer, consumed.offsets),
+    typeof consumed === 'object' ? transaction.sendOffsets(consumed.consumer, consumed.offsets) : undefined,
   ]);
+  // Last, so that a transaction that waits for a full queue does not hold its job.
+  if (typeof consumed === 'function') await producer.writeInTransaction(consumed);
   stop.throwIfAborted();
   commit.isEnding = true;
   return checks;
 }
 
 /** Of two transactions that wait for each other's job IDs, a broker aborts one. The records are still here, so it is repeated, too. */
-function canRepeat({ writes }: Commit, error: unknown): boolean {
+function canRepeat({ writes, consumed }: Commit, error: unknown): boolean {
+  // A failover must not cost a job an attempt, although it can outlast the transaction.
+  if (typeof consumed === 'function' && [error, (error as Error | undefined)?.cause].some(isInterruption))
+    return true;
   const isDeadlock =
     error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE' && writes.some(hasJobId);
   const isOutdated = [error, (error as Error | undefined)?.cause].some(

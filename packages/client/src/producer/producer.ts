@@ -24,6 +24,7 @@ import type { ProducerIdSource } from './producer-identity.ts';
 import { newProducerMetrics } from './producer-metrics.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
 import { NO_HEADERS, scheduledHeaders, unknownRecordProperty, withRoutingKey } from './producer-record.ts';
+import type { TransactionalProducer } from './producer-identity.ts';
 import type { ProducerRecord } from './producer-record.ts';
 import { ProducerSender } from './producer-sender.ts';
 import { producerSettings } from '../settings/producer-settings.ts';
@@ -342,6 +343,13 @@ export class Producer<K = Bytes, V = Bytes> {
     offsets?: readonly OffsetToCommit[],
   ): Promise<void> {
     return this.#requireTransactions().sendOffsets(consumer, offsets);
+  }
+
+  /** Lets a broker write to the open transaction. If `write` rejects, the transaction can only be aborted. @internal */
+  writeInTransaction(write: (producer: TransactionalProducer) => Promise<void>): Promise<void> {
+    return this.#requireTransactions().manager.addOffsets((producer) =>
+      write(producer).then(() => () => undefined),
+    );
   }
 
   /**

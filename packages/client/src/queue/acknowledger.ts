@@ -3,7 +3,7 @@
 //
 // Contract: the acknowledgements of a record are sent in their order. Each one settles, at the latest when its lock expires (with `outlivesLock`,
 // `MAX_LATE_MS` later) or the response to its last request is due.
-import { Backoff, sleep } from '@tidemark/async';
+import { Backoff, retryOnThrow, sleep } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type { ShareAcknowledgement, ShareAcknowledgeTypeOutput } from '@tidemark/messages';
@@ -12,13 +12,23 @@ import type { Leader } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import type { DeletedTopics } from '../metadata/deleted-topics.ts';
 import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
+import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
+import type { JobReport } from './job-reporter.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
 import type { ShareCalls } from './share-calls.ts';
 
-export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'start' | 'gap';
+export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'start' | 'report' | 'gap';
+
+/** What a queue keeps in its event log. */
+export interface JobContent extends JobReport {
+  /** JSON. */
+  readonly result?: Uint8Array | undefined;
+  readonly stack?: string | undefined;
+}
 
 export interface ResultDetails {
+  readonly content?: JobContent | undefined;
   /** Nothing waits for the response. See `ShareAcknowledgeRequest`. */
   readonly mayLinger?: boolean | undefined;
   readonly retryDelayMs?: number | undefined;
@@ -51,6 +61,10 @@ const SPOILED: ReadonlySet<string> = new Set(['INVALID_RECORD_STATE', 'INVALID_R
 const UNKNOWN_OUTCOME: ReadonlySet<string> = new Set(['REQUEST_TIMED_OUT', 'NETWORK_EXCEPTION']);
 /** Limits the size of a request. */
 const MAX_PER_REQUEST = 10_000;
+/** Limits the results and reports for each partition of a request. One can exceed it. */
+const MAX_CONTENT_BYTES = 256 * 1024;
+/** A broker has aborted the transaction by then, in ms. */
+const COMPLETE_MS = 10_000;
 /** How long after the end of its lock an acknowledgement waits for a broker, in ms. */
 const MAX_LATE_MS = 10 * 60_000;
 
@@ -83,7 +97,7 @@ export class Acknowledger {
     type: AcknowledgeType,
     details: ResultDetails = {},
   ): Promise<TidemarkError | undefined> {
-    if (type !== 'renew' && type !== 'start') records.hasResult = true;
+    if (type !== 'renew' && type !== 'start' && type !== 'report') records.hasResult = true;
     return new Promise((resolve) => {
       this.#openCount += 1;
       const settle = (error?: TidemarkError): void => {
@@ -93,6 +107,46 @@ export class Acknowledger {
       };
       this.#waitingFor(records).push({ records, type, details, settle });
       this.#schedule();
+    });
+  }
+
+  /**
+   * Completes a job in an open transaction, which may be committed when this resolves. It has a request of its own, because only this job must fail
+   * with the transaction.
+   */
+  complete(records: LockedRecords, content: JobContent, transaction: TransactionalProducer): Promise<void> {
+    const { calls, clock, metadata, random, settings } = this.#options;
+    const { topic, topicId, partition, memberId, firstOffset, lastOffset, deliveryCount } = records;
+    const acknowledgements = [
+      { firstOffset, lastOffset, types: [wireType('accept')], deliveryCount, ...wireContent(content) },
+    ];
+    const request = {
+      groupId: settings.groupId,
+      memberId,
+      partitions: [{ topic, topicId, partition, acknowledgements }],
+      transaction,
+    };
+    const isRetriable = (error: unknown): boolean => {
+      if (error instanceof TidemarkError && isStaleMetadataError(error.error)) metadata.refreshSoon();
+      return error instanceof TidemarkError && error.retriable;
+    };
+    const policy = {
+      ...settings.retryBackoff,
+      random,
+      isRetriable,
+      timeoutMs: COMPLETE_MS,
+      signal: this.#closing.signal,
+    };
+    return retryOnThrow(clock, policy, async () => {
+      const late = this.#lateness(records);
+      if (late !== undefined)
+        throw new TidemarkError('INVALID_RECORD_STATE', `${formatLockedRecords(records)}: ${late}`);
+      const leader = metadata.leader(topic, partition);
+      if (leader === undefined)
+        throw new TidemarkError('LEADER_NOT_AVAILABLE', `${partitionName(topic, partition)} has no leader`);
+      const response = await calls.acknowledge(leader.address, request, settings.requestTimeoutMs);
+      const error = errorFromDetail(response.error) ?? errorFromDetail(response.results[0]?.error);
+      if (error !== undefined) throw error;
     });
   }
 
@@ -283,11 +337,15 @@ function nextPart(
   const part: Acknowledgement[] = [];
   const rest: Acknowledgement[] = [];
   const seen = new Set<number>();
+  let bytes = 0;
   for (const each of waiting) {
     const { firstOffset } = each.records;
-    if (seen.has(firstOffset) || part.length === MAX_PER_REQUEST || each.records.memberId !== memberId)
-      rest.push(each);
-    else part.push(each);
+    const isFull = part.length === MAX_PER_REQUEST || bytes >= MAX_CONTENT_BYTES;
+    if (seen.has(firstOffset) || isFull || each.records.memberId !== memberId) rest.push(each);
+    else {
+      part.push(each);
+      if (each.details.content !== undefined) bytes += contentBytes(each.details.content);
+    }
     seen.add(firstOffset);
   }
   return { part, rest };
@@ -305,15 +363,37 @@ function rangesOf(part: readonly Acknowledgement[]): ShareAcknowledgement[] {
     const range = ranges.at(-1);
     const isSame =
       previous?.type === type &&
+      (previous.details.content ?? details.content) === undefined &&
       previous.details.retryDelayMs === retryDelayMs &&
       (previous.details.reason ?? '') === reason &&
       previous.records.deliveryCount === deliveryCount;
     if (isSame && range!.lastOffset === firstOffset - 1) range!.lastOffset = lastOffset;
     else {
       const delay = retryDelayMs === undefined ? {} : { retryDelayMs };
-      ranges.push({ firstOffset, lastOffset, types: [wireType(type)], deliveryCount, reason, ...delay });
+      ranges.push({
+        firstOffset,
+        lastOffset,
+        types: [wireType(type)],
+        deliveryCount,
+        reason,
+        ...delay,
+        ...(details.content && wireContent(details.content)),
+      });
     }
     previous = each;
   }
   return ranges;
 }
+
+const contentBytes = ({ result, stack, progress, logs = [] }: JobContent): number =>
+  logs.reduce(
+    (sum, line) => sum + line.length,
+    (result?.length ?? 0) + (stack?.length ?? 0) + (progress?.length ?? 0),
+  );
+
+const wireContent = ({ result, stack, progress, logs }: JobContent): ShareAcknowledgement => ({
+  ...(result && { result }),
+  ...(stack !== undefined && { stack }),
+  ...(progress && { progress }),
+  ...(logs && { logs: [...logs] }),
+});

@@ -43,6 +43,9 @@ interface NextMessage {
   readonly timer: Timer;
 }
 
+/** The limit of the brokers for one message. */
+const MAX_CALLS = 16;
+
 export class ShareCalls {
   readonly #connections: Pick<Connections, 'channel'>;
   readonly #clock: Clock;
@@ -120,6 +123,7 @@ export class ShareCalls {
     const send = (): void => {
       const { calls, endsWaits } = open.next!;
       open.next = undefined;
+      while (calls.length > MAX_CALLS) open.stream.write({ calls: calls.splice(0, MAX_CALLS) });
       open.stream.write({ calls, endsWaits });
     };
     return (open.next ??= { calls: [], endsWaits: false, timer: this.#clock.setTimer(0, send) });

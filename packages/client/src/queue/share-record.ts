@@ -5,9 +5,11 @@
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageOf } from '../handler-outcome.ts';
+import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-import type { AcknowledgeType, Acknowledger, ResultDetails } from './acknowledger.ts';
+import type { AcknowledgeType, Acknowledger, JobContent, ResultDetails } from './acknowledger.ts';
 import type { DeliveredRecord } from './delivery.ts';
+import { JobReporter, type JobReport } from './job-reporter.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
 
 export interface JobContext<K, V> {
@@ -81,6 +83,9 @@ export class ShareRecord<K, V> {
   /** The client has given up the lock. */
   #isLost = false;
   #result: AcknowledgeType | undefined;
+  #reporter: JobReporter | undefined;
+  /** Sent with the acknowledgement that ends the attempt. */
+  #content: JobContent | undefined;
 
   /** @internal */
   constructor({ record, locked }: DeliveredRecord<K, V>, context: JobContext<K, V>) {
@@ -145,6 +150,41 @@ export class ShareRecord<K, V> {
   /** Like `accept`, for a caller that does not wait until the result is stored. @internal */
   acceptInBackground(): void {
     void this.#end('accept', { mayLinger: true });
+  }
+
+  /** Adds to what a queue stores with the end of this attempt. @internal */
+  attach(content: JobContent): void {
+    this.#content = { ...this.#content, ...content };
+  }
+
+  /** Has no effect after the end of the attempt. @internal */
+  report(report: JobReport): void {
+    if (this.#result !== undefined || this.#isLost) return;
+    const { clock, acknowledger } = this.#context;
+    this.#reporter ??= new JobReporter(clock, (content) =>
+      acknowledger.send(this.#locked, 'report', { content }),
+    );
+    this.#reporter.add(report);
+  }
+
+  /** Accepts the job in an open transaction. Call `committed` after its commit. After an abort, the attempt continues. @internal */
+  async acceptIn(transaction: TransactionalProducer): Promise<void> {
+    const { acknowledger } = this.#context;
+    // Reports are not part of the transaction, and must be stored before the job ends.
+    const content = this.#reporter?.end();
+    this.#reporter = undefined;
+    if (content !== undefined) await acknowledger.send(this.#locked, 'report', { content });
+    return acknowledger.complete(this.#locked, { result: this.#content?.result }, transaction);
+  }
+
+  /** @internal */
+  committed(): void {
+    const { clock, onResult, onEnd } = this.#context;
+    this.#result = 'accept';
+    this.#locked.hasResult = true;
+    this.#timer?.cancel();
+    onResult(this, clock.monotonicMs() - this.#startedMs);
+    onEnd(this);
   }
 
   /**
@@ -231,7 +271,8 @@ export class ShareRecord<K, V> {
       return Promise.resolve(false);
     }
     this.#timer?.cancel();
-    return this.#send(type, { retryDelayMs, reason: text, mayLinger });
+    if (this.#reporter !== undefined) this.attach(this.#reporter.end());
+    return this.#send(type, { retryDelayMs, reason: text, mayLinger, content: this.#content });
   }
 
   #send(type: AcknowledgeType, details: ResultDetails): Promise<boolean> {
@@ -323,6 +364,8 @@ export class ShareRecord<K, V> {
   #lose(error: TidemarkError): void {
     if (this.#isLost) return;
     this.#isLost = true;
+    if (this.#reporter !== undefined) this.attach(this.#reporter.end());
+    this.#reporter = undefined;
     // From now on, this consumer takes the record again. Without a stored start, that delivery has the same count.
     if (this.#locked.hasResult !== true) this.#locked.outlivesLock = this.#locked.isStarted === true;
     this.#abort(error);

@@ -9,6 +9,9 @@ export type { ClosedDeadLetters, DeadLetterIndex } from './dead-letters/dead-let
 export { DeadLetterIndexes, type DeadLetterIndexesOptions } from './dead-letters/dead-letter-indexes.ts';
 export { DeadLetterRetention } from './dead-letters/dead-letter-retention.ts';
 export { DeadLetterWriter, type DeadLetterWriterOptions } from './dead-letters/dead-letter-writer.ts';
+export { EventLogRetention } from './job-events/event-log-retention.ts';
+export { EventLogs } from './job-events/event-logs.ts';
+export { identifyJob } from './job-events/job-identity.ts';
 export { JobIdMemory } from './job-ids/job-id-memory.ts';
 export { JobIdRetention } from './job-ids/job-id-retention.ts';
 export { JobIds, type JobIdsOptions } from './job-ids/job-ids.ts';

@@ -129,6 +129,7 @@ export class ShareNode extends ReplicaNode {
       states: this.#states,
       settings: () => this.settings,
       lacksBinding: () => false,
+      eventLogs: { logOf: () => undefined, call: () => Promise.reject(new Error('there is no queue')) },
       permits: new RateLimiterClient({ ...shared, requests }, this.#coordinator),
       slots: new ActiveLimiterClient({ ...shared, requests }, this.#coordinator),
       onRetentionHeld: (_partition, { groupId, offset }) =>

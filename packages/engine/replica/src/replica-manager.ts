@@ -17,7 +17,7 @@ import {
 } from '@tidemark/core';
 import { isCausedByFullDisk } from '@tidemark/log';
 import { METADATA_TOPIC } from '@tidemark/quorum';
-import { validateBatches } from '@tidemark/record';
+import { validateBatches, type ValidatedBatch } from '@tidemark/record';
 import { BatchTrimmer } from './fetch/batch-trimmer.ts';
 import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
 import { FetchSession } from './fetch/fetch-session.ts';
@@ -35,11 +35,12 @@ import { FirstSequenceValidator } from './produce/first-sequence-validator.ts';
 import { appendInternal } from './produce/internal-append.ts';
 import { ProducePath } from './produce/produce.ts';
 import type { ProduceFeatures } from './produce/stages.ts';
-import { TransactionVerifications } from './produce/transaction-verifications.ts';
+import { TransactionVerifications, type VerificationGuard } from './produce/transaction-verifications.ts';
 import type {
   TransactionMarker,
   TransactionPartition,
   TransactionPartitions,
+  TransactionVerifier,
 } from './produce/transactions.ts';
 import { UnroutableRecords } from './produce/unroutable-records.ts';
 import { ValidationQueue } from './produce/validation-queue.ts';
@@ -298,6 +299,16 @@ export class ReplicaManager implements TransactionPartitions {
     const appended = partition.appendMarker(marker);
     if (!appended.ok) return Promise.resolve(appended);
     return waitForCommit(partition, appended, { clock: this.#options.clock, timeoutMs });
+  }
+
+  /** For a transactional batch that a broker writes itself. See `TransactionVerifications.admit`. */
+  joinTransaction(
+    partition: Partition,
+    batches: readonly ValidatedBatch[],
+    transactionalId: string,
+    verifier: TransactionVerifier,
+  ): Failure | Promise<VerificationGuard> | undefined {
+    return this.#joins.admit(partition, batches, { transactionalId, supportsJoin: true }, verifier);
   }
 
   /** Appends a batch of an `InternalProducer`, which has validated it. */

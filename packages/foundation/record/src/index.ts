@@ -107,6 +107,7 @@ export type {
 export * from './schedule-headers.ts';
 export * from './job-headers.ts';
 export * from './job-id.ts';
+export * from './job-limits.ts';
 export { MAX_ROUTING_KEY_BYTES, ROUTING_KEY_HEADER, routingKeyOf } from './routing-key.ts';
 export { MAX_INVALID_RECORDS } from './batch-records-rules.ts';
 export { correctTimestamps } from './timestamp-correction.ts';

@@ -74,6 +74,9 @@ describe('the slots of a worker', () => {
       deliveryId: 1,
       outcome: 'JOB_OUTCOME_COMPLETED',
       error: '',
+      stack: '',
+      jobs: [],
+      records: [],
       value: new Uint8Array(LIMIT_BYTES),
     });
     expect(client.isPaused).to.equal(true);

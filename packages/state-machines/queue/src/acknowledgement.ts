@@ -11,9 +11,16 @@ import { AVAILABLE, BLOCKED, type RecordStates, type StateRun } from './record-s
  * - `reject`: the record cannot be handled, and is not delivered again.
  * - `renew`: the member needs more time.
  * - `start`: the member begins to process the record. From now on, the delivery counts even if the lock is lost.
+ * - `report`: only passes on `progress` and `logs`.
  * - `gap`: the batch has no record with this offset.
  */
-export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'start' | 'gap';
+export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'start' | 'report' | 'gap';
+
+export interface JobTransaction {
+  readonly transactionalId: string;
+  readonly producerId: number;
+  readonly producerEpoch: number;
+}
 
 export interface Acknowledgement extends OffsetRange {
   /** One type for all records, or one for each. */
@@ -24,6 +31,14 @@ export interface Acknowledgement extends OffsetRange {
   readonly deliveryCount?: number | undefined;
   /** For `fail` and `reject`: why, for the dead letter. It is forgotten if the leader changes before that is written. */
   readonly reason?: string | undefined;
+  /** The following fields are for the event log of a queue. */
+  readonly worker?: string | undefined;
+  readonly stack?: string | undefined;
+  readonly result?: Uint8Array | undefined;
+  readonly progress?: Uint8Array | undefined;
+  readonly logs?: readonly string[] | undefined;
+  /** For `accept` of a single record: pins it, until `SharePartition.unpin` reports the end of this transaction. */
+  readonly transaction?: JobTransaction | undefined;
 }
 
 export interface AcknowledgementContext {
@@ -31,6 +46,7 @@ export interface AcknowledgementContext {
   /** Records before this offset were deleted from the log. */
   readonly deletedTo: number;
   readonly canRenew: boolean;
+  readonly isPinned: (run: StateRun) => boolean;
   /** Whether the member holds the lock of the delivery that it acknowledges, or can get it back. */
   readonly isHeld: (run: StateRun, acknowledgement: Acknowledgement) => boolean;
 }
@@ -86,10 +102,15 @@ function notHeld(acknowledgement: Acknowledgement, context: AcknowledgementConte
       return failure('INVALID_REQUEST', `record ${at} was not delivered`);
     }
     if (!isHeld(run, acknowledgement)) return late(at);
+    if (context.isPinned(run) && !acknowledgement.types.every(keepsLock))
+      return failure('CONCURRENT_TRANSACTIONS', `a transaction is completing record ${at}: try again`);
     at = run.last + 1;
   }
   return undefined;
 }
+
+export const keepsLock = (type: AcknowledgeType): boolean =>
+  type === 'renew' || type === 'start' || type === 'report';
 
 const late = (offset: number): Failure =>
   failure(

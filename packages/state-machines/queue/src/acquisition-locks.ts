@@ -10,6 +10,8 @@ export interface AcquisitionLock {
   /** Undefined if the records wait for their next delivery. */
   readonly member: string | undefined;
   readonly deadlineMs: number;
+  /** A transaction is completing its record. Neither the deadline nor the departure of the member ends it. */
+  readonly isPinned: boolean;
   /** The first and last offsets of all ranges, one after the other. */
   readonly ranges: number[];
   /** Number of records that have not left. */
@@ -46,6 +48,11 @@ export class AcquisitionLocks {
     if (known === undefined) this.#byMember.set(member, new Set([hold]));
     else known.add(hold);
     return hold;
+  }
+
+  /** A record must be added to it at once. `deadlineMs` applies again if the transaction is aborted. */
+  pin(member: string, deadlineMs: number): AcquisitionLock {
+    return this.#open(member, deadlineMs, true);
   }
 
   /** The hold for records that can be delivered again at this time. Records must be added to it at once. */
@@ -98,12 +105,12 @@ export class AcquisitionLocks {
     return id === undefined ? undefined : this.get(Number(id));
   }
 
-  #open(member: string | undefined, deadlineMs: number): AcquisitionLock {
+  #open(member: string | undefined, deadlineMs: number, isPinned = false): AcquisitionLock {
     do this.#lastId = (this.#lastId % MAX_ID) + 1;
     while (this.#byId.has(this.#lastId));
-    const hold: AcquisitionLock = { id: this.#lastId, member, deadlineMs, ranges: [], size: 0 };
+    const hold: AcquisitionLock = { id: this.#lastId, member, deadlineMs, isPinned, ranges: [], size: 0 };
     this.#byId.set(hold.id, hold);
-    this.#deadlines.set(String(hold.id), deadlineMs);
+    if (!isPinned) this.#deadlines.set(String(hold.id), deadlineMs);
     return hold;
   }
 }

@@ -1,4 +1,4 @@
-export type { AcknowledgeType, Acknowledgement } from './acknowledgement.ts';
+export type { AcknowledgeType, Acknowledgement, JobTransaction } from './acknowledgement.ts';
 export { countRecords } from './acquisition.ts';
 export type {
   AcquiredRange,
@@ -56,3 +56,4 @@ export { RevokedLocks } from './revoked-locks.ts';
 export { rewindStateChange, type ShareSeek } from './share-seek.ts';
 export * from './backlog/backlog-limit.ts';
 export * from './events/job-event.ts';
+export type { JobOutcome } from './events/job-outcomes.ts';

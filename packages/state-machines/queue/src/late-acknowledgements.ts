@@ -29,7 +29,7 @@ export function regainedLock(
   isOwn: boolean,
 ): Pick<StateRun, 'count' | 'marks'> | undefined {
   // A start that was overtaken by its release would count an attempt that nothing ends.
-  if ((marks & LOCK_LOST_MARK) === 0 || types.includes('start')) return undefined;
+  if ((marks & LOCK_LOST_MARK) === 0 || types.includes('start') || types.includes('report')) return undefined;
   const isOnlyFetched = state === ACQUIRED && isOwn && (marks & UNSTARTED_MARK) !== 0;
   if (state !== AVAILABLE && !isOnlyFetched) return undefined;
   const used = isOnlyFetched ? count - 1 : count;

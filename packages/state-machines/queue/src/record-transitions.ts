@@ -3,11 +3,13 @@
 // Contract: the caller has checked that a transition is allowed, and advances the window afterwards.
 
 import type { ShardTime } from '@tidemark/core';
-import type { Acknowledgement, AcknowledgeType } from './acknowledgement.ts';
+import { keepsLock, type Acknowledgement, type AcknowledgeType } from './acknowledgement.ts';
 import type { AcquisitionLocks, AcquisitionLock } from './acquisition-locks.ts';
 import type { CancelledLocks } from './cancelled-locks.ts';
 import type { ChangedRecords } from './changed-records.ts';
 import type { DeadLetters } from './dead-letters.ts';
+import type { JobEvent } from './events/job-event.ts';
+import type { JobOutcomes } from './events/job-outcomes.ts';
 import type { LastErrors } from './last-errors.ts';
 import { LAST_ATTEMPT_GRACE_MS, mayBeLate } from './late-acknowledgements.ts';
 import type { RecordInspection } from './record-inspection.ts';
@@ -18,6 +20,7 @@ import {
   ARCHIVED,
   AVAILABLE,
   DEAD,
+  isTerminal,
   type RecordStates,
   LOCK_LOST_MARK,
   UNSTARTED_MARK,
@@ -42,10 +45,13 @@ export interface RecordTransitionsOptions {
   readonly changed: ChangedRecords;
   readonly dead: DeadLetters;
   readonly errors: LastErrors;
+  readonly outcomes: JobOutcomes;
   readonly inspection: RecordInspection;
   readonly policies: RecordPolicies;
   readonly settings: () => SharePartitionSettings;
 }
+
+type FailureCause = Pick<Acknowledgement, 'reason' | 'stack' | 'worker'>;
 
 const LOCK_LOST = 'the lock has expired, or the worker has left the group';
 const TIMED_OUT = 'the attempt took longer than the timeout of the job';
@@ -57,6 +63,7 @@ export class RecordTransitions {
   readonly #changed: ChangedRecords;
   readonly #dead: DeadLetters;
   readonly #errors: LastErrors;
+  readonly #outcomes: JobOutcomes;
   readonly #inspection: RecordInspection;
   readonly #policies: RecordPolicies;
   readonly #settings: () => SharePartitionSettings;
@@ -68,6 +75,7 @@ export class RecordTransitions {
     this.#changed = options.changed;
     this.#dead = options.dead;
     this.#errors = options.errors;
+    this.#outcomes = options.outcomes;
     this.#inspection = options.inspection;
     this.#policies = options.policies;
     this.#settings = options.settings;
@@ -85,7 +93,7 @@ export class RecordTransitions {
     this.#states.extendTo(lastOffset + 1);
     if (batch.acknowledgedPriority !== undefined) this.#inspection.joined.add(batch);
     this.#states.eachRun(firstOffset, lastOffset, (run) => {
-      if (deadLetterReason !== undefined) this.deadLetter({ ...run, count: deliveryCount }, deadLetterReason);
+      if (deadLetterReason !== undefined) this.#archive({ ...run, count: deliveryCount }, deadLetterReason);
       else if (state === 'archived') this.#states.change(run, ARCHIVED, 0);
       else if (waitMs > 0 || hold?.member !== undefined) {
         const { member } = hold!;
@@ -103,19 +111,24 @@ export class RecordTransitions {
 
   /** `renewedLock` returns the member's lock for renewed records. */
   acknowledge(acknowledgement: Acknowledgement, time: ShardTime, renewedLock: () => AcquisitionLock): void {
-    const { firstOffset, lastOffset, types, retryDelayMs, reason } = acknowledgement;
+    const { firstOffset, lastOffset, types, retryDelayMs, progress, logs } = acknowledgement;
     const allowsLate = mayBeLate(acknowledgement, this.#settings());
     const apply = (type: AcknowledgeType, first: number, last: number): void => {
-      if (type !== 'renew' && type !== 'start') this.endCancelled(first, last);
+      if (!keepsLock(type)) this.endCancelled(first, last);
       (type === 'accept' ? this.#states : this.#policies).eachRun(first, last, (run) => {
         // The record was cancelled.
         if (run.state !== ACQUIRED) return;
-        if (type === 'accept') this.finish(run, ACKNOWLEDGED);
+        if ((progress ?? logs) !== undefined && !this.#cancelledLocks.has(run.first))
+          this.#outcomes.add(run, { type: 'report', progress, logs: logs ?? [], isLast: !keepsLock(type) });
+        if (type === 'report') return;
+        if (this.isPinned(run))
+          this.#pin(run, type === 'renew' ? time.nowMs + this.#settings().lockMs : undefined);
+        else if (type === 'accept') this.#accept(run, acknowledgement);
         else if (type === 'gap') this.finish(run, ARCHIVED);
-        else if (type === 'reject') this.deadLetter(run, 'rejected', reason);
+        else if (type === 'reject') this.#reject(run, acknowledgement);
         else if (type === 'renew') this.#renew(run, time.nowMs, allowsLate, renewedLock);
         else if (type === 'start') this.start(run, allowsLate);
-        else if (type === 'fail') this.#fail(run, retryDelayMs, time.nowMs, reason);
+        else if (type === 'fail') this.#fail(run, retryDelayMs, time.nowMs, acknowledgement);
         else if (retryDelayMs === undefined) this.release(run);
         else this.#retry(run, run.count - 1, retryDelayMs, time.nowMs);
       });
@@ -129,12 +142,12 @@ export class RecordTransitions {
   }
 
   /** The deadline of a hold has passed, or its member has gone. */
-  endHold({ id, member, ranges }: AcquisitionLock, departure: MemberLeaveReason): void {
+  endHold({ id, ranges }: AcquisitionLock, departure: MemberLeaveReason): void {
     for (let at = 0; at < ranges.length; at += 2) {
       this.endCancelled(ranges[at]!, ranges[at + 1]!, (run) => run.hold === id);
       this.#policies.eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
         if (run.hold === id && (run.state === ACQUIRED || run.state === WAITING))
-          this.#leaveHold(run, member, departure);
+          this.#leaveHold(run, departure);
       });
     }
   }
@@ -144,8 +157,9 @@ export class RecordTransitions {
     this.endCancelled(first, last);
     this.#states.eachRun(first, last, (run) => {
       if (run.state !== ACQUIRED) return;
-      if ((run.marks & UNSTARTED_MARK) === 0) this.#fail(run, undefined, nowMs, TIMED_OUT);
-      else this.#leaveHold(run, this.#locks.get(run.hold).member, 'lost');
+      if (this.isPinned(run)) this.#pin(run, nowMs);
+      else if ((run.marks & UNSTARTED_MARK) === 0) this.#fail(run, undefined, nowMs, { reason: TIMED_OUT });
+      else this.#leaveHold(run, 'lost');
     });
   }
 
@@ -172,7 +186,69 @@ export class RecordTransitions {
     });
   }
 
-  #leaveHold(run: StateRun, member: string | undefined, departure: MemberLeaveReason): void {
+  /**
+   * Applies an event that an earlier leader has written, if the state does not reflect it yet. `isOpen`: its transaction has not ended. Returns
+   * whether it had an effect.
+   */
+  replay(run: StateRun, event: JobEvent, isOpen: boolean, { nowMs, timestampMs }: ShardTime): boolean {
+    if (event.type === 'progress' || event.type === 'log') return false;
+    if (event.type === 'dead') this.#outcomes.forget(run.first);
+    if (isTerminal(run.state)) return false;
+    const counted = { ...run, count: event.attempt };
+    if (event.type === 'dead') this.#archive(counted, event.cause, event.error || undefined);
+    else if (event.type === 'failed') {
+      const isLost = event.error === LOCK_LOST;
+      // A late acknowledgement may have got the lock of this attempt back.
+      const isRunning = run.state === ACQUIRED && !(isLost && (run.marks & LOCK_LOST_MARK) !== 0);
+      if (this.isPinned(run) || run.count > event.attempt || (run.count === event.attempt && !isRunning))
+        return false;
+      this.#errors.set(run, undefined, event.error || undefined);
+      const delayMs = Math.min((event.retryAtMs ?? 0) - timestampMs, (event.retryAtMs ?? 0) - event.timeMs);
+      this.#retry(run, event.attempt, delayMs, nowMs, isLost ? LOCK_LOST_MARK : 0);
+    } else if (isOpen) this.#pin(counted, run.state === ACQUIRED ? undefined : nowMs);
+    else this.finish(run, ACKNOWLEDGED);
+    return true;
+  }
+
+  isPinned(run: StateRun): boolean {
+    return run.state === ACQUIRED && this.#locks.get(run.hold).isPinned;
+  }
+
+  /** After an abort, the member has its lock again, and the attempt continues. */
+  unpin(run: StateRun, isCommitted: boolean): void {
+    const { member, deadlineMs } = this.#locks.get(run.hold);
+    if (isCommitted) this.finish(run, ACKNOWLEDGED);
+    else this.lock(run, this.#locks.lock(member!, deadlineMs), run.count, run.marks);
+  }
+
+  /** Nothing is stored: the next leader finds the event. */
+  #pin(run: StateRun, deadlineMs?: number): void {
+    const held = run.state === ACQUIRED ? this.#locks.get(run.hold) : undefined;
+    const pin = this.#locks.pin(held?.member ?? '', deadlineMs ?? held!.deadlineMs);
+    this.#locks.add(pin, run.first, run.last);
+    this.#move(run, ACQUIRED, run.count, pin.id, run.marks & LOCK_LOST_MARK);
+  }
+
+  #accept(run: StateRun, { worker, result, transaction }: Acknowledgement): void {
+    const member = this.#locks.get(run.hold).member!;
+    this.#outcomes.add(run, { type: 'completed', member, worker, result, transaction });
+    if (transaction === undefined) this.finish(run, ACKNOWLEDGED);
+    else this.#pin(run);
+  }
+
+  #reject(run: StateRun, cause: FailureCause): void {
+    this.#failed(run, cause, undefined);
+    this.deadLetter(run, 'rejected', cause.reason);
+  }
+
+  /** Records the failure of a locked record. `delayMs` is undefined if no attempt follows. */
+  #failed(run: StateRun, { reason, stack, worker }: FailureCause, delayMs: number | undefined): void {
+    const member = this.#locks.get(run.hold).member!;
+    this.#errors.set(run, member, reason);
+    this.#outcomes.add(run, { type: 'failed', member, worker, error: reason, stack, delayMs });
+  }
+
+  #leaveHold(run: StateRun, departure: MemberLeaveReason): void {
     if (run.state === ACQUIRED && departure === 'closed' && this.#settings().isQueue === true) {
       this.release(run);
       return;
@@ -181,7 +257,8 @@ export class RecordTransitions {
     // A member that closes must not use up the only attempt of records that it has not started.
     const isLost = run.state === ACQUIRED && (departure === 'lost' || deliveryLimit === 1);
     const count = isLost && (run.marks & UNSTARTED_MARK) !== 0 ? run.count - 1 : run.count;
-    if (run.state === ACQUIRED && count === run.count) this.#errors.set(run, member, LOCK_LOST);
+    if (run.state === ACQUIRED && count === run.count)
+      this.#failed(run, { reason: LOCK_LOST }, count >= deliveryLimit ? undefined : 0);
     if (count >= deliveryLimit) this.deadLetter(run, 'deliveries exhausted');
     else this.#move(run, AVAILABLE, count, 0, isLost ? LOCK_LOST_MARK : run.marks & LOCK_LOST_MARK);
     // Otherwise, the next leader would keep the lock.
@@ -189,22 +266,26 @@ export class RecordTransitions {
   }
 
   /** The records must have one policy. `chosenMs`: the delay that the member has chosen, which gets no jitter. */
-  #fail(run: StateRun, chosenMs: number | undefined, nowMs: number, reason: string | undefined): void {
+  #fail(run: StateRun, chosenMs: number | undefined, nowMs: number, cause: FailureCause): void {
     const policies = this.#policies;
     const { first, last, count } = run;
-    this.#errors.set(run, this.#locks.get(run.hold).member, reason);
     const delayMs = chosenMs ?? policies.retryDelayMs(first, count);
     const jitter = chosenMs === undefined ? policies.jitter(first) : 0;
-    if (count >= policies.deliveryLimit(first)) this.deadLetter(run, 'deliveries exhausted', reason);
-    else if (jitter === 0) this.#retry(run, count, delayMs, nowMs);
-    else {
+    const retry = (part: StateRun, ms: number): void => {
+      this.#failed(part, cause, ms);
+      this.#retry(part, count, ms, nowMs);
+    };
+    if (count >= policies.deliveryLimit(first)) {
+      this.#failed(run, cause, undefined);
+      this.deadLetter(run, 'deliveries exhausted', cause.reason);
+    } else if (jitter === 0) retry(run, delayMs);
+    else
       for (let at = first; at <= last; at++)
-        this.#retry({ ...run, first: at, last: at }, count, withJitter(delayMs, jitter, at, nowMs), nowMs);
-    }
+        retry({ ...run, first: at, last: at }, withJitter(delayMs, jitter, at, nowMs));
   }
 
-  #retry(run: StateRun, count: number, delayMs: number, nowMs: number): void {
-    if (delayMs <= 0) this.#move(run, AVAILABLE, count);
+  #retry(run: StateRun, count: number, delayMs: number, nowMs: number, marks = 0): void {
+    if (delayMs <= 0) this.#move(run, AVAILABLE, count, 0, marks);
     else {
       const hold = this.#locks.retry(nowMs + delayMs);
       this.#move(run, WAITING, count, hold.id);
@@ -253,6 +334,15 @@ export class RecordTransitions {
   }
 
   deadLetter(run: StateRun, cause: DeadLetterReason, reason?: string): void {
+    const lastError =
+      cause === 'deliveries exhausted' && run.first === run.last
+        ? this.#errors.get(run.first)?.message
+        : undefined;
+    this.#outcomes.add(run, { type: 'dead', cause, error: reason ?? lastError });
+    this.#archive(run, cause, reason);
+  }
+
+  #archive(run: StateRun, cause: DeadLetterReason, reason?: string): void {
     if (this.#settings().hasDeadLetters) {
       this.#move(run, DEAD, run.count, this.#dead.add(run, cause, reason));
       this.#changed.add(run);

@@ -1,7 +1,7 @@
 // The settings and limits of a `SharePartition`.
 
 export interface SharePartitionSettings {
-  /** In a queue, Kafka's clients get late acknowledgements applied, too, and a session that they close uses no attempt. Default: false. */
+  /** In a queue, Kafka's clients get late acknowledgements applied, too, and a session that they close uses no attempt. The caller must take the outcomes of its jobs. Default: false. */
   readonly isQueue?: boolean;
   /** `share.record.lock.duration.ms` */
   readonly lockMs: number;

@@ -11,6 +11,8 @@ import { BacklogIndex, isInBacklog } from './backlog/backlog-index.ts';
 import { CancelledLocks } from './cancelled-locks.ts';
 import { ChangedRecords } from './changed-records.ts';
 import { DeadLetters, type DeadLetter } from './dead-letters.ts';
+import type { JobEvent } from './events/job-event.ts';
+import { JobOutcomes, type JobOutcome } from './events/job-outcomes.ts';
 import { JobStates } from './job-states.ts';
 import { LastErrors } from './last-errors.ts';
 import { mayBeLate, regainedLock } from './late-acknowledgements.ts';
@@ -65,6 +67,7 @@ export class SharePartition {
   readonly #locks = new AcquisitionLocks();
   readonly #changed: ChangedRecords;
   readonly #dead = new DeadLetters();
+  readonly #outcomes = new JobOutcomes(() => this.#settings.isQueue === true);
   /** Cancelled records that the window has not reached, in ascending order. Extending it to them would bypass all limits on reading ahead. */
   readonly #cancelled: OffsetRange[] = [];
   /** Records before this offset were deleted from the log. */
@@ -92,6 +95,7 @@ export class SharePartition {
       changed: this.#changed,
       dead: this.#dead,
       errors,
+      outcomes: this.#outcomes,
       inspection: this.#inspection,
       policies: this.#policies,
       settings: () => this.#settings,
@@ -365,6 +369,7 @@ export class SharePartition {
       states: this.#states,
       deletedTo: this.#deletedTo,
       canRenew: this.#settings.canRenew,
+      isPinned: (run) => this.#transitions.isPinned(run),
       isHeld: (run, acknowledgement) => {
         const isOwn = run.state === ACQUIRED && this.#locks.get(run.hold).member === member;
         if (isOwn && (acknowledgement.deliveryCount ?? run.count) === run.count) return true;
@@ -389,6 +394,32 @@ export class SharePartition {
     return undefined;
   }
 
+  /** Whether a transaction is completing the record. Nothing else ends its lock then. */
+  isPinned(offset: number): boolean {
+    const states = this.#states;
+    return (
+      offset >= states.start &&
+      offset < states.end &&
+      this.#transitions.isPinned(states.runAt(offset, offset))
+    );
+  }
+
+  /** The transaction of a pinned record has ended. */
+  unpin(offset: number, isCommitted: boolean): void {
+    if (this.isPinned(offset)) this.#transitions.unpin(this.#states.runAt(offset, offset), isCommitted);
+    this.#advance();
+  }
+
+  /** Call this after loading, for the events that the stored state may not reflect. See `RecordTransitions.replay`. */
+  replay(event: JobEvent, isOpen: boolean, time: ShardTime): boolean {
+    const { offset } = event;
+    if (offset < this.#states.start) return false;
+    this.#states.extendTo(offset + 1);
+    const isApplied = this.#transitions.replay(this.#states.runAt(offset, offset), event, isOpen, time);
+    this.#advance();
+    return isApplied;
+  }
+
   /** Undoes deliveries that the member has not received, as far as it still holds the records. They are not counted. */
   takeBack(member: string, ranges: readonly AcquiredRange[]): void {
     for (const { firstOffset, lastOffset, deliveryCount } of ranges) {
@@ -397,7 +428,7 @@ export class SharePartition {
         count === deliveryCount && state === ACQUIRED && this.#locks.get(hold).member === member;
       this.#transitions.endCancelled(firstOffset, lastOffset, isHeld);
       this.#states.eachRun(firstOffset, lastOffset, (run) => {
-        if (isHeld(run)) this.#transitions.release(run);
+        if (isHeld(run) && !this.#transitions.isPinned(run)) this.#transitions.release(run);
       });
     }
     this.#advance();
@@ -494,15 +525,20 @@ export class SharePartition {
     }
     if (!keepsLocked) this.#transitions.endCancelled(skipFrom, offset - 1);
     this.#states.eachRun(skipFrom, offset - 1, (run) => {
-      if (isTerminal(run.state) || (keepsLocked && run.state === ACQUIRED)) return;
+      if (isTerminal(run.state) || (keepsLocked && run.state === ACQUIRED) || this.#transitions.isPinned(run))
+        return;
       if (deadLetter)
         this.#transitions.deadLetter(
           run,
           'rejected',
           this.jobs.describe(run.first)?.lastError ?? 'an operator has skipped it',
         );
-      else this.#transitions.finish(run, ACKNOWLEDGED);
+      else {
+        if (this.checkKnown(run.first) === undefined) this.#drained(run);
+        this.#transitions.finish(run, ACKNOWLEDGED);
+      }
     });
+    this.#drained({ first: states.end, last: offset - 1, count: 0 });
     this.#finishAbsent(states.end, offset - 1);
     this.#finishCancelled(states.end);
     this.#advance();
@@ -576,6 +612,26 @@ export class SharePartition {
   /** What has to be stored before any response that depends on it is sent. Undefined if nothing has changed since the last call. */
   takeChanges(time: ShardTime): ShareStateChange | undefined {
     return this.#changed.take(time);
+  }
+
+  /** What has to be in the event log of a queue before the result of `takeChanges` is stored. Call both in the same turn. */
+  takeOutcomes(): readonly JobOutcome[] {
+    return this.#outcomes.take();
+  }
+
+  /** Cancelled jobs have their final event already. */
+  #drained({ first, last, count }: Pick<StateRun, 'count' | 'first' | 'last'>): void {
+    let from = first;
+    for (const { firstOffset, lastOffset } of [
+      ...this.#cancelled,
+      { firstOffset: Infinity, lastOffset: Infinity },
+    ]) {
+      const to = Math.min(last, firstOffset - 1);
+      if (from <= to)
+        this.#outcomes.add({ first: from, last: to, count }, { type: 'cancelled', reason: 'drained' });
+      from = Math.max(from, lastOffset + 1);
+      if (from > last) return;
+    }
   }
 
   /** Moves the start to the first unfinished record. */

@@ -13,6 +13,7 @@ import { CopyLoad, type CopyLoadOptions } from './copy-load.ts';
 import { DeliveryHistory } from './delivery-history.ts';
 import { enabledExpectations, type Expectation } from './expectations.ts';
 import { GatewayLoad } from './gateway-load.ts';
+import { JobEventLoad } from './job-event-load.ts';
 import type { GroupProtocolChoice } from './group-protocol.ts';
 import { GroupReader, type ReaderMode } from './group-reader.ts';
 import { PartitionOwnerHistory } from './partition-owner-history.ts';
@@ -49,6 +50,7 @@ export interface ClientLoadOptions {
   readonly connect?: ApplicationLoadOptions | undefined;
   /** Clients of RecordService and QueueService. Undefined, also in older saved runs: none. */
   readonly gateway?: ApplicationLoadOptions | undefined;
+  readonly results?: ApplicationLoadOptions | undefined;
 }
 
 const PATTERN = new RegExp(`^${CLIENT_TOPIC_PREFIX}`);
@@ -114,6 +116,9 @@ export class ClientLoad {
     }
     if (options.connect !== undefined) {
       this.#applications.push(new ConnectLoad(world, this.#network, options.connect, prng.fork('connect')));
+    }
+    if (options.results !== undefined) {
+      this.#applications.push(new JobEventLoad(world, this.#network, options.results, prng.fork('results')));
     }
     if (options.gateway !== undefined) {
       this.#applications.push(new GatewayLoad(world, this.#network, options.gateway, prng.fork('gateway')));

@@ -2,6 +2,7 @@
 // `find` refers to the compiled files. Lost metadata also causes lost records.
 
 import { applicationMutants } from './application-mutants.ts';
+import { jobEventMutants } from './job-event-mutants.ts';
 import { bufferMutants } from './buffer-mutants.ts';
 import { cleanupMutants } from './cleanup-mutants.ts';
 import { clientMutants } from './client-mutants.ts';
@@ -145,6 +146,7 @@ export const mutants: readonly Mutant[] = [
   ...transactionMutants,
   ...queueMutants,
   ...applicationMutants,
+  ...jobEventMutants,
   ...routingMutants,
   ...scheduleMutants,
   ...tieringMutants,

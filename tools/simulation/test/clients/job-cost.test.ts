@@ -13,7 +13,7 @@ class Costs {
   received = 0;
   /** Of the batches that the worker has received. */
   batchBytes = 0;
-  /** To the logs of the queue and of the share states, on all brokers. */
+  /** To the logs of the queue, of its events and of the share states, on all brokers. */
   writes = 0;
   syncs = 0;
   readonly queue: Queue<number>;
@@ -24,7 +24,8 @@ class Costs {
     this.queue = connect(brokers, options).queue<number>('jobs', { partitions: 1 });
     for (const host of fixture.hosts) {
       host.observeDisk(({ operation, path }, when) => {
-        if (when !== 'before' || !/(jobs|__share_group_state)-\d+\/\d+\.log$/.test(path)) return;
+        if (when !== 'before' || !/(jobs|jobs-job-events|__share_group_state)-\d+\/\d+\.log$/.test(path))
+          return;
         if (operation === 'write') this.writes += 1;
         if (operation === 'sync') this.syncs += 1;
       });
@@ -67,7 +68,7 @@ class Costs {
 }
 
 describe('the cost of a job', () => {
-  it('is two messages each way, and two writes and syncs on each broker, while jobs keep arriving', () =>
+  it('is two messages each way, and three writes and syncs on each broker, while jobs keep arriving', () =>
     ClientFixture.run(async (fixture) => {
       const costs = new Costs(fixture);
       let onStart = (): void => undefined;
@@ -79,7 +80,7 @@ describe('the cost of a job', () => {
       for (let at = 0; at < JOBS; at++) await run();
       const { sent, received, writes, syncs } = costs;
       expect(Math.max(sent, received) / JOBS).to.be.within(2, 2.1);
-      expect(Math.max(writes, syncs) / JOBS / 3).to.be.within(1, 2.1);
+      expect(Math.max(writes, syncs) / JOBS / 3).to.be.within(2, 3.1);
     }));
 
   it('is no write, and one fetch in 30 s, while a worker is idle @extended', () =>

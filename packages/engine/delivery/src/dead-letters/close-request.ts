@@ -5,10 +5,12 @@
 
 import type { Owner } from '@tidemark/codec';
 import type { MetadataImage } from '@tidemark/controller';
-import { failure, invariant, isFailure, type Failure, type TopicId } from '@tidemark/core';
+import { failure, invariant, isFailure, isTopicId, type Failure, type TopicId } from '@tidemark/core';
 import { deadLetterSourceKey, type DeadLetterSource } from '@tidemark/queue';
 import { jobHeaders } from '@tidemark/record';
 import type { InternalProducer } from '@tidemark/replica';
+import type { EventLogs } from '../job-events/event-logs.ts';
+import { identifyJob } from '../job-events/job-identity.ts';
 import type { JobIds } from '../job-ids/job-ids.ts';
 import { sizeOfRecord } from '../scan/scanned-records.ts';
 import type { DeadLetterClosure } from './dead-letter-closures.ts';
@@ -51,6 +53,7 @@ export interface CloseRequestOptions {
   readonly producers: ResendProducers;
   readonly origins: OriginCalls;
   readonly jobIds: Pick<JobIds, 'unfinished'>;
+  readonly eventLogs: Pick<EventLogs, 'cancelled'>;
 }
 
 /** The size of the dead letters that one request reads. */
@@ -154,8 +157,22 @@ export class CloseRequest {
       }
       const error = await this.#append(letters, undefined);
       if (error !== undefined) return error;
+      if (action.mode === 'discard') await Promise.all(letters.map((letter) => this.#reportDiscard(letter)));
     }
     return undefined;
+  }
+
+  async #reportDiscard({ origin, headers }: OpenDeadLetter): Promise<void> {
+    // Any user who may write to the topic can write a dead letter.
+    if (!isTopicId(origin.topicId)) return;
+    const job = identifyJob(origin, headers, 0);
+    await this.#options.eventLogs.cancelled(
+      this.#log.groupId,
+      origin,
+      job,
+      'discarded',
+      Math.max(0, origin.deliveryCount),
+    );
   }
 
   async #decideCopies({ topic: name, owner }: CopyAction, deadlineMs: number): Promise<Failure | undefined> {

@@ -83,6 +83,21 @@ export class PendingDeadLetters {
     this.#run().catch(onFatal);
   }
 
+  /**
+   * Resolves when no later leader will write the dead letters of these records again. Returns those whose dead letters are paused. Fails with the
+   * retriable OFFSET_NOT_AVAILABLE while one is being written.
+   */
+  async confirmArchived(offsets: readonly number[]): Promise<ReadonlyMap<number, Failure> | Failure> {
+    const { records, stored } = this.#options;
+    const dead = offsets.filter((offset) => records.jobs.describe(offset)?.state === 'dead');
+    const { error } = this.paused ?? {};
+    if (dead.length > 0 && error === undefined)
+      return failure('OFFSET_NOT_AVAILABLE', `the dead letter of record ${dead[0]} is being written`);
+    const paused = (offset: number): Failure =>
+      failure('INVALID_RECORD_STATE', `another dead letter of record ${offset} is paused: ${error!.message}`);
+    return (await stored()) ?? new Map(dead.map((offset) => [offset, paused(offset)]));
+  }
+
   async #run(): Promise<void> {
     const { records, stored, sleeper } = this.#options;
     while (!sleeper.isClosed) {

@@ -21,6 +21,7 @@ import {
   type StoredJob,
 } from '@tidemark/replica';
 import type { ScheduleChangeRequester } from '@tidemark/schedule';
+import type { EventLogs } from '../job-events/event-logs.ts';
 import { ALL_RECORDS } from '../scan/job-selection.ts';
 import { scanRecords } from '../scan/scan-records.ts';
 import type { CancelOutcome, RecordProgress } from '../share-partition/share-leader-types.ts';
@@ -33,6 +34,7 @@ export interface PartitionJobIdsOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly memory: JobIdMemory;
+  readonly eventLogs: Pick<EventLogs, 'cancelledAt'>;
   readonly sharePartitions: Pick<SharePartitions, 'cancel' | 'progress'>;
   readonly schedules: Pick<ScheduleClient, 'send' | 'isUsed'>;
   readonly forwarder: Pick<ScheduleForwarder, 'accepted' | 'neededFrom'>;
@@ -116,7 +118,9 @@ export class PartitionJobIds {
     while (this.#partition.highWatermark < endOffset) if (!(await this.#pause(1))) return false;
     if (this.isClosed) return false;
     const requester = { caller: { principal: job.owner.name, host: '', clientId: '' }, mayDelete: false };
-    return (await this.cancel(id, job, requester, 'replaced')) === 'cancelled';
+    const isReplaced = (await this.cancel(id, job, requester, 'replaced')) === 'cancelled';
+    if (isReplaced) await this.#options.eventLogs.cancelledAt(this.#partition, job.offset, id, 'replaced');
+    return isReplaced;
   }
 
   /** The job must be decided. Undefined: it has left `__schedules` in the meantime, or it is active and was only to be replaced. */

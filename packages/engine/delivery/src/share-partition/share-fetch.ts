@@ -157,9 +157,7 @@ export class ShareFetchPath {
       maxRecords -= countRecords(result.acquired);
     }
     const response = (await Promise.all(results)).map((result, at) =>
-      isFailure(result)
-        ? result
-        : partitions[at]!.send(member, result, acquireOptions.reportsStarts === true),
+      isFailure(result) ? result : partitions[at]!.send(member, result, acquireOptions),
     );
     // The first batch may be larger than the reserved size. The budget is then overdrawn.
     this.#responses.release(taken - shareFetchSizeBytes(response));

@@ -14,6 +14,7 @@ import type { Codecs } from '@tidemark/record';
 import type { Partition, LeadingReplica, PartitionAddress, ScanMeter } from '@tidemark/replica';
 import type { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts';
 import type { PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
+import type { EventLogs } from '../job-events/event-logs.ts';
 import type { SlotSource } from './active-slots.ts';
 import type { CancellationNotices } from './cancellation-notices.ts';
 import type { PermitSource } from './delivery-throttle.ts';
@@ -33,6 +34,7 @@ export interface SharePartitionLeaderOptions {
   readonly permits: PermitSource;
   readonly slots: SlotSource;
   readonly notices: Pick<CancellationNotices, 'send'>;
+  readonly eventLogs: Pick<EventLogs, 'call' | 'logOf'>;
   /** Outlives this instance, because the state is loaded again after a seek. */
   readonly revoked: RevokedLocks;
   /** Reads the ranges of records that must never be delivered to this group. */
@@ -55,6 +57,8 @@ export interface AcquireOptions {
   readonly isExact: boolean;
   readonly reportsStarts?: boolean;
   readonly hasOthers?: boolean;
+  /** Names the member in the events of its jobs. */
+  readonly worker?: string;
   readonly meter?: ScanMeter;
   /** The member does not acknowledge records that it has received from earlier leaders, so others can get them at once. */
   readonly endsFormerLocks: boolean;

@@ -13,6 +13,7 @@ import {
   type Failure,
   type Offset,
   type ShardTime,
+  type TopicId,
   type TopicName,
   type Timer,
 } from '@tidemark/core';
@@ -35,9 +36,12 @@ import {
   checkReadable,
 } from '@tidemark/replica';
 import { PendingDeadLetters, type PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
+import { completeInTransaction, type Completion } from '../job-events/transactional-completion.ts';
+import { jobSelection } from '../scan/job-selection.ts';
 import { ActiveSlots } from './active-slots.ts';
 import { DeliveryThrottle } from './delivery-throttle.ts';
 import { readJobPolicies } from './read-job-policies.ts';
+import { RecordCancellations, type StoreCancellation } from './record-cancellations.ts';
 import { findUndeliverable } from './redelivery-check.ts';
 import {
   NOTHING,
@@ -52,7 +56,7 @@ import {
 } from './share-leader-types.ts';
 import { ShareRecordReader } from './share-record-reader.ts';
 import { LOW_MEMORY_LIMITS, withPriorities, type ShareGroupSettings } from './share-settings.ts';
-import { ShareStateStore } from './share-state-store.ts';
+import { RELOADING, ShareStateStore } from './share-state-store.ts';
 import { stallLogger, type StallLogger } from './stall-logger.ts';
 
 /** A request looks for records for this time before others have their turn, in ms. */
@@ -79,8 +83,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   #ended: Failure | undefined;
   /** Members read one after the other, so that no two of them read the same records. */
   #queueTail: Promise<unknown> = Promise.resolve();
-  readonly #cancellations: (() => Promise<CancelOutcome | Failure>)[] = [];
-  #pendingCancel: Promise<readonly (CancelOutcome | Failure)[]> | undefined;
+  #cancellations: RecordCancellations | undefined;
   /** Members that wait for records, in the order of their requests. */
   readonly #waiting = new Set<() => void>();
   /** The settings for which a waiting member was woken last. */
@@ -103,6 +106,8 @@ export class SharePartitionLeader implements PartitionWatcher {
       sleeper: this.#sleeper,
       time: () => this.#time,
       settings: () => this.#settings,
+      selection: () => jobSelection(this.#groupSettings),
+      onChange: () => this.#unlocked(true),
       end: (why) => this.end(why),
     });
     const onChange = (): void => this.#available();
@@ -243,9 +248,16 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /** The last step of a confirmed delivery. Takes it back if the group was paused meanwhile, or its permits are too old. */
-  send(member: string, delivery: AcquiredBatches, reportsStarts: boolean): AcquiredBatches {
-    if (delivery.acquired.length === 0 || this.#throttle.send(delivery.acquired, reportsStarts))
+  send(
+    member: string,
+    delivery: AcquiredBatches,
+    { reportsStarts, worker }: AcquireOptions,
+  ): AcquiredBatches {
+    if (delivery.acquired.length === 0) return delivery;
+    if (this.#throttle.send(delivery.acquired, reportsStarts === true)) {
+      this.#store.journal?.running.delivered(delivery, member, worker);
       return delivery;
+    }
     this.takeBack(member, delivery.acquired);
     return NOTHING;
   }
@@ -267,7 +279,9 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#usedAtMs = this.#options.clock.monotonicMs();
     this.#records!.settings = this.#settings;
     const valid = this.#store.withoutRevoked(member, acknowledgements);
-    const failed = this.#records!.acknowledge(member, valid, this.#time, this.#slots.freeCount);
+    const failed =
+      this.#store.admit(valid) ??
+      this.#records!.acknowledge(member, valid, this.#time, this.#slots.freeCount);
     this.#changed();
     if (failed !== undefined) return failed;
     this.#throttle.acknowledged(acknowledgements);
@@ -279,6 +293,23 @@ export class SharePartitionLeader implements PartitionWatcher {
     // The write may still succeed, and clients repeat a request after errors such as NOT_LEADER_OR_FOLLOWER. A repeated release could end the
     // next delivery to the same member, which has the same delivery count.
     return failure('REQUEST_TIMED_OUT', `the release may or may not be stored: ${unstored.message}`);
+  }
+
+  /**
+   * Completes a job of a queue in the transaction of `accept`, and resolves when that may be committed. It can be repeated. Errors: those of
+   * `acknowledge`, those of a transactional write, and the retriable CONCURRENT_TRANSACTIONS while another transaction has the job.
+   */
+  async complete(member: string, accept: Completion): Promise<Failure | undefined> {
+    const error = (this.#members.has(member) ? undefined : await this.#checkState()) ?? this.#ended;
+    if (error !== undefined) return error;
+    const onChange = (): void => this.#changed();
+    return completeInTransaction(this.#store, this.#records!, member, accept, this.#time, onChange);
+  }
+
+  /** See `ShareStateStore.checkpoint`. */
+  async checkpoint(eventLogId: TopicId, offset: number): Promise<number | Failure> {
+    const failed = (await this.#checkState()) ?? this.#ended;
+    return failed ?? (this.#store.eventLogId === eventLogId ? this.#store.checkpoint(offset) : RELOADING);
   }
 
   /**
@@ -311,25 +342,18 @@ export class SharePartitionLeader implements PartitionWatcher {
     return findUndeliverable(this.#options, this.#groupSettings, offsets);
   }
 
-  /**
-   * Resolves when no later leader will write the dead letters of these records again. Returns those whose dead letters are paused. Fails with the
-   * retriable OFFSET_NOT_AVAILABLE while one is being written.
-   */
+  /** See `PendingDeadLetters.confirmArchived`. */
   async confirmArchived(offsets: readonly number[]): Promise<ReadonlyMap<number, Failure> | Failure> {
     const failed = (await this.#store.inTime(this.#loaded)) ?? this.#ended;
-    if (failed !== undefined) return failed;
-    const dead = offsets.filter((offset) => this.#records!.jobs.describe(offset)?.state === 'dead');
-    const { error } = this.pausedDeadLetters ?? {};
-    if (dead.length > 0 && error === undefined)
-      return failure('OFFSET_NOT_AVAILABLE', `the dead letter of record ${dead[0]} is being written`);
-    const paused = (offset: number): Failure =>
-      failure('INVALID_RECORD_STATE', `another dead letter of record ${offset} is paused: ${error!.message}`);
-    return (await this.#store.stored()) ?? new Map(dead.map((offset) => [offset, paused(offset)]));
+    return failed ?? this.#deadLetters!.confirmArchived(offsets);
   }
 
   /** See `ShareStateStore.seek`. */
   async seek(seek: ShareSeek): Promise<Failure | undefined> {
     const failed = await this.#checkState();
+    // Only jobs that are known to be unfinished get an event.
+    if (failed === undefined && this.#store.journal !== undefined && this.#records!.needsPriorities)
+      await this.observe(this.#time.nowMs + this.#options.writeTimeoutMs);
     return failed ?? this.#serialize(() => this.#store.seek(seek)).finally(() => this.#changed());
   }
 
@@ -352,13 +376,8 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
     const { deadlineMs, ...described } = this.#records!.describe(offset);
     const { pausedDeadLetters } = this;
-    if (deadlineMs === undefined) return { ok: true, ...described, pausedDeadLetters };
-    return {
-      ok: true,
-      ...described,
-      pausedDeadLetters,
-      remainingMs: Math.max(0, deadlineMs - this.#time.nowMs),
-    };
+    const left = deadlineMs !== undefined && { remainingMs: Math.max(0, deadlineMs - this.#time.nowMs) };
+    return { ok: true, ...described, pausedDeadLetters, ...left };
   }
 
   /** Until `deadlineMs`, it inspects the records whose state is not certain without that. */
@@ -392,52 +411,19 @@ export class SharePartitionLeader implements PartitionWatcher {
     return records;
   }
 
-  /**
-   * Finishes a record, or with a lock on it, has it finished when that ends. `store` must make `cancelled` return it. No member gets records in the
-   * meantime, so the outcome holds even if this broker fails before the state of the group is stored.
-   */
+  /** See `RecordCancellations.cancel`. */
   async cancel(
     offset: number,
-    store: () => Promise<Failure | undefined>,
+    store: StoreCancellation,
     keepsLocked = false,
   ): Promise<CancelOutcome | Failure> {
     const progress = await this.progress();
-    if (isFailure(progress)) return progress;
-    const records = this.#records!;
-    const run = async (): Promise<CancelOutcome | Failure> => {
-      const unknown = this.#ended ?? records.checkKnown(offset);
-      if (unknown !== undefined || records.isFinished(offset)) return unknown ?? 'finished';
-      const { state, member } = records.describe(offset);
-      if (state === 'acquired' && keepsLocked) return 'active';
-      const full = records.checkCancellation();
-      // The member's result can arrive during the write, and must not complete the record then.
-      if (state === 'acquired' && full === undefined) records.cancel(offset, offset);
-      const failed = full ?? (await store());
-      if (failed !== undefined) return failed;
-      records.cancel(offset, offset);
-      this.#changed();
-      if (state === 'acquired') this.sendCancellations(member!);
-      return 'cancelled';
-    };
-    // Cancellations that wait together share one turn, so that deliveries do not wait for a write of each.
-    const at = this.#cancellations.push(run) - 1;
-    this.#pendingCancel ??= this.#serialize(() => {
-      this.#pendingCancel = undefined;
-      return Promise.all(this.#cancellations.splice(0).map((each) => each()));
-    });
-    const outcome = (await this.#pendingCancel)[at]!;
-    return isFailure(outcome) ? outcome : ((await this.#store.stored()) ?? outcome);
+    return isFailure(progress) ? progress : this.#cancellations!.cancel(offset, store, keepsLocked);
   }
 
-  /** Tells a member which of its records are cancelled, when that is stored. It could otherwise stop early, and complete them at the next leader. */
+  /** See `RecordCancellations.notify`. */
   sendCancellations(member: string): void {
-    const records = this.#records;
-    if (records === undefined || records.cancelledLocks.isEmpty) return;
-    const { notices, id } = this.#options;
-    void this.#serialize(() => Promise.resolve(records.cancelledLocks.ofMember(member))).then((offsets) => {
-      if (this.#ended === undefined)
-        notices.send(id.groupId, member, { topicId: id.topicId, partition: id.partition, offsets });
-    });
+    this.#cancellations?.notify(member);
   }
 
   /** See `SharePartition.overflow`. The state must be loaded. */
@@ -477,7 +463,9 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   /** Call this when the settings of the group may have changed. */
   settingsChanged(): void {
-    const { settings } = this.#options;
+    const { id, settings, eventLogs } = this.#options;
+    if (eventLogs.logOf(id.groupId) !== this.#store.eventLogId) this.end(RELOADING);
+    if (this.#ended !== undefined) return;
     settings.invalidate();
     this.#throttle.settingsChanged();
     if (this.#records !== undefined) this.#slots.update();
@@ -590,6 +578,14 @@ export class SharePartitionLeader implements PartitionWatcher {
       stored: () => this.#store.stored(),
       clock: this.#options.clock,
       onError: this.#options.onError,
+    });
+    this.#cancellations = new RecordCancellations({
+      ...this.#options,
+      records,
+      store: this.#store,
+      serialize: (work) => this.#serialize(work),
+      ended: () => this.#ended,
+      onChange: () => this.#changed(),
     });
     partition.watch(this);
     this.#changed();
@@ -711,9 +707,9 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /** No response depends on this, but without it, the next leader would keep the locks. */
-  #unlocked(): void {
+  #unlocked(mayLinger = false): void {
     this.#changed();
-    if (this.#records !== undefined) void this.#store.stored();
+    if (this.#records !== undefined) void this.#store.stored(mayLinger);
   }
 
   /** After every change: sets the next deadline, and wakes a member if it can get records. */

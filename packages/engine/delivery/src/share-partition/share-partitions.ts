@@ -25,6 +25,7 @@ import type {
 } from '@tidemark/replica';
 import type { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts';
 import type { PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
+import type { EventLogs } from '../job-events/event-logs.ts';
 import type { SlotSource } from './active-slots.ts';
 import { CancellationNotices, type CancellationListener } from './cancellation-notices.ts';
 import type { PermitSource } from './delivery-throttle.ts';
@@ -52,6 +53,7 @@ export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onR
   readonly inspector: Pick<RecordInspector, 'inspect'>;
   readonly permits: PermitSource;
   readonly slots: SlotSource;
+  readonly eventLogs: Pick<EventLogs, 'call' | 'logOf'>;
   readonly settings: (groupId: string) => ShareGroupSettings;
   /** The group is a queue that neither owns the topic nor is bound to it. Its members can still subscribe to it. */
   readonly lacksBinding: (groupId: string, topicId: TopicId) => boolean;
@@ -189,7 +191,7 @@ export class SharePartitions implements LeadershipListener {
     return this.#fetches.fetch(request);
   }
 
-  /** See `SharePartitionLeader.acknowledge`. */
+  /** See `SharePartitionLeader.acknowledge`, or `complete` for an acknowledgement with a transaction, which must be the only one. */
   async acknowledge(
     groupId: string,
     member: string,
@@ -198,7 +200,22 @@ export class SharePartitions implements LeadershipListener {
     mayLinger = false,
   ): Promise<Failure | undefined> {
     const leader = this.find(groupId, address);
-    return isFailure(leader) ? leader : leader.acknowledge(member, acknowledgements, mayLinger);
+    if (isFailure(leader)) return leader;
+    const transaction = acknowledgements[0]?.transaction;
+    if (transaction !== undefined) return leader.complete(member, { ...acknowledgements[0]!, transaction });
+    return leader.acknowledge(member, acknowledgements, mayLinger);
+  }
+
+  /** See `SharePartitionLeader.checkpoint`. A group that does not consume the partition needs no event. */
+  async checkpoint(
+    groupId: string,
+    address: PartitionAddress,
+    eventLogId: TopicId,
+    offset: number,
+  ): Promise<number | Failure> {
+    const leader = this.#findExisting(groupId, address);
+    const stored = isFailure(leader) ? leader : await leader.checkpoint(eventLogId, offset);
+    return isFailure(stored) && stored.error === 'RESOURCE_NOT_FOUND' ? offset : stored;
   }
 
   /** See `SharePartitionLeader.redeliver`. */

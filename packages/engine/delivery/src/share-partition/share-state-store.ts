@@ -1,27 +1,52 @@
 // The stored state of one share partition, as its leader uses it: loaded once, and then changed by one write at a time.
 //
-// Contract: every call settles. After a failed write, or when the state was replaced, `end` is called, and the owner must call `close`.
+// Contract: every call settles. In a queue, each write begins with the events of its changes. After a failed write, or when the state was replaced, `end` is called, and the owner must call `close`.
 
 import type { Sleeper } from '@tidemark/async';
-import { DeadlineTimer, failure, isFailure, type Failure, type ShardTime, type Timer } from '@tidemark/core';
+import {
+  DeadlineTimer,
+  failure,
+  isFailure,
+  type Failure,
+  type ShardTime,
+  type Timer,
+  type TopicId,
+} from '@tidemark/core';
 import {
   rewindStateChange,
   SharePartition,
   type Acknowledgement,
+  type JobOutcome,
   type ShareSeek,
+  type ShareStateChange,
   type SharePartitionSettings,
   type ShareSnapshot,
 } from '@tidemark/queue';
+import { JobJournal } from '../job-events/job-journal.ts';
+import type { JobSelection } from '../scan/job-selection.ts';
 import { applyStateChange, redeliveryStateChange, stateChangeOnLoad } from './loaded-state.ts';
 import type { SharePartitionLeaderOptions } from './share-leader-types.ts';
 
 export interface ShareStateStoreOptions extends Pick<
   SharePartitionLeaderOptions,
-  'cancelled' | 'clock' | 'id' | 'leading' | 'onFatal' | 'partition' | 'revoked' | 'states' | 'writeTimeoutMs'
+  | 'cancelled'
+  | 'clock'
+  | 'codecs'
+  | 'eventLogs'
+  | 'id'
+  | 'leading'
+  | 'onFatal'
+  | 'partition'
+  | 'revoked'
+  | 'states'
+  | 'writeTimeoutMs'
 > {
   readonly sleeper: Sleeper;
   readonly time: () => ShardTime;
   readonly settings: () => SharePartitionSettings;
+  readonly selection: () => JobSelection;
+  /** The records have changed without a call of the owner. */
+  readonly onChange: () => void;
   /** The state in memory must not be used any more. */
   readonly end: (why: Failure) => void;
 }
@@ -36,13 +61,21 @@ interface Waiter {
 const LINGER_MS = 10;
 
 /** Kafka's clients repeat a request after this error. */
-const RELOADING = failure('NOT_LEADER_OR_FOLLOWER', 'the state of the share group is loaded again');
+export const RELOADING = failure('NOT_LEADER_OR_FOLLOWER', 'the state of the share group is loaded again');
 const TOO_LATE = failure(
   'REQUEST_TIMED_OUT',
   'the state of the share group could not be read or stored within share.coordinator.write.timeout.ms',
 );
 
+/** While this many bytes of results and reports wait for the event log, further ones are rejected. */
+const MAX_UNWRITTEN_BYTES = 32 * 1024 * 1024;
+const CANCELLING = failure('OFFSET_NOT_AVAILABLE', 'the record is being cancelled: try again');
+const BEHIND = failure('THROTTLING_QUOTA_EXCEEDED', 'the event log of the queue is behind: try again');
+
 export class ShareStateStore {
+  /** Undefined unless the group is a queue. */
+  readonly journal: JobJournal | undefined;
+  readonly eventLogId: TopicId | undefined;
   readonly #options: ShareStateStoreOptions;
   #records: SharePartition | undefined;
   /** Without batches: writes need only the epochs. */
@@ -60,11 +93,22 @@ export class ShareStateStore {
   readonly #redelivered: number[] = [];
   /** The records from this offset on are to be delivered as if they were new. */
   #rewindOffset = Infinity;
+  /** Unlocked records whose cancellation is being stored. */
+  readonly #cancelling = new Set<number>();
+  #unwrittenBytes = 0;
+  /** The stored `eventOffset`, and the one that the next write has to reach. */
+  #eventOffset = 0;
+  #checkpointOffset: number | undefined;
   #closed: Failure | undefined;
 
   constructor(options: ShareStateStoreOptions) {
     this.#options = options;
     this.#timeouts = new DeadlineTimer(options.clock, () => this.#failLateWaiters());
+    const topicId = options.eventLogs.logOf(options.id.groupId);
+    this.eventLogId = topicId;
+    this.journal =
+      topicId &&
+      new JobJournal({ ...options, logs: options.eventLogs, topicId, onLost: () => options.end(RELOADING) });
   }
 
   get isStoring(): boolean {
@@ -77,7 +121,7 @@ export class ShareStateStore {
     const state = await states.read(id, leading.leaderEpoch, sleeper);
     if (this.#closed !== undefined) return this.#closed;
     if (isFailure(state)) return state;
-    this.#state = { ...state, batches: [], pages: undefined } as ShareSnapshot;
+    this.#state = { ...state, batches: [], pages: undefined, eventOffset: undefined } as ShareSnapshot;
     const change = stateChangeOnLoad(state, partition.highWatermark, partition.log.logEndOffset);
     const failed = change && (await states.write(id, state, change, sleeper));
     const cancelled = failed ?? (this.#options.cancelled && (await this.#options.cancelled())) ?? [];
@@ -85,11 +129,59 @@ export class ShareStateStore {
     const records = new SharePartition(applyStateChange(state, change), settings(), time());
     this.#records = records;
     records.logStartMoved(partition.log.logStartOffset);
+    const unreplayed = this.journal && (await this.#replay(this.journal, state.eventOffset));
+    if (unreplayed !== undefined) return unreplayed;
     for (const { firstOffset, lastOffset } of cancelled) {
       records.cancel(firstOffset, Math.min(lastOffset, partition.log.logEndOffset - 1));
     }
-    if (cancelled.length > 0) void this.stored();
+    if (cancelled.length > 0 || this.journal !== undefined) void this.stored();
     return records;
+  }
+
+  async #replay(journal: JobJournal, eventOffset: number | undefined): Promise<Failure | undefined> {
+    const { id, states, sleeper } = this.#options;
+    const { completion } = this.#records!;
+    const failed = await journal.load(this.#records!, eventOffset);
+    if (failed !== undefined) return this.#closed ?? { ...failed, error: RELOADING.error };
+    this.#eventOffset = Math.min(eventOffset ?? Infinity, journal.endOffset);
+    if (this.#eventOffset === eventOffset) return undefined;
+    // The next leader must find the first event.
+    return states.write(
+      id,
+      this.#state!,
+      { ...completion, batches: [], eventOffset: this.#eventOffset },
+      sleeper,
+    );
+  }
+
+  /** Stores that the events before this committed offset are applied, except those of pinned jobs. Returns the stored offset. */
+  async checkpoint(offset: number): Promise<number | Failure> {
+    this.#checkpointOffset = Math.max(offset, this.#checkpointOffset ?? 0);
+    return (await this.stored()) ?? this.#eventOffset;
+  }
+
+  /** While `cancel` runs, a worker that has lost the lock of the record cannot get it back, and so cannot complete it. */
+  async withoutLateResults<T>(offset: number, cancel: () => Promise<T>): Promise<T> {
+    this.#cancelling.add(offset);
+    const result = await cancel();
+    this.#cancelling.delete(offset);
+    return result;
+  }
+
+  /** Counts the results and reports of acknowledgements that are about to be applied, or returns why they have to wait. */
+  admit(acknowledgements: readonly Acknowledgement[]): Failure | undefined {
+    let bytes = 0;
+    for (const { firstOffset, lastOffset, result, stack, progress, logs, transaction } of acknowledgements) {
+      for (const offset of this.#cancelling)
+        if (offset >= firstOffset && offset <= lastOffset) return CANCELLING;
+      if (transaction !== undefined && this.#movesBack) return RELOADING;
+      bytes += (result?.length ?? 0) + (stack?.length ?? 0) + (progress?.length ?? 0);
+      for (const line of logs ?? []) bytes += 16 + line.length;
+    }
+    if (bytes > 0 && this.#unwrittenBytes >= MAX_UNWRITTEN_BYTES) return BEHIND;
+    this.#unwrittenBytes += bytes;
+    if (this.#unwrittenBytes >= MAX_UNWRITTEN_BYTES) this.#writeSoon();
+    return undefined;
   }
 
   /** Fails if an operator has changed the offsets of the group since the state was loaded. */
@@ -203,9 +295,17 @@ export class ShareStateStore {
   /** Writes changes one after the other. Changes that arrive during a write are written together. */
   async #store(): Promise<void> {
     const { id, states, sleeper, time, end } = this.#options;
+    const { journal } = this;
     while (this.#isDue) {
-      this.#isDue = false;
       const records = this.#records!;
+      // The next leader replays from the event of a pinned job on, and would so finish again what is to be delivered again.
+      if (this.#movesBack && journal !== undefined && journal.pinnedFrom < Infinity) {
+        const failed = await journal.write(records.takeOutcomes());
+        if (failed === undefined) await journal.pinsEnded();
+        else end(RELOADING);
+        continue;
+      }
+      this.#isDue = false;
       let change = records.takeChanges(time());
       const redelivered = records.finishedOf(this.#redelivered.splice(0));
       if (redelivered.length > 0) {
@@ -222,7 +322,10 @@ export class ShareStateStore {
       }
       this.#rewindOffset = Infinity;
       this.#writtenCount = this.#waiters.length;
-      const failed = change && (await states.write(id, this.#state!, change, sleeper));
+      const outcomes = records.takeOutcomes();
+      const failed = await (journal === undefined
+        ? change && states.write(id, this.#state!, change, sleeper)
+        : this.#writeWithEvents(journal, outcomes, change));
       if (failed !== undefined) end(failed);
       for (const { respond } of this.#waiters.splice(0, this.#writtenCount)) respond(failed && this.#closed);
       this.#writtenCount = 0;
@@ -230,6 +333,34 @@ export class ShareStateStore {
     }
     this.#isWriting = false;
     if (this.#closed !== undefined) this.#timeouts.cancel();
+  }
+
+  /** Must be called in the turn in which `change` was taken. */
+  async #writeWithEvents(
+    journal: JobJournal,
+    outcomes: readonly JobOutcome[],
+    change: ShareStateChange | undefined,
+  ): Promise<Failure | undefined> {
+    const { id, states, sleeper } = this.#options;
+    const records = this.#records!;
+    const written =
+      change ?? (this.#checkpointOffset === undefined ? undefined : { ...records.completion, batches: [] });
+    if (this.#checkpointOffset !== undefined) journal.advanceTo(this.#checkpointOffset);
+    this.#checkpointOffset = undefined;
+    this.#unwrittenBytes = 0;
+    const { pinnedFrom } = journal;
+    // The instance that replaces this one may have loaded the state in the meantime.
+    if (outcomes.length > 0 && ((await journal.write(outcomes)) ?? this.#closed) !== undefined)
+      return RELOADING;
+    if (written === undefined) return undefined;
+    const eventOffset = Math.min(pinnedFrom, journal.endOffset);
+    const failed = await states.write(id, this.#state!, { ...written, eventOffset }, sleeper);
+    if (failed === undefined) this.#eventOffset = eventOffset;
+    return failed;
+  }
+
+  get #movesBack(): boolean {
+    return this.#redelivered.length > 0 || this.#rewindOffset < Infinity;
   }
 }
 

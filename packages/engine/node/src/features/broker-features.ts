@@ -40,7 +40,7 @@ export function openFeatures(context: FeatureContext, settings: FeatureSettings)
   const tiering = openTieredStorage(context, settings.tiering);
   const groups = openGroups(context, settings.groups);
   const transactions = openTransactions(context, settings.transactions, groups.services);
-  const shares = openShareGroups(context, settings.shares, groups.services);
+  const shares = openShareGroups(context, settings.shares, groups.services, transactions.services);
   const schedules = openSchedules(context, settings.schedules);
   const namespaces = openNamespaces(context, groups.services, transactions.services, schedules.services);
   const jobs = openJobs(context, settings.shares, shares.services, schedules.services);

@@ -29,7 +29,7 @@ export interface JobServices {
 export function openJobs(
   context: FeatureContext,
   shares: ShareFeatureSettings,
-  { sharePartitions, shareStates }: ShareServices,
+  { eventLogs, sharePartitions, shareStates }: ShareServices,
   { schedules, scheduleForwarder }: ScheduleServices,
 ): Feature<JobServices> {
   const {
@@ -44,7 +44,7 @@ export function openJobs(
     readBarrier,
     replicas,
   } = context;
-  const sources = { ...calls, codecs, replicas, sharePartitions, schedules };
+  const sources = { ...calls, codecs, replicas, sharePartitions, schedules, eventLogs };
   const jobIds = new JobIds({
     ...sources,
     forwarder: scheduleForwarder,

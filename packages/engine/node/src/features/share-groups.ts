@@ -21,6 +21,8 @@ import {
   ActiveLimiterClient,
   BacklogLimits,
   DeadLetterWriter,
+  EventLogRetention,
+  EventLogs,
   RecordInspector,
   ShareActivator,
   queueSettings,
@@ -37,11 +39,14 @@ import { BATCHES_PER_PAGE } from '@tidemark/queue';
 import { serveBrokerBarriers } from '@tidemark/quorum';
 import { coordinatorContext, type Feature, type FeatureContext } from './feature.ts';
 import type { GroupServices } from './groups.ts';
+import type { TransactionServices } from './transactions.ts';
 
 export interface ShareServices {
   /** The share partitions that this broker serves. */
   readonly sharePartitions: SharePartitions;
   readonly backlogLimits: BacklogLimits;
+  /** Writes to the event logs of queues. */
+  readonly eventLogs: EventLogs;
   readonly shareMembers: ShareMemberVerifier;
   /** The stored states of all share partitions. */
   readonly shareStates: ShareStateClient;
@@ -91,6 +96,7 @@ export function openShareGroups(
   context: FeatureContext,
   shares: ShareFeatureSettings,
   { groups, offsetsTopic }: GroupServices,
+  { addPartitionsToTxnManager }: TransactionServices,
 ): Feature<ShareServices> {
   const { calls, clock, codecs, config, internalProducer, log, metadata, onError, replicas } = context;
   const onFatal = context.fatalIn('a share group');
@@ -109,12 +115,20 @@ export function openShareGroups(
     ensureTopic: (timeoutMs) => topic.ensure(timeoutMs),
   });
   const deadLetters = new DeadLetterWriter({ ...calls, codecs, producer: internalProducer });
+  const eventLogs = new EventLogs({
+    ...calls,
+    codecs,
+    replicas,
+    transactions: addPartitionsToTxnManager,
+    onError,
+  });
   const sharePartitions = new SharePartitions({
     ...shares,
     clock,
     replicas,
     states: shareStates,
     deadLetters,
+    eventLogs,
     onError,
     onFatal,
     codecs,
@@ -131,6 +145,7 @@ export function openShareGroups(
   });
   sharePartitions.follow();
   replicas.floors.add(sharePartitions.retention);
+  replicas.floors.add(new EventLogRetention({ ...calls, sharePartitions }));
   const subscribeShareGroup = shareSubscriptions({
     ...calls,
     groups,
@@ -172,6 +187,7 @@ export function openShareGroups(
     services: {
       subscribeShareGroup,
       backlogLimits,
+      eventLogs,
       sharePartitions,
       shareMembers,
       shareStates,
@@ -179,6 +195,7 @@ export function openShareGroups(
     },
     close: async () => {
       backlogLimits.close();
+      eventLogs.close();
       await shareActivator.close();
       await sharePartitions.close();
       shareStates.close();

@@ -60,6 +60,8 @@ export const requestKinds = {
   namespaceContents: 74,
   consumerLag: 75,
   tieringProblems: 77,
+  jobEvents: 95,
+  jobEventCheckpoints: 96,
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);

@@ -2577,6 +2577,32 @@ export interface FinishAuthenticationResponseOutput {
   'sessionLifetimeMs': (number);
 }
 
+export interface FollowUpJob {
+  'queue'?: (string);
+  'job'?: (NewJob | null);
+}
+
+export interface FollowUpJobOutput {
+  'queue': (string);
+  'job': (NewJobOutput | null);
+}
+
+export interface FollowUpRecord {
+  'topic'?: (string);
+  'key'?: (string);
+  'value'?: (Uint8Array);
+  'headers'?: (Header)[];
+  '_value'?: "value";
+}
+
+export interface FollowUpRecordOutput {
+  'topic': (string);
+  'key': (string);
+  'value'?: (Uint8Array);
+  'headers': (HeaderOutput)[];
+  '_value'?: "value";
+}
+
 export interface FollowerProgress {
   'brokerId'?: (number);
   'logEndOffset'?: (number);
@@ -2975,12 +3001,27 @@ export type JobOutcome =
 
 export type JobOutcomeOutput = typeof JobOutcome[keyof typeof JobOutcome]
 
+export interface JobReport {
+  'deliveryId'?: (number);
+  'progress'?: (Uint8Array);
+  'logs'?: (string)[];
+}
+
+export interface JobReportOutput {
+  'deliveryId': (number);
+  'progress': (Uint8Array);
+  'logs': (string)[];
+}
+
 export interface JobResult {
   'deliveryId'?: (number);
   'outcome'?: (JobOutcome);
   'error'?: (string);
   'value'?: (Uint8Array);
   'delayMs'?: (number);
+  'stack'?: (string);
+  'jobs'?: (FollowUpJob)[];
+  'records'?: (FollowUpRecord)[];
   '_delayMs'?: "delayMs";
 }
 
@@ -2990,6 +3031,9 @@ export interface JobResultOutput {
   'error': (string);
   'value': (Uint8Array);
   'delayMs'?: (number);
+  'stack': (string);
+  'jobs': (FollowUpJobOutput)[];
+  'records': (FollowUpRecordOutput)[];
   '_delayMs'?: "delayMs";
 }
 
@@ -4121,6 +4165,7 @@ export interface ProcessJobsRequest {
   'start'?: (WorkerStart | null);
   'slots'?: (number);
   'results'?: (JobResult)[];
+  'reports'?: (JobReport)[];
   '_slots'?: "slots";
 }
 
@@ -4128,6 +4173,7 @@ export interface ProcessJobsRequestOutput {
   'start': (WorkerStartOutput | null);
   'slots'?: (number);
   'results': (JobResultOutput)[];
+  'reports': (JobReportOutput)[];
   '_slots'?: "slots";
 }
 
@@ -5295,6 +5341,7 @@ export interface ShareAcknowledgeRequest {
   'partitions'?: (ShareAcknowledgePartition)[];
   'leaving'?: (boolean);
   'mayLinger'?: (boolean);
+  'transaction'?: (ShareTransaction | null);
 }
 
 export interface ShareAcknowledgeRequestOutput {
@@ -5303,6 +5350,7 @@ export interface ShareAcknowledgeRequestOutput {
   'partitions': (ShareAcknowledgePartitionOutput)[];
   'leaving': (boolean);
   'mayLinger': (boolean);
+  'transaction': (ShareTransactionOutput | null);
 }
 
 export interface ShareAcknowledgeResponse {
@@ -5342,6 +5390,7 @@ export const ShareAcknowledgeType = {
   SHARE_ACKNOWLEDGE_TYPE_RENEW: 'SHARE_ACKNOWLEDGE_TYPE_RENEW',
   SHARE_ACKNOWLEDGE_TYPE_GAP: 'SHARE_ACKNOWLEDGE_TYPE_GAP',
   SHARE_ACKNOWLEDGE_TYPE_START: 'SHARE_ACKNOWLEDGE_TYPE_START',
+  SHARE_ACKNOWLEDGE_TYPE_REPORT: 'SHARE_ACKNOWLEDGE_TYPE_REPORT',
 } as const;
 
 export type ShareAcknowledgeType =
@@ -5361,6 +5410,8 @@ export type ShareAcknowledgeType =
   | 6
   | 'SHARE_ACKNOWLEDGE_TYPE_START'
   | 7
+  | 'SHARE_ACKNOWLEDGE_TYPE_REPORT'
+  | 10
 
 export type ShareAcknowledgeTypeOutput = typeof ShareAcknowledgeType[keyof typeof ShareAcknowledgeType]
 
@@ -5371,6 +5422,10 @@ export interface ShareAcknowledgement {
   'retryDelayMs'?: (number);
   'deliveryCount'?: (number);
   'reason'?: (string);
+  'result'?: (Uint8Array);
+  'stack'?: (string);
+  'progress'?: (Uint8Array);
+  'logs'?: (string)[];
   '_retryDelayMs'?: "retryDelayMs";
 }
 
@@ -5381,6 +5436,10 @@ export interface ShareAcknowledgementOutput {
   'retryDelayMs'?: (number);
   'deliveryCount': (number);
   'reason': (string);
+  'result': (Uint8Array);
+  'stack': (string);
+  'progress': (Uint8Array);
+  'logs': (string)[];
   '_retryDelayMs'?: "retryDelayMs";
 }
 
@@ -5792,6 +5851,18 @@ export interface ShareStreamResponse {
 export interface ShareStreamResponseOutput {
   'results': (ShareCallResultOutput)[];
   'cancelled': (CancelledRecordsOutput | null);
+}
+
+export interface ShareTransaction {
+  'transactionalId'?: (string);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+}
+
+export interface ShareTransactionOutput {
+  'transactionalId': (string);
+  'producerId': (number);
+  'producerEpoch': (number);
 }
 
 export interface StartAuthenticationRequest {

@@ -1,7 +1,7 @@
 // QueueService.AddJobs
 
 import { allowAuthenticated, defineRequest, type ApiCall } from '@tidemark/api';
-import type { Queue } from '@tidemark/client';
+import type { AddOptions, Queue } from '@tidemark/client';
 import type { AddJobResult, AddJobsRequestOutput, AddJobsResponse, NewJobOutput } from '@tidemark/messages';
 import { fieldInRange } from '../field-range.ts';
 import { CALL_BYTES, expectedError, respondWithin } from './queue-call.ts';
@@ -37,9 +37,9 @@ export const addJobs = defineRequest({
   },
 });
 
-async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall): Promise<AddJobResult> {
-  const { data, id, key, priority, delayMs, deliverAtMs, headers, backoffDelaysMs } = job;
-  const added = await queue.add(data.length === 0 ? undefined : data, {
+export function addOptionsOf(job: NewJobOutput): AddOptions {
+  const { id, key, priority, delayMs, deliverAtMs, headers, backoffDelaysMs } = job;
+  return {
     id: id || undefined,
     key: key || undefined,
     priority,
@@ -52,7 +52,12 @@ async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall
     debounce: job.debounceMs,
     at: deliverAtMs === undefined ? undefined : new Date(deliverAtMs),
     headers: headers.map((header) => ({ key: header.key, value: header.value ?? null })),
-  });
+  };
+}
+
+async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall): Promise<AddJobResult> {
+  const { data } = job;
+  const added = await queue.add(data.length === 0 ? undefined : data, addOptionsOf(job));
   caller.connection?.addWritten(queue.name, data.length);
   return { duplicate: added.isDuplicate === true, id: added.id, replaced: added.hasReplaced === true };
 }

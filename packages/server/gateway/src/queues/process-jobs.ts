@@ -79,7 +79,7 @@ class ConnectedWorker implements StreamHandler, WorkerStream {
     else this.#context.clock.setTimer(RESET_WAIT_MS, () => void this.#end());
   }
 
-  #receive({ start, slots, results }: ProcessJobsRequestOutput): void {
+  #receive({ start, slots, results, reports }: ProcessJobsRequestOutput): void {
     if (this.#closing !== undefined) return;
     try {
       if ((start === null) === (this.#client === undefined)) {
@@ -88,7 +88,8 @@ class ConnectedWorker implements StreamHandler, WorkerStream {
         throw new TidemarkError('INVALID_REQUEST', text);
       }
       if (slots !== undefined) this.#slots.resize(slots);
-      for (const result of results) this.#slots.finish(result);
+      for (const report of reports) this.#slots.report(report);
+      for (const result of results) this.#slots.finish(result, this.#client?.tidemark);
       if (start !== null) this.#start(start);
     } catch (thrown) {
       if (!(thrown instanceof TidemarkError)) throw thrown;

@@ -14,6 +14,7 @@ export interface QueueClientOptions extends Pick<ConnectOptions, 'onError' | 'se
 }
 
 export interface QueueClient {
+  readonly tidemark: Tidemark;
   readonly queue: Queue<JobData>;
   /** Releases the client's memory in `GatewayMemory`. Must be called once. */
   readonly release: () => void;
@@ -21,7 +22,7 @@ export interface QueueClient {
   readonly close: (timeoutMs: number) => Promise<void>;
 }
 
-const AS_BYTES = { serializer: (data: JobData) => data!, deserializer: (bytes: Uint8Array) => bytes };
+export const AS_BYTES = { serializer: (data: JobData) => data!, deserializer: (bytes: Uint8Array) => bytes };
 
 /** Throws the error for the caller, for example for an invalid name. */
 export function openQueueClient(
@@ -36,7 +37,7 @@ export function openQueueClient(
   const close = async (timeout: number): Promise<void> => tidemark?.close({ timeout });
   try {
     tidemark = connect(brokers, { ...access, config, onError, sendTimeout });
-    return { queue: tidemark.queue<JobData>(queue, AS_BYTES), release, close };
+    return { tidemark, queue: tidemark.queue<JobData>(queue, AS_BYTES), release, close };
   } catch (thrown) {
     release();
     void close(0);

@@ -2,12 +2,20 @@
 //
 // Contract: a job keeps its slot until the worker sends a result, also if it is lost, because the worker may still be busy with it.
 
-import { Postpone, RetryAfter, UnrecoverableError, type QueueJob } from '@tidemark/client';
-import { exchangeOf, JobReleased, type RemoteWorker } from '@tidemark/client/internal';
-import { decodeUtf8, TidemarkError } from '@tidemark/core';
-import type { JobResultOutput } from '@tidemark/messages';
+import { Postpone, RetryAfter, UnrecoverableError, type QueueJob, type Tidemark } from '@tidemark/client';
+import {
+  attemptOf,
+  EncodedJson,
+  exchangeOf,
+  JobReleased,
+  type JobAttempt,
+  type RemoteWorker,
+} from '@tidemark/client/internal';
+import { TidemarkError } from '@tidemark/core';
+import type { JobReportOutput, JobResultOutput } from '@tidemark/messages';
 import { MEMORY_PER_STREAM_BYTES } from '../gateway-memory.ts';
 import { RetainedMemory } from '../retained-memory.ts';
+import { addEffects, resultBytes } from './job-effects.ts';
 import { deliveredJobMessage } from './job-messages.ts';
 import type { JobData } from './queue-client.ts';
 import type { JobStream, WorkerOutbox } from './worker-outbox.ts';
@@ -20,6 +28,7 @@ type JobRecord = QueueJob<JobData>['record'];
 
 interface Delivery {
   readonly record: JobRecord;
+  readonly attempt: JobAttempt;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: Error) => void;
   /** The worker may have started the job. */
@@ -27,10 +36,11 @@ interface Delivery {
 }
 
 class JobFailed extends Error {}
+class JobUnrecoverable extends UnrecoverableError {}
 
 /** The worker has reported this failure itself, so it need not be told. */
 export const isReportedFailure = (error: unknown): boolean =>
-  error instanceof JobFailed || error instanceof RetryAfter || error instanceof UnrecoverableError;
+  error instanceof JobFailed || error instanceof RetryAfter || error instanceof JobUnrecoverable;
 
 export class WorkerSlots implements RemoteWorker {
   readonly #stream: JobStream;
@@ -75,9 +85,10 @@ export class WorkerSlots implements RemoteWorker {
   /** Sends the job to the worker, and settles with its result. */
   deliver(job: QueueJob<JobData>): Promise<unknown> {
     const { record, signal } = job;
+    const attempt = attemptOf(job);
     const id = ++this.#lastId;
     const result = new Promise((resolve, reject) => {
-      this.#deliveries.set(id, { record, resolve, reject, isSent: false });
+      this.#deliveries.set(id, { record, attempt, resolve, reject, isSent: false });
     });
     this.#reportLoss(id, signal);
     void this.#send(id, job);
@@ -85,19 +96,29 @@ export class WorkerSlots implements RemoteWorker {
   }
 
   /** Throws INVALID_REQUEST. */
-  finish({ deliveryId, outcome, error, value, delayMs }: JobResultOutput): void {
+  report({ deliveryId, progress, logs }: JobReportOutput): void {
+    const attempt = this.#deliveries.get(deliveryId)?.attempt;
+    if (progress.length > 0) attempt?.progress(new EncodedJson(progress.slice()));
+    for (const line of logs) attempt?.log(line);
+  }
+
+  /** `tidemark` is the client of the worker, if it has started. Throws INVALID_REQUEST, or INVALID_TOPIC_EXCEPTION for the name of a queue or topic. */
+  finish(result: JobResultOutput, tidemark?: Tidemark): void {
+    const { deliveryId, outcome, error, stack, value, delayMs } = result;
     const delivery = this.#deliveries.get(deliveryId);
     if (delivery?.isSent !== true) {
       const text = `this stream has no job with delivery_id ${deliveryId}; send one result for each job, on the stream that has delivered it`;
       throw new TidemarkError('INVALID_REQUEST', text);
     }
     const message = error || 'the worker has reported a failure without a reason';
-    if (outcome === 'JOB_OUTCOME_COMPLETED') delivery.resolve(jsonResult(value));
-    else if (outcome === 'JOB_OUTCOME_FAILED')
-      delivery.reject(
-        delayMs === undefined ? new JobFailed(message) : new RetryAfter(delayMs, { cause: message }),
-      );
-    else if (outcome === 'JOB_OUTCOME_UNRECOVERABLE') delivery.reject(new UnrecoverableError(message));
+    const fail = (thrown: Error): void => delivery.reject(Object.assign(thrown, { stack }));
+    if (outcome === 'JOB_OUTCOME_COMPLETED') {
+      if (result.jobs.length + result.records.length > 0)
+        addEffects(tidemark!, delivery.attempt.transaction, result);
+      delivery.resolve(value.length === 0 ? undefined : new EncodedJson(value));
+    } else if (outcome === 'JOB_OUTCOME_FAILED')
+      fail(delayMs === undefined ? new JobFailed(message) : new RetryAfter(delayMs, { cause: message }));
+    else if (outcome === 'JOB_OUTCOME_UNRECOVERABLE') fail(new JobUnrecoverable(message));
     else if (outcome === 'JOB_OUTCOME_RELEASED')
       delivery.reject(delayMs === undefined ? new JobReleased() : new Postpone(delayMs));
     else {
@@ -105,13 +126,14 @@ export class WorkerSlots implements RemoteWorker {
       throw new TidemarkError('INVALID_REQUEST', text);
     }
     this.#deliveries.delete(deliveryId);
-    if (this.#requests.has(delivery.record)) this.#results.add(delivery.record, value.length + error.length);
+    const bytes = resultBytes(result);
+    if (bytes > 0) this.#results.add(delivery.record, bytes);
     if (this.#results.total >= MAX_HELD_BYTES) this.#stream.pause();
     this.#onChange();
   }
 
   onHandled(record: JobRecord): void {
-    if (!this.#requests.has(record)) return;
+    if (!this.#requests.has(record) && !this.#results.has(record)) return;
     this.#requests.delete(record);
     this.#results.delete(record);
     if (this.#results.total < MAX_HELD_BYTES) this.#stream.resume();
@@ -177,10 +199,6 @@ export class WorkerSlots implements RemoteWorker {
     });
   }
 }
-
-/** Parsed only if a caller waits for it. That caller gets the error if it is not JSON. */
-const jsonResult = (value: Uint8Array): unknown =>
-  value.length === 0 ? undefined : { toJSON: (): unknown => JSON.parse(decodeUtf8(value)) };
 
 class HeldBytes {
   readonly #bytes = new Map<JobRecord, number>();

@@ -32,6 +32,8 @@ interface StoredState {
   readonly startOffset: number;
   /** Number of finished records after the start offset. -1: unknown. */
   readonly completeCount: number;
+  /** See `ShareStateChange`. Kafka does not have this field. */
+  readonly eventOffset?: number | undefined;
   readonly batches: readonly StateBatch[];
 }
 
@@ -124,6 +126,8 @@ const completeCount = int32
   .or(-1)
   .tagged(0);
 
+const eventOffset = tag(10_000, int64);
+
 const snapshotValue = new StoredFormat(
   struct({
     snapshotEpoch: int32,
@@ -134,11 +138,19 @@ const snapshotValue = new StoredFormat(
     writeTimestampMs: int64,
     batches,
     completeCount,
+    eventOffset,
   }),
   { flexibleSince: 0 },
 );
 const updateValue = new StoredFormat(
-  struct({ snapshotEpoch: int32, leaderEpoch: int32, startOffset: int64, batches, completeCount }),
+  struct({
+    snapshotEpoch: int32,
+    leaderEpoch: int32,
+    startOffset: int64,
+    batches,
+    completeCount,
+    eventOffset,
+  }),
   { flexibleSince: 0 },
 );
 const pageValue = new StoredFormat(
@@ -149,6 +161,13 @@ const pageValue = new StoredFormat(
 /** Every negative count means that it is unknown, and is not stored. */
 const withKnownCount = <State extends StoredState>(state: State | undefined): State | undefined =>
   state !== undefined && state.completeCount < -1 ? { ...state, completeCount: -1 } : state;
+
+/** Only the states of queues have `eventOffset`. */
+function withoutAbsentOffset<State extends StoredState>(state: State | undefined): State | undefined {
+  if (state === undefined) return undefined;
+  const { eventOffset: offset, ...others } = state;
+  return offset === undefined ? (others as State) : state;
+}
 
 export function encodeShareStateRecord(record: ShareStateRecord): EncodedRecord {
   if (record.type === 'page')
@@ -180,8 +199,8 @@ export function decodeShareStateRecord(
       type === 'page'
         ? { id, type, firstOffset: pageKey.decode(key).firstOffset, value: decodeStoredPage(id, value) }
         : type === 'snapshot'
-          ? { id, type, value: snapshotValue.decodeValue(value) }
-          : { id, type, value: updateValue.decodeValue(value) };
+          ? { id, type, value: withoutAbsentOffset(snapshotValue.decodeValue(value)) }
+          : { id, type, value: withoutAbsentOffset(updateValue.decodeValue(value)) };
     return { ok: true, record };
   } catch (error) {
     if (!(error instanceof MalformedRecord)) throw error;

@@ -391,12 +391,17 @@ function initialized(
 function changed(
   state: KnownState,
   leaderEpoch: number,
-  { startOffset, completeCount, batches }: ShareStateChange,
+  { startOffset, completeCount, batches, eventOffset = state.eventOffset }: ShareStateChange,
   { timestampMs }: ShardTime,
 ): ShareStateRecord {
   const all = mergeBatches(state.batches, batches, startOffset);
   const sinceSnapshot = mergeBatches(state.changed, batches, startOffset);
-  const fields = { leaderEpoch, startOffset, completeCount };
+  const fields = {
+    leaderEpoch,
+    startOffset,
+    completeCount,
+    ...(eventOffset !== undefined && { eventOffset }),
+  };
   if (all.length <= SMALL || 2 * sinceSnapshot.length > all.length) {
     return snapshot({ ...state, ...fields, batches: all }, timestampMs);
   }

@@ -47,6 +47,8 @@ export interface ShareState {
 export interface ShareStateChange extends ShareState {
   /** Number of finished records after the start offset, for the lag of the group (KIP-1226). */
   readonly completeCount: number;
+  /** For a queue: the state reflects the events before this offset of its event log. Undefined keeps the stored offset. */
+  readonly eventOffset?: number | undefined;
   /** Set if the start offset moves back. The batches then contain all records up to the former one. Not stored. */
   readonly formerStartOffset?: number | undefined;
 }
@@ -62,7 +64,7 @@ export function splitStateChange(
   change: ShareStateChange,
   maxBatches = MAX_WRITTEN_BATCHES,
 ): readonly ShareStateChange[] {
-  const { startOffset, completeCount, batches, formerStartOffset = startOffset } = change;
+  const { startOffset, completeCount, batches, eventOffset, formerStartOffset = startOffset } = change;
   if (batches.length <= maxBatches) return [change];
   const parts: ShareStateChange[] = [];
   for (let at = 0; at < batches.length; at += maxBatches) {
@@ -70,6 +72,7 @@ export function splitStateChange(
     parts.push({
       startOffset: Math.max(startOffset, storedFrom),
       completeCount,
+      ...(at === 0 && eventOffset !== undefined && { eventOffset }),
       batches: batches.slice(at, at + maxBatches),
     });
   }

@@ -90,6 +90,14 @@ export const checkerNames = [
   'queue-option-undone',
   /** A queue exists although the deletion of its namespace was confirmed. */
   'namespace-not-deleted',
+  /** The event log of a queue has an event of a job after its final one. */
+  'job-ended-twice',
+  /** A job was started after its final event was committed. */
+  'ended-job-started',
+  /** The result of a job is not that of the attempt that has completed it. */
+  'job-result-wrong',
+  /** What a handler wrote in the transaction of its job was committed twice, or without the completion. */
+  'job-effect-wrong',
   /** A job was delivered after its cancellation was confirmed. */
   'cancelled-job-started',
   /** More handlers run with a signal that is not aborted than `share.max.active.records` allows. */

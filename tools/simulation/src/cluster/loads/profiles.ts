@@ -123,7 +123,11 @@ export function withProfile(loads: Workloads, profile: Profile, prng: SimPrng): 
       const own = prng.fork(name);
       return own.chance(4) ? drawApplication(own) : undefined;
     };
-    const applications = { connect: application('connect'), gateway: application('gateway') };
+    const applications = {
+      connect: application('connect'),
+      gateway: application('gateway'),
+      results: application('results'),
+    };
     return { ...quiet, clients: { ...clients, ...applications, routing, burst: 6 } };
   }
   if (profile === 'outages') {

@@ -48,6 +48,7 @@ export const clientWorkloadKinds = [
   'routing',
   'connect',
   'gateway',
+  'results',
   'all',
 ] as const;
 export type ClientWorkloadKind = (typeof clientWorkloadKinds)[number];
@@ -98,6 +99,7 @@ export function randomWorkloads(prng: SimPrng, share: ClientWorkloadSelection): 
       routing: only === 'routing' ? drawRouting(prng.fork('routing')) : undefined,
       connect: only === 'connect' ? drawApplication(prng.fork('connect')) : undefined,
       gateway: only === 'gateway' ? drawApplication(prng.fork('gateway')) : undefined,
+      results: only === 'results' ? drawApplication(prng.fork('results')) : undefined,
     },
   };
 }

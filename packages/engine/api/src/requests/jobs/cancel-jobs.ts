@@ -31,6 +31,8 @@ export const cancelJobs = defineRequest({
       if (isFailure(offset)) return offset;
       const requester = requesterOf(context, caller, partition.topic);
       const outcome = await cancel(context, partition, { id: wire.id, offset }, requester);
+      if (outcome === 'cancelled' || outcome === 'cancelled-earlier')
+        await context.eventLogs.cancelledAt(partition, offset, wire.id, 'cancelled');
       return isFailure(outcome) ? outcome : { outcome: OUTCOMES[outcome ?? 'absent'] };
     });
     return { results };

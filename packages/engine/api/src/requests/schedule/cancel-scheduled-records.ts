@@ -1,12 +1,19 @@
 // ScheduleService.CancelScheduledRecords.
 
 import { isFailure } from '@tidemark/core';
+import { identifyJob } from '@tidemark/delivery';
 import type { CancelScheduledRecordsRequestOutput, CancelScheduledRecordsResponse } from '@tidemark/messages';
+import { decodePayload } from '@tidemark/schedule';
 import { onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkOffset } from '../partition-validation.ts';
-import { handleScheduleItems, changeScheduledRecord, requesterOf } from './schedule-requests.ts';
+import {
+  callScheduleCoordinator,
+  handleScheduleItems,
+  changeScheduledRecord,
+  requesterOf,
+} from './schedule-requests.ts';
 
 export const cancelScheduledRecords = defineRequest({
   name: 'CancelScheduledRecords',
@@ -24,7 +31,24 @@ export const cancelScheduledRecords = defineRequest({
         const offset = checkOffset(wire.offset, 'offset');
         if (isFailure(offset)) return offset;
         const requester = requesterOf(context, caller, topic);
-        return changeScheduledRecord(context, 'cancel', { destination, offset, dueMs: 0, requester });
+        const cancel = () =>
+          changeScheduledRecord(context, 'cancel', { destination, offset, dueMs: 0, requester });
+        if (context.eventLogs.logOf(topic) === undefined) return cancel();
+        // Only the record has the ID of a delayed job.
+        const none = { isWaiting: false, dueMs: 0, payload: new Uint8Array(0) };
+        const read = await callScheduleCoordinator(context, 'read', { destination, offset }, none);
+        if (isFailure(read)) return read;
+        const response = await cancel();
+        if (read.isWaiting && !isFailure(response) && response.result === 'CANCELLED') {
+          const position = { ...destination, offset };
+          await context.eventLogs.cancelled(
+            topic,
+            position,
+            identifyJob(position, decodePayload(read.payload).headers, 0),
+            'cancelled',
+          );
+        }
+        return response;
       },
       { result: 'NOT_FOUND' },
     );

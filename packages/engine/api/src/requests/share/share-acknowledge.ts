@@ -1,19 +1,22 @@
 // A member of a share group says what became of the records that it has received (KIP-932).
 
 import { encodeUtf8, failure, isFailure, type Failure } from '@tidemark/core';
-import type {
-  ShareAcknowledgementOutput,
-  ShareAcknowledgeRequestOutput,
-  ShareAcknowledgeResponseData,
-  ShareAcknowledgeTypeOutput,
+import {
+  failureDetail,
+  type ShareAcknowledgementOutput,
+  type ShareAcknowledgeRequestOutput,
+  type ShareAcknowledgeResponseData,
+  type ShareAcknowledgeTypeOutput,
 } from '@tidemark/messages';
 import type { Acknowledgement, AcknowledgeType } from '@tidemark/queue';
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
+import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkPartitionCount } from '../partition-validation.ts';
+import { jobContentBytes, jobContentOf, transactionOf, workerName } from './job-content.ts';
 import { checkMemberIds, checkShareMember, toSharePartitionResponse } from './share-requests.ts';
 
 interface Accepted {
@@ -35,6 +38,7 @@ const TYPES: ReadonlyMap<ShareAcknowledgeTypeOutput, AcknowledgeType> = new Map(
   ['SHARE_ACKNOWLEDGE_TYPE_RENEW', 'renew'],
   ['SHARE_ACKNOWLEDGE_TYPE_GAP', 'gap'],
   ['SHARE_ACKNOWLEDGE_TYPE_START', 'start'],
+  ['SHARE_ACKNOWLEDGE_TYPE_REPORT', 'report'],
 ]);
 
 export const shareAcknowledge = defineRequest({
@@ -51,11 +55,17 @@ export const shareAcknowledge = defineRequest({
     const rejected =
       partitions.length > 0 ? checkMemberIds(request) : await checkShareMember(context, request);
     if (rejected !== undefined) return rejected;
+    const transaction = transactionOf(context, call.caller, request);
+    if (isFailure(transaction)) return { error: failureDetail(transaction), results: [] };
+    const bytes = jobContentBytes(request);
+    if (bytes > 0)
+      (await waitForByteQuota(context, call, 'producer_byte_rate', bytes)).use('producer_byte_rate', bytes);
+    const sender = { worker: workerName(call.caller), transaction };
     const permission = topicPermission(context, call.caller, 'read');
     const results = await handlePartitions(
       partitions,
       (wire, address): Accepted | Failure => {
-        const acknowledgements = permission(wire) ?? acknowledgementsOf(wire.acknowledgements);
+        const acknowledgements = permission(wire) ?? acknowledgementsOf(wire.acknowledgements, sender);
         return isFailure(acknowledgements) ? acknowledgements : { address, acknowledgements };
       },
       (accepted) =>
@@ -73,9 +83,11 @@ export const shareAcknowledge = defineRequest({
 
 function acknowledgementsOf(
   wires: readonly ShareAcknowledgementOutput[],
+  { worker, transaction }: Pick<Acknowledgement, 'transaction' | 'worker'>,
 ): readonly Acknowledgement[] | Failure {
   const acknowledgements: Acknowledgement[] = [];
-  for (const { firstOffset, lastOffset, types: names, retryDelayMs, deliveryCount, reason } of wires) {
+  for (const wire of wires) {
+    const { firstOffset, lastOffset, types: names, retryDelayMs, deliveryCount, reason } = wire;
     const types = names.map((name) => TYPES.get(name)).filter((type) => type !== undefined);
     if (types.length < names.length) {
       return failure('INVALID_REQUEST', `the acknowledgement of record ${firstOffset} has an unknown type`);
@@ -87,6 +99,8 @@ function acknowledgementsOf(
     if (reason.length > MAX_REASON_BYTES || encodeUtf8(reason).length > MAX_REASON_BYTES) {
       return failure('INVALID_REQUEST', `the reason is longer than ${MAX_REASON_BYTES} bytes`);
     }
+    const content = jobContentOf(wire);
+    if (isFailure(content)) return content;
     acknowledgements.push({
       firstOffset,
       lastOffset,
@@ -94,6 +108,9 @@ function acknowledgementsOf(
       retryDelayMs,
       deliveryCount: deliveryCount || undefined,
       reason: reason || undefined,
+      worker,
+      transaction,
+      ...content,
     });
   }
   return acknowledgements;

@@ -18,6 +18,7 @@ import { defineRequest, type ApiCall } from '../../request.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
 import { releaseMemoryWhenSent } from '../log/fetch.ts';
 import { handlePartitions, checkPartitionCount, type WirePartition } from '../partition-validation.ts';
+import { workerName } from './job-content.ts';
 import { checkShareMember, toSharePartitionResponse } from './share-requests.ts';
 
 /** Upper limit for `maxWaitMs`. Clients that want to wait longer send another request. */
@@ -58,6 +59,7 @@ export const shareFetch = defineRequest({
         const fetching = context.sharePartitions.fetch({
           partitions,
           member: memberId,
+          worker: workerName(call.caller),
           maxRecords,
           maxBytes,
           isExact,

@@ -13,6 +13,9 @@ import type { KafkaCall } from '../../server/handler.ts';
 import type { ShareMember } from '../../server/share-session-cache.ts';
 import { dedupeKeepingLast, partitionKey } from '../duplicate-items.ts';
 
+/** Kafka's protocol has no results and no reports. */
+const NO_CONTENT = { result: new Uint8Array(0), stack: '', progress: new Uint8Array(0), logs: [] };
+
 /** Kafka's codes. A release counts as an attempt there. */
 const TYPES: readonly ShareAcknowledgeTypeOutput[] = [
   'SHARE_ACKNOWLEDGE_TYPE_GAP',
@@ -65,6 +68,7 @@ export function acknowledgedPartitions({
           // Kafka's protocol does not specify which delivery is meant.
           deliveryCount: 0,
           reason: '',
+          ...NO_CONTENT,
           // Without a type, the acknowledgement is malformed.
           types: isValid ? acknowledgeTypes.map((code) => TYPES[code]!) : [],
         }),
@@ -95,7 +99,14 @@ export async function acknowledge(
 ): Promise<readonly ShareAcknowledgePartitionResponse[]> {
   if (partitions.length === 0) return [];
   return resultsOrThrow(
-    await run(requests.shareAcknowledge, { groupId, memberId, partitions, leaving: false, mayLinger: false }),
+    await run(requests.shareAcknowledge, {
+      groupId,
+      memberId,
+      partitions,
+      leaving: false,
+      mayLinger: false,
+      transaction: null,
+    }),
   );
 }
 
@@ -107,6 +118,7 @@ export async function checkMember({ run }: Pick<KafkaCall, 'run'>, member: Share
       groupId,
       memberId,
       partitions: [],
+      transaction: null,
       leaving: false,
       mayLinger: false,
     }),

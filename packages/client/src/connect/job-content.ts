@@ -1,0 +1,67 @@
+// The results and the progress of jobs as JSON, within the limits of the brokers.
+import { decodeUtf8, decodeUtf8Strict, encodeUtf8, TidemarkError } from '@tidemark/core';
+import { JOB_LIMITS } from '@tidemark/record';
+import { errorMessageOf } from '../handler-outcome.ts';
+import { UnrecoverableError } from './retries.ts';
+
+/** What another process has serialized. It is checked, and stored as it is. */
+export class EncodedJson {
+  readonly bytes: Uint8Array;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+  }
+
+  toJSON(): unknown {
+    return JSON.parse(decodeUtf8(this.bytes));
+  }
+}
+
+/** Undefined for a value without a JSON form, such as a function. Returns the problem as the end of a sentence. */
+function encode(value: unknown, maxBytes: number): Uint8Array | undefined | string {
+  let bytes: Uint8Array | undefined;
+  try {
+    if (value instanceof EncodedJson) JSON.parse(decodeUtf8Strict((bytes = value.bytes)) ?? '');
+    else {
+      const text = JSON.stringify(value) as string | undefined;
+      if (text !== undefined) bytes = encodeUtf8(text);
+    }
+  } catch (cause) {
+    return `is not JSON (${errorMessageOf(cause).split('\n')[0]!})`;
+  }
+  return bytes === undefined || bytes.length <= maxBytes
+    ? bytes
+    : `has ${bytes.length} bytes as JSON, above the limit of ${maxBytes}`;
+}
+
+/** Throws UnrecoverableError, because another attempt would repeat the work with the same outcome. */
+export function encodeResult(result: unknown): Uint8Array | undefined {
+  const encoded = result === undefined ? undefined : encode(result, JOB_LIMITS.resultBytes);
+  if (typeof encoded !== 'string') return encoded;
+  throw new UnrecoverableError(
+    `the handler has finished, but its result ${encoded}: return nothing, or a smaller, plain value`,
+  );
+}
+
+/** Throws INVALID_REQUEST. */
+export function encodeProgress(progress: unknown): Uint8Array {
+  const encoded = encode(progress, JOB_LIMITS.progressBytes) ?? 'has no JSON form';
+  if (typeof encoded !== 'string') return encoded;
+  throw new TidemarkError('INVALID_REQUEST', `the progress ${encoded}: pass a number or a small object`);
+}
+
+/** In UTF-16 code units, which take up to 3 bytes. */
+const MAX_STACK_LENGTH = Math.floor(JOB_LIMITS.stackBytes / 3);
+
+/** Never throws. */
+export function stackOf(thrown: unknown): string | undefined {
+  try {
+    const stack: unknown = thrown instanceof Error ? thrown.stack : undefined;
+    if (typeof stack !== 'string') return undefined;
+    // A stack begins with the message, and a long one must not displace the frames.
+    const frames = stack.length > MAX_STACK_LENGTH ? stack.indexOf('\n    at ') : -1;
+    return (frames > 1_000 ? stack.slice(0, 1_000) + stack.slice(frames) : stack).slice(0, MAX_STACK_LENGTH);
+  } catch {
+    return undefined;
+  }
+}

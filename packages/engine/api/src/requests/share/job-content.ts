@@ -1,0 +1,100 @@
+// What an acknowledgement adds to the event log of a queue: a result, a stack, progress, log lines, and the transaction that completes the job.
+
+import { decodeUtf8Strict, encodeUtf8, failure, type Failure } from '@tidemark/core';
+import type { ShareAcknowledgementOutput, ShareAcknowledgeRequestOutput } from '@tidemark/messages';
+import type { Acknowledgement, JobTransaction } from '@tidemark/queue';
+import { JOB_LIMITS } from '@tidemark/record';
+import type { Caller } from '../../access/caller.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { producePermission } from '../log/produce-permission.ts';
+
+type JobContent = Pick<Acknowledgement, 'logs' | 'progress' | 'result' | 'stack'>;
+
+/** Every event of an attempt repeats it. */
+const MAX_CLIENT_ID_LENGTH = 100;
+/** A log line is an event of its own. */
+const EVENT_BYTES = 64;
+
+export const workerName = ({ clientId, host }: Caller): string =>
+  clientId === '' ? host : `${clientId.slice(0, MAX_CLIENT_ID_LENGTH)}@${host}`;
+
+function contentBytes({ result, stack, progress, logs }: ShareAcknowledgementOutput): number {
+  let bytes = result.length + stack.length + progress.length;
+  for (const line of logs) bytes += EVENT_BYTES + line.length;
+  return bytes;
+}
+
+export function jobContentBytes({ partitions }: ShareAcknowledgeRequestOutput): number {
+  let bytes = 0;
+  for (const { acknowledgements } of partitions)
+    for (const each of acknowledgements) bytes += contentBytes(each);
+  return bytes;
+}
+
+/** Undefined if there is none. Errors: INVALID_REQUEST. */
+export function jobContentOf(wire: ShareAcknowledgementOutput): JobContent | Failure | undefined {
+  if (contentBytes(wire) === 0) return undefined;
+  const { firstOffset, lastOffset, result, stack, progress, logs } = wire;
+  const problem =
+    (firstOffset === lastOffset
+      ? undefined
+      : 'a result, stack, progress or log line needs an acknowledgement of a single record') ??
+    jsonProblem('result', result, JOB_LIMITS.resultBytes) ??
+    jsonProblem('progress', progress, JOB_LIMITS.progressBytes) ??
+    sizeProblem('stack', stack === '' ? 0 : encodeUtf8(stack).length, JOB_LIMITS.stackBytes) ??
+    logs
+      .map((line) => sizeProblem('log line', encodeUtf8(line).length, JOB_LIMITS.logLineBytes))
+      .find(Boolean);
+  if (problem !== undefined) return failure('INVALID_REQUEST', `record ${firstOffset}: ${problem}`);
+  return {
+    result: result.length === 0 ? undefined : result,
+    stack: stack || undefined,
+    progress: progress.length === 0 ? undefined : progress,
+    logs: logs.length === 0 ? undefined : logs,
+  };
+}
+
+const sizeProblem = (what: string, bytes: number, maxBytes: number): string | undefined =>
+  bytes > maxBytes ? `the ${what} has ${bytes} bytes, above the limit of ${maxBytes}` : undefined;
+
+/** Every reader of the event log relies on this check. */
+function jsonProblem(what: string, bytes: Uint8Array, maxBytes: number): string | undefined {
+  if (bytes.length === 0 || bytes.length > maxBytes) return sizeProblem(what, bytes.length, maxBytes);
+  try {
+    JSON.parse(decodeUtf8Strict(bytes) ?? '');
+    return undefined;
+  } catch {
+    return `the ${what} is not JSON`;
+  }
+}
+
+/** Errors: INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED. */
+export function transactionOf(
+  context: BrokerContext,
+  caller: Caller,
+  { transaction, partitions }: ShareAcknowledgeRequestOutput,
+): JobTransaction | Failure | undefined {
+  if (transaction === null) return undefined;
+  const { transactionalId, producerId, producerEpoch } = transaction;
+  const [only, ...others] = partitions.flatMap(({ acknowledgements }) => acknowledgements);
+  if (
+    only?.types.join() !== 'SHARE_ACKNOWLEDGE_TYPE_ACCEPT' ||
+    only.firstOffset !== only.lastOffset ||
+    others.length > 0
+  )
+    return failure('INVALID_REQUEST', 'a request with a transaction must accept exactly one record');
+  const isValid =
+    producerId >= 0 && producerId < Number.MAX_SAFE_INTEGER && producerEpoch >= 0 && producerEpoch < 2 ** 15;
+  if (transactionalId === '' || !isValid)
+    return failure(
+      'INVALID_REQUEST',
+      'a transaction needs the transactional ID, producer ID and epoch of its producer',
+    );
+  return (
+    producePermission(context, caller).transactionalId(transactionalId) ?? {
+      transactionalId,
+      producerId,
+      producerEpoch,
+    }
+  );
+}

@@ -1,0 +1,107 @@
+// The connection of one share partition to the event log of its queue.
+//
+// Contract: each batch is appended at most once. After an error, the session is opened again, which fences the failed attempt, and the log shows
+// whether that has succeeded. Calls retry until the sleeper is closed or the queue is deleted. Only `isCommitted` may run beside another call.
+
+import { Backoff, retry, type Sleeper } from '@tidemark/async';
+import { failure, isFailure, type Clock, type ErrorName, type Failure, type TopicId } from '@tidemark/core';
+import type { JobTransaction } from '@tidemark/queue';
+import {
+  buildEventBatch,
+  type EncodedEvent,
+  type EventSource,
+  type ReplayedEvent,
+} from './event-log-messages.ts';
+import { EVENT_LOG_DELETED, EVENT_LOG_RETRY, type EventLogs } from './event-logs.ts';
+
+export interface EventLogSessionOptions {
+  readonly logs: Pick<EventLogs, 'call'>;
+  readonly topicId: TopicId;
+  readonly source: EventSource;
+  readonly clock: Clock;
+  readonly sleeper: Sleeper;
+}
+
+export interface EventBatch {
+  readonly events: readonly EncodedEvent[];
+  /** Set for the completion of the job at `offset`, which is then the only event. */
+  readonly completion?: { readonly offset: number; readonly transaction: JobTransaction } | undefined;
+}
+
+const RETRY = { ...EVENT_LOG_RETRY, isRetriable: (error: Failure) => error !== EVENT_LOG_DELETED };
+const CLOSED = failure('NOT_LEADER_OR_FOLLOWER', 'this broker does not serve the jobs any more');
+
+export class EventLogSession {
+  /** All events of the source are before this offset, except those of a running `append`. */
+  endOffset = 0;
+  readonly #options: EventLogSessionOptions;
+  #session = 0;
+
+  constructor(options: EventLogSessionOptions) {
+    this.#options = options;
+  }
+
+  /** Fences all earlier writers of the source, and visits its events from `from` on. */
+  async open(from: number, visit: (replayed: ReplayedEvent) => void): Promise<Failure | undefined> {
+    const { logs, topicId, source, sleeper } = this.#options;
+    const opened = await retry(sleeper, RETRY, () => logs.call(topicId, 'open', { source }));
+    if (isFailure(opened)) return opened;
+    for (let next = from; next < opened.endOffset && !sleeper.isClosed;) {
+      const request = { source, from: next, to: opened.endOffset };
+      const page = await retry(sleeper, RETRY, () => logs.call(topicId, 'read', request));
+      if (isFailure(page)) return page;
+      page.events.forEach(visit);
+      next = page.nextOffset;
+    }
+    this.#session = opened.session;
+    this.endOffset = opened.endOffset;
+    return sleeper.isClosed ? CLOSED : undefined;
+  }
+
+  /** At most one of the batches is not a completion. Returns for each completion its offset in the log, or why its transaction has rejected it. */
+  async append(batches: readonly EventBatch[]): Promise<ReadonlyMap<EventBatch, number | Failure> | Failure> {
+    const { logs, topicId, source, clock, sleeper } = this.#options;
+    const results = new Map<EventBatch, number | Failure>();
+    let backoff: Backoff | undefined;
+    for (let left = batches; left.length > 0; left = left.filter((batch) => !results.has(batch))) {
+      if (sleeper.isClosed) return CLOSED;
+      const response = await logs.call(topicId, 'append', {
+        writer: { source, session: this.#session },
+        batches: left.map(({ events, completion }) => ({
+          bytes: buildEventBatch(events, clock.wallMs(), completion?.transaction),
+          transactionalId: completion?.transaction.transactionalId,
+        })),
+      });
+      if (!isFailure(response)) {
+        this.endOffset = Math.max(this.endOffset, response.endOffset);
+        for (const [at, { offset, error }] of response.results.entries())
+          results.set(
+            left[at]!,
+            error === undefined ? offset : failure(error.error as ErrorName, error.message),
+          );
+        break;
+      }
+      await sleeper.sleep((backoff ??= new Backoff(RETRY)).next());
+      const sent = left;
+      const failed = await this.open(this.endOffset, ({ eventOffset, event, transaction }) => {
+        const stored = sent.find(({ completion }) => completion?.offset === (transaction && event.offset));
+        if (stored !== undefined) results.set(stored, eventOffset);
+      });
+      if (failed !== undefined) return failed;
+    }
+    return results;
+  }
+
+  /** Waits for the end of the transaction that has written the event at this offset. */
+  async isCommitted(eventOffset: number, producerId: number): Promise<boolean | Failure> {
+    const { logs, topicId, source, sleeper } = this.#options;
+    const request = { source, from: eventOffset, to: eventOffset + 1, waitsFor: producerId };
+    while (!sleeper.isClosed) {
+      const page = await retry(sleeper, RETRY, () => logs.call(topicId, 'read', request));
+      if (isFailure(page)) return page;
+      const transaction = page.events[0]?.transaction;
+      if (transaction?.isOpen !== true) return transaction?.producerId === producerId;
+    }
+    return CLOSED;
+  }
+}

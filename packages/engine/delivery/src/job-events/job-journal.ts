@@ -1,0 +1,247 @@
+// Writes what happens to the jobs of one share partition to the event log of their queue, and replays it for a new leader.
+//
+// Contract: the state is stored after the events that it reflects, with `appliedOffset`. So a job whose final event is in the log never runs again,
+// and gets no second one. A job that is completed in a transaction stays pinned until the event log has the marker. One `write` runs at a time.
+
+import { deferred, type Deferred, type Sleeper } from '@tidemark/async';
+import {
+  failure,
+  isFailure,
+  type Failure,
+  type LeaderEpoch,
+  type ShardTime,
+  type TopicId,
+} from '@tidemark/core';
+import { encodeJobEvent, type JobOutcome, type JobTransaction, type SharePartition } from '@tidemark/queue';
+import type { RecordCursor } from '@tidemark/record';
+import type { JobSelection } from '../scan/job-selection.ts';
+import type { ScanSource } from '../scan/scan-records.ts';
+import {
+  encodedEventBytes,
+  type EncodedEvent,
+  type EventSource,
+  type ReplayedEvent,
+} from './event-log-messages.ts';
+import { EventLogSession, type EventBatch } from './event-log-session.ts';
+import type { EventLogs } from './event-logs.ts';
+import { identifyJob } from './job-identity.ts';
+import { eventsOfOutcome } from './outcome-events.ts';
+import { OutcomeScan } from './outcome-scan.ts';
+import { RunningJobs, type RunningJob } from './running-jobs.ts';
+
+export interface JobJournalOptions extends ScanSource {
+  readonly logs: Pick<EventLogs, 'call'>;
+  /** Of the event log. */
+  readonly topicId: TopicId;
+  readonly sleeper: Sleeper;
+  readonly time: () => ShardTime;
+  readonly selection: () => JobSelection;
+  /** The end of a transaction has changed the records. */
+  readonly onChange: () => void;
+  /** The end of a transaction will never be known, so this instance must not be used any more. */
+  readonly onLost: () => void;
+  readonly onFatal: (cause: unknown) => void;
+}
+
+/** A job whose completion waits for the end of a transaction. */
+export interface Pin extends Pick<JobTransaction, 'producerEpoch' | 'producerId'> {
+  /** Its event is not before this offset. */
+  readonly from: number;
+  /** `unwritten` until the event is in the log. A failure says why it never will be. */
+  state: 'unwritten' | 'written' | Failure;
+  readonly ended: Deferred;
+}
+
+/** An append has this size, and one more event. */
+const APPEND_BYTES = 512 * 1024;
+const DELETED = failure('INVALID_RECORD_STATE', 'the job was deleted from its topic');
+
+export class JobJournal {
+  readonly running: RunningJobs;
+  readonly #options: JobJournalOptions;
+  readonly #source: EventSource;
+  readonly #session: EventLogSession;
+  readonly #pins = new Map<number, Pin>();
+  #records!: SharePartition;
+  /** The events that wait for the next append. */
+  #events: (EncodedEvent & Pick<EventBatch, 'completion'>)[] = [];
+  #eventBytes = 0;
+
+  constructor(options: JobJournalOptions) {
+    const { topicId, index, leaderEpoch } = options.partition;
+    this.#options = options;
+    this.#source = { topicId, partition: index, leaderEpoch };
+    this.#session = new EventLogSession({ ...options, source: this.#source });
+    this.running = new RunningJobs(options);
+  }
+
+  /** The offset after the last event that was written. */
+  get endOffset(): number {
+    return this.#session.endOffset;
+  }
+
+  /** The next leader has to replay from here on at the latest, to find the pinned jobs. Infinity without one. */
+  get pinnedFrom(): number {
+    return this.#pins.size === 0 ? Infinity : this.#pins.values().next().value!.from;
+  }
+
+  /** Applies the events from `appliedOffset` on. A state without that offset has written none. */
+  async load(records: SharePartition, appliedOffset = Infinity): Promise<Failure | undefined> {
+    this.#records = records;
+    return this.#session.open(appliedOffset, (replayed) => this.#replay(replayed));
+  }
+
+  /** The log has reached `offset` while no `write` was running. */
+  advanceTo(offset: number): void {
+    this.#session.endOffset = Math.max(this.endOffset, offset);
+  }
+
+  pinOf(offset: number): Pin | undefined {
+    return this.#pins.get(offset);
+  }
+
+  /** Call this in the turn in which the records have pinned the job. */
+  pinned(
+    offset: number,
+    { producerId, producerEpoch }: Pick<JobTransaction, 'producerEpoch' | 'producerId'>,
+    from = this.endOffset,
+  ): Pin {
+    const pin: Pin = { producerId, producerEpoch, from, state: 'unwritten', ended: deferred() };
+    this.#pins.set(offset, pin);
+    return pin;
+  }
+
+  /** Resolves when the jobs that are pinned now are not any more, or the sleeper is closed. Their outcomes must be written. */
+  async pinsEnded(): Promise<void> {
+    await Promise.all([...this.#pins.values()].map(({ ended }) => ended.promise));
+  }
+
+  /** Resolves when the events are committed. After an error, this instance must not be used any more. */
+  async write(outcomes: readonly JobOutcome[]): Promise<Failure | undefined> {
+    const time = this.#options.time();
+    const unknown: JobOutcome[] = [];
+    const ended: number[] = [];
+    for (const outcome of outcomes) {
+      const { firstOffset, lastOffset, detail } = outcome;
+      let unknownFrom = firstOffset;
+      // The range of a seek can be long, and its jobs were rarely delivered.
+      for (let offset = firstOffset; offset <= lastOffset && detail.type !== 'cancelled'; offset++) {
+        const job = this.running.get(offset);
+        if (job === undefined) continue;
+        if (unknownFrom < offset)
+          unknown.push({ ...outcome, firstOffset: unknownFrom, lastOffset: offset - 1 });
+        unknownFrom = offset + 1;
+        this.#add(outcome, offset, job, time);
+        if (detail.type === 'completed' && detail.transaction === undefined) ended.push(offset);
+      }
+      if (unknownFrom <= lastOffset) unknown.push({ ...outcome, firstOffset: unknownFrom });
+    }
+    for (const offset of ended) this.running.delete(offset);
+    const failed =
+      (unknown.length === 0 ? undefined : await this.#addUnknown(unknown, time)) ?? (await this.#append());
+    if (failed !== undefined) return failed;
+    for (const { firstOffset, detail } of unknown) {
+      const isMissing =
+        detail.type === 'completed' &&
+        this.#pins.get(firstOffset)?.state === 'unwritten' &&
+        detail.transaction !== undefined;
+      if (isMissing) this.#reject(firstOffset, DELETED);
+    }
+    this.running.prune(this.#records);
+    return undefined;
+  }
+
+  async #addUnknown(outcomes: readonly JobOutcome[], time: ShardTime): Promise<Failure | undefined> {
+    const scan = new OutcomeScan(this.#options, this.#options.selection(), outcomes);
+    while (!scan.isDone) {
+      await scan.step((outcome, offset, record) => {
+        const job = this.running.get(offset) ?? this.#jobOf(offset, record);
+        if (outcome.detail.type === 'report') this.running.keep(offset, job);
+        this.#add(outcome, offset, job, time);
+      });
+      const failed = this.#eventBytes < APPEND_BYTES ? undefined : await this.#append();
+      if (failed !== undefined) return failed;
+    }
+    return undefined;
+  }
+
+  #jobOf(offset: number, record: RecordCursor | undefined): RunningJob {
+    const identity =
+      record === undefined ? identifyJob({ ...this.#source, offset }, [], 0) : this.running.identify(record);
+    return { identity, delivery: undefined };
+  }
+
+  #add(outcome: JobOutcome, offset: number, job: RunningJob, time: ShardTime): void {
+    const transaction = outcome.detail.type === 'completed' ? outcome.detail.transaction : undefined;
+    for (const event of eventsOfOutcome(outcome, offset, job, this.#source, time)) {
+      const encoded = {
+        id: job.identity.id,
+        value: encodeJobEvent(event),
+        completion: transaction && { offset, transaction },
+      };
+      this.#events.push(encoded);
+      this.#eventBytes += encodedEventBytes(encoded);
+    }
+  }
+
+  async #append(): Promise<Failure | undefined> {
+    const all = this.#events;
+    this.#events = [];
+    this.#eventBytes = 0;
+    for (let at = 0; at < all.length;) {
+      const events: EncodedEvent[] = [];
+      const completions: EventBatch[] = [];
+      for (let bytes = 0; at < all.length && bytes < APPEND_BYTES; at++) {
+        const event = all[at]!;
+        bytes += encodedEventBytes(event);
+        if (event.completion === undefined) events.push(event);
+        else completions.push({ events: [event], completion: event.completion });
+      }
+      const results = await this.#session.append(
+        events.length === 0 ? completions : [{ events }, ...completions],
+      );
+      if (isFailure(results)) return results;
+      for (const batch of completions) {
+        const result = results.get(batch)!;
+        if (isFailure(result)) this.#reject(batch.completion!.offset, result);
+        else this.#follow(batch.completion!.offset, result);
+      }
+    }
+    return undefined;
+  }
+
+  #replay({ eventOffset, event, transaction }: ReplayedEvent): void {
+    // After an unclean election, the offset can belong to another job.
+    const epoch = this.#options.partition.log.endOffsetForEpoch(event.leaderEpoch as LeaderEpoch);
+    if (event.offset >= (epoch?.endOffset ?? this.#options.partition.log.logEndOffset)) return;
+    const isOpen = transaction?.isOpen === true;
+    if (!this.#records.replay(event, isOpen, this.#options.time()) || !isOpen) return;
+    this.pinned(event.offset, transaction, eventOffset);
+    this.#follow(event.offset, eventOffset);
+  }
+
+  #follow(offset: number, eventOffset: number): void {
+    const pin = this.#pins.get(offset)!;
+    pin.state = 'written';
+    const following = this.#session.isCommitted(eventOffset, pin.producerId).then((isCommitted) => {
+      if (isFailure(isCommitted)) this.#options.onLost();
+      else this.#unpin(offset, isCommitted);
+      pin.ended.resolve();
+    });
+    following.catch(this.#options.onFatal);
+  }
+
+  #reject(offset: number, why: Failure): void {
+    const pin = this.#pins.get(offset)!;
+    pin.state = why;
+    this.#unpin(offset, false);
+    pin.ended.resolve();
+  }
+
+  #unpin(offset: number, isCommitted: boolean): void {
+    this.#pins.delete(offset);
+    this.#records.unpin(offset, isCommitted);
+    if (isCommitted) this.running.delete(offset);
+    this.#options.onChange();
+  }
+}

@@ -1,0 +1,41 @@
+// Turns the outcome of a job into the events of the log.
+
+import type { ShardTime } from '@tidemark/core';
+import type { JobEvent, JobOutcome } from '@tidemark/queue';
+import { ReportLimits } from '@tidemark/record';
+import type { EventSource } from './event-log-messages.ts';
+import type { RunningJob } from './running-jobs.ts';
+
+const NO_RESULT = new Uint8Array(0);
+
+/** `offset` is one of those of `outcome`. Progress and log lines above the limits of the attempt are dropped. */
+export function eventsOfOutcome(
+  { attempt, detail }: JobOutcome,
+  offset: number,
+  job: RunningJob,
+  { topicId, partition, leaderEpoch }: EventSource,
+  { nowMs, timestampMs: timeMs }: ShardTime,
+): readonly JobEvent[] {
+  const { name, addedMs } = job.identity;
+  const common = { topicId, partition, offset, leaderEpoch, timeMs, addedMs, name, attempt };
+  if (detail.type === 'cancelled') return [{ type: 'cancelled', reason: detail.reason, ...common }];
+  if (detail.type === 'dead')
+    return [{ type: 'dead', cause: detail.cause, error: detail.error ?? '', ...common }];
+  if (detail.type === 'report') {
+    const { progress, logs, isLast } = detail;
+    const limits = (job.limits ??= new ReportLimits());
+    const events = limits.admitLines(logs).map((line): JobEvent => ({ type: 'log', line, ...common }));
+    if (progress !== undefined && (isLast || limits.admitsProgress(nowMs)))
+      events.push({ type: 'progress', progress, ...common });
+    return events;
+  }
+  // A late result can come from a worker that had the job before its last delivery.
+  const delivery = job.delivery?.member === detail.member ? job.delivery : undefined;
+  const worker = detail.worker ?? delivery?.worker ?? detail.member;
+  const startedMs = delivery?.startedMs;
+  if (detail.type === 'completed')
+    return [{ type: 'completed', worker, startedMs, result: detail.result ?? NO_RESULT, ...common }];
+  const { error = '', stack = '', delayMs } = detail;
+  const retryAtMs = delayMs === undefined ? undefined : timeMs + delayMs;
+  return [{ type: 'failed', worker, startedMs, error, stack, retryAtMs, ...common }];
+}

@@ -1,0 +1,86 @@
+// What the leader remembers of the jobs that it has delivered, so that their events need no read of the log.
+//
+// Contract: only a cache. It has at most about twice as many entries as there are locked jobs.
+
+import type { Clock } from '@tidemark/core';
+import type { SharePartition } from '@tidemark/queue';
+import type { Codecs, RecordCursor, ReportLimits } from '@tidemark/record';
+import { fetchedBatches, type Partition } from '@tidemark/replica';
+import { checkedBatchCursor } from '../scan/scanned-records.ts';
+import type { AcquiredBatches } from '../share-partition/share-leader-types.ts';
+import { identifyJob, type JobIdentity } from './job-identity.ts';
+
+export interface RunningJob {
+  readonly identity: JobIdentity;
+  /** Undefined if an earlier leader has delivered the job. */
+  readonly delivery:
+    | { readonly member: string; readonly worker: string | undefined; readonly startedMs: number }
+    | undefined;
+  limits?: ReportLimits;
+}
+
+const MIN_ENTRIES = 1_024;
+
+export class RunningJobs {
+  readonly #partition: Partition;
+  readonly #clock: Clock;
+  readonly #codecs: Codecs;
+  readonly #jobs = new Map<number, RunningJob>();
+  #pruneAbove = MIN_ENTRIES;
+
+  constructor({
+    partition,
+    clock,
+    codecs,
+  }: {
+    readonly partition: Partition;
+    readonly clock: Clock;
+    readonly codecs: Codecs;
+  }) {
+    this.#partition = partition;
+    this.#clock = clock;
+    this.#codecs = codecs;
+  }
+
+  get(offset: number): RunningJob | undefined {
+    return this.#jobs.get(offset);
+  }
+
+  delete(offset: number): void {
+    this.#jobs.delete(offset);
+  }
+
+  /** For a job that is still running after its record had to be read. */
+  keep(offset: number, job: RunningJob): void {
+    this.#jobs.set(offset, job);
+  }
+
+  delivered(batches: AcquiredBatches, member: string, worker: string | undefined): void {
+    const { acquired } = batches;
+    const delivery = { member, worker, startedMs: this.#clock.wallMs() };
+    const cursor = checkedBatchCursor(this.#codecs);
+    let next = 0;
+    for (const batch of fetchedBatches(batches)) {
+      cursor.load(batch, acquired[next]!.firstOffset);
+      while (cursor.next()) {
+        const { offset } = cursor;
+        while (offset > acquired[next]!.lastOffset) if (++next === acquired.length) return;
+        if (offset >= acquired[next]!.firstOffset)
+          this.#jobs.set(offset, { identity: this.identify(cursor), delivery });
+      }
+    }
+  }
+
+  identify(record: RecordCursor): JobIdentity {
+    const { topicId, index: partition } = this.#partition;
+    return identifyJob({ topicId, partition, offset: record.offset }, record.headers(), record.timestampMs);
+  }
+
+  /** Call this after the outcomes so far are written. */
+  prune(records: Pick<SharePartition, 'describe'>): void {
+    if (this.#jobs.size <= this.#pruneAbove) return;
+    for (const offset of this.#jobs.keys())
+      if (records.describe(offset).state !== 'acquired') this.#jobs.delete(offset);
+    this.#pruneAbove = Math.max(MIN_ENTRIES, 2 * this.#jobs.size);
+  }
+}

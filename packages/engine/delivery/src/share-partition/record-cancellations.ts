@@ -1,0 +1,82 @@
+// Cancels records of a share partition, and tells the members that hold them.
+//
+// Contract: no member gets records during a cancellation, so its outcome holds even if this broker fails before the state of the group is stored.
+
+import { failure, isFailure, type Failure } from '@tidemark/core';
+import type { SharePartition } from '@tidemark/queue';
+import type { CancelOutcome, SharePartitionLeaderOptions } from './share-leader-types.ts';
+import type { ShareStateStore } from './share-state-store.ts';
+
+export interface RecordCancellationsOptions extends Pick<SharePartitionLeaderOptions, 'id' | 'notices'> {
+  readonly records: SharePartition;
+  readonly store: Pick<ShareStateStore, 'stored' | 'withoutLateResults'>;
+  /** Runs `work` between two reads of members. */
+  readonly serialize: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly ended: () => Failure | undefined;
+  readonly onChange: () => void;
+}
+
+/** Must make `SharePartitionLeaderOptions.cancelled` return the record. */
+export type StoreCancellation = () => Promise<Failure | undefined>;
+
+const PINNED = failure('CONCURRENT_TRANSACTIONS', 'a transaction is completing the job');
+
+export class RecordCancellations {
+  readonly #options: RecordCancellationsOptions;
+  readonly #waiting: (() => Promise<CancelOutcome | Failure>)[] = [];
+  #nextTurn: Promise<readonly (CancelOutcome | Failure)[]> | undefined;
+
+  constructor(options: RecordCancellationsOptions) {
+    this.#options = options;
+  }
+
+  /** Finishes a record, or with a lock on it, has it finished when that ends. The error for a pinned record is retriable. */
+  async cancel(
+    offset: number,
+    storeIt: StoreCancellation,
+    keepsLocked: boolean,
+  ): Promise<CancelOutcome | Failure> {
+    const { serialize, store } = this.#options;
+    // Cancellations that wait together share one turn, so that deliveries do not wait for a write of each.
+    const at = this.#waiting.push(() => this.#cancel(offset, storeIt, keepsLocked)) - 1;
+    this.#nextTurn ??= serialize(() => {
+      this.#nextTurn = undefined;
+      return Promise.all(this.#waiting.splice(0).map((each) => each()));
+    });
+    const outcome = (await this.#nextTurn)[at]!;
+    return isFailure(outcome) ? outcome : ((await store.stored()) ?? outcome);
+  }
+
+  /** Tells a member which of its records are cancelled, when that is stored. It could otherwise stop early, and complete them at the next leader. */
+  notify(member: string): void {
+    const { records, serialize, ended, notices, id } = this.#options;
+    if (records.cancelledLocks.isEmpty) return;
+    void serialize(() => Promise.resolve(records.cancelledLocks.ofMember(member))).then((offsets) => {
+      if (ended() === undefined)
+        notices.send(id.groupId, member, { topicId: id.topicId, partition: id.partition, offsets });
+    });
+  }
+
+  async #cancel(
+    offset: number,
+    storeIt: StoreCancellation,
+    keepsLocked: boolean,
+  ): Promise<CancelOutcome | Failure> {
+    const { records, store, ended, onChange } = this.#options;
+    const unknown = ended() ?? records.checkKnown(offset);
+    if (unknown !== undefined || records.isFinished(offset)) return unknown ?? 'finished';
+    const { state, member } = records.describe(offset);
+    const isLocked = state === 'acquired';
+    if (isLocked && keepsLocked) return 'active';
+    const refused = records.isPinned(offset) ? PINNED : records.checkCancellation();
+    if (refused !== undefined) return refused;
+    // The member's result can arrive during the write, and must not complete the record then.
+    if (isLocked) records.cancel(offset, offset);
+    const failed = await (isLocked ? storeIt() : store.withoutLateResults(offset, storeIt));
+    if (failed !== undefined) return failed;
+    records.cancel(offset, offset);
+    onChange();
+    if (isLocked) this.notify(member!);
+    return 'cancelled';
+  }
+}

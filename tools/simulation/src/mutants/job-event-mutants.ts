@@ -1,0 +1,53 @@
+// Mistakes in the event logs of queues and in completions in a transaction. `find` refers to the compiled files.
+
+import type { Mutant } from './mutant.ts';
+
+const mutants: readonly Omit<Mutant, 'clients'>[] = [
+  {
+    name: 'job events: a new leader does not replay them',
+    file: 'delivery/dist/job-events/job-journal.js',
+    find: 'this.#session.open(appliedOffset,',
+    replace: 'this.#session.open(Infinity,',
+    expected: ['job-ended-twice', 'ended-job-started', 'job-effect-wrong'],
+  },
+  {
+    name: 'job events: an append with an unknown outcome is repeated',
+    file: 'delivery/dist/job-events/event-log-session.js',
+    find: 'if (stored !== undefined)',
+    replace: 'if (false)',
+    expected: ['job-ended-twice'],
+  },
+  {
+    name: 'job events: the result of another job is stored',
+    file: 'queue/dist/record-transitions.js',
+    find: 'member, worker, result, transaction }',
+    replace: 'member, worker, result: (globalThis.firstResult ??= result), transaction }',
+    expected: ['job-result-wrong'],
+  },
+  {
+    name: 'job events: the stored state passes the event of a pinned job',
+    file: 'delivery/dist/share-partition/share-state-store.js',
+    find: 'Math.min(pinnedFrom, journal.endOffset)',
+    replace: 'journal.endOffset',
+    expected: ['job-ended-twice', 'ended-job-started', 'job-effect-wrong'],
+  },
+  {
+    name: 'job events: the lock of a pinned job expires',
+    file: 'queue/dist/acquisition-locks.js',
+    find: 'if (!isPinned)',
+    replace: 'if (true)',
+    expected: ['job-ended-twice', 'ended-job-started', 'job-effect-wrong'],
+  },
+  {
+    name: 'job events: a worker that has lost its job commits',
+    file: 'client/dist/connect/queue-worker.js',
+    find: 'job.acceptIn(producer)',
+    replace: 'job.acceptIn(producer).catch(() => undefined)',
+    expected: ['job-effect-wrong'],
+  },
+];
+
+export const jobEventMutants: readonly Mutant[] = mutants.map((mutant) => ({
+  ...mutant,
+  clients: 'results',
+}));

@@ -1,0 +1,270 @@
+// What brokers write to the event log of a queue, and the completion of a job in a transaction.
+import { expect } from 'chai';
+import { connect, Consumer, Producer, type QueueJob } from '@tidemark/client';
+import { decodeUtf8 } from '@tidemark/core';
+import { decodeJobEvent, type JobEvent } from '@tidemark/queue';
+import type { ClientProcess } from '../../src/clients/client-process.ts';
+import { ClientFixture, failureOf } from './client-fixture.ts';
+
+const LOCK_MS = 2_000;
+const ignore = (): void => undefined;
+
+function connected({ options: { brokers, clock, random, transport } }: ClientProcess) {
+  return connect(brokers, { clock, random, transport, onError: ignore });
+}
+
+async function prepare(fixture: ClientFixture, attempts = 2) {
+  await fixture.admin.queues.create('jobs', { attempts, backoff: 0, partitions: 1 });
+  await fixture.configureGroup('jobs', { 'share.record.lock.duration.ms': `${LOCK_MS}` });
+  const tidemark = connected(fixture.main);
+  return { tidemark, queue: tidemark.queue<string>('jobs') };
+}
+
+async function eventsOf({ main }: ClientFixture): Promise<(JobEvent & { readonly id: string })[]> {
+  const config = { 'isolation.level': 'read_committed', 'auto.offset.reset': 'earliest' } as const;
+  const consumer = new Consumer({ ...main.options, config });
+  await consumer.assignAll(['jobs-job-events']);
+  const events: (JobEvent & { readonly id: string })[] = [];
+  for (let polled; (polled = await consumer.poll({ timeoutMs: 500 })).length > 0;)
+    events.push(
+      ...polled.map(({ key, value }) => ({ ...(decodeJobEvent(value!) as JobEvent), id: decodeUtf8(key!) })),
+    );
+  await consumer.close();
+  return events;
+}
+
+function detailOf(event: JobEvent): string {
+  if (event.type === 'completed') return decodeUtf8(event.result);
+  if (event.type === 'progress') return decodeUtf8(event.progress);
+  if (event.type === 'log') return event.line;
+  return event.type === 'cancelled' ? event.reason : event.error;
+}
+
+const linesOf = async (fixture: ClientFixture): Promise<string[]> =>
+  (await eventsOf(fixture)).map((event) =>
+    `${event.id} ${event.type} ${event.attempt} ${detailOf(event)}`.trim(),
+  );
+
+describe('the event log of a queue', () => {
+  it('has the failures, reports and result of a job, and only brokers write to it', () =>
+    ClientFixture.run(async (fixture) => {
+      const { queue } = await prepare(fixture);
+      let ended: QueueJob<string> | undefined;
+      queue.process((job) => {
+        job.log(`attempt ${job.attempt}`);
+        if (job.attempt === 1) throw new RangeError('too wide');
+        job.progress(50);
+        job.progress({ done: true });
+        ended = job;
+        return { width: 640 };
+      });
+      await queue.add('photo', { id: 'a' });
+      await fixture.until(() => ended);
+      await fixture.pause(100);
+      ended!.progress('too late');
+      expect(await linesOf(fixture)).to.deep.equal([
+        'a log 1 attempt 1',
+        'a failed 1 too wide',
+        'a log 2 attempt 2',
+        'a progress 2 {"done":true}',
+        'a completed 2 {"width":640}',
+      ]);
+      const failed = (await eventsOf(fixture))[1] as JobEvent<'failed'>;
+      expect(failed.stack).to.match(/^RangeError: too wide\n.*job-event-log/);
+      expect(failed.worker).to.equal('main');
+      expect(failed.startedMs).to.be.above(0);
+      const sending = new Producer(fixture.main.options).send({ topic: 'jobs-job-events', value: 'x' });
+      expect(await failureOf(sending)).to.contain('only brokers can write');
+    }));
+
+  it('has an end for jobs that are cancelled, drained, dead or discarded', () =>
+    ClientFixture.run(async (fixture) => {
+      const { queue } = await prepare(fixture);
+      for (const id of ['a', 'b']) await queue.add(id, { id });
+      for (const id of ['c', 'd']) await queue.add(id, { id, delay: '1h' });
+      for (const id of ['a', 'c']) await queue.cancel(id);
+      await queue.drain({ delayed: true });
+      const { id } = await queue.add('e');
+      queue.process(() => 1n);
+      await fixture.until(async () => (await queue.counts()).dead === 1);
+      await queue.discardAll();
+      expect(
+        (await linesOf(fixture)).map((line) => line.replace(/the handler.*not JSON.*/, 'not JSON')),
+      ).to.deep.equal([
+        'a cancelled 0 cancelled',
+        'c cancelled 0 cancelled',
+        'd cancelled 0 cancelled',
+        'b cancelled 0 drained',
+        `${id} failed 1 not JSON`,
+        `${id} dead 1 not JSON`,
+        `${id} cancelled 1 discarded`,
+      ]);
+    }));
+
+  it('limits progress, log lines and the result @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const { queue } = await prepare(fixture);
+      queue.process(async (job) => {
+        for (let at = 1; at <= 1_200; at++) {
+          job.progress(at);
+          job.log('line');
+          await fixture.pause(1);
+        }
+        return 'x'.repeat(1024 * 1024);
+      });
+      await queue.add('photo', { id: 'a' });
+      await fixture.until(async () => (await queue.counts()).dead === 1);
+      const lines = await linesOf(fixture);
+      const [progress, logs] = ['progress', 'log'].map((type) =>
+        lines.filter((line) => line.startsWith(`a ${type} `)),
+      );
+      expect(progress!.length).to.be.within(3, 10);
+      expect(progress!.at(-1)).to.equal('a progress 1 1200');
+      expect([logs!.length, logs!.at(-1)].join()).to.match(/^1001,.*Further lines are dropped/);
+      expect(lines.at(-1)).to.match(/^a dead 1 .*has 1048578 bytes as JSON, above the limit of 1048576/);
+    }));
+
+  it('names the worker that has lost a lock, and knows the IDs of jobs after a restart @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const { queue } = await prepare(fixture);
+      const crashing = fixture.process('crashing');
+      connected(crashing)
+        .queue('jobs')
+        .process(() =>
+          crashing
+            .pause(500)
+            .then(() => crashing.kill())
+            .then(() => new Promise(ignore)),
+        );
+      await queue.add('photo', { id: 'a' });
+      await fixture.until(async () => (await queue.counts()).retrying === 1);
+      let isDone = false;
+      queue.process(() => fixture.restartBrokers().then(() => (isDone = true)));
+      await fixture.until(async () => isDone && (await queue.counts()).active === 0);
+      expect(await linesOf(fixture)).to.deep.equal([
+        'a failed 1 the lock has expired, or the worker has left the group',
+        'a completed 2 true',
+      ]);
+      expect((await eventsOf(fixture)).map((event) => (event as JobEvent<'failed'>).worker)).to.deep.equal([
+        'crashing',
+        'main',
+      ]);
+    }));
+
+  it('completes a job whose leader has stopped before it stored the state', () =>
+    ClientFixture.run(async (fixture) => {
+      const { queue } = await prepare(fixture);
+      const worker = fixture.process('worker');
+      let restarted: Promise<void> | undefined;
+      fixture.onCommitted((topic) => {
+        if (topic !== 'jobs-job-events' || restarted !== undefined) return;
+        worker.kill();
+        restarted = fixture.pause(0).then(() => fixture.restartBrokers());
+      });
+      connected(worker)
+        .queue('jobs')
+        .process(() => 'first');
+      await queue.add('photo', { id: 'a' });
+      await fixture.until(() => restarted !== undefined);
+      queue.process(() => 'second');
+      await fixture.pause(5 * LOCK_MS);
+      expect(await linesOf(fixture)).to.deep.equal(['a completed 1 "first"']);
+    }));
+});
+
+describe('the transaction of a job', () => {
+  it('is committed with its completion, and dropped if the handler throws', () =>
+    ClientFixture.run(async (fixture) => {
+      const { tidemark, queue } = await prepare(fixture);
+      let ended: QueueJob<string> | undefined;
+      queue.process(async (job) => {
+        await tidemark.topic('effects').send(job.attempt, { transaction: job.transaction });
+        await tidemark.queue('next').add(job.attempt, { transaction: job.transaction });
+        if (job.attempt === 1) throw new Error('not yet');
+        job.progress(100);
+        ended = job;
+        return 'done';
+      });
+      await queue.add('photo', { id: 'a' });
+      await fixture.until(async () => ended && (await queue.counts()).active === 0);
+      expect([await fixture.values('effects'), await fixture.values('next')]).to.deep.equal([['2'], ['2']]);
+      expect(await linesOf(fixture)).to.deep.equal([
+        'a failed 1 not yet',
+        'a progress 2 100',
+        'a completed 2 "done"',
+      ]);
+      expect(await failureOf(queue.add('late', { transaction: ended!.transaction }))).to.contain('has ended');
+    }));
+
+  it('cannot be committed by a worker that has lost the job', () =>
+    ClientFixture.run(async (fixture) => {
+      const { tidemark, queue } = await prepare(fixture, 5);
+      const slow = connected(fixture.process('slow'));
+      let resume: (() => void) | undefined;
+      slow.queue('jobs').process(async ({ transaction }) => {
+        await slow.topic('effects').send('slow', { transaction });
+        fixture.isolate('slow');
+        await new Promise<void>((resolve) => (resume = resolve));
+      });
+      await queue.add('photo', { id: 'a' });
+      await fixture.until(() => resume);
+      queue.process(async ({ transaction }) => {
+        fixture.network.heal();
+        resume!();
+        await fixture.pause(5_000);
+        await tidemark.topic('effects').send('second', { transaction });
+      });
+      await fixture.until(
+        async () => (await queue.counts()).active === 0 && (await linesOf(fixture)).length > 0,
+      );
+      expect(await fixture.values('effects')).to.deep.equal(['"second"']);
+    }));
+
+  it('is not committed after its job was cancelled', () =>
+    ClientFixture.run(async (fixture) => {
+      const { tidemark, queue } = await prepare(fixture);
+      let outcome: string | undefined;
+      queue.process(async (job) => {
+        await tidemark.topic('effects').send('first', { transaction: job.transaction });
+        outcome = await queue.cancel(job.id);
+        job.log('cancelled');
+      });
+      await queue.add('photo', { id: 'a' });
+      await fixture.until(async () => outcome !== undefined && (await queue.counts()).active === 0);
+      expect([outcome, await fixture.values('effects'), await linesOf(fixture)]).to.deep.equal([
+        'cancelled',
+        [],
+        ['a cancelled 0 cancelled'],
+      ]);
+    }));
+
+  it('holds its job through the end of the lock, a drain and a restart, until it is aborted @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const { tidemark, queue } = await prepare(fixture, 5);
+      const worker = fixture.process('worker');
+      let pinnedMs: number | undefined;
+      fixture.onCommitted((topic) => {
+        if (topic !== 'jobs-job-events' || pinnedMs !== undefined) return;
+        pinnedMs = fixture.nowMs;
+        worker.kill();
+      });
+      const first = connected(worker);
+      first.queue('jobs').process(({ transaction }) => first.topic('effects').send('first', { transaction }));
+      await queue.add('photo', { id: 'a' });
+      await fixture.until(() => pinnedMs);
+      let startedMs: number | undefined;
+      queue.process(({ transaction }) => {
+        startedMs = fixture.nowMs;
+        return tidemark.topic('effects').send('second', { transaction });
+      });
+      await fixture.pause(LOCK_MS + 500);
+      await queue.drain();
+      await fixture.restartBrokers();
+      await fixture.until(async () => startedMs && (await queue.counts()).active === 0);
+      expect(startedMs! - pinnedMs!, 'the timeout of the transaction').to.be.above(9_000);
+      expect(await fixture.values('effects')).to.deep.equal(['"second"']);
+      expect((await linesOf(fixture)).filter((line) => !line.includes('failed'))).to.deep.equal([
+        'a completed 2',
+      ]);
+    }));
+});
