@@ -1,7 +1,12 @@
 // The entry point `@tidemark/client/internal`, for other packages of this repository. It is not published.
 export { jobStates } from './admin/job-types.ts';
 export type { CallStream, Connection, Transport } from './connection/transport.ts';
-export { attemptOf, closeDeadJobs, processRemotely } from './connect/internal-queue-calls.ts';
+export {
+  attemptOf,
+  closeDeadJobs,
+  keepResultsAsBytes,
+  processRemotely,
+} from './connect/internal-queue-calls.ts';
 export { JobReleased } from './connect/remote-worker.ts';
 export type { RemoteProcessing, RemoteWorker } from './connect/remote-worker.ts';
 export { exchangeOf } from './request/request-headers.ts';

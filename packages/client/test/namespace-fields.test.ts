@@ -14,6 +14,7 @@ const OTHER_FIELDS = new Set(
   overflow owner path queueId patternType pauseReason permission principal protocol protocolName protocolType rack rackId readerId readerIds reason remedy
   removeUsers requestId resourceName resourceType result selectors serverAssignor softwareName softwareVersion state states subscribedPattern timeZone token
   RestoreTopicRequest.configs RestoreTopicResponse.prefix generation sourceCluster storedTopic storedTopics warnings awaitedTopics acceptedLosses
+  JobEvent.name JobEvent.stack JobEvent.text JobEvent.worker
   DoubtfulFolder.prefix deleteIds keepReason
   ShareAcknowledgement.logs ShareAcknowledgement.stack
   topicId traceparent type user users version what`.split(/\s+/),

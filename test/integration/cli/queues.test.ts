@@ -1,5 +1,6 @@
 // Queues as operators define them: `tidemark queue create`, `alter` and `delete`, and the manifest.
 import { expect } from 'chai';
+import { connect } from '@tidemark/client';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
 const UNCHANGED = 'No changes: the cluster matches the file.\n';
@@ -58,6 +59,22 @@ describe('queues on the command line @extended', () => {
     for (const flags of ['', ' --backoff soon', ' --rate-limit 5', ' --overflow reject'])
       expect(await cli(`queue alter mails${flags}`), flags).to.include({ code: 2 });
     expect(await cli('queue alter mail --attempts 2')).to.include({ code: 4 });
+  });
+
+  it('shows the result and the events of a job', async () => {
+    const tidemark = connect(server.address);
+    try {
+      const queue = tidemark.queue<number>('sums');
+      const { id } = await queue.add(2);
+      queue.process(({ data }) => ({ sum: data + 1 }));
+      expect(await run(`queue wait sums ${id}`)).to.equal('{"sum":3}\n');
+      expect(await run(`queue find sums ${id}`)).to.match(/completed[^]*result: {"sum":3}/);
+      expect(await run('queue jobs sums --state completed')).to.contain(id);
+      expect(await run(`queue events sums ${id}`)).to.contain('completed  {"sum":3}');
+      expect(await cli('queue wait sums other')).to.include({ code: 4 });
+    } finally {
+      await tidemark.close();
+    }
   });
 
   it('deletes a queue only as a whole, and says what is lost', async () => {

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { connect, Consumer, type Tidemark } from '@tidemark/client';
 import type { NewQueueOptions } from '@tidemark/client/admin';
 import { queueService } from '@tidemark/grpc';
-import type { JobInfoOutput, ProcessJobsRequest } from '@tidemark/messages';
+import type { JobInfoOutput, ProcessJobsRequest, WatchJobsResponseOutput } from '@tidemark/messages';
 import { TestBroker } from '../../../packages/server/broker/test/harness.ts';
 import { TestCaller } from '../../../packages/server/broker/test/security-harness.ts';
 import { until } from '../../eventually.ts';
@@ -156,7 +156,7 @@ describe('QueueService', () => {
       worker.finish(unrecoverable!, 'JOB_OUTCOME_UNRECOVERABLE', { error: 'no address' });
       worker.finish(released!, 'JOB_OUTCOME_RELEASED');
       expect(await worker.stop()).to.deep.equal([]);
-      expect(await find('completed')).to.equal(null);
+      expect(await find('completed')).to.include({ state: 'QUEUE_JOB_STATE_COMPLETED' });
       expect(await find('failed')).to.include({
         state: 'QUEUE_JOB_STATE_RETRYING',
         attempts: 1,
@@ -289,6 +289,33 @@ describe('QueueService', () => {
     worker.finish(last, 'JOB_OUTCOME_FAILED');
     await queue.untilCounts('dead 1');
     expect([await runNow(), await worker.stop()]).to.deep.equal([false, []]);
+  });
+
+  it('returns results and events as the worker has sent them', async () => {
+    const { results } = await caller.call(queueService.AddJobs, { queue: queue.name, jobs: [{}, {}] });
+    const [first, second] = results.map(({ id }) => ({ queue: queue.name, id }));
+    const waits = [first!, second!].map((request) => caller.call(queueService.WaitForJob, request));
+    const worker = queue.work();
+    const large = '12345678901234567891';
+    worker.finish(await worker.next(), 'JOB_OUTCOME_COMPLETED', { value: Buffer.from(large) });
+    worker.finish(await worker.next(), 'JOB_OUTCOME_UNRECOVERABLE', { error: 'sold out' });
+    const [completed, dead] = await Promise.all(waits);
+    expect(textOf({ data: completed!.result })).to.equal(large);
+    expect(dead!.error!.message).to.contain('has failed: sold out');
+    expect(await find(first!.id)).to.include({ state: 'QUEUE_JOB_STATE_COMPLETED', attempts: 1 });
+    const list = { queue: queue.name, state: 'QUEUE_JOB_STATE_COMPLETED' } as const;
+    const { jobs } = await caller.call(queueService.ListQueueJobs, list);
+    expect(jobs.map(({ result }) => textOf({ data: result }))).to.deep.equal([large]);
+    const { path, requestSerialize, responseDeserialize } = queueService.WatchJobs;
+    const stream = caller.client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
+    stream.end(second!);
+    const events = (await stream.toArray()) as WatchJobsResponseOutput[];
+    expect(events.map(({ event }) => event?.type)).to.deep.equal([
+      undefined,
+      'JOB_EVENT_TYPE_FAILED',
+      'JOB_EVENT_TYPE_DEAD',
+    ]);
+    worker.call.cancel();
   });
 
   it('finds, cancels, lists, resends and discards jobs', async () => {

@@ -4,6 +4,7 @@ import { declareBindingCommands } from './bindings.ts';
 import {
   collectRepeatedOption,
   countArgument,
+  durationArgument,
   setLazyAction,
   withClusterOptions,
   type ProgramHost,
@@ -11,6 +12,7 @@ import {
 
 const load = () => import('../commands/queue/queues.ts');
 const loadJobs = () => import('../commands/queue/jobs.ts');
+const loadResults = () => import('../commands/queue/results.ts');
 const loadClose = () => import('../commands/dlq/close.ts');
 const loadDefinition = () => import('../commands/queue/definition.ts');
 const queue = (): Argument => new Argument('<queue>', 'name of a queue');
@@ -49,10 +51,11 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
           'active',
           'retrying',
           'dead',
+          'completed',
         ]),
       )
       .option('-n, --num <count>', 'at most this many per state', countArgument('--num', 1), 100)
-      .option('--after <record>', 'with --state: continue after this TOPIC:PARTITION:OFFSET'),
+      .option('--after <record>', 'with --state: continue where the previous list has ended'),
     async () => (await loadJobs()).listJobs,
   );
   setLazyAction(
@@ -82,7 +85,7 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
   setLazyAction(
     host,
     withClusterOptions(queues.command('find'))
-      .description('Show the unfinished or dead job with an ID')
+      .description('Show the job with an ID: its state, result, failures, progress and log')
       .addArgument(queue())
       .addArgument(jobId()),
     async () => (await loadJobs()).findJob,
@@ -124,7 +127,34 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
       .option('-y, --yes', 'skip the confirmation of --all'),
     async () => (await loadClose()).discardDeadJobs,
   );
+  declareResultCommands(host, queues);
   declareBindingCommands(host, queues, 'queue');
+}
+
+function declareResultCommands(host: ProgramHost, queues: Command): void {
+  setLazyAction(
+    host,
+    withClusterOptions(queues.command('wait'))
+      .description('Wait until a job has ended, and print its result')
+      .addArgument(queue())
+      .addArgument(jobId())
+      .option(
+        '--max-wait <duration>',
+        'fail after this time (default: no limit)',
+        durationArgument('--max-wait'),
+      ),
+    async () => (await loadResults()).waitForJob,
+  );
+  setLazyAction(
+    host,
+    withClusterOptions(queues.command('events'))
+      .description('Print the events of a queue as they happen, or all events of one job')
+      .addArgument(queue())
+      .argument('[id]', 'ID of a job')
+      .option('--after <position>', 'continue after the event with this position, from -o json')
+      .option('-n, --num <count>', 'stop after this many events', countArgument('--num', 1)),
+    async () => (await loadResults()).followEvents,
+  );
 }
 
 /** `parseQueueFlags` reads these flags. */

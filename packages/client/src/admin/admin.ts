@@ -81,6 +81,7 @@ export class Admin {
 
   /** Closes the connections. Calls in progress fail. Idempotent. */
   close(): Promise<void> {
+    this.queues.eventLog.close();
     this.#wiring.metadata.close();
     this.#wiring.connections.close();
     return Promise.resolve();

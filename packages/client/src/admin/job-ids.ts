@@ -54,12 +54,19 @@ export class JobIds {
     this.#timeoutMs = context.settings.apiTimeoutMs;
   }
 
-  async find(topic: string, id: string): Promise<StoredJob | undefined> {
+  async findUnfinished(topic: string, id: string): Promise<StoredJob | undefined> {
     const policy = { ...fixedBackoff(DELIVERY_PAUSE_MS), timeoutMs: this.#timeoutMs };
+    /** A record that the queue's filter passes over holds its ID, but is never listed. */
+    let unlistedOffset: number | undefined;
     const outcome = await retry(new Sleeper(this.#clock), policy, async () => {
       const job = await this.locate(topic, id);
-      if (job?.isDelayed !== true) {
-        return (job && (await this.#jobs.get(topic, { record: job }))) ?? this.#findDead(topic, id);
+      if (job === undefined || job.isFinished) return undefined;
+      if (!job.isDelayed) {
+        // If it has just ended, the next attempt waits for its final event.
+        const found = await this.#jobs.get(topic, { record: job });
+        if (found !== undefined || job.offset === unlistedOffset) return found;
+        unlistedOffset = job.offset;
+        return failure('REQUEST_TIMED_OUT', `job ${JSON.stringify(id)} keeps changing its state`);
       }
       const [record] = await this.#admin.schedules.list(job, {
         fromOffset: job.offset,
@@ -110,7 +117,7 @@ export class JobIds {
   }
 
   /** Searches the dead-letter topic from its first open dead letter on. */
-  async #findDead(queue: string, id: string): Promise<StoredJob | undefined> {
+  async findDead(queue: string, id: string): Promise<StoredJob | undefined> {
     const selectors = [deadLetterSelector(id)];
     let latest: StoredJob | undefined;
     for (const letters of await this.#admin.groups.deadLetterPartitions(queue, deadLetterTopicName(queue))) {

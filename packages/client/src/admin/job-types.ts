@@ -54,9 +54,9 @@ export interface StoredJob {
   readonly attempts: number;
   /** The worker that has an active job, or that had a retrying one last. */
   readonly worker: JobWorker | undefined;
-  /** Why the last attempt has failed. For a job that is not dead, it is undefined after its partition has got a new leader. */
+  /** Why the last attempt has failed. In a share group that is no queue, a new leader does not know it. */
   readonly lastError: string | undefined;
-  /** The time since the job was added or became due. For a dead job, the time since it failed permanently. 0 for a delayed one. */
+  /** The time since the job was added or became due. For a job that has ended, the time since then. 0 for a delayed one. */
   readonly ageMs: number;
   /** When a delayed job is due, or the backoff of a retrying one ends. */
   readonly dueAt: Date | undefined;

@@ -302,11 +302,11 @@ export class Jobs {
 }
 
 /** Throws INVALID_REQUEST. */
-export function requireJobState(state: JobState): void {
+export function requireJobState(state: JobState, ...others: readonly string[]): void {
   if (jobStates.includes(state)) return;
   throw new TidemarkError(
     'INVALID_REQUEST',
-    `the state is ${inspect(state)}; use one of ${jobStates.join(', ')}`,
+    `the state is ${inspect(state)}; use one of ${[...jobStates, ...others].join(', ')}`,
   );
 }
 

@@ -6,9 +6,13 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import type { AdminContext } from './admin-context.ts';
 import type { DeadLetterPartition } from './dead-letters.ts';
-import { JobIds, type CancelJobOutcome } from './job-ids.ts';
+import { JobEventLog } from './job-event-log.ts';
+import { decodeJson, type JsonDecoder } from './job-events.ts';
+import { JobHistory, type CompletedJob, type JobDetails, type ListCompletedOptions } from './job-history.ts';
+import { JobIds, requireJobId, type CancelJobOutcome } from './job-ids.ts';
 import type { LocatedJob } from './job-locator.ts';
 import type { JobState, StoredJob } from './job-types.ts';
+import { JobWaits, type JobEvents, type JobEventsOptions } from './job-waits.ts';
 import {
   Jobs,
   type JobAdmin,
@@ -35,17 +39,21 @@ const queueChanges = createPropertyCheck<QueueChanges>(queueChangeNames);
 
 /**
  * Queues and their jobs. Calls that take the ID of a job reject with INVALID_REQUEST unless it is a string of 1 to 256 bytes, and with
- * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist.
+ * UNKNOWN_TOPIC_OR_PARTITION or RESOURCE_NOT_FOUND if the queue does not exist.
  *
  * @example
  * const { counts } = await admin.queues.status('emails');
  * if (counts.dead > 0) await admin.queues.closeDeadJobs('emails', 'resend');
  */
 export class QueueCalls {
+  /** @internal */
+  readonly eventLog: JobEventLog;
   readonly #context: AdminContext;
   readonly #admin: JobAdmin;
   readonly #jobs: Jobs;
   readonly #jobIds: JobIds;
+  readonly #history: JobHistory;
+  readonly #waits: JobWaits;
   readonly #startedAtMs: number;
 
   /** @internal */
@@ -56,6 +64,17 @@ export class QueueCalls {
     this.#startedAtMs = wiring.clock.monotonicMs();
     this.#jobs = new Jobs(admin, leaders, wiring, settings.apiTimeoutMs);
     this.#jobIds = new JobIds(context, admin, this.#jobs);
+    this.eventLog = new JobEventLog(context);
+    ({ history: this.#history, waits: this.#waits } = this.resultCalls(decodeJson));
+  }
+
+  /** @internal */
+  resultCalls(decode: JsonDecoder): { readonly history: JobHistory; readonly waits: JobWaits } {
+    const { clock } = this.#context.wiring;
+    return {
+      history: new JobHistory(this.eventLog, this.#jobIds, this.#admin, clock, decode),
+      waits: new JobWaits(this.eventLog, this.#jobIds, this.#jobs, clock, decode),
+    };
   }
 
   /**
@@ -137,20 +156,25 @@ export class QueueCalls {
    * Lists jobs by partition and offset. The list also ends after about 32 MiB, so only an empty one shows that there are no more. Rejects with
    * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist, and with INVALID_REQUEST for an invalid `state` or `after`.
    */
-  listJobs(queue: string, state: JobState, options: ListJobsOptions = {}): Promise<StoredJob[]> {
-    return this.#jobs.list(queue, state, options);
+  async listJobs(queue: string, state: JobState, options: ListJobsOptions = {}): Promise<StoredJob[]> {
+    return this.#history.withLastErrors(queue, await this.#jobs.list(queue, state, options));
+  }
+
+  /** Lists the completed jobs that `keepFinished` has kept, the oldest first. Rejects with RESOURCE_NOT_FOUND if the queue does not exist. */
+  listCompletedJobs(queue: string, options: ListCompletedOptions = {}): Promise<CompletedJob[]> {
+    return this.#history.listCompleted(queue, options);
   }
 
   /**
    * Like `listJobs`, for any share group and only in these partitions. Rejects with INVALID_REQUEST if `after` is in another partition.
    */
-  listJobsIn(
+  async listJobsIn(
     queue: string,
     state: JobState,
     partitions: readonly (DeadLetterPartition | TopicPartition)[],
     options: ListJobsOptions = {},
   ): Promise<StoredJob[]> {
-    return this.#jobs.listIn(queue, state, partitions, options);
+    return this.#history.withLastErrors(queue, await this.#jobs.listIn(queue, state, partitions, options));
   }
 
   /** Counts the jobs of any share group in one partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if it does not exist. */
@@ -166,9 +190,25 @@ export class QueueCalls {
     return this.#jobs.get(queue, job);
   }
 
-  /** The unfinished job with this ID, or else the latest dead one. Needs the permissions of `listJobs`. */
-  findJob(queue: string, id: string): Promise<StoredJob | undefined> {
-    return this.#jobIds.find(queue, id);
+  /** The unfinished job with this ID, or else the one that has ended last. Needs the permissions of `listJobs`. */
+  async findJob(queue: string, id: string): Promise<JobDetails | undefined> {
+    requireJobId(id);
+    return this.#history.find(queue, id);
+  }
+
+  /** Like `Queue.wait`. `timeoutMs` has no default. */
+  async waitForJob(
+    queue: string,
+    id: string,
+    options: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined } = {},
+  ): Promise<unknown> {
+    requireJobId(id);
+    return this.#waits.wait(queue, id, options);
+  }
+
+  /** Like `Queue.events`, but it does not create the queue. */
+  jobEvents(queue: string, options: JobEventsOptions = {}): JobEvents {
+    return this.#waits.events(queue, options);
   }
 
   /** The job that holds the ID, which may be finished. Waits while it is in an open transaction. Undefined if the ID is free. */
@@ -186,7 +226,7 @@ export class QueueCalls {
    * a delayed job also those of `cancelJob`.
    */
   async runJobNow(queue: string, id: string): Promise<boolean> {
-    const job = await this.findJob(queue, id);
+    const job = await this.#jobIds.findUnfinished(queue, id);
     return job !== undefined && runJobNow(this.#context, this.#admin, queue, job);
   }
 

@@ -69,7 +69,7 @@ export const sizeOfJob = ({ record: { key, value, headers } }: StoredJob): numbe
     256 + (key?.length ?? 0) + (value?.length ?? 0),
   );
 
-function storedJob(
+export function storedJob(
   state: JobState,
   { topic, topicId, partition, ...queue }: Partition,
   listed: Listed,

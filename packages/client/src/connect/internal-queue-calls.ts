@@ -24,3 +24,8 @@ export function closeDeadJobs<T>(
 }
 
 export const attemptOf = (job: QueueJob<unknown>): JobAttempt => job.writer;
+
+/** Makes the queue return results and progress as the bytes that the worker has sent. Parsing them would round large numbers. */
+export function keepResultsAsBytes<T>(queue: Queue<T>): void {
+  queue.keepResultsAsBytes();
+}

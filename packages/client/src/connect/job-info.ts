@@ -1,4 +1,5 @@
 // What a queue reports about a job.
+import type { JobDetails } from '../admin/job-history.ts';
 import type { StoredJob } from '../admin/job-types.ts';
 import { errorMessageOf } from '../handler-outcome.ts';
 import type { DataFormat } from './data-format.ts';
@@ -10,7 +11,14 @@ export interface JobInfo<T = unknown> extends StoredJob {
   readonly dataError?: string;
 }
 
-export function jobInfo<T>(job: StoredJob, format: DataFormat<T>): JobInfo<T> {
+/** What `find` returns. The data of a finished job is undefined after the retention of its topic has deleted the record. */
+export interface FoundJob<T = unknown, R = unknown>
+  extends JobDetails<R>, Pick<JobInfo<T>, 'data' | 'dataError'> {}
+
+export function jobInfo<Job extends Pick<StoredJob, 'record'>, T>(
+  job: Job,
+  format: DataFormat<T>,
+): Job & Pick<JobInfo<T>, 'data' | 'dataError'> {
   try {
     return { ...job, data: format.decode(job.record.value) };
   } catch (error) {

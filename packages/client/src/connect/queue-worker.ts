@@ -1,18 +1,16 @@
 // Implements `Queue.process` with a ShareConsumer.
-import { qualifiedName, replyTopicName } from '@tidemark/core';
 import { JOB_TIMEOUT_GRACE_MS, jobIdOf, jobOptionsOf, type JobOptions } from '@tidemark/record';
 import { jobTopic, type JobQueue } from '../admin/job-topic.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
 import type { ShareRecord } from '../queue/share-record.ts';
 import { ShareConsumer } from '../queue/share-consumer.ts';
-import { replyAddress } from '../request/request-headers.ts';
+import { jobRequestOf, type JobRequest } from '../request/request-headers.ts';
 import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { JobAttempt } from './job-attempt.ts';
 import { encodeResult, stackOf } from './job-content.ts';
-import { errorReply, resultReply, type JobReply } from './job-results.ts';
 import { JobReleased, type RemoteOptions, type RemoteProcessing } from './remote-worker.ts';
 import { Postpone, RetryAfter, UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
@@ -171,12 +169,12 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
   }
 
   #handle(job: LockedJob): Promise<void> {
-    const handling = this.#isRequest(job) ? this.#respond(job) : this.#process(job);
+    const handling = this.#process(job);
     const { remote } = this.#options;
     return remote === undefined ? handling : handling.finally(() => remote.worker.onHandled(job.record));
   }
 
-  #callHandler(job: LockedJob, attempt = new JobAttempt(job)): unknown {
+  #callHandler(job: LockedJob, attempt: JobAttempt): unknown {
     const { handler, format } = this.#options;
     const options = jobOptionsOf(job.record.headers);
     const timeout = options?.timeoutMs === undefined ? undefined : this.#startTimeout(job, options.timeoutMs);
@@ -194,6 +192,8 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
 
   async #process(job: LockedJob): Promise<void> {
     const attempt = new JobAttempt(job);
+    // The caller of another queue, to whose topic this one is bound, waits for the result of that queue.
+    const request = job.record.topic === this.#options.queue ? jobRequestOf(job.record.headers) : undefined;
     try {
       const returned = await this.#callHandler(job, attempt);
       const transaction = attempt.end();
@@ -207,6 +207,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
         await this.#clients.completeJob(writes, (producer) => job.acceptIn(producer));
         job.committed();
       } else if (isRemote && result !== undefined) await job.accept();
+      else if (request !== undefined) void job.accept();
       else job.acceptInBackground();
     } catch (error) {
       attempt.end();
@@ -214,6 +215,8 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       if (error instanceof JobReleased) return void job.release();
       if (error instanceof Postpone) return void job.release({ delayMs: error.delayMs });
       if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
+      if (request !== undefined && (error instanceof TimeLimitExceeded || !job.wasInterrupted))
+        return this.#failRequest(job, request, error);
       if (error instanceof RetryAfter)
         void job.fail({ delayMs: error.delayMs, reason: errorMessageWithCauses(error) });
       if (error instanceof UnrecoverableError) void job.reject({ reason: errorMessageWithCauses(error) });
@@ -221,33 +224,18 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     }
   }
 
-  /** The caller gets the handler's error and decides about another attempt. An error that cannot reach it becomes a dead letter. */
-  async #respond(job: LockedJob): Promise<void> {
-    const { queue } = this.#options;
-    try {
-      const result = await this.#callHandler(job);
-      if (!job.wasInterrupted) await this.#reply(job, resultReply(queue, result));
-    } catch (error) {
-      if (error instanceof JobReleased) return void job.release();
-      if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
-      else if (job.wasInterrupted) throw error;
-      this.#clients.onError(error, job.record);
-      const isDelivered = await this.#reply(job, errorReply(queue, error)).catch(() => false);
-      void (isDelivered ? job.accept() : job.reject({ reason: errorMessageWithCauses(error) }));
-    }
-  }
-
-  #reply(job: LockedJob, { value, headers }: JobReply): Promise<boolean> {
-    return this.#consumer.reply(job, value, { headers, evenIfLate: true });
-  }
-
-  #isRequest({ record }: LockedJob): boolean {
-    const address = replyAddress(record.headers);
-    if (address === undefined) return false;
-    // The caller of another queue, to whose topic this one is bound, waits for the result of that queue.
-    const otherReplies = qualifiedName(this.#queue.namespace, replyTopicName(record.topic));
-    if (record.topic !== this.#options.queue && address.topic === otherReplies) return false;
-    // A request of this client has a time of expiry unless it was resent. No caller waits for that copy, so an error in a reply would be lost.
-    return address.requesterId === undefined || address.expiresAtMs !== undefined;
+  /** The caller of a request gets the error, and decides about another attempt. An error that no caller waits for becomes a dead letter. */
+  async #failRequest(
+    job: LockedJob,
+    { requesterId, expiresAtMs }: JobRequest,
+    error: unknown,
+  ): Promise<void> {
+    const { clock, provisioner, onError } = this.#clients;
+    onError(error, job.record);
+    const isAwaited =
+      clock.wallMs() < expiresAtMs &&
+      !(await provisioner.admin.queues.eventLog.isReaderGone(this.#options.queue, requesterId));
+    const reason = errorMessageWithCauses(error) || 'the handler has thrown';
+    void (isAwaited ? job.discard(reason) : job.reject({ reason }));
   }
 }

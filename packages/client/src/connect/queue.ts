@@ -1,11 +1,14 @@
 // A job queue for applications. The broker creates it and enforces its guarantees, so Kafka and gRPC clients can share it.
-import { settledWithin, sleep } from '@tidemark/async';
-import { replyTopicName, TidemarkError } from '@tidemark/core';
+import { sleep } from '@tidemark/async';
+import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, validateNewJobId } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
 import type { DrainOptions } from '../admin/queue-drain.ts';
+import { decodeJson } from '../admin/job-events.ts';
+import type { CompletedJob, JobDetails, ListCompletedOptions } from '../admin/job-history.ts';
 import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
 import type { JobCounts, JobState } from '../admin/job-types.ts';
+import type { JobEvents, JobEventsOptions } from '../admin/job-waits.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
 import {
   newQueueOptionNames,
@@ -34,10 +37,10 @@ import {
 import { DataFormat, type FormatOptions } from './data-format.ts';
 import { debounced } from './debounce.ts';
 import { durationMs, type Duration } from './duration.ts';
-import { jobInfo, type JobInfo } from './job-info.ts';
+import { jobInfo, type FoundJob, type JobInfo } from './job-info.ts';
 import { jobOptionNames, toJobHeaders, type JobOptions } from './job-options.ts';
-import { decodeJobResult } from './job-results.ts';
 import type { Declare, QueueDeclaration } from './queue-declaration.ts';
+import { QueueResults, type WaitOptions } from './queue-results.ts';
 import { QueueWorker, type QueueJob, type QueueWorkerOptions } from './queue-worker.ts';
 import { toProducerRecord, type SendOptions } from './record-options.ts';
 import type { RemoteOptions, RemoteProcessing } from './remote-worker.ts';
@@ -178,6 +181,7 @@ export class Queue<T = unknown, R = unknown> {
   readonly #clients: SharedClients;
   readonly #format: DataFormat<T>;
   readonly #declare: Declare;
+  #resultCalls: QueueResults | undefined;
 
   /** @internal */
   constructor(clients: SharedClients, name: string, options: QueueOptions<T>) {
@@ -197,6 +201,13 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.provisioner.queue(this.name);
   }
 
+  get #results(): QueueResults {
+    return (this.#resultCalls ??= new QueueResults(this.#clients, this.name, decodeJson));
+  }
+
+  readonly #setUp = (): Promise<unknown> =>
+    this.#resultCalls?.subscribing?.then(this.#declare) ?? this.#declare();
+
   /**
    * Adds a job, and resolves when it is stored. In a transaction, it resolves at once, and the job is stored with the commit. Jobs with the same
    * `key` run one after the other, in the order in which they become due. Rejects with INVALID_RECORD if `data` cannot be serialized, and with
@@ -212,7 +223,7 @@ export class Queue<T = unknown, R = unknown> {
         if (third !== undefined)
           throw new TidemarkError('INVALID_REQUEST', `add has three arguments: ${NAME_IS_OPTION}`);
         requireKnownProperties('add', typeof data === 'string' ? addOptionsAfterText : addOptions, options);
-        write = { record: this.#record(data, options), setUp: this.#declare, onStored: this.#onTopic };
+        write = { record: this.#record(data, options), setUp: this.#setUp, onStored: this.#onTopic };
         return write;
       },
       options.transaction,
@@ -220,10 +231,11 @@ export class Queue<T = unknown, R = unknown> {
     );
   }
 
-  /** The delayed, waiting, active, retrying or dead job with this ID. Undefined if there is none, for example because it was completed. */
-  async find(id: string): Promise<JobInfo<T> | undefined> {
+  /** The unfinished job with this ID, or else the one that has ended last. Undefined if there is none, or if `keepFinished` has passed. */
+  async find(id: string): Promise<FoundJob<T, R> | undefined> {
     requireJobId(id);
-    const job = await this.#ifExists(({ queues }) => queues.findJob(this.name, id), undefined);
+    const find = () => this.#results.history.find(this.name, id) as Promise<JobDetails<R> | undefined>;
+    const job = await this.#ifExists(find, undefined);
     return job && jobInfo(job, this.#format);
   }
 
@@ -285,29 +297,37 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Adds a job and resolves with the handler's result, which is sent as JSON. If the handler throws, it rejects with `HandlerError`, and the job is not
+   * Adds a job that expires after `timeout`, and waits for its result. If the handler throws, it rejects with `HandlerError`, and the job is not
    * repeated. After REQUEST_TIMED_OUT, the job does not start any more, but it may have started.
    */
   async request(data: T, options: QueueRequestOptions = {}): Promise<R> {
     requireKnownProperties('request', requestOptions, options);
     const timeoutMs = durationMs('timeout', options.timeout ?? '30s');
     const record = this.#record(data, { ...options, timeout: undefined });
-    const requester = this.#clients.requester(replyTopicName(this.name));
-    const { clock } = this.#clients;
-    const endMs = clock.monotonicMs() + timeoutMs;
-    const setUp = this.#declare();
-    await settledWithin(clock, [setUp], timeoutMs);
-    if (clock.monotonicMs() >= endMs) {
-      throw new TidemarkError(
-        'REQUEST_TIMED_OUT',
-        `${this.name}: the queue was not ready within ${timeoutMs} ms`,
-      );
-    }
-    await setUp;
-    const leftMs = Math.max(0, Math.ceil(endMs - clock.monotonicMs()));
-    const reply = requester.request(record, { timeoutMs: leftMs });
-    reply.catch(() => this.#clients.provisioner.restoreTopic(this.name));
-    return decodeJobResult(await reply) as R;
+    const write = { record, setUp: this.#setUp, onStored: this.#onTopic };
+    return (await this.#results.request(write, timeoutMs)) as R;
+  }
+
+  /**
+   * Resolves with the result of a job, also if it has ended before the call or was added by another process. Rejects with `HandlerError` if the job is
+   * dead, with INVALID_RECORD_STATE if it was cancelled, with RESOURCE_NOT_FOUND if the job or the queue does not exist or is removed, and with
+   * REQUEST_TIMED_OUT after `timeout` or if the job has expired.
+   */
+  wait(id: string, options: WaitOptions = {}): Promise<R> {
+    return this.#results.wait(id, options) as Promise<R>;
+  }
+
+  /**
+   * The events of all jobs from this call on, or those of one job. The iteration continues through failovers and reconnects, and misses no event without
+   * reporting a `gap`. It fails with RESOURCE_NOT_FOUND if the job does not exist or the queue is deleted, and with NETWORK_EXCEPTION when the client is closed.
+   */
+  events(options: JobEventsOptions = {}): JobEvents<R> {
+    return this.#results.events(options, () => this.#ensureExists()) as JobEvents<R>;
+  }
+
+  /** See `keepResultsAsBytes` in internal-queue-calls.ts. @internal */
+  keepResultsAsBytes(): void {
+    this.#resultCalls = new QueueResults(this.#clients, this.name, (bytes) => bytes);
   }
 
   /**
@@ -425,12 +445,26 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /** Lists jobs by topic and partition, the oldest first. A list also ends after `maxBytes`: continue with `after` until it is empty. */
-  async list(state: JobState, options: ListJobsOptions = {}): Promise<JobInfo<T>[]> {
-    requireJobState(state);
+  list(state: JobState, options?: ListJobsOptions): Promise<JobInfo<T>[]>;
+  /** Lists completed jobs with their results, in the order of their completion. `find` also has their data. */
+  list(state: 'completed', options?: ListCompletedOptions): Promise<CompletedJob<R>[]>;
+  async list(
+    state: JobState | 'completed',
+    options: ListJobsOptions | ListCompletedOptions = {},
+  ): Promise<unknown[]> {
+    if (state !== 'completed') requireJobState(state, 'completed');
     requireKnownProperties('list', listOptions, options);
     requireInteger('limit', options.limit, 1);
     requireInteger('maxBytes', options.maxBytes, 1);
-    const listed = await this.#ifExists(({ queues }) => queues.listJobs(this.name, state, options), []);
+    if (state === 'completed')
+      return this.#ifExists(
+        () => this.#results.history.listCompleted(this.name, options as ListCompletedOptions),
+        [],
+      );
+    const listed = await this.#ifExists(
+      ({ queues }) => queues.listJobs(this.name, state, options as ListJobsOptions),
+      [],
+    );
     return listed.map((job) => jobInfo(job, this.#format));
   }
 
@@ -525,6 +559,7 @@ export class Queue<T = unknown, R = unknown> {
       maxProcessingMs,
       setUp: async () => {
         // A process that only adds jobs can share its options with the workers, so only they report this.
+        await this.#resultCalls?.subscribing;
         const denied = await this.#declare();
         if (denied !== undefined) this.#clients.onError(denied);
       },

@@ -10,10 +10,11 @@ export class SendDeadline {
   readonly timeoutMs: number;
   readonly #clock: Clock;
 
-  constructor(clock: Clock, timeoutMs: number) {
+  /** `limitMs` ends this call before `sendTimeout` does. */
+  constructor(clock: Clock, timeoutMs: number, limitMs = Infinity) {
     this.#clock = clock;
     this.timeoutMs = timeoutMs;
-    this.atMs = clock.monotonicMs() + timeoutMs;
+    this.atMs = clock.monotonicMs() + Math.min(timeoutMs, limitMs);
   }
 
   get leftMs(): number {

@@ -5,7 +5,6 @@ import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { ShareWiringPool } from '../queue/share-wiring.ts';
-import { Requester } from '../request/requester.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { durationMs, type Duration } from './duration.ts';
@@ -49,7 +48,8 @@ export class SharedClients {
   readonly workerWirings: ShareWiringPool;
   readonly #records: RecordWriter;
   readonly #transactions: TransactionWriter;
-  readonly #requesters = new Map<string, Requester>();
+  /** Requests have deadlines of their own, which must not end the batches of other jobs. */
+  readonly #requests: RecordWriter;
   readonly #workers = new Set<GracefulClose>();
   /** Calls that `close` waits for. */
   readonly #calls = new Set<Promise<unknown>>();
@@ -66,6 +66,7 @@ export class SharedClients {
     this.provisioner = new Provisioner(options);
     this.workerWirings = new ShareWiringPool(options);
     this.#records = new RecordWriter(options, this.provisioner.writes);
+    this.#requests = new RecordWriter(options, this.provisioner.writes);
     this.#transactions = new TransactionWriter(options, 'tidemark', this.provisioner.writes, sendTimeoutMs);
     this.#closing = new GracefulClose(this.clock, (timeout) => this.#close(timeout));
   }
@@ -118,11 +119,14 @@ export class SharedClients {
     }
   }
 
-  requester(replyTopic: string): Requester {
+  /** Stores the job of a request. It is not sent after `timeoutMs`, but the promise can settle later. */
+  writeRequest(write: BufferedWrite, timeoutMs: number): Promise<Receipt> {
+    return this.#requests.write(write, new SendDeadline(this.clock, this.#sendTimeoutMs, timeoutMs));
+  }
+
+  /** For calls that `close` does not wait for. Throws INVALID_REQUEST. */
+  requireOpen(): void {
     if (this.#isClosed) throw closedError();
-    const requester = this.#requesters.get(replyTopic) ?? new Requester({ ...this.options, replyTopic });
-    this.#requesters.set(replyTopic, requester);
-    return requester;
   }
 
   startWorker(create: () => WorkerLoop): Worker {
@@ -168,7 +172,7 @@ export class SharedClients {
       this.provisioner.close(),
       this.#records.close(CLEANUP_TIMEOUT_MS),
       this.#transactions.close(CLEANUP_TIMEOUT_MS),
-      ...[...this.#requesters.values()].map((requester) => requester.close()),
+      this.#requests.close(0),
     ]);
   }
 }

@@ -212,6 +212,11 @@ export class ShareRecord<K, V> {
     return this.#end('reject', options);
   }
 
+  /** Like `reject`, but without a dead letter, because the caller of the job gets the reason from its events. @internal */
+  discard(reason: string): Promise<boolean> {
+    return this.#end('accept', { reason });
+  }
+
   /**
    * Renews the lock and allows another `maxProcessingMs`. Only needed for jobs that take longer, because the client renews locks itself.
    * Resolves with false if the lock is lost.

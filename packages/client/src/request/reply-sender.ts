@@ -11,8 +11,6 @@ import { RequesterLiveness } from './requester-liveness.ts';
 
 export interface ReplyOptions {
   readonly headers?: HeadersInput | undefined;
-  /** Also sends it if the request has expired by this process's clock, which may be ahead. @internal */
-  readonly evenIfLate?: boolean;
 }
 
 type Requested = Pick<ConsumerRecord<unknown, unknown>, 'headers' | 'topic' | 'partition' | 'offset'>;
@@ -28,15 +26,10 @@ export class ReplySender {
   }
 
   /** See `Consumer.reply`. */
-  async send(
-    to: Requested,
-    value: Bytes | null,
-    { headers, evenIfLate = false }: ReplyOptions,
-  ): Promise<boolean> {
+  async send(to: Requested, value: Bytes | null, { headers }: ReplyOptions): Promise<boolean> {
     const address = addressOf(to, this.#options.namespace);
     requireBytes(value);
-    const isLate = this.#isLate(address);
-    if (isLate && !evenIfLate) return false;
+    if (this.#isLate(address)) return false;
     // Checks meanwhile, so that the reply does not wait for the response.
     const isGone = this.#requesters.isGone(address);
     const { topic, partition, correlationId } = address;
@@ -48,7 +41,7 @@ export class ReplySender {
       value,
       headers: [...own, { key: CORRELATION_ID, value: correlationId }],
     });
-    return !isLate && !(await isGone);
+    return !(await isGone);
   }
 
   /** See `Consumer.isAwaited`. */

@@ -34,14 +34,33 @@ export function requestHeaders({
     { key: REPLY_TOPIC_HEADER, value: Buffer.from(topic) },
     { key: REPLY_PARTITION, value: number },
     { key: CORRELATION_ID, value: correlationId },
-    { key: REQUESTER_ID, value: Buffer.from(requesterId) },
-    { key: EXPIRATION_HEADER, value: Buffer.from(`${expiresAtMs}`) },
+    ...jobRequestHeaders({ requesterId, expiresAtMs }),
   ];
 }
 
-/** Removes what `requestHeaders` has added. Other records keep their time of expiry. */
+/** What a job of `Queue.request` says about its caller. */
+export interface JobRequest {
+  readonly requesterId: string;
+  /** When the caller stops waiting, in ms since the Unix epoch. */
+  readonly expiresAtMs: number;
+}
+
+export const jobRequestHeaders = ({ requesterId, expiresAtMs }: JobRequest): readonly RecordHeader[] => [
+  { key: REQUESTER_ID, value: Buffer.from(requesterId) },
+  { key: EXPIRATION_HEADER, value: Buffer.from(`${expiresAtMs}`) },
+];
+
+/** Undefined for other jobs. A resent request has no time of expiry, and no caller waits for it. */
+export function jobRequestOf(headers: readonly RecordHeader[]): JobRequest | undefined {
+  const requesterId = headerValue(headers, REQUESTER_ID)?.toString();
+  if (requesterId === undefined || headerValue(headers, REPLY_TOPIC_HEADER) !== undefined) return undefined;
+  const expiresAtMs = Number(headerValue(headers, EXPIRATION_HEADER)?.toString() || Number.NaN);
+  return Number.isNaN(expiresAtMs) ? undefined : { requesterId, expiresAtMs };
+}
+
+/** Removes what `requestHeaders` or `jobRequestHeaders` has added. Other records keep their time of expiry. */
 export function withoutRequestHeaders(headers: readonly RecordHeader[]): readonly RecordHeader[] {
-  if (replyAddress(headers) === undefined) return headers;
+  if (replyAddress(headers) === undefined && jobRequestOf(headers) === undefined) return headers;
   const names = [REPLY_TOPIC_HEADER, REPLY_PARTITION, CORRELATION_ID, REQUESTER_ID, EXPIRATION_HEADER];
   return headers.filter(({ key }) => !names.includes(key));
 }
@@ -57,10 +76,7 @@ export function exchangeOf(
 
 /** Undefined if the record is not a request. */
 export function replyAddress(headers: readonly RecordHeader[]): ReplyAddress | undefined {
-  const read = (name: string): Buffer | undefined => {
-    const value = headers.findLast(({ key }) => key === name)?.value;
-    return value == null ? undefined : Buffer.from(value.buffer, value.byteOffset, value.byteLength);
-  };
+  const read = (name: string): Buffer | undefined => headerValue(headers, name);
   const topic = read(REPLY_TOPIC_HEADER)?.toString();
   const correlationId = read(CORRELATION_ID);
   if (!topic || correlationId === undefined) return undefined;
@@ -73,4 +89,9 @@ export function replyAddress(headers: readonly RecordHeader[]): ReplyAddress | u
     partition: partition?.length === 4 ? partition.readInt32BE() : undefined,
     expiresAtMs: Number.isNaN(expiresAtMs) ? undefined : expiresAtMs,
   };
+}
+
+function headerValue(headers: readonly RecordHeader[], name: string): Buffer | undefined {
+  const value = headers.findLast(({ key }) => key === name)?.value;
+  return value == null ? undefined : Buffer.from(value.buffer, value.byteOffset, value.byteLength);
 }

@@ -26,7 +26,11 @@ export class RequesterLiveness {
   }
 
   /** Never rejects. False if no broker has responded, and for requesters of other clients. */
-  isGone({ topic, partition, requesterId }: ReplyAddress): Promise<boolean> {
+  isGone({
+    topic,
+    partition,
+    requesterId,
+  }: Pick<ReplyAddress, 'partition' | 'requesterId' | 'topic'>): Promise<boolean> {
     if (!requesterId || partition === undefined) return Promise.resolve(false);
     const known = this.#responses.get(requesterId);
     const nowMs = this.#clock.monotonicMs();

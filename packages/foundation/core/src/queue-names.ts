@@ -10,7 +10,6 @@ export type QueueTopicRole = 'jobs' | keyof typeof SUFFIXES;
 
 export const deadLetterTopicName = (queue: string): string => queue + SUFFIXES['dead-letters'];
 export const jobEventsTopicName = (queue: string): string => queue + SUFFIXES['job-events'];
-export const replyTopicName = (queue: string): string => `${queue}-replies`;
 
 /** The queue to which a topic with this name belongs if that queue exists, and what the topic stores. */
 export function parseQueueTopicName(topic: string): {

@@ -3,7 +3,7 @@
 import { expect } from 'chai';
 import { connect, UnrecoverableError } from '@tidemark/client';
 import { adminService, logService, securityService } from '@tidemark/grpc';
-import type { DeclareQueueRequest } from '@tidemark/messages';
+import type { DeclareQueueRequest, JobEventStreamResponseOutput } from '@tidemark/messages';
 import { until } from '../../../../test/eventually.ts';
 import { batchOf } from './harness.ts';
 import { group, GROUP, topic, TOPIC } from './rpc-cases.ts';
@@ -136,6 +136,28 @@ describe('the permissions of a queue', () => {
     } finally {
       await Promise.all(clients.map((each) => each.close()));
     }
+  });
+
+  it('let a user read results with read on its topic or on its event log, until that is denied', async () => {
+    const { error } = await secured.admin.call(adminService.DeclareQueue, { queue: 'results' });
+    expect(error).to.equal(null);
+    const { path, requestSerialize, responseDeserialize } = logService.JobEventStream;
+    const open = () => {
+      const stream = ann.client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
+      const responses = stream[Symbol.asyncIterator]();
+      return async (): Promise<string> => {
+        stream.write({ queue: 'results', queries: [{}] });
+        const { value } = (await responses.next()) as IteratorYieldResult<JobEventStreamResponseOutput>;
+        return value.error?.name ?? 'read';
+      };
+    };
+    await secured.allow(topic('write', 'results'));
+    expect(await open()()).to.equal(TOPIC);
+    await secured.allow(topic('read', 'results-job-events'));
+    const query = open();
+    expect(await query()).to.equal('read');
+    await secured.allow({ ...topic('read', 'results'), permission: 'deny' });
+    expect(await query()).to.equal(TOPIC);
   });
 
   it('count its partitions against the quota for mutations', async () => {

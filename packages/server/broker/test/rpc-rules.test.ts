@@ -58,6 +58,7 @@ const elsewhere: Readonly<Record<string, string>> = {
   'LogService/ProduceStream': 'a stream, below',
   'LogService/FetchStream': 'a stream, below',
   'LogService/ShareStream': 'a stream, below',
+  'LogService/JobEventStream': 'a stream, in queue-permissions.test.ts',
   'GroupService/ShareGroupHeartbeatStream': 'a stream, below',
   'ClusterService/WatchMetadata': 'a stream, below',
   'GroupService/CommitOffsets': 'two questions, below',

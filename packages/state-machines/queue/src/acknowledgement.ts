@@ -29,7 +29,10 @@ export interface Acknowledgement extends OffsetRange {
   readonly retryDelayMs?: number | undefined;
   /** The delivery that is acknowledged, if the member specifies it. It may have received the records again since. */
   readonly deliveryCount?: number | undefined;
-  /** For `fail` and `reject`: why, for the dead letter. It is forgotten if the leader changes before that is written. */
+  /**
+   * For `fail` and `reject`: why, for the dead letter. It is forgotten if the leader changes before that is written.
+   * With `accept`, the job has failed and is discarded at once, like a request whose caller gets the error.
+   */
   readonly reason?: string | undefined;
   /** The following fields are for the event log of a queue. */
   readonly worker?: string | undefined;

@@ -229,7 +229,14 @@ export class RecordTransitions {
     this.#move(run, ACQUIRED, run.count, pin.id, run.marks & LOCK_LOST_MARK);
   }
 
-  #accept(run: StateRun, { worker, result, transaction }: Acknowledgement): void {
+  #accept(run: StateRun, acknowledgement: Acknowledgement): void {
+    const { worker, result, transaction, reason } = acknowledgement;
+    if (reason !== undefined && transaction === undefined) {
+      this.#failed(run, acknowledgement, undefined);
+      this.#outcomes.add(run, { type: 'cancelled', reason: 'discarded' });
+      this.finish(run, ACKNOWLEDGED);
+      return;
+    }
     const member = this.#locks.get(run.hold).member!;
     this.#outcomes.add(run, { type: 'completed', member, worker, result, transaction });
     if (transaction === undefined) this.finish(run, ACKNOWLEDGED);

@@ -96,7 +96,7 @@ describe('job IDs', () => {
       expect(found.map((job) => job && `${job.data} ${job.state}`)).to.deep.equal([
         'delayed delayed',
         'failing retrying',
-        undefined,
+        'recent completed',
       ]);
       expect(await Promise.all(ids.map((id) => isDuplicate(queue, id)))).to.deep.equal([true, true, false]);
       expect([await queue.cancel('delayed'), await queue.cancel('failing')]).to.deep.equal([
@@ -124,7 +124,7 @@ describe('job IDs', () => {
       );
       expect(await queue.counts()).to.include({ waiting: 150, delayed: 0 });
       expect((await queue.list('waiting', { limit: 2 })).map(({ id }) => id)).to.deep.equal(['1', '3']);
-      expect(await queue.find('0')).to.equal(undefined);
+      expect(await queue.find('0')).to.include({ state: 'cancelled' });
       expect(await isDuplicate(queue, '0')).to.equal(false);
       await fixture.restartBrokers();
       const again = await Promise.all(['0', '1', '2', 'delayed'].map((id) => isDuplicate(queue, id)));

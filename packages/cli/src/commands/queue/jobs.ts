@@ -1,6 +1,6 @@
 // Implements `tidemark queue jobs`, `find`, `cancel` and `run-now`.
 import type { JobState } from '@tidemark/client';
-import type { StoredJob } from '@tidemark/client/admin';
+import type { JobDetails, StoredJob } from '@tidemark/client/admin';
 import { jobStates } from '@tidemark/client/internal';
 import { formatRecordAddress, requireQueue } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
@@ -11,9 +11,10 @@ import { isoTime, writeJson } from '../../format/output-format.ts';
 import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderList, type Column } from '../../output/report.ts';
 import { parseRecordAddress } from '../../partition-selection.ts';
+import { detailsRow, detailsText, listCompletedJobs } from './results.ts';
 
 interface ListOptions {
-  readonly state?: JobState;
+  readonly state?: JobState | 'completed';
   readonly num: number;
   readonly after?: string;
 }
@@ -31,7 +32,7 @@ export function jobRow({
   ageMs,
   dueAt,
   record,
-}: StoredJob) {
+}: JobDetails | StoredJob) {
   const sink = new ByteSink();
   writeJson({ ...record, timestampMs: 0 }, sink);
   const content = JSON.parse(Buffer.from(sink.take()).toString()) as Record<string, unknown>;
@@ -73,7 +74,7 @@ const columns: readonly Column<ReturnType<typeof jobRow>>[] = [
 ];
 
 /** The columns for the name and the origin are shown only if a job has one. */
-function columnsFor(queue: string, jobs: readonly StoredJob[]): typeof columns {
+function columnsFor(queue: string, jobs: readonly (JobDetails | StoredJob)[]): typeof columns {
   const shown = columns.filter(
     ({ header }) => header !== 'name' || jobs.some(({ name }) => name !== undefined),
   );
@@ -93,6 +94,7 @@ export async function listJobs(
   { state, num: limit, after: last }: ListOptions,
 ): Promise<undefined> {
   if (last !== undefined && state === undefined) throw usageFailure('--after needs --state');
+  if (state === 'completed') return listCompletedJobs(context, queue!, limit, last);
   const after = last === undefined ? undefined : { record: parseRecordAddress(last) };
   const jobs = await withAdmin(context.cluster, async (admin) => {
     await requireQueue(admin, queue!);
@@ -128,10 +130,13 @@ export async function findJob(
     await requireQueue(admin, queue);
     return admin.queues.findJob(queue, id);
   });
-  if (job === undefined) throw noSuchJob(queue, id);
-  const row = jobRow(job);
+  if (job === undefined) throw noSuchJob(queue, id, 'job');
+  const row = { ...jobRow(job), ...detailsRow(job) };
   const { width: terminalWidth } = terminalSize(context.io);
-  const table = () => [renderList('table', [row], columnsFor(queue, [job]), { terminalWidth })];
+  const table = () => [
+    renderList('table', [row], columnsFor(queue, [job]), { terminalWidth }),
+    detailsText(job),
+  ];
   await writeWithBackpressure(context.io.stdout, renderDocument(context.output ?? 'table', row, table));
   return undefined;
 }
@@ -176,8 +181,8 @@ export async function runJobNow(
   return undefined;
 }
 
-const noSuchJob = (queue: string, id: string): CommandFailure =>
-  new CommandFailure(`${queue} has no unfinished job with the ID ${id}`, {
+const noSuchJob = (queue: string, id: string, which = 'unfinished job'): CommandFailure =>
+  new CommandFailure(`${queue} has no ${which} with the ID ${id}`, {
     exitCode: exitCodes.notFound,
-    hint: `it may be completed or cancelled; list the jobs with \`tidemark queue jobs ${queue}\``,
+    hint: `it may have ended earlier; list the jobs with \`tidemark queue jobs ${queue}\``,
   });

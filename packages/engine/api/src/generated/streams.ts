@@ -2,6 +2,7 @@
 
 export { watchMetadata } from '../requests/cluster/watch-metadata.ts';
 export { shareGroupHeartbeatStream } from '../requests/groups/share-group-heartbeat-stream.ts';
+export { jobEventStream } from '../requests/jobs/job-event-stream.ts';
 export { fetchStream } from '../requests/log/fetch-stream.ts';
 export { produceStream } from '../requests/log/produce-stream.ts';
 export { shareStream } from '../requests/share/share-stream.ts';

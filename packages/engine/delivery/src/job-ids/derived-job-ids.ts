@@ -11,10 +11,12 @@ import type { JobQueries } from '../backlog/job-queries.ts';
 import { ALL_RECORDS, isSelected } from '../scan/job-selection.ts';
 import { KeyIndex } from '../scan/key-index.ts';
 import { rangeOfOffsets, scanRecords } from '../scan/scan-records.ts';
+import type { SharePartitions } from '../share-partition/share-partitions.ts';
 
 export interface DerivedJobIdsOptions {
   readonly clock: Clock;
   readonly queries: Pick<JobQueries, 'view'>;
+  readonly sharePartitions: Pick<SharePartitions, 'stored'>;
   readonly schedules: Pick<ScheduleClient, 'sendWithTimeout' | 'isUsed'>;
   readonly forwarder: Pick<ScheduleForwarder, 'accepted'>;
 }
@@ -47,6 +49,16 @@ export class DerivedJobIds {
 
   /** The jobs of a queue with these IDs in one partition. A finished job is found only at its first position. */
   async find(
+    queue: string,
+    partition: Partition,
+    ids: readonly string[],
+  ): Promise<ReadonlyMap<string, JobPlace> | Failure> {
+    const found = await this.#find(queue, partition, ids);
+    if (isFailure(found) || ids.every((id) => found.get(id)?.isFinished === false)) return found;
+    return (await this.#options.sharePartitions.stored(queue, partition)) ?? found;
+  }
+
+  async #find(
     queue: string,
     partition: Partition,
     ids: readonly string[],

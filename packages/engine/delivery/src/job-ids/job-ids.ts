@@ -388,7 +388,11 @@ export class JobIds implements JobIdClaims, LeadershipListener {
         });
       }
     }
-    return holders;
+    const isConclusive =
+      claimant !== -1 || holders.filter(({ isFinished }) => !isFinished).length === query.ids.length;
+    return isConclusive
+      ? holders
+      : ((await this.#options.sharePartitions.stored(partition.topic, partition)) ?? holders);
   }
 
   async #jobsOf(partition: Partition): Promise<PartitionJobIds | Failure> {

@@ -35,7 +35,7 @@ export interface PartitionJobIdsOptions {
   readonly codecs: Codecs;
   readonly memory: JobIdMemory;
   readonly eventLogs: Pick<EventLogs, 'cancelledAt'>;
-  readonly sharePartitions: Pick<SharePartitions, 'cancel' | 'progress'>;
+  readonly sharePartitions: Pick<SharePartitions, 'cancel' | 'progress' | 'stored'>;
   readonly schedules: Pick<ScheduleClient, 'send' | 'isUsed'>;
   readonly forwarder: Pick<ScheduleForwarder, 'accepted' | 'neededFrom'>;
   /** `share.deduplication.window.ms` of the share group that has the name of the topic. */

@@ -348,6 +348,11 @@ export class SharePartitionLeader implements PartitionWatcher {
     return failed ?? this.#deadLetters!.confirmArchived(offsets);
   }
 
+  /** Resolves when the changes so far are stored, and so are their events. */
+  async stored(): Promise<Failure | undefined> {
+    return this.#records === undefined ? undefined : this.#store.stored();
+  }
+
   /** See `ShareStateStore.seek`. */
   async seek(seek: ShareSeek): Promise<Failure | undefined> {
     const failed = await this.#checkState();

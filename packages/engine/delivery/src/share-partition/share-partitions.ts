@@ -308,6 +308,12 @@ export class SharePartitions implements LeadershipListener {
     }
   }
 
+  /** Call this before you report a job as finished or unknown, because the client then expects its final event. */
+  async stored(groupId: string, partition: Partition): Promise<Failure | undefined> {
+    const failed = await this.#led.get(partition)?.groups.get(groupId)?.stored();
+    return failed ? failure('LEADER_NOT_AVAILABLE', failed.message) : partition.checkLeader(undefined);
+  }
+
   /** Which jobs of a queue are finished: none, if its group does not consume the partition yet. */
   async progress(partition: Partition): Promise<RecordProgress | Failure> {
     const leader = this.#queueOf(partition);

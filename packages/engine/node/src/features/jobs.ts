@@ -9,6 +9,7 @@ import {
   JobIds,
   JobMetrics,
   JobQueries,
+  JobResults,
   WaitingJobs,
 } from '@tidemark/delivery';
 import type { Feature, FeatureContext } from './feature.ts';
@@ -20,6 +21,7 @@ export interface JobServices {
   readonly jobs: {
     readonly queries: JobQueries;
     readonly derivedIds: DerivedJobIds;
+    readonly results: JobResults;
     readonly deadLetters: DeadLetterIndexes;
     readonly metrics: JobMetrics;
     readonly waiting: WaitingJobs;
@@ -60,7 +62,8 @@ export function openJobs(
 
   const options = { ...sources, jobIds, onError, onFatal: context.fatalIn('counting or resending jobs') };
   const queries = new JobQueries(options);
-  const derivedIds = new DerivedJobIds({ clock, queries, schedules, forwarder: scheduleForwarder });
+  const derivedIds = new DerivedJobIds({ ...sources, queries, forwarder: scheduleForwarder });
+  const results = new JobResults({ clock, codecs });
   const deadLetters = new DeadLetterIndexes({
     ...options,
     readBarrier,
@@ -72,7 +75,7 @@ export function openJobs(
   const metrics = new JobMetrics({ ...options, queries, deadLetters });
   const waiting = new WaitingJobs({ clock, replicas, metrics, queries });
   return {
-    services: { jobIds, jobs: { queries, derivedIds, deadLetters, metrics, waiting } },
+    services: { jobIds, jobs: { queries, derivedIds, results, deadLetters, metrics, waiting } },
     close: () => {
       deadLetters.close();
       jobIds.close();

@@ -2933,6 +2933,166 @@ export type IsolationLevel =
 
 export type IsolationLevelOutput = typeof IsolationLevel[keyof typeof IsolationLevel]
 
+export interface JobEvent {
+  'offset'?: (number);
+  'type'?: (JobEventType);
+  'id'?: (string);
+  'name'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'jobOffset'?: (number);
+  'attempt'?: (number);
+  'timeMs'?: (number);
+  'addedMs'?: (number);
+  'startedMs'?: (number);
+  'retryAtMs'?: (number);
+  'worker'?: (string);
+  'value'?: (Uint8Array);
+  'text'?: (string);
+  'stack'?: (string);
+  'reason'?: (string);
+  '_startedMs'?: "startedMs";
+  '_retryAtMs'?: "retryAtMs";
+}
+
+export interface JobEventOutput {
+  'offset': (number);
+  'type': (JobEventTypeOutput);
+  'id': (string);
+  'name': (string);
+  'topicId': (string);
+  'partition': (number);
+  'jobOffset': (number);
+  'attempt': (number);
+  'timeMs': (number);
+  'addedMs': (number);
+  'startedMs'?: (number);
+  'retryAtMs'?: (number);
+  'worker': (string);
+  'value': (Uint8Array);
+  'text': (string);
+  'stack': (string);
+  'reason': (string);
+  '_startedMs'?: "startedMs";
+  '_retryAtMs'?: "retryAtMs";
+}
+
+export interface JobEventQuery {
+  'correlationId'?: (number);
+  'id'?: (string);
+  'types'?: (JobEventType)[];
+  'fromOffset'?: (number);
+  'maxCount'?: (number);
+  'wait'?: (boolean);
+  'last'?: (boolean);
+  '_fromOffset'?: "fromOffset";
+}
+
+export interface JobEventQueryOutput {
+  'correlationId': (number);
+  'id': (string);
+  'types': (JobEventTypeOutput)[];
+  'fromOffset'?: (number);
+  'maxCount': (number);
+  'wait': (boolean);
+  'last': (boolean);
+  '_fromOffset'?: "fromOffset";
+}
+
+export interface JobEventResult {
+  'correlationId'?: (number);
+  'error'?: (ErrorDetail | null);
+  'events'?: (JobEvent)[];
+  'nextOffset'?: (number);
+  'gap'?: (boolean);
+  'atEnd'?: (boolean);
+}
+
+export interface JobEventResultOutput {
+  'correlationId': (number);
+  'error': (ErrorDetailOutput | null);
+  'events': (JobEventOutput)[];
+  'nextOffset': (number);
+  'gap': (boolean);
+  'atEnd': (boolean);
+}
+
+export interface JobEventStreamRequest {
+  'queue'?: (string);
+  'topicId'?: (string);
+  'readerId'?: (string);
+  'queries'?: (JobEventQuery)[];
+  'cancelled'?: (number)[];
+}
+
+export interface JobEventStreamRequestOutput {
+  'queue': (string);
+  'topicId': (string);
+  'readerId': (string);
+  'queries': (JobEventQueryOutput)[];
+  'cancelled': (number)[];
+}
+
+export interface JobEventStreamResponse {
+  'error'?: (ErrorDetail | null);
+  'topicId'?: (string);
+  'results'?: (JobEventResult)[];
+}
+
+export interface JobEventStreamResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'topicId': (string);
+  'results': (JobEventResultOutput)[];
+}
+
+export const JobEventType = {
+  JOB_EVENT_TYPE_UNSPECIFIED: 'JOB_EVENT_TYPE_UNSPECIFIED',
+  JOB_EVENT_TYPE_COMPLETED: 'JOB_EVENT_TYPE_COMPLETED',
+  JOB_EVENT_TYPE_FAILED: 'JOB_EVENT_TYPE_FAILED',
+  JOB_EVENT_TYPE_PROGRESS: 'JOB_EVENT_TYPE_PROGRESS',
+  JOB_EVENT_TYPE_LOG: 'JOB_EVENT_TYPE_LOG',
+  JOB_EVENT_TYPE_DEAD: 'JOB_EVENT_TYPE_DEAD',
+  JOB_EVENT_TYPE_CANCELLED: 'JOB_EVENT_TYPE_CANCELLED',
+} as const;
+
+export type JobEventType =
+  | 'JOB_EVENT_TYPE_UNSPECIFIED'
+  | 0
+  | 'JOB_EVENT_TYPE_COMPLETED'
+  | 1
+  | 'JOB_EVENT_TYPE_FAILED'
+  | 2
+  | 'JOB_EVENT_TYPE_PROGRESS'
+  | 3
+  | 'JOB_EVENT_TYPE_LOG'
+  | 4
+  | 'JOB_EVENT_TYPE_DEAD'
+  | 5
+  | 'JOB_EVENT_TYPE_CANCELLED'
+  | 6
+
+export type JobEventTypeOutput = typeof JobEventType[keyof typeof JobEventType]
+
+export interface JobFailure {
+  'attempt'?: (number);
+  'error'?: (string);
+  'stack'?: (string);
+  'worker'?: (string);
+  'failedAtMs'?: (number);
+  'retryAtMs'?: (number);
+  '_retryAtMs'?: "retryAtMs";
+}
+
+export interface JobFailureOutput {
+  'attempt': (number);
+  'error': (string);
+  'stack': (string);
+  'worker': (string);
+  'failedAtMs': (number);
+  'retryAtMs'?: (number);
+  '_retryAtMs'?: "retryAtMs";
+}
+
 export interface JobInfo {
   'reference'?: (string);
   'state'?: (QueueJobState);
@@ -2945,8 +3105,18 @@ export interface JobInfo {
   'lastError'?: (string);
   'ageMs'?: (number);
   'dueAtMs'?: (number);
+  'result'?: (Uint8Array);
+  'addedAtMs'?: (number);
+  'startedAtMs'?: (number);
+  'finishedAtMs'?: (number);
+  'progress'?: (Uint8Array);
+  'failures'?: (JobFailure)[];
+  'logs'?: (string)[];
   'name'?: (string);
   '_dueAtMs'?: "dueAtMs";
+  '_addedAtMs'?: "addedAtMs";
+  '_startedAtMs'?: "startedAtMs";
+  '_finishedAtMs'?: "finishedAtMs";
 }
 
 export interface JobInfoOutput {
@@ -2961,8 +3131,18 @@ export interface JobInfoOutput {
   'lastError': (string);
   'ageMs': (number);
   'dueAtMs'?: (number);
+  'result': (Uint8Array);
+  'addedAtMs'?: (number);
+  'startedAtMs'?: (number);
+  'finishedAtMs'?: (number);
+  'progress': (Uint8Array);
+  'failures': (JobFailureOutput)[];
+  'logs': (string)[];
   'name': (string);
   '_dueAtMs'?: "dueAtMs";
+  '_addedAtMs'?: "addedAtMs";
+  '_startedAtMs'?: "startedAtMs";
+  '_finishedAtMs'?: "finishedAtMs";
 }
 
 export interface JobLocation {
@@ -4391,6 +4571,34 @@ export interface QueueFinishedRetentionOutput {
   'bytes': (number);
 }
 
+export interface QueueJobEvent {
+  'type'?: (JobEventType);
+  'id'?: (string);
+  'name'?: (string);
+  'attempt'?: (number);
+  'timeMs'?: (number);
+  'result'?: (Uint8Array);
+  'progress'?: (Uint8Array);
+  'line'?: (string);
+  'failure'?: (JobFailure | null);
+  'reason'?: (string);
+  'error'?: (string);
+}
+
+export interface QueueJobEventOutput {
+  'type': (JobEventTypeOutput);
+  'id': (string);
+  'name': (string);
+  'attempt': (number);
+  'timeMs': (number);
+  'result': (Uint8Array);
+  'progress': (Uint8Array);
+  'line': (string);
+  'failure': (JobFailureOutput | null);
+  'reason': (string);
+  'error': (string);
+}
+
 export const QueueJobState = {
   QUEUE_JOB_STATE_UNSPECIFIED: 'QUEUE_JOB_STATE_UNSPECIFIED',
   QUEUE_JOB_STATE_WAITING: 'QUEUE_JOB_STATE_WAITING',
@@ -4398,6 +4606,8 @@ export const QueueJobState = {
   QUEUE_JOB_STATE_ACTIVE: 'QUEUE_JOB_STATE_ACTIVE',
   QUEUE_JOB_STATE_RETRYING: 'QUEUE_JOB_STATE_RETRYING',
   QUEUE_JOB_STATE_DEAD: 'QUEUE_JOB_STATE_DEAD',
+  QUEUE_JOB_STATE_COMPLETED: 'QUEUE_JOB_STATE_COMPLETED',
+  QUEUE_JOB_STATE_CANCELLED: 'QUEUE_JOB_STATE_CANCELLED',
 } as const;
 
 export type QueueJobState =
@@ -4413,6 +4623,10 @@ export type QueueJobState =
   | 4
   | 'QUEUE_JOB_STATE_DEAD'
   | 5
+  | 'QUEUE_JOB_STATE_COMPLETED'
+  | 6
+  | 'QUEUE_JOB_STATE_CANCELLED'
+  | 7
 
 export type QueueJobStateOutput = typeof QueueJobState[keyof typeof QueueJobState]
 
@@ -6251,6 +6465,28 @@ export interface UpgradeMetadataVersionResponseOutput {
   'previousLevel': (number);
 }
 
+export interface WaitForJobRequest {
+  'queue'?: (string);
+  'id'?: (string);
+  'timeoutMs'?: (number);
+}
+
+export interface WaitForJobRequestOutput {
+  'queue': (string);
+  'id': (string);
+  'timeoutMs': (number);
+}
+
+export interface WaitForJobResponse {
+  'error'?: (ErrorDetail | null);
+  'result'?: (Uint8Array);
+}
+
+export interface WaitForJobResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'result': (Uint8Array);
+}
+
 export interface WaitingRecord {
   'offset'?: (number);
   'deliverAtMs'?: (number);
@@ -6265,6 +6501,32 @@ export interface WaitingRecordOutput {
   'sizeBytes': (number);
   'content': (ScheduleContentOutput | null);
   'owner': (string);
+}
+
+export interface WatchJobsRequest {
+  'queue'?: (string);
+  'id'?: (string);
+  'after'?: (string);
+}
+
+export interface WatchJobsRequestOutput {
+  'queue': (string);
+  'id': (string);
+  'after': (string);
+}
+
+export interface WatchJobsResponse {
+  'error'?: (ErrorDetail | null);
+  'position'?: (string);
+  'event'?: (QueueJobEvent | null);
+  'gap'?: (boolean);
+}
+
+export interface WatchJobsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'position': (string);
+  'event': (QueueJobEventOutput | null);
+  'gap': (boolean);
 }
 
 export interface WatchMetadataRequest {

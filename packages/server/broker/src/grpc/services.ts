@@ -24,6 +24,8 @@ import {
   produceRecords,
   resendJobs,
   runJobNow,
+  waitForJob,
+  watchJobs,
 } from '@tidemark/gateway';
 import {
   adminService,
@@ -101,7 +103,7 @@ export function clientServices(
   ];
 }
 
-const allStreams = { ...streams, consumeRecords, processJobs, produceRecords };
+const allStreams = { ...streams, consumeRecords, processJobs, produceRecords, watchJobs };
 const queueRequests = {
   addJobs,
   cancelJob,
@@ -111,6 +113,7 @@ const queueRequests = {
   listQueueJobs,
   resendJobs,
   runJobNow,
+  waitForJob,
 };
 
 type NodeRpcs = typeof adminService & typeof clusterService & typeof quorumService & typeof securityService;

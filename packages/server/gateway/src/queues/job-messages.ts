@@ -1,6 +1,6 @@
 // Converts jobs between the client library and the messages of QueueService.
 
-import type { JobInfo, JobState, QueueJob } from '@tidemark/client';
+import type { FoundJob, JobInfo, QueueJob } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import type {
   DeliveredJob,
@@ -10,6 +10,7 @@ import type {
 } from '@tidemark/messages';
 import type { JobData } from './queue-client.ts';
 
+type JobState = FoundJob['state'];
 type JobReference = {
   readonly record: Pick<JobInfo['record'], 'offset' | 'partition' | 'topic' | 'topicId'>;
 };
@@ -20,14 +21,16 @@ const STATES = {
   active: 'QUEUE_JOB_STATE_ACTIVE',
   retrying: 'QUEUE_JOB_STATE_RETRYING',
   dead: 'QUEUE_JOB_STATE_DEAD',
+  completed: 'QUEUE_JOB_STATE_COMPLETED',
+  cancelled: 'QUEUE_JOB_STATE_CANCELLED',
 } as const satisfies Record<JobState, QueueJobStateOutput>;
 
 const REFERENCE = /^([\w.-]{1,249}):([\w-]{1,36}):(\d{1,9}):(\d{1,15})$/;
 
 /** Throws INVALID_REQUEST. */
-export function parseJobState(state: QueueJobStateOutput): JobState {
+export function parseJobState(state: QueueJobStateOutput): Exclude<JobState, 'cancelled'> {
   const found = (Object.keys(STATES) as JobState[]).find((each) => STATES[each] === state);
-  if (found !== undefined) return found;
+  if (found !== undefined && found !== 'cancelled') return found;
   throw new TidemarkError('INVALID_REQUEST', `state is ${state}; use for example QUEUE_JOB_STATE_DEAD`);
 }
 
@@ -40,7 +43,7 @@ export function parseReference(reference: string): JobReference {
   throw new TidemarkError('INVALID_REQUEST', text);
 }
 
-export function jobInfoMessage(job: JobInfo<JobData>): JobInfoMessage {
+export function jobInfoMessage(job: FoundJob<JobData> | JobInfo<JobData>): JobInfoMessage {
   const { data, id, key = '', attempts, topic, lastError = '', ageMs, dueAt, record } = job;
   return {
     reference: [record.topic, record.topicId, record.partition, record.offset].join(':'),

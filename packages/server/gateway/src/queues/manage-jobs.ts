@@ -22,6 +22,7 @@ import type {
 import { fieldInRange } from '../field-range.ts';
 import { MEMORY_PER_STREAM_BYTES } from '../gateway-memory.ts';
 import { jobInfoMessage, parseJobState, parseReference } from './job-messages.ts';
+import { completedJobMessage, foundJobMessage } from './job-result-messages.ts';
 import { CALL_BYTES, respondWithin } from './queue-call.ts';
 import type { JobData } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
@@ -50,7 +51,7 @@ export const findJob = defineQueueCall(
   LARGE_CALL_BYTES,
   async (queue, { id }: FindJobRequestOutput): Promise<FindJobResponse> => {
     const job = await queue.find(id);
-    return { job: job === undefined ? null : jobInfoMessage(job) };
+    return { job: job === undefined ? null : foundJobMessage(job) };
   },
 );
 
@@ -74,10 +75,18 @@ export const listQueueJobs = defineQueueCall(
   'ListQueueJobs',
   LARGE_CALL_BYTES,
   async (queue, { state, limit, after }: ListQueueJobsRequestOutput): Promise<ListQueueJobsResponse> => {
-    const jobs = await queue.list(parseJobState(state), {
-      limit: fieldInRange('limit', limit, 1, MAX_JOBS),
+    const listed = parseJobState(state);
+    const page = { limit: fieldInRange('limit', limit, 1, MAX_JOBS), maxBytes: LARGE_CALL_BYTES };
+    if (listed === 'completed') {
+      const completed = await queue.list(listed, {
+        ...page,
+        after: after === '' ? undefined : { position: after },
+      });
+      return { jobs: completed.map(completedJobMessage) };
+    }
+    const jobs = await queue.list(listed, {
+      ...page,
       after: after === '' ? undefined : parseReference(after),
-      maxBytes: LARGE_CALL_BYTES,
     });
     return { jobs: jobs.map(jobInfoMessage) };
   },

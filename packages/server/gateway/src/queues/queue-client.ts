@@ -3,6 +3,7 @@
 
 import type { Caller } from '@tidemark/api';
 import { connect, type ConnectOptions, type Queue, type Tidemark } from '@tidemark/client';
+import { keepResultsAsBytes } from '@tidemark/client/internal';
 import { connectCaller } from '../caller-connection.ts';
 import type { GatewayContext } from '../context.ts';
 
@@ -37,7 +38,9 @@ export function openQueueClient(
   const close = async (timeout: number): Promise<void> => tidemark?.close({ timeout });
   try {
     tidemark = connect(brokers, { ...access, config, onError, sendTimeout });
-    return { tidemark, queue: tidemark.queue<JobData>(queue, AS_BYTES), release, close };
+    const opened = tidemark.queue<JobData>(queue, AS_BYTES);
+    keepResultsAsBytes(opened);
+    return { tidemark, queue: opened, release, close };
   } catch (thrown) {
     release();
     void close(0);

@@ -6,7 +6,6 @@ import { Postpone, RetryAfter, UnrecoverableError, type QueueJob, type Tidemark 
 import {
   attemptOf,
   EncodedJson,
-  exchangeOf,
   JobReleased,
   type JobAttempt,
   type RemoteWorker,
@@ -48,8 +47,6 @@ export class WorkerSlots implements RemoteWorker {
   readonly #onChange: () => void;
   readonly #deliveries = new Map<number, Delivery>();
   readonly #unsent = new RetainedMemory();
-  /** The headers of requests, which are needed for the replies. */
-  readonly #requests = new HeldBytes();
   readonly #results = new HeldBytes();
   #lastId = 0;
   #size = 1;
@@ -67,7 +64,7 @@ export class WorkerSlots implements RemoteWorker {
   }
 
   get isBehind(): boolean {
-    return this.#unsent.bytes + this.#requests.total >= MAX_HELD_BYTES;
+    return this.#unsent.bytes >= MAX_HELD_BYTES;
   }
 
   get isEmpty(): boolean {
@@ -133,8 +130,7 @@ export class WorkerSlots implements RemoteWorker {
   }
 
   onHandled(record: JobRecord): void {
-    if (!this.#requests.has(record) && !this.#results.has(record)) return;
-    this.#requests.delete(record);
+    if (!this.#results.has(record)) return;
     this.#results.delete(record);
     if (this.#results.total < MAX_HELD_BYTES) this.#stream.resume();
     this.#onChange();
@@ -162,12 +158,6 @@ export class WorkerSlots implements RemoteWorker {
 
   async #send(id: number, job: QueueJob<JobData>): Promise<void> {
     const { record } = job;
-    const isRequest = exchangeOf(record.headers)?.kind === 'request';
-    const headerBytes = record.headers.reduce(
-      (sum, { key, value }) => sum + key.length + (value?.length ?? 0),
-      0,
-    );
-    if (isRequest) this.#requests.add(record, headerBytes);
     this.#unsent.hold(record);
     await this.#outbox.send(() => {
       const delivery = this.#deliveries.get(id);
@@ -178,10 +168,7 @@ export class WorkerSlots implements RemoteWorker {
     });
     this.#unsent.release(record);
     // The record stays until the job ends, and its content would keep its whole batch in memory.
-    const headers = isRequest
-      ? record.headers.map(({ key, value }) => ({ key, value: value && Uint8Array.from(value) }))
-      : [];
-    Object.assign(record, { headers, keyBytes: null, valueBytes: null });
+    Object.assign(record, { headers: [], keyBytes: null, valueBytes: null });
     this.#onChange();
   }
 

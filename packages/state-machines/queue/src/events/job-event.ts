@@ -86,18 +86,18 @@ export interface IdentifiedJobEvent {
   readonly event: JobEvent;
 }
 
-const TYPES = Object.keys(codecs) as readonly JobEventType[];
+export const jobEventTypes = Object.keys(codecs) as readonly JobEventType[];
 
 /** Reading returns views for `result` and `progress`. */
 export const jobEventCodec: FieldCodec<JobEvent> = {
   write: (writer, event) => {
     writer.byte(VERSION);
-    writer.byte(TYPES.indexOf(event.type));
+    writer.byte(jobEventTypes.indexOf(event.type));
     (codecs[event.type] as FieldCodec<object>).write(writer, event);
   },
   read: (reader) => {
     const version = reader.byte();
-    const type = TYPES[reader.byte()];
+    const type = jobEventTypes[reader.byte()];
     if (version !== VERSION || type === undefined)
       throw new MalformedRecord('was written by a newer version: start this node with that version');
     return Object.assign(codecs[type].read(reader), { type }) as JobEvent;
@@ -122,7 +122,7 @@ export function decodeJobEvent(value: Uint8Array): JobEvent | Failure {
 
 /** The type of an encoded event, without decoding it. Undefined if this version does not know it. */
 export const jobEventTypeOf = (value: Uint8Array): JobEventType | undefined =>
-  value[0] === VERSION ? TYPES[value[1]!] : undefined;
+  value[0] === VERSION ? jobEventTypes[value[1]!] : undefined;
 
 export const isFinalJobEvent = (type: JobEventType): boolean =>
   type === 'completed' || type === 'dead' || type === 'cancelled';

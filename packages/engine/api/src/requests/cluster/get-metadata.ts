@@ -2,7 +2,7 @@
 // set (default: off), missing topics that are requested by name are created first, as in Kafka.
 
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
-import { isFailure, isInternalTopic, isTopicName } from '@tidemark/core';
+import { isFailure, isInternalTopic, isTopicName, parseQueueTopicName } from '@tidemark/core';
 import type { GetMetadataRequestOutput, GetMetadataResponse } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
@@ -42,6 +42,8 @@ async function createMissing(
       topicId === '' &&
       isTopicName(name) &&
       !isInternalTopic(name) &&
+      // A client that looks for the results of a missing queue would otherwise keep that queue from being created.
+      parseQueueTopicName(name).role !== 'job-events' &&
       image.topicByName(name) === undefined &&
       mayCreate(name),
   );

@@ -46,7 +46,7 @@ export const fetchStream = defineStream({
     stream.onMessage((message) => {
       const location = readerLocationOf(stream.caller, message.rackId);
       instruct(context, session, message, permission, filterOf(message), location);
-      if (message.readerId !== '') closed ??= opened(context, message.readerId);
+      if (message.readerId !== '') closed ??= registerReader(context, message.readerId);
       // Data that is already being sent serves the probe as well as an empty message.
       if (message.probe && !stream.isBehind) stream.send({ results: [] });
     });
@@ -80,7 +80,8 @@ function streamFilter(context: BrokerContext, { caller }: Stream, quota: ReadQuo
   };
 }
 
-function opened({ fetchReaders }: BrokerContext, readerId: string): () => void {
+/** Returns the function to call when the stream is closed. Throws `MalformedRequest`. */
+export function registerReader({ fetchReaders }: BrokerContext, readerId: string): () => void {
   const { length } = readerId;
   if (length <= MAX_READER_ID_LENGTH) return fetchReaders.opened(readerId);
   throw new MalformedRequest(

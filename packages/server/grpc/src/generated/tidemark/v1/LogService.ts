@@ -22,6 +22,8 @@ import type { FindJobsRequest as _tidemark_v1_FindJobsRequest, FindJobsRequestOu
 import type { FindJobsResponse as _tidemark_v1_FindJobsResponse, FindJobsResponseOutput as _tidemark_v1_FindJobsResponseOutput } from '@tidemark/messages';
 import type { InitProducerIdRequest as _tidemark_v1_InitProducerIdRequest, InitProducerIdRequestOutput as _tidemark_v1_InitProducerIdRequestOutput } from '@tidemark/messages';
 import type { InitProducerIdResponse as _tidemark_v1_InitProducerIdResponse, InitProducerIdResponseOutput as _tidemark_v1_InitProducerIdResponseOutput } from '@tidemark/messages';
+import type { JobEventStreamRequest as _tidemark_v1_JobEventStreamRequest, JobEventStreamRequestOutput as _tidemark_v1_JobEventStreamRequestOutput } from '@tidemark/messages';
+import type { JobEventStreamResponse as _tidemark_v1_JobEventStreamResponse, JobEventStreamResponseOutput as _tidemark_v1_JobEventStreamResponseOutput } from '@tidemark/messages';
 import type { ListDeadLettersRequest as _tidemark_v1_ListDeadLettersRequest, ListDeadLettersRequestOutput as _tidemark_v1_ListDeadLettersRequestOutput } from '@tidemark/messages';
 import type { ListDeadLettersResponse as _tidemark_v1_ListDeadLettersResponse, ListDeadLettersResponseOutput as _tidemark_v1_ListDeadLettersResponseOutput } from '@tidemark/messages';
 import type { ListJobsRequest as _tidemark_v1_ListJobsRequest, ListJobsRequestOutput as _tidemark_v1_ListJobsRequestOutput } from '@tidemark/messages';
@@ -70,6 +72,8 @@ export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
   
   InitProducerId: grpc.handleUnaryCall<_tidemark_v1_InitProducerIdRequestOutput, _tidemark_v1_InitProducerIdResponse>;
   
+  JobEventStream: grpc.handleBidiStreamingCall<_tidemark_v1_JobEventStreamRequestOutput, _tidemark_v1_JobEventStreamResponse>;
+  
   ListDeadLetters: grpc.handleUnaryCall<_tidemark_v1_ListDeadLettersRequestOutput, _tidemark_v1_ListDeadLettersResponse>;
   
   ListJobs: grpc.handleUnaryCall<_tidemark_v1_ListJobsRequestOutput, _tidemark_v1_ListJobsResponse>;
@@ -109,6 +113,7 @@ export interface LogServiceDefinition extends grpc.ServiceDefinition {
   FetchStream: MethodDefinition<_tidemark_v1_FetchStreamRequest, _tidemark_v1_FetchStreamResponse, _tidemark_v1_FetchStreamRequestOutput, _tidemark_v1_FetchStreamResponseOutput>
   FindJobs: MethodDefinition<_tidemark_v1_FindJobsRequest, _tidemark_v1_FindJobsResponse, _tidemark_v1_FindJobsRequestOutput, _tidemark_v1_FindJobsResponseOutput>
   InitProducerId: MethodDefinition<_tidemark_v1_InitProducerIdRequest, _tidemark_v1_InitProducerIdResponse, _tidemark_v1_InitProducerIdRequestOutput, _tidemark_v1_InitProducerIdResponseOutput>
+  JobEventStream: MethodDefinition<_tidemark_v1_JobEventStreamRequest, _tidemark_v1_JobEventStreamResponse, _tidemark_v1_JobEventStreamRequestOutput, _tidemark_v1_JobEventStreamResponseOutput>
   ListDeadLetters: MethodDefinition<_tidemark_v1_ListDeadLettersRequest, _tidemark_v1_ListDeadLettersResponse, _tidemark_v1_ListDeadLettersRequestOutput, _tidemark_v1_ListDeadLettersResponseOutput>
   ListJobs: MethodDefinition<_tidemark_v1_ListJobsRequest, _tidemark_v1_ListJobsResponse, _tidemark_v1_ListJobsRequestOutput, _tidemark_v1_ListJobsResponseOutput>
   ListOffsets: MethodDefinition<_tidemark_v1_ListOffsetsRequest, _tidemark_v1_ListOffsetsResponse, _tidemark_v1_ListOffsetsRequestOutput, _tidemark_v1_ListOffsetsResponseOutput>

@@ -20,6 +20,10 @@ import type { ResendJobsRequest as _tidemark_v1_ResendJobsRequest, ResendJobsReq
 import type { ResendJobsResponse as _tidemark_v1_ResendJobsResponse, ResendJobsResponseOutput as _tidemark_v1_ResendJobsResponseOutput } from '@tidemark/messages';
 import type { RunJobNowRequest as _tidemark_v1_RunJobNowRequest, RunJobNowRequestOutput as _tidemark_v1_RunJobNowRequestOutput } from '@tidemark/messages';
 import type { RunJobNowResponse as _tidemark_v1_RunJobNowResponse, RunJobNowResponseOutput as _tidemark_v1_RunJobNowResponseOutput } from '@tidemark/messages';
+import type { WaitForJobRequest as _tidemark_v1_WaitForJobRequest, WaitForJobRequestOutput as _tidemark_v1_WaitForJobRequestOutput } from '@tidemark/messages';
+import type { WaitForJobResponse as _tidemark_v1_WaitForJobResponse, WaitForJobResponseOutput as _tidemark_v1_WaitForJobResponseOutput } from '@tidemark/messages';
+import type { WatchJobsRequest as _tidemark_v1_WatchJobsRequest, WatchJobsRequestOutput as _tidemark_v1_WatchJobsRequestOutput } from '@tidemark/messages';
+import type { WatchJobsResponse as _tidemark_v1_WatchJobsResponse, WatchJobsResponseOutput as _tidemark_v1_WatchJobsResponseOutput } from '@tidemark/messages';
 
 export interface QueueServiceHandlers extends grpc.UntypedServiceImplementation {
   AddJobs: grpc.handleUnaryCall<_tidemark_v1_AddJobsRequestOutput, _tidemark_v1_AddJobsResponse>;
@@ -40,6 +44,10 @@ export interface QueueServiceHandlers extends grpc.UntypedServiceImplementation 
   
   RunJobNow: grpc.handleUnaryCall<_tidemark_v1_RunJobNowRequestOutput, _tidemark_v1_RunJobNowResponse>;
   
+  WaitForJob: grpc.handleUnaryCall<_tidemark_v1_WaitForJobRequestOutput, _tidemark_v1_WaitForJobResponse>;
+  
+  WatchJobs: grpc.handleBidiStreamingCall<_tidemark_v1_WatchJobsRequestOutput, _tidemark_v1_WatchJobsResponse>;
+  
 }
 
 export interface QueueServiceDefinition extends grpc.ServiceDefinition {
@@ -52,4 +60,6 @@ export interface QueueServiceDefinition extends grpc.ServiceDefinition {
   ProcessJobs: MethodDefinition<_tidemark_v1_ProcessJobsRequest, _tidemark_v1_ProcessJobsResponse, _tidemark_v1_ProcessJobsRequestOutput, _tidemark_v1_ProcessJobsResponseOutput>
   ResendJobs: MethodDefinition<_tidemark_v1_ResendJobsRequest, _tidemark_v1_ResendJobsResponse, _tidemark_v1_ResendJobsRequestOutput, _tidemark_v1_ResendJobsResponseOutput>
   RunJobNow: MethodDefinition<_tidemark_v1_RunJobNowRequest, _tidemark_v1_RunJobNowResponse, _tidemark_v1_RunJobNowRequestOutput, _tidemark_v1_RunJobNowResponseOutput>
+  WaitForJob: MethodDefinition<_tidemark_v1_WaitForJobRequest, _tidemark_v1_WaitForJobResponse, _tidemark_v1_WaitForJobRequestOutput, _tidemark_v1_WaitForJobResponseOutput>
+  WatchJobs: MethodDefinition<_tidemark_v1_WatchJobsRequest, _tidemark_v1_WatchJobsResponse, _tidemark_v1_WatchJobsRequestOutput, _tidemark_v1_WatchJobsResponseOutput>
 }

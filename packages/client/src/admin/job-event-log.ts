@@ -1,0 +1,121 @@
+// Reads the event logs of queues, within time limits.
+import { jobEventsTopicName, TidemarkError } from '@tidemark/core';
+import type { JobEventOutput, JobEventQuery, JobEventType as WireType } from '@tidemark/messages';
+import { newMemberId } from '../group/member-identity.ts';
+import { RequesterLiveness } from '../request/requester-liveness.ts';
+import type { AdminContext } from './admin-context.ts';
+import { JobEventReader, type EventPage } from './job-event-reader.ts';
+import { EVENT_TYPES, FINAL_TYPES } from './job-events.ts';
+import type { JobLocation } from './job-types.ts';
+
+export type EventQuery = Omit<JobEventQuery, 'correlationId'>;
+
+export interface ReadLimits {
+  /** Default: `default.api.timeout.ms`. Can be Infinity. */
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Longer timers of Node.js fire at once. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+export class JobEventLog {
+  readonly #context: AdminContext;
+  readonly #readers = new Map<string, JobEventReader>();
+  readonly #requesters: RequesterLiveness;
+  #readerId: string | undefined;
+  #isClosed = false;
+
+  constructor(context: AdminContext) {
+    this.#context = context;
+    this.#requesters = new RequesterLiveness(context.wiring.clock, context.leaders);
+  }
+
+  /** Workers can ask whether this client still reads. */
+  get readerId(): string {
+    return (this.#readerId ??= newMemberId(this.#context.wiring.random));
+  }
+
+  /** Whether the client with this `readerId` has been disconnected for a while. Never rejects. */
+  isReaderGone(queue: string, requesterId: string): Promise<boolean> {
+    return this.#requesters.isGone({ topic: jobEventsTopicName(queue), partition: 0, requesterId });
+  }
+
+  /** Rejects with REQUEST_TIMED_OUT, with the reason of the signal, and with RESOURCE_NOT_FOUND if the queue does not exist or is deleted. */
+  async read(queue: string, query: EventQuery, limits: ReadLimits = {}): Promise<EventPage> {
+    const { timeoutMs = this.#context.settings.apiTimeoutMs, signal } = limits;
+    signal?.throwIfAborted();
+    const reader = this.#reader(queue);
+    const pending = reader.query(query);
+    const late = (): void => {
+      const cause = reader.lastError;
+      const text = `${jobEventsTopicName(queue)} had no result within ${timeoutMs} ms${cause ? `: ${cause.message}` : ''}`;
+      pending.cancel(new TidemarkError('REQUEST_TIMED_OUT', text, { cause }));
+    };
+    const timer = timeoutMs > MAX_TIMER_MS ? undefined : this.#context.wiring.clock.setTimer(timeoutMs, late);
+    const abort = (): void => pending.cancel(signal!.reason);
+    signal?.addEventListener('abort', abort);
+    try {
+      return await pending.page;
+    } finally {
+      timer?.cancel();
+      signal?.removeEventListener('abort', abort);
+    }
+  }
+
+  /** The last events of a job: one of each type, and up to `maxCount` failures and log lines. Without `types`, it has all. */
+  last(queue: string, id: string, types: readonly WireType[], maxCount: number, limits?: ReadLimits) {
+    return this.read(queue, { id, types: [...types], fromOffset: 0, maxCount, last: true }, limits);
+  }
+
+  /** An offset that no later event precedes. Needs no request while the stream is open. */
+  async endOffset(queue: string, limits: ReadLimits): Promise<number> {
+    return this.#readers.get(queue)?.endOffset ?? (await this.read(queue, {}, limits)).nextOffset;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const reader of this.#readers.values()) reader.close(closedError());
+  }
+
+  #reader(queue: string): JobEventReader {
+    if (this.#isClosed) throw closedError();
+    let reader = this.#readers.get(queue);
+    if (reader === undefined) {
+      reader = new JobEventReader(this.#context, queue, this.readerId, () => this.#readers.delete(queue));
+      this.#readers.set(queue, reader);
+    }
+    return reader;
+  }
+}
+
+const closedError = (): TidemarkError => new TidemarkError('NETWORK_EXCEPTION', 'the client is closed');
+
+export type JobPosition = Omit<JobLocation, 'topic'>;
+
+export const positionOf = ({ topicId, partition, jobOffset }: JobEventOutput): JobPosition => ({
+  topicId,
+  partition,
+  offset: jobOffset,
+});
+
+/** An ID can be used again, so its events can belong to several jobs. A delayed job gets a later offset in its partition when it is due. */
+export const isEventOf = (
+  event: JobEventOutput,
+  job: JobPosition & { readonly isDelayed?: boolean },
+): boolean =>
+  event.topicId === job.topicId &&
+  event.partition === job.partition &&
+  (job.isDelayed === true ? event.jobOffset >= job.offset : event.jobOffset === job.offset);
+
+export const hasReason = (event: JobEventOutput, reason: 'discarded' | 'replaced'): boolean =>
+  event.type === EVENT_TYPES.cancelled && event.reason === reason;
+
+/** How the latest job among these events has ended. A job can be discarded or replaced after a later one with its ID has ended. */
+export function finalEventOf(events: readonly JobEventOutput[]): JobEventOutput | undefined {
+  const final = events.filter(({ type }) => FINAL_TYPES.includes(type));
+  const latest =
+    final.findLast((event) => !hasReason(event, 'discarded') && !hasReason(event, 'replaced')) ??
+    final.at(-1);
+  return latest && final.findLast((event) => isEventOf(event, positionOf(latest)));
+}

@@ -1,0 +1,246 @@
+// Sends the queries on the event log of one queue over one stream, and repeats them on the next stream after an error or a change of leader.
+//
+// Contract: a query settles when it has a result, is cancelled or cannot succeed. It has no timeout of its own.
+import { Backoff } from '@tidemark/async';
+import { jobEventsTopicName, TidemarkError, type Timer } from '@tidemark/core';
+import { errorFromDetail, errorFromStatus, logService } from '@tidemark/grpc';
+import type {
+  JobEventQuery,
+  JobEventResultOutput,
+  JobEventStreamRequest,
+  JobEventStreamResponseOutput,
+} from '@tidemark/messages';
+import type { CallStream } from '../connection/transport.ts';
+import type { AdminContext } from './admin-context.ts';
+
+export interface EventPage extends JobEventResultOutput {
+  /** Of the event log. It changes if the queue is deleted and created again. */
+  readonly topicId: string;
+}
+
+export interface PendingQuery {
+  readonly page: Promise<EventPage>;
+  /** Rejects `page` with `reason`, unless it has settled. */
+  cancel(reason: unknown): void;
+}
+
+interface Pending {
+  readonly query: JobEventQuery;
+  readonly resolve: (page: EventPage) => void;
+  readonly reject: (reason: unknown) => void;
+}
+
+interface OpenStream {
+  readonly stream: CallStream<JobEventStreamRequest, JobEventStreamResponseOutput>;
+  /** -1 if the stream goes to any broker, which says why the topic has no leader. */
+  readonly leaderId: number;
+  readonly unsent: Set<number>;
+  readonly cancelled: number[];
+  hasSent: boolean;
+  hasResponded: boolean;
+  /** Ticks since the last response. */
+  silentTicks: number;
+}
+
+const TICK_MS = 1_000;
+/** After how many ticks a silent broker is probed, doubted and left, and a reader without queries is closed. */
+const TICKS = { probe: 2, doubt: 3, reconnect: 10, idle: 30 };
+const MAX_MESSAGE_QUERIES = 1_000;
+
+export class JobEventReader {
+  /** The end of the log in a response of the open stream. Every later event is at or after it. */
+  endOffset: number | undefined;
+  /** Why the last stream has ended, until a broker responds again. */
+  lastError: TidemarkError | undefined;
+  readonly #context: AdminContext;
+  readonly #queue: string;
+  readonly #topic: string;
+  readonly #readerId: string;
+  readonly #onClosed: () => void;
+  readonly #pending = new Map<number, Pending>();
+  readonly #backoff: Backoff;
+  readonly #stops: readonly (() => void)[];
+  #topicId = '';
+  #lastId = 0;
+  #idleTicks = 0;
+  #open: OpenStream | undefined;
+  /** The backoff applies before the next stream to this broker. */
+  #failedLeaderId: number | undefined;
+  #tickTimer: Timer;
+  #sendTimer: Timer | undefined;
+  #retryTimer: Timer | undefined;
+
+  /** `onClosed` is called when the reader was idle for a while or has failed. It takes no queries after that. */
+  constructor(context: AdminContext, queue: string, readerId: string, onClosed: () => void) {
+    const { metadata, clock, random } = context.wiring;
+    this.#context = context;
+    this.#queue = queue;
+    this.#topic = jobEventsTopicName(queue);
+    this.#readerId = readerId;
+    this.#onClosed = onClosed;
+    this.#backoff = new Backoff(context.settings.retryBackoff, random);
+    metadata.use(this.#topic);
+    this.#stops = [metadata.keepTopics(() => [this.#topic]), metadata.onChange(() => this.#followLeader())];
+    this.#tickTimer = clock.setTimer(TICK_MS, () => this.#tick());
+    this.#retryLater();
+    this.#followLeader();
+  }
+
+  query(query: Omit<JobEventQuery, 'correlationId'>): PendingQuery {
+    const correlationId = (this.#lastId = (this.#lastId + 1) % 2 ** 31);
+    const page = new Promise<EventPage>((resolve, reject) => {
+      this.#pending.set(correlationId, { query: { correlationId, ...query }, resolve, reject });
+    });
+    this.#idleTicks = 0;
+    this.#open?.unsent.add(correlationId);
+    this.#sendSoon();
+    const cancel = (reason: unknown): void => {
+      const pending = this.#pending.get(correlationId);
+      if (pending === undefined) return;
+      this.#pending.delete(correlationId);
+      if (this.#open?.unsent.delete(correlationId) === false) this.#open.cancelled.push(correlationId);
+      this.#sendSoon();
+      pending.reject(reason);
+    };
+    return { page, cancel };
+  }
+
+  close(error: TidemarkError): void {
+    this.#disconnect();
+    for (const timer of [this.#tickTimer, this.#retryTimer]) timer?.cancel();
+    for (const stop of this.#stops) stop();
+    this.#onClosed();
+    for (const { reject } of this.#pending.values()) reject(error);
+    this.#pending.clear();
+  }
+
+  #followLeader(): void {
+    const leader = this.#context.wiring.metadata.leader(this.#topic, 0);
+    if (leader === undefined || leader.id === this.#failedLeaderId || leader.id === this.#open?.leaderId)
+      return;
+    this.#connect();
+  }
+
+  #connect(): void {
+    const { metadata, connections } = this.#context.wiring;
+    this.#disconnect();
+    this.#retryTimer?.cancel();
+    this.#failedLeaderId = undefined;
+    const { id: leaderId, address } = metadata.leader(this.#topic, 0) ?? {
+      id: -1,
+      address: metadata.anyAddress(),
+    };
+    const stream: OpenStream['stream'] = connections.channel(address).stream(logService.JobEventStream);
+    const unsent = new Set(this.#pending.keys());
+    const open = {
+      stream,
+      leaderId,
+      unsent,
+      cancelled: [],
+      hasSent: false,
+      hasResponded: false,
+      silentTicks: 0,
+    };
+    this.#open = open;
+    stream.on('data', (response) => this.#receive(open, response));
+    stream.on('error', (cause) => this.#failed(open, errorFromStatus(cause, address)));
+    stream.on('end', () =>
+      this.#failed(open, new TidemarkError('NETWORK_EXCEPTION', `${address} closed the stream`)),
+    );
+    this.#sendSoon();
+  }
+
+  #disconnect(): void {
+    const open = this.#open;
+    this.#open = undefined;
+    this.endOffset = undefined;
+    this.#sendTimer?.cancel();
+    this.#sendTimer = undefined;
+    open?.stream.cancel();
+  }
+
+  #sendSoon(): void {
+    if (this.#open !== undefined)
+      this.#sendTimer ??= this.#context.wiring.clock.setTimer(0, () => this.#send());
+  }
+
+  /** A message without queries is a probe. */
+  #send(): void {
+    const open = this.#open!;
+    this.#sendTimer = undefined;
+    const queries = [...open.unsent].map((id) => this.#pending.get(id)!.query);
+    open.unsent.clear();
+    do {
+      const cancelled = open.cancelled.splice(0, MAX_MESSAGE_QUERIES);
+      const message = { cancelled, queries: queries.splice(0, MAX_MESSAGE_QUERIES - cancelled.length) };
+      const first = { queue: this.#queue, topicId: this.#topicId, readerId: this.#readerId };
+      open.stream.write(open.hasSent ? message : { ...first, ...message });
+      open.hasSent = true;
+    } while (queries.length + open.cancelled.length > 0);
+  }
+
+  #receive(open: OpenStream, { error, topicId, results }: JobEventStreamResponseOutput): void {
+    if (this.#open !== open) return;
+    if (error !== null) {
+      this.#failed(open, errorFromDetail(error)!);
+      return;
+    }
+    open.hasResponded = true;
+    open.silentTicks = 0;
+    this.lastError = undefined;
+    if (topicId !== '') {
+      this.#topicId = topicId;
+      this.#backoff.reset();
+    }
+    for (const result of results) {
+      const pending = this.#pending.get(result.correlationId);
+      this.#pending.delete(result.correlationId);
+      if (result.error !== null) pending?.reject(errorFromDetail(result.error));
+      else {
+        this.endOffset = Math.max(this.endOffset ?? 0, result.nextOffset);
+        pending?.resolve(Object.assign(result, { topicId }));
+      }
+    }
+  }
+
+  #failed(open: OpenStream, error: TidemarkError): void {
+    if (this.#open !== open) return;
+    const { metadata } = this.#context.wiring;
+    // The session has expired. The next stream logs in again.
+    const isExpired = open.hasResponded && error.error === 'SASL_AUTHENTICATION_FAILED';
+    if (this.#pending.size === 0 || !(error.retriable || isExpired)) {
+      this.close(error);
+      return;
+    }
+    this.#disconnect();
+    this.lastError = error;
+    this.#failedLeaderId = open.leaderId;
+    this.#retryLater();
+    metadata.refreshSoon();
+  }
+
+  #retryLater(): void {
+    this.#retryTimer = this.#context.wiring.clock.setTimer(this.#backoff.next(), () => this.#connect());
+  }
+
+  #tick(): void {
+    const { clock, metadata } = this.#context.wiring;
+    this.#tickTimer = clock.setTimer(TICK_MS, () => this.#tick());
+    const open = this.#open;
+    if (this.#pending.size === 0) {
+      if (++this.#idleTicks >= TICKS.idle)
+        this.close(new TidemarkError('NETWORK_EXCEPTION', 'the reader is idle'));
+      return;
+    }
+    if (open === undefined) return;
+    open.silentTicks += 1;
+    if (open.silentTicks === TICKS.probe) this.#sendSoon();
+    else if (open.silentTicks >= TICKS.reconnect) {
+      const text = `the leader of ${this.#topic} did not respond for ${open.silentTicks * TICK_MS} ms`;
+      this.#failed(open, new TidemarkError('REQUEST_TIMED_OUT', text));
+    } else if (open.silentTicks >= TICKS.doubt) {
+      metadata.doubt(open.leaderId);
+      this.#sendSoon();
+    }
+  }
+}

@@ -1,0 +1,109 @@
+// The events of jobs as applications get them.
+import { decodeUtf8 } from '@tidemark/core';
+import type { JobEventOutput, JobEventType as WireType } from '@tidemark/messages';
+
+interface EventOfJob {
+  /** The ID of the job. */
+  readonly id: string;
+  /** Undefined if the job has none. */
+  readonly name: string | undefined;
+  /** The number of the attempt, from 1. For `dead` and `cancelled`: the attempts that were used. */
+  readonly attempt: number;
+  /** By the clock of a broker. */
+  readonly at: Date;
+  /** Pass it as `after` to continue behind this event, also in another process. */
+  readonly position: string;
+}
+
+/** A failed attempt. */
+export interface JobFailure {
+  readonly attempt: number;
+  /** Empty if the worker has given no reason. */
+  readonly error: string;
+  readonly stack: string | undefined;
+  /** The `client.id` and the address of the worker, or else its member ID. */
+  readonly worker: string;
+  /** Undefined if the leader has changed during the attempt. */
+  readonly startedAt: Date | undefined;
+  readonly at: Date;
+  /** Undefined if it was the last attempt. */
+  readonly retryAt: Date | undefined;
+}
+
+/**
+ * `completed`, `dead` and `cancelled` are final. `R` is the type of the handler's result. `gap` means that events may have been missed, because
+ * `keepFinished` has deleted them or the queue was created again.
+ */
+export type JobEvent<R = unknown> =
+  | (EventOfJob & { readonly type: 'completed'; readonly result: R })
+  | (EventOfJob & { readonly type: 'failed' } & JobFailure)
+  | (EventOfJob & { readonly type: 'progress'; readonly progress: unknown })
+  | (EventOfJob & { readonly type: 'log'; readonly line: string })
+  /** `reason`: `rejected`, `deliveries exhausted`, `expired` or `overflow`. */
+  | (EventOfJob & { readonly type: 'dead'; readonly reason: string; readonly error: string })
+  /** `reason`: `cancelled`, `drained`, `discarded` or `replaced`. */
+  | (EventOfJob & { readonly type: 'cancelled'; readonly reason: string })
+  | { readonly type: 'gap'; readonly id?: undefined; readonly position: string };
+
+export const EVENT_TYPES = {
+  completed: 'JOB_EVENT_TYPE_COMPLETED',
+  failed: 'JOB_EVENT_TYPE_FAILED',
+  progress: 'JOB_EVENT_TYPE_PROGRESS',
+  log: 'JOB_EVENT_TYPE_LOG',
+  dead: 'JOB_EVENT_TYPE_DEAD',
+  cancelled: 'JOB_EVENT_TYPE_CANCELLED',
+} as const satisfies Record<Exclude<JobEvent['type'], 'gap'>, WireType>;
+
+export const FINAL_TYPES: readonly WireType[] = [
+  EVENT_TYPES.completed,
+  EVENT_TYPES.dead,
+  EVENT_TYPES.cancelled,
+];
+
+export const dateOf = (ms: number | undefined): Date | undefined => (ms ? new Date(ms) : undefined);
+
+/** `topicId` is that of the event log, and `nextOffset` where a reader continues. */
+export const eventPosition = (topicId: string, nextOffset: number): string => `${nextOffset}.${topicId}`;
+
+/** Undefined if the text is no position. */
+export function parseEventPosition(position: unknown): { topicId: string; nextOffset: number } | undefined {
+  const match = typeof position === 'string' ? /^(\d{1,15})\.([\w-]{1,36})$/.exec(position) : null;
+  return match === null ? undefined : { topicId: match[2]!, nextOffset: Number(match[1]) };
+}
+
+/** Converts a result or a progress. */
+export type JsonDecoder = (bytes: Uint8Array) => unknown;
+
+/** A worker that is not this library can store bytes that are no JSON. They are returned as text, so that they do not stop a listener. */
+export function decodeJson(bytes: Uint8Array): unknown {
+  if (bytes.length === 0) return undefined;
+  const text = decodeUtf8(bytes);
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+export function toJobFailure(event: JobEventOutput): JobFailure {
+  const { attempt, text: error, stack, worker, startedMs, timeMs, retryAtMs } = event;
+  const times = { startedAt: dateOf(startedMs), at: new Date(timeMs), retryAt: dateOf(retryAtMs) };
+  return { attempt, error, stack: stack || undefined, worker, ...times };
+}
+
+/** Undefined for a type that this version does not know. */
+export function toJobEvent(
+  topicId: string,
+  event: JobEventOutput,
+  decode: JsonDecoder,
+): JobEvent | undefined {
+  const { id, name, attempt, timeMs, offset, value, text, reason } = event;
+  const position = eventPosition(topicId, offset + 1);
+  const common = { id, name: name || undefined, attempt, at: new Date(timeMs), position };
+  if (event.type === EVENT_TYPES.completed) return { type: 'completed', ...common, result: decode(value) };
+  if (event.type === EVENT_TYPES.failed) return { type: 'failed', ...common, ...toJobFailure(event) };
+  if (event.type === EVENT_TYPES.progress) return { type: 'progress', ...common, progress: decode(value) };
+  if (event.type === EVENT_TYPES.log) return { type: 'log', ...common, line: text };
+  if (event.type === EVENT_TYPES.dead) return { type: 'dead', ...common, reason, error: text };
+  return event.type === EVENT_TYPES.cancelled ? { type: 'cancelled', ...common, reason } : undefined;
+}

@@ -1,0 +1,249 @@
+// Combines what the leader of a job knows with its events, and lists completed jobs.
+import { deadLetterTopicName, TidemarkError, type Clock } from '@tidemark/core';
+import type { JobEventOutput } from '@tidemark/messages';
+import { parseDerivedJobId, readDeadLetterHeaders } from '@tidemark/record';
+import { finalEventOf, isEventOf, positionOf, type JobEventLog, type JobPosition } from './job-event-log.ts';
+import {
+  dateOf,
+  EVENT_TYPES,
+  eventPosition,
+  parseEventPosition,
+  toJobFailure,
+  type JobFailure,
+  type JsonDecoder,
+} from './job-events.ts';
+import type { JobIds } from './job-ids.ts';
+import type { JobRecord, JobState, StoredJob } from './job-types.ts';
+import type { JobAdmin } from './jobs.ts';
+import { storedJob } from './stored-jobs.ts';
+
+export interface JobLogLine {
+  readonly attempt: number;
+  readonly at: Date;
+  readonly line: string;
+}
+
+/** A job that was completed, as its final event describes it. */
+export interface CompletedJob<R = unknown> {
+  readonly id: string;
+  readonly state: 'completed';
+  /** Undefined if the job has none. */
+  readonly name: string | undefined;
+  readonly result: R;
+  readonly attempts: number;
+  /** The `client.id` and the address of the worker, or else its member ID. */
+  readonly completedBy: string;
+  /** When the job was added, became due or was resent. */
+  readonly addedAt: Date | undefined;
+  /** When its last attempt began. Undefined if the leader has changed during that attempt. */
+  readonly startedAt: Date | undefined;
+  readonly finishedAt: Date;
+  /** The position of its final event. */
+  readonly position: string;
+}
+
+/** All that is known about a job. What comes from its events is limited by `keepFinished`. */
+export interface JobDetails<R = unknown> extends Omit<StoredJob, 'state'> {
+  /** `cancelled` includes jobs that were drained, and dead ones that were discarded. */
+  readonly state: JobState | 'completed' | 'cancelled';
+  /** Undefined unless the job is completed. */
+  readonly result: R | undefined;
+  readonly completedBy: string | undefined;
+  /** For a cancelled job: `cancelled`, `drained`, `discarded` or `replaced`. */
+  readonly cancelReason: string | undefined;
+  /** When the job was added, became due or was resent. Undefined for a delayed job. */
+  readonly addedAt: Date | undefined;
+  /** When the last attempt that has ended began. */
+  readonly startedAt: Date | undefined;
+  readonly finishedAt: Date | undefined;
+  /** The last 100 failed attempts, the oldest first. A resent job begins with none. */
+  readonly failures: readonly JobFailure[];
+  /** What the latest attempt has reported last. */
+  readonly progress: unknown;
+  /** The last 100 lines, the oldest first. */
+  readonly logs: readonly JobLogLine[];
+}
+
+export interface ListCompletedOptions {
+  /** Default: 100. */
+  readonly limit?: number | undefined;
+  /** The last job of the previous page. */
+  readonly after?: { readonly position: string } | undefined;
+  /** The list ends at most about 1 MiB after this size. Default: 32 MiB. */
+  readonly maxBytes?: number | undefined;
+}
+
+const MAX_HISTORY = 100;
+const MAX_PAGE = 1_000;
+const MAX_LIST_BYTES = 32 * 1024 * 1024;
+/** A list is still useful without the last errors. */
+const LAST_ERROR_TIMEOUT_MS = 2_000;
+
+export class JobHistory {
+  readonly #log: JobEventLog;
+  readonly #ids: JobIds;
+  readonly #admin: JobAdmin;
+  readonly #clock: Clock;
+  readonly #decode: JsonDecoder;
+
+  constructor(log: JobEventLog, ids: JobIds, admin: JobAdmin, clock: Clock, decode: JsonDecoder) {
+    this.#clock = clock;
+    this.#decode = decode;
+    this.#log = log;
+    this.#ids = ids;
+    this.#admin = admin;
+  }
+
+  async find(queue: string, id: string): Promise<JobDetails | undefined> {
+    const history = async () => (await this.#log.last(queue, id, [], MAX_HISTORY)).events;
+    // No other job can have a derived ID, and only a dead job can come back.
+    const early = parseDerivedJobId(id) === undefined ? [] : await history();
+    const isOver = (finalEventOf(early)?.type ?? EVENT_TYPES.dead) !== EVENT_TYPES.dead;
+    // The events come last, because a job has its final event before it counts as finished.
+    const open = isOver ? undefined : await this.#ids.findUnfinished(queue, id);
+    if (open !== undefined) return this.#details(open, open.record, await history());
+    let events = isOver ? early : await history();
+    if ((finalEventOf(events)?.type ?? EVENT_TYPES.dead) === EVENT_TYPES.dead) {
+      // Dead letters are kept longer than events. One that is missing has just been resent or discarded.
+      const job = (await this.#ids.findDead(queue, id)) ?? (await this.#ids.findUnfinished(queue, id));
+      if (job !== undefined) return this.#details(job, firstPosition(queue, job.record), events);
+      if (events.length > 0) events = await history();
+    }
+    const end = finalEventOf(events);
+    return end && this.#details(await this.#finished(queue, end), positionOf(end), events, end);
+  }
+
+  async listCompleted(queue: string, options: ListCompletedOptions): Promise<CompletedJob[]> {
+    const { limit = 100, after, maxBytes = MAX_LIST_BYTES } = options;
+    const last = parseEventPosition((after as ListCompletedOptions['after'] | null)?.position);
+    if (after !== undefined && last === undefined)
+      throw new TidemarkError(
+        'INVALID_REQUEST',
+        `after is not from a list of the completed jobs of ${queue}`,
+      );
+    const jobs: CompletedJob[] = [];
+    for (
+      let [fromOffset, sizeBytes] = [last?.nextOffset ?? 0, 0];
+      jobs.length < limit && sizeBytes < maxBytes;
+    ) {
+      const maxCount = Math.min(MAX_PAGE, limit - jobs.length);
+      const page = await this.#log.read(queue, { types: [EVENT_TYPES.completed], fromOffset, maxCount });
+      for (const event of page.events) {
+        jobs.push(toCompletedJob(page.topicId, event, this.#decode));
+        sizeBytes += 256 + event.value.length;
+      }
+      if (page.atEnd) break;
+      fromOffset = page.nextOffset;
+    }
+    return jobs;
+  }
+
+  /** Adds the errors that only an earlier leader has had in memory. */
+  withLastErrors(queue: string, jobs: readonly StoredJob[]): Promise<StoredJob[]> {
+    const limits = { timeoutMs: LAST_ERROR_TIMEOUT_MS };
+    const completing = jobs.map(async (job) => {
+      const hasFailed = job.state === 'retrying' || (job.state === 'active' && job.attempts > 1);
+      if (!hasFailed || job.lastError !== undefined) return job;
+      const page = await this.#log
+        .last(queue, job.id, [EVENT_TYPES.failed], 1, limits)
+        .catch((error: unknown) => {
+          if (!(error instanceof TidemarkError)) throw error;
+        });
+      return {
+        ...job,
+        lastError: page?.events.find((event) => isEventOf(event, job.record))?.text || undefined,
+      };
+    });
+    return Promise.all(completing);
+  }
+
+  /** `end` is set if the job is known only from its events. */
+  #details(
+    job: StoredJob,
+    position: JobPosition,
+    all: readonly JobEventOutput[],
+    end?: JobEventOutput,
+  ): JobDetails {
+    const events = all.filter((event) => isEventOf(event, position));
+    const ofType = (type: keyof typeof EVENT_TYPES) =>
+      events.filter((event) => event.type === EVENT_TYPES[type]);
+    const failures = ofType('failed').map(toJobFailure);
+    const completed = end?.type === EVENT_TYPES.completed ? end : undefined;
+    const cancelled = end?.type === EVENT_TYPES.cancelled ? end : undefined;
+    const final = end ?? (job.state === 'dead' ? ofType('dead')[0] : undefined);
+    const progress = ofType('progress').find(({ attempt }) => attempt >= job.attempts);
+    const isQueued = final === undefined && job.state !== 'delayed' && job.state !== 'dead';
+    const addedMs = isQueued
+      ? this.#clock.wallMs() - job.ageMs
+      : events.find((event) => event.addedMs > 0)?.addedMs;
+    return {
+      ...job,
+      // The event of a cancellation does not know the attempts.
+      attempts: cancelled ? Math.max(...events.map(({ attempt }) => attempt)) : job.attempts,
+      state: completed ? 'completed' : cancelled ? 'cancelled' : job.state,
+      lastError: completed ? undefined : (job.lastError ?? (failures.at(-1)?.error || undefined)),
+      result: completed && this.#decode(completed.value),
+      completedBy: completed?.worker,
+      cancelReason: cancelled?.reason,
+      addedAt: dateOf(addedMs),
+      startedAt: completed ? dateOf(completed.startedMs) : failures.at(-1)?.startedAt,
+      finishedAt: dateOf(final?.timeMs),
+      failures,
+      progress: progress && this.#decode(progress.value),
+      logs: ofType('log').map(({ attempt, timeMs, text }) => ({ attempt, at: new Date(timeMs), line: text })),
+    };
+  }
+
+  /** The record of a finished job stays until the retention of its topic deletes it. */
+  async #finished(queue: string, end: JobEventOutput): Promise<StoredJob> {
+    const { topics, groups, namespaces } = this.#admin;
+    const { id, topicId, partition, jobOffset: offset, attempt: attempts } = end;
+    const named = async (names: readonly string[]) =>
+      (await topics.describeMany(names, { skipTopicCreation: true })).find((each) => each.topicId === topicId)
+        ?.name;
+    const bound = async () =>
+      named((await groups.listBindings({ groupId: queue })).map(({ topic }) => topic));
+    const topic = (await named([queue])) ?? (await bound());
+    const range = { partition, fromOffset: offset, endOffset: offset + 1, selectors: [] };
+    const found =
+      topic === undefined ? undefined : await topics.searchRecords({ topic, ...range }).catch(ifDeleted);
+    const location = {
+      groupId: queue,
+      namespace: namespaces.current,
+      topic: topic ?? queue,
+      topicId,
+      partition,
+    };
+    const record = found?.records[0] ?? { offset, headers: [] };
+    return {
+      ...storedJob('waiting', location, { ...record, timestampMs: end.timeMs }, this.#clock.wallMs()),
+      id,
+      name: end.name || undefined,
+      attempts,
+    };
+  }
+}
+
+function ifDeleted(error: unknown): undefined {
+  if (error instanceof TidemarkError && error.error === 'OFFSET_OUT_OF_RANGE') return undefined;
+  throw error;
+}
+
+/** The events of a dead letter have the position of its original record. */
+const firstPosition = (queue: string, record: JobRecord): JobPosition =>
+  record.topic === deadLetterTopicName(queue) ? readDeadLetterHeaders(record.headers) : record;
+
+function toCompletedJob(topicId: string, event: JobEventOutput, decode: JsonDecoder): CompletedJob {
+  return {
+    id: event.id,
+    state: 'completed',
+    name: event.name || undefined,
+    result: decode(event.value),
+    attempts: event.attempt,
+    completedBy: event.worker,
+    addedAt: dateOf(event.addedMs),
+    startedAt: dateOf(event.startedMs),
+    finishedAt: new Date(event.timeMs),
+    position: eventPosition(topicId, event.offset + 1),
+  };
+}

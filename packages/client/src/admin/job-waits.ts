@@ -1,0 +1,285 @@
+// Waits for the end of a job, and follows the events of a job or a queue.
+//
+// A job's final event is committed before its leader reports the job as finished. So a caller that first looks for the job, and then reads the
+// event log, finds it in at least one of them.
+import { inspect } from 'node:util';
+import { TidemarkError, type Clock } from '@tidemark/core';
+import type { JobEventOutput } from '@tidemark/messages';
+import { parseDerivedJobId } from '@tidemark/record';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
+import {
+  finalEventOf,
+  hasReason,
+  isEventOf,
+  positionOf,
+  type JobEventLog,
+  type JobPosition,
+  type ReadLimits,
+} from './job-event-log.ts';
+import {
+  EVENT_TYPES,
+  eventPosition,
+  FINAL_TYPES,
+  parseEventPosition,
+  toJobEvent,
+  type JobEvent,
+  type JsonDecoder,
+} from './job-events.ts';
+import { requireJobId, type JobIds } from './job-ids.ts';
+import type { Jobs } from './jobs.ts';
+
+/**
+ * The job of `wait` or `request` has failed for good, and its last attempt has thrown an error with this message.
+ *
+ * @example
+ * try {
+ *   await tidemark.queue('quotes').request({ item: 'tea' });
+ * } catch (error) {
+ *   if (!(error instanceof HandlerError)) throw error;
+ *   console.error(error.errorName, error.message);
+ * }
+ */
+export class HandlerError extends Error {
+  override readonly name = 'HandlerError';
+  /** The name of the handler's error, such as `RangeError`. */
+  readonly errorName: string;
+
+  constructor(message: string, errorName: string) {
+    super(message);
+    this.errorName = errorName;
+  }
+}
+
+export interface JobEventsOptions {
+  /** Follows only this job, from its first event to its final one. */
+  readonly id?: string | undefined;
+  /** The `position` of an event. Default: the moment of the call, or the first event of the job with `id`. */
+  readonly after?: string | undefined;
+  /** Ends the iteration without an error. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface JobEvents<R = unknown> extends AsyncIterable<JobEvent<R>> {
+  /** Resolves with the position at which the iteration begins, when it is fixed. */
+  readonly ready: Promise<string>;
+}
+
+/** Where a listener begins. */
+interface Start {
+  readonly topicId: string;
+  readonly nextOffset: number;
+  readonly hasGap?: boolean;
+  /** Only for the events of one job. */
+  readonly job?: JobPosition;
+}
+
+/** How often a wait checks that its job still exists, in ms. Retention and operators can remove a job without an event. */
+const CHECK = { firstMs: 1_000, maxMs: 30_000 };
+const PAGE_EVENTS = { ofJob: 100, ofQueue: 1_000 };
+
+const eventsOptions = createPropertyCheck<JobEventsOptions>({ id: true, after: true, signal: true });
+
+const isTimeout = (error: unknown): boolean =>
+  error instanceof TidemarkError && error.error === 'REQUEST_TIMED_OUT';
+
+export class JobWaits {
+  readonly #log: JobEventLog;
+  readonly #ids: JobIds;
+  readonly #jobs: Jobs;
+  readonly #clock: Clock;
+  readonly #decode: JsonDecoder;
+
+  constructor(log: JobEventLog, ids: JobIds, jobs: Jobs, clock: Clock, decode: JsonDecoder) {
+    this.#decode = decode;
+    this.#log = log;
+    this.#ids = ids;
+    this.#jobs = jobs;
+    this.#clock = clock;
+  }
+
+  /** See `Queue.wait`. */
+  async wait(queue: string, id: string, { timeoutMs = Infinity, signal }: ReadLimits): Promise<unknown> {
+    signal?.throwIfAborted();
+    const stop = new AbortController();
+    const stopped = new Promise<never>((_, reject) => {
+      stop.signal.addEventListener('abort', () => reject(stop.signal.reason as Error));
+    });
+    const late = (): void =>
+      stop.abort(
+        new TidemarkError('REQUEST_TIMED_OUT', `job ${id} of ${queue} did not end within ${timeoutMs} ms`),
+      );
+    const timer = timeoutMs < 2 ** 31 ? this.#clock.setTimer(timeoutMs, late) : undefined;
+    const abort = (): void => stop.abort(signal!.reason);
+    signal?.addEventListener('abort', abort);
+    const limits = { timeoutMs: Infinity, signal: stop.signal };
+    try {
+      const result = this.#end(queue, id, limits).then((end) => this.#resultOf(queue, end, limits));
+      return await Promise.race([result, stopped]);
+    } finally {
+      timer?.cancel();
+      signal?.removeEventListener('abort', abort);
+    }
+  }
+
+  /** For a job with a derived ID that was added after the log has ended at `fromOffset`. */
+  async waitForNew(queue: string, id: string, fromOffset: number, timeoutMs: number): Promise<unknown> {
+    const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
+    const limits = () => ({ timeoutMs: Math.max(0, Math.ceil(deadlineMs - this.#clock.monotonicMs())) });
+    for (let from = fromOffset; ;) {
+      const { events, nextOffset } = await this.#nextFinal(queue, id, from, limits());
+      if (events.length > 0) return this.#resultOf(queue, events[0]!, limits(), fromOffset);
+      from = nextOffset;
+    }
+  }
+
+  /** See `Queue.events`. `onMissing` is called if the queue does not exist, and can create it. */
+  events(queue: string, options: JobEventsOptions, onMissing?: () => Promise<void>): JobEvents {
+    requireKnownProperties('events', eventsOptions, options);
+    const { id, after } = options;
+    if (id !== undefined) requireJobId(id);
+    const given = parseEventPosition(after);
+    if (after !== undefined && given === undefined)
+      throw new TidemarkError('INVALID_REQUEST', `after is ${inspect(after)}; pass the position of an event`);
+    const start = this.#start(queue, options, given).catch(async (error: unknown) => {
+      if (onMissing === undefined || (error as TidemarkError).error !== 'RESOURCE_NOT_FOUND') throw error;
+      await onMissing();
+      const created = await this.#start(queue, options, given);
+      return { ...created, nextOffset: 0 };
+    });
+    const ready = start.then(({ topicId, nextOffset }) => eventPosition(topicId, nextOffset));
+    // The iteration reports the error, too.
+    ready.catch(() => undefined);
+    const iterator = this.#follow(queue, options, start);
+    return { ready, [Symbol.asyncIterator]: () => iterator };
+  }
+
+  async #end(queue: string, id: string, limits: ReadLimits): Promise<JobEventOutput> {
+    // Fails at once without the queue or the permission.
+    await this.#log.endOffset(queue, { signal: limits.signal });
+    const isDerived = parseDerivedJobId(id) !== undefined;
+    // No other job has a derived ID, so its events are enough unless the job was resent or does not exist.
+    let looksUp = !isDerived;
+    /** The final events before this offset are not those of the job. */
+    let earlierEnd = 0;
+    for (let checkMs = CHECK.firstMs; ; looksUp = true) {
+      const job = looksUp ? await this.#locate(queue, id, limits) : undefined;
+      const { events, nextOffset } = await this.#log.last(queue, id, FINAL_TYPES, 1, limits);
+      const end = finalEventOf(events);
+      if (looksUp && job?.isFinished !== false) {
+        // A job that was removed without an event must not get the result of an earlier one with its ID.
+        return end !== undefined && end.offset >= earlierEnd ? end : notFound(queue, id);
+      }
+      const isEnd = (event: JobEventOutput | undefined): event is JobEventOutput =>
+        event !== undefined && !hasReason(event, 'replaced') && (job === undefined || isEventOf(event, job));
+      if (isEnd(end)) {
+        if (end.type !== EVENT_TYPES.dead) return end;
+        if (job === undefined) continue;
+        // Either its dead letter is not stored yet, or an operator has had the same record delivered again.
+        if (((await this.#jobs.get(queue, { record: job }))?.state ?? 'dead') === 'dead') return end;
+      }
+      if (!isEnd(end)) earlierEnd = nextOffset;
+      const next = await this.#nextFinal(queue, id, nextOffset, { ...limits, timeoutMs: checkMs }).catch(
+        (error: unknown) =>
+          isTimeout(error) && !limits.signal!.aborted ? undefined : Promise.reject(error as Error),
+      );
+      if (isEnd(next?.events[0])) return next.events[0];
+      checkMs = Math.min(2 * checkMs, CHECK.maxMs);
+    }
+  }
+
+  /** Outlasts an outage of the job's leader. The event log reports a queue that does not exist. */
+  async #locate(queue: string, id: string, { signal }: ReadLimits): ReturnType<JobIds['locate']> {
+    for (;;) {
+      try {
+        return await this.#ids.locate(queue, id);
+      } catch (error) {
+        if (!(error instanceof TidemarkError) || !error.retriable) throw error;
+        await this.#log.read(queue, {}, { timeoutMs: Infinity, signal });
+      }
+    }
+  }
+
+  #nextFinal(queue: string, id: string, fromOffset: number, limits: ReadLimits) {
+    return this.#log.read(
+      queue,
+      { id, types: [...FINAL_TYPES], fromOffset, maxCount: 1, wait: true },
+      limits,
+    );
+  }
+
+  async #resultOf(queue: string, end: JobEventOutput, limits: ReadLimits, fromOffset = 0): Promise<unknown> {
+    const { id, type, reason, text } = end;
+    if (type === EVENT_TYPES.completed) return this.#decode(end.value);
+    const job = `job ${id} of ${queue}`;
+    if (reason === 'expired') throw new TidemarkError('REQUEST_TIMED_OUT', `${job} has expired`);
+    if (reason === 'overflow')
+      throw new TidemarkError(
+        'INVALID_RECORD_STATE',
+        `${job} is dead, because it was the oldest in a full queue`,
+      );
+    if (type === EVENT_TYPES.cancelled && !hasReason(end, 'discarded'))
+      throw new TidemarkError('INVALID_RECORD_STATE', `${job} was ${reason}`);
+    const query = { id, types: [EVENT_TYPES.failed], fromOffset, maxCount: 1, last: true };
+    const failed = (await this.#log.read(queue, query, limits)).events.find((event) =>
+      isEventOf(event, positionOf(end)),
+    );
+    const errorName = /^[\w$]+(?=[:\n]| \[)/.exec(failed?.stack ?? '')?.[0] ?? 'Error';
+    throw new HandlerError(failed?.text || text || `${job} has failed`, errorName);
+  }
+
+  async #start(queue: string, { id, signal }: JobEventsOptions, given: Start | undefined): Promise<Start> {
+    const end = await this.#log.read(queue, {}, { signal });
+    const { topicId } = end;
+    const start =
+      given === undefined || given.topicId === topicId ? given : { topicId, nextOffset: 0, hasGap: true };
+    if (id === undefined) return start ?? end;
+    const located = await this.#ids.locate(queue, id);
+    const { events } = await this.#log.last(queue, id, FINAL_TYPES, 1, { signal });
+    const final = finalEventOf(events);
+    const job = located?.isFinished === false ? located : positionOf(final ?? notFound(queue, id));
+    const earlier = events.findLast((event) => !isEventOf(event, job) && !hasReason(event, 'discarded'));
+    // The listener has had the final event already. It gets that again, so that its iteration ends.
+    const finalOffset = job === located ? Infinity : final!.offset;
+    const nextOffset = Math.min(finalOffset, start?.nextOffset ?? (earlier?.offset ?? -1) + 1);
+    return { ...start, topicId, nextOffset, job };
+  }
+
+  async *#follow(
+    queue: string,
+    { id, after, signal }: JobEventsOptions,
+    starting: Promise<Start>,
+  ): AsyncGenerator<JobEvent> {
+    try {
+      const start = await starting;
+      const { topicId } = start;
+      let { nextOffset: fromOffset, job, hasGap = false } = start;
+      const maxCount = id === undefined ? PAGE_EVENTS.ofQueue : PAGE_EVENTS.ofJob;
+      // Retention has usually deleted the beginning of the log, which says nothing about one job.
+      for (let reportsGaps = id === undefined || after !== undefined; ; reportsGaps = true) {
+        const query = { id: id ?? '', fromOffset, maxCount, wait: !hasGap };
+        const page = await this.#log.read(queue, query, { timeoutMs: Infinity, signal });
+        if (page.topicId !== topicId)
+          throw new TidemarkError('RESOURCE_NOT_FOUND', `the queue ${queue} was deleted`);
+        if (hasGap || (page.gap && reportsGaps))
+          yield { type: 'gap', position: eventPosition(topicId, page.events[0]?.offset ?? page.nextOffset) };
+        for (const stored of page.events) {
+          if (signal?.aborted === true) return;
+          if (job !== undefined && !isEventOf(stored, job)) continue;
+          const event = toJobEvent(topicId, stored, this.#decode);
+          if (event !== undefined) yield event;
+          // The job that has taken its place has the same ID.
+          if (hasReason(stored, 'replaced')) job = undefined;
+          else if (id !== undefined && FINAL_TYPES.includes(stored.type)) return;
+        }
+        [fromOffset, hasGap] = [page.nextOffset, false];
+      }
+    } catch (error) {
+      if (signal?.aborted !== true) throw error;
+    }
+  }
+}
+
+function notFound(queue: string, id: string): never {
+  const text = `${queue} has no job with the ID ${id}: it was never added, was removed, or has ended longer ago than keepFinished`;
+  throw new TidemarkError('RESOURCE_NOT_FOUND', text);
+}

@@ -1,0 +1,103 @@
+// Implements the calls of `Queue` that read results and events.
+import { settledWithin } from '@tidemark/async';
+import { TidemarkError } from '@tidemark/core';
+import { derivedJobId } from '@tidemark/record';
+import type { JsonDecoder } from '../admin/job-events.ts';
+import type { JobHistory } from '../admin/job-history.ts';
+import { requireJobId } from '../admin/job-ids.ts';
+import type { JobEvents, JobEventsOptions, JobWaits } from '../admin/job-waits.ts';
+import { jobRequestHeaders } from '../request/request-headers.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
+import { durationMs, type Duration } from './duration.ts';
+import type { SharedClients } from './shared-clients.ts';
+import type { BufferedWrite } from './transaction-buffer.ts';
+
+export interface WaitOptions {
+  /** Default: no limit. The job continues after a timeout. */
+  readonly timeout?: Duration | undefined;
+  /** Rejects the call with its reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+const waitOptions = createPropertyCheck<WaitOptions>({ timeout: true, signal: true });
+
+export class QueueResults {
+  readonly history: JobHistory;
+  /** Set while a listener has no position. A job that this process adds meanwhile waits, so that the listener gets its events. */
+  subscribing: Promise<unknown> | undefined;
+  readonly #clients: SharedClients;
+  readonly #queue: string;
+  readonly #waits: JobWaits;
+
+  constructor(clients: SharedClients, queue: string, decode: JsonDecoder) {
+    const { history, waits } = clients.provisioner.admin.queues.resultCalls(decode);
+    this.history = history;
+    this.#waits = waits;
+    this.#clients = clients;
+    this.#queue = queue;
+  }
+
+  async wait(id: string, options: WaitOptions): Promise<unknown> {
+    this.#clients.requireOpen();
+    requireJobId(id);
+    requireKnownProperties('wait', waitOptions, options);
+    const { timeout, signal } = options;
+    const timeoutMs = timeout === undefined ? undefined : durationMs('timeout', timeout);
+    return this.#waits.wait(this.#queue, id, { timeoutMs, signal });
+  }
+
+  /** `create` is called if the queue does not exist. */
+  events(options: JobEventsOptions, create: () => Promise<void>): JobEvents {
+    this.#clients.requireOpen();
+    const isLive = options.id === undefined && options.after === undefined;
+    const events = this.#waits.events(this.#queue, options, isLive ? create : undefined);
+    if (!isLive) return events;
+    const subscribing = Promise.allSettled([this.subscribing, events.ready]).then(() => {
+      if (this.subscribing === subscribing) this.subscribing = undefined;
+    });
+    this.subscribing = subscribing;
+    return events;
+  }
+
+  /** Adds a job that expires after `timeoutMs`, and waits for it. */
+  async request(write: BufferedWrite, timeoutMs: number): Promise<unknown> {
+    this.#clients.requireOpen();
+    const { clock } = this.#clients;
+    const endMs = clock.monotonicMs() + timeoutMs;
+    const leftMs = (): number => Math.max(0, Math.ceil(endMs - clock.monotonicMs()));
+    const text = `${this.#queue}: the request got no result within ${timeoutMs} ms`;
+    let isAdded = false;
+    const adding = this.#add(write, Math.ceil(clock.wallMs() + timeoutMs), leftMs).finally(
+      () => (isAdded = true),
+    );
+    await settledWithin(clock, [adding], timeoutMs);
+    if (!(isAdded as boolean) || leftMs() === 0) throw new TidemarkError('REQUEST_TIMED_OUT', text);
+    const { id, fromOffset } = await adding;
+    return this.#waits.waitForNew(this.#queue, id, fromOffset, leftMs()).catch((cause: unknown) => {
+      const isLate = cause instanceof TidemarkError && cause.error === 'REQUEST_TIMED_OUT';
+      throw isLate ? new TidemarkError('REQUEST_TIMED_OUT', text, { cause }) : cause;
+    });
+  }
+
+  /** The event log comes first: without the permission to read it, a worker would run a job whose result cannot arrive. */
+  async #add(write: BufferedWrite, expiresAtMs: number, leftMs: () => number) {
+    const { provisioner } = this.#clients;
+    const { eventLog } = provisioner.admin.queues;
+    const endOffset = () => eventLog.endOffset(this.#queue, { timeoutMs: leftMs() });
+    await write.setUp();
+    const fromOffset = await endOffset().catch(async (error: unknown) => {
+      if (!(error instanceof TidemarkError) || error.error !== 'RESOURCE_NOT_FOUND') throw error;
+      await provisioner.restoreTopic(this.#queue);
+      return endOffset();
+    });
+    const headers = [
+      ...write.record.headers,
+      ...jobRequestHeaders({ requesterId: eventLog.readerId, expiresAtMs }),
+    ];
+    const receipt = await this.#clients.writeRequest(
+      { ...write, record: { ...write.record, headers } },
+      leftMs(),
+    );
+    return { id: derivedJobId(receipt), fromOffset };
+  }
+}

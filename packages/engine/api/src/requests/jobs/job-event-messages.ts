@@ -1,0 +1,66 @@
+// Converts the queries and results of JobEventStream.
+
+import type { JobEventQuery, StoredJobEvent } from '@tidemark/delivery';
+import {
+  MalformedRequest,
+  type JobEvent as WireEvent,
+  type JobEventQueryOutput,
+  type JobEventType as WireType,
+} from '@tidemark/messages';
+import { jobEventTypes, type JobEventType } from '@tidemark/queue';
+import { validateJobId } from '@tidemark/record';
+
+const TYPES = {
+  completed: 'JOB_EVENT_TYPE_COMPLETED',
+  failed: 'JOB_EVENT_TYPE_FAILED',
+  progress: 'JOB_EVENT_TYPE_PROGRESS',
+  log: 'JOB_EVENT_TYPE_LOG',
+  dead: 'JOB_EVENT_TYPE_DEAD',
+  cancelled: 'JOB_EVENT_TYPE_CANCELLED',
+} as const satisfies Record<JobEventType, WireType>;
+
+const MAX_COUNT = { ofJob: 100, ofQueue: 1_000 };
+
+/** Throws `MalformedRequest`. */
+export function parseJobEventQuery(wire: JobEventQueryOutput): JobEventQuery {
+  const { correlationId, id, fromOffset, maxCount, wait, last } = wire;
+  const fault = id === '' ? undefined : validateJobId(id);
+  if (fault !== undefined) throw new MalformedRequest(`the job ID ${fault}`);
+  if (last && (wait || id === '')) throw new MalformedRequest('`last` needs an ID, and cannot wait');
+  if (fromOffset !== undefined && (fromOffset < 0 || !Number.isSafeInteger(fromOffset)))
+    throw new MalformedRequest(`from_offset ${fromOffset} is out of range`);
+  const [min, max] = [wait || id !== '' ? 1 : 0, id === '' ? MAX_COUNT.ofQueue : MAX_COUNT.ofJob];
+  if (maxCount < min || maxCount > max)
+    throw new MalformedRequest(`max_count is ${maxCount}; use ${min} to ${max}`);
+  const types =
+    wire.types.length === 0
+      ? jobEventTypes
+      : jobEventTypes.filter((type) => wire.types.includes(TYPES[type]));
+  const mode = last ? 'last' : wait ? 'wait' : 'first';
+  return { correlationId, id: id || undefined, types, fromOffset, maxCount, mode };
+}
+
+export function jobEventMessage({ offset, id, event }: StoredJobEvent): WireEvent {
+  const { topicId, partition, timeMs, addedMs, name, attempt } = event;
+  const common = { offset, id, type: TYPES[event.type], timeMs, addedMs, name, attempt };
+  const message: WireEvent = Object.assign(common, { topicId, partition, jobOffset: event.offset });
+  if ('worker' in event) {
+    message.worker = event.worker;
+    if (event.startedMs !== undefined) message.startedMs = event.startedMs;
+  }
+  switch (event.type) {
+    case 'completed':
+      return Object.assign(message, { value: event.result });
+    case 'failed':
+      if (event.retryAtMs !== undefined) message.retryAtMs = event.retryAtMs;
+      return Object.assign(message, { text: event.error, stack: event.stack });
+    case 'progress':
+      return Object.assign(message, { value: event.progress });
+    case 'log':
+      return Object.assign(message, { text: event.line });
+    case 'dead':
+      return Object.assign(message, { text: event.error, reason: event.cause });
+    case 'cancelled':
+      return Object.assign(message, { reason: event.reason });
+  }
+}

@@ -1,0 +1,168 @@
+// LogService.JobEventStream: queries on the event log of one queue. It needs `read` on that topic, which is checked again for every response.
+// Events count against `consumer_byte_rate`.
+
+import { queueNotFound } from '@tidemark/controller';
+import { failure, isFailure, jobEventsTopicName, type Failure } from '@tidemark/core';
+import { JobEventSession, type JobEventQuery, type JobEventResult } from '@tidemark/delivery';
+import {
+  failureDetail,
+  MalformedRequest,
+  type JobEventStreamRequestOutput,
+  type JobEventStreamResponse,
+} from '@tidemark/messages';
+import type { Partition } from '@tidemark/replica';
+import { checkReadableTopic } from '../../access/readable-topic.ts';
+import { topicPermission } from '../../access/topic-permission.ts';
+import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { ReadQuota } from '../../quotas/read-quota.ts';
+import { registerReader } from '../log/fetch-stream.ts';
+import { watchStalledReader } from '../log/stalled-reader.ts';
+import { jobEventMessage, parseJobEventQuery } from './job-event-messages.ts';
+
+type Stream = MessageStream<JobEventStreamRequestOutput, JobEventStreamResponse>;
+
+const MAX_MESSAGE_QUERIES = 1_000;
+const BARRIER_MS = 2_000;
+
+export const jobEventStream = defineStream({
+  name: 'JobEventStream',
+  open: (context: BrokerContext, stream: Stream): StreamHandler => new JobEventStream(context, stream),
+});
+
+class JobEventStream implements StreamHandler {
+  readonly #context: BrokerContext;
+  readonly #stream: Stream;
+  /** From the first message. */
+  #queue: { readonly name: string; readonly topicId: string } | undefined;
+  #session: JobEventSession | undefined;
+  #unregister: (() => void) | undefined;
+
+  constructor(context: BrokerContext, stream: Stream) {
+    this.#context = context;
+    this.#stream = stream;
+    stream.onMessage((message) => this.#receive(message));
+    stream.onHalfClose(() => stream.end());
+  }
+
+  close(): void {
+    if (this.#session !== undefined) this.#context.jobs.results.close(this.#session);
+    this.#unregister?.();
+  }
+
+  #receive(message: JobEventStreamRequestOutput): void {
+    const count = message.queries.length + message.cancelled.length;
+    if (count > MAX_MESSAGE_QUERIES)
+      throw new MalformedRequest(`a message has ${count} queries; the limit is ${MAX_MESSAGE_QUERIES}`);
+    const queries = message.queries.map(parseJobEventQuery);
+    if (this.#queue === undefined) {
+      this.#queue = { name: message.queue, topicId: message.topicId };
+      this.#run(message.readerId)
+        .then((failed) => failed && this.#end(failed))
+        .catch((thrown: unknown) => this.#stream.fail(thrown));
+    }
+    for (const correlationId of message.cancelled) this.#session?.cancel(correlationId);
+    if (queries.length > 0) this.#add(queries);
+    else if (count === 0 && !this.#stream.isBehind) this.#stream.send({});
+  }
+
+  #add(queries: readonly JobEventQuery[]): void {
+    const session = this.#session;
+    if (session === undefined) return;
+    const full = this.#context.jobs.results.checkRoom(session, queries.length);
+    if (full === undefined) for (const query of queries) session.add(query);
+    // The rejections of a client that does not read must not pile up.
+    else if (this.#stream.isBehind) this.#stream.reset();
+    else {
+      const error = failureDetail(full);
+      this.#stream.send({ results: queries.map(({ correlationId }) => ({ correlationId, error })) });
+    }
+  }
+
+  /** Opens the session before its first `await`. */
+  async #run(readerId: string): Promise<Failure | undefined> {
+    const [context, stream] = [this.#context, this.#stream];
+    const partition = this.#checkAccess() ?? this.#findPartition();
+    const session = isFailure(partition) ? partition : context.jobs.results.open(partition);
+    if (!(session instanceof JobEventSession)) return session;
+    const { topicId } = partition as Partition;
+    this.#queue = { name: this.#queue!.name, topicId };
+    this.#session = session;
+    if (readerId !== '') this.#unregister = registerReader(context, readerId);
+    const quota = new ReadQuota(context.quotas.of(stream.caller));
+    const beforeRead = () => (quota.waitMs > 0 ? quota.ready(() => stream.isClosed) : undefined);
+    for (;;) {
+      const results = await session.next(beforeRead);
+      if (results === undefined || isFailure(results)) return results;
+      const failed = this.#checkAccess() ?? (await this.#send(topicId, results, quota));
+      if (failed !== undefined) return failed;
+    }
+  }
+
+  async #send(topicId: string, results: JobEventResult[], quota: ReadQuota): Promise<Failure | undefined> {
+    const { replicas, metrics } = this.#context;
+    let bytes = 0;
+    for (const { events } of results) for (const { sizeBytes } of events) bytes += sizeBytes;
+    if (bytes > 0 && !(await replicas.responseBudget.acquire(bytes)))
+      return failure('THROTTLING_QUOTA_EXCEEDED', 'too many responses are waiting for memory');
+    quota.sent(bytes);
+    metrics.rpc('JobEventStream').responseBytes += bytes;
+    const stalled = watchStalledReader(this.#context, this.#stream);
+    try {
+      const messages = results.map(({ correlationId, events, nextOffset, hasGap: gap, isAtEnd: atEnd }) => {
+        return { correlationId, events: events.map(jobEventMessage), nextOffset, gap, atEnd };
+      });
+      if (!this.#stream.isClosed) await this.#stream.sent({ topicId, results: messages });
+    } finally {
+      stalled();
+      replicas.responseBudget.release(bytes);
+    }
+    return undefined;
+  }
+
+  #checkAccess(): Failure | undefined {
+    const topic = jobEventsTopicName(this.#queue!.name);
+    // Without the queue, its event log inherits no permissions.
+    const isKnown = this.#context.metadata.image.queue(this.#queue!.name) !== undefined;
+    const permission = topicPermission(this.#context, this.#stream.caller, isKnown ? 'read' : 'describe');
+    return (
+      permission({ topic: isKnown ? topic : this.#queue!.name, topicId: '' }) ??
+      checkReadableTopic(this.#context, { topic, topicId: undefined })
+    );
+  }
+
+  #findPartition(): Partition | Failure {
+    const { name, topicId } = this.#queue!;
+    const { metadata, replicas } = this.#context;
+    const topic = metadata.image.topicByName(jobEventsTopicName(name));
+    if (topic === undefined || metadata.image.queue(name) === undefined) return queueNotFound(name);
+    if (topicId !== '' && topicId !== topic.id)
+      return failure('RESOURCE_NOT_FOUND', `the queue ${name} was deleted`);
+    return replicas.findPartition({
+      topic: undefined,
+      topicId: topic.id,
+      partition: 0 as Partition['index'],
+    });
+  }
+
+  /** Tells the client whether to try again. This broker may not know a new queue yet, and a partition of a deleted one fails like a moved one. */
+  async #end(failed: Failure): Promise<void> {
+    const stream = this.#stream;
+    const isMissing = (): boolean => {
+      const found = this.#findPartition();
+      return isFailure(found) && found.error === 'RESOURCE_NOT_FOUND';
+    };
+    let error = failed;
+    if (failed.error === 'RESOURCE_NOT_FOUND' || isMissing()) {
+      stream.pause();
+      const barrier = await this.#context.metadata.readBarrier(BARRIER_MS);
+      error =
+        !isFailure(barrier) && isMissing()
+          ? (this.#checkAccess() ?? (this.#findPartition() as Failure))
+          : failure('LEADER_NOT_AVAILABLE', `this broker does not know the queue ${this.#queue!.name} yet`);
+    }
+    if (stream.isClosed) return;
+    stream.send({ error: failureDetail(error) });
+    stream.end();
+  }
+}

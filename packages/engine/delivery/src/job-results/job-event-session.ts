@@ -1,0 +1,298 @@
+// The queries of one client on the event log of a queue. Queries that are ready together share their reads of the log.
+//
+// Contract: each query gets one result, unless it is cancelled or the session fails. The result reflects at least the events that were committed
+// when the query arrived, so it waits for the transactions that were open then. Events are read only in `next`, which limits their memory.
+
+import { deferred } from '@tidemark/async';
+import { isFailure, type Failure } from '@tidemark/core';
+import type { JobEventType } from '@tidemark/queue';
+import { COMMITTED_RECORDS } from '../scan/job-selection.ts';
+import { checkLeaderCaughtUp, rangeOfOffsets } from '../scan/scan-records.ts';
+import type { JobEventIndex } from './job-event-index.ts';
+import { readJobEvents, toStoredEvent, type StoredJobEvent } from './job-event-reads.ts';
+
+export interface JobEventQuery {
+  readonly correlationId: number;
+  /** Undefined: the events of all jobs. */
+  readonly id: string | undefined;
+  readonly types: readonly JobEventType[];
+  /** Undefined: the end of the log. */
+  readonly fromOffset: number | undefined;
+  readonly maxCount: number;
+  /** `first`: the first events. `wait`: the same, but at least one. `last`: the last ones of each type, only with an `id`. */
+  readonly mode: 'first' | 'last' | 'wait';
+}
+
+export interface JobEventResult {
+  readonly correlationId: number;
+  readonly events: readonly StoredJobEvent[];
+  /** Where the next query continues. */
+  readonly nextOffset: number;
+  /** The log does not have `fromOffset`, so the result begins at its start. */
+  readonly hasGap: boolean;
+  /** No further event was committed when the log was read. */
+  readonly isAtEnd: boolean;
+}
+
+interface Pending extends JobEventQuery {
+  from: number;
+  hasGap: boolean;
+  /** The query waits until the transactions before this offset have ended. */
+  readonly stableFrom: number;
+  /** Offsets that the index has named, but that have no event of the job. */
+  foreign: Set<number> | undefined;
+  stopListening: (() => void) | undefined;
+  /** The small event that has woken the query, which then needs no read. */
+  woken: StoredJobEvent | undefined;
+}
+
+/** The results of one `next`. */
+interface Round {
+  readonly results: JobEventResult[];
+  leftBytes: number;
+}
+
+const ROUND_BYTES = 1024 * 1024;
+const ROUND_QUERIES = 1_000;
+const ROUND_MS = 200;
+const MAX_WOKEN_BYTES = 512;
+/** In the mode `last`, the other types have one event. */
+const REPEATED_TYPES: readonly JobEventType[] = ['failed', 'log'];
+
+export class JobEventSession {
+  readonly #index: JobEventIndex;
+  readonly #leaderEpoch;
+  readonly #pending = new Map<number, Pending>();
+  readonly #ready = new Set<Pending>();
+  /** Queries that are looked at again after any change of the log or the index. The others listen for their job. */
+  readonly #parked = new Set<Pending>();
+  #changed = deferred();
+  #isLoading = false;
+  #isClosed = false;
+  #failure: Failure | undefined;
+
+  constructor(index: JobEventIndex) {
+    this.#index = index;
+    this.#leaderEpoch = index.source.partition.leaderEpoch;
+    index.source.partition.watch(this.#watcher);
+  }
+
+  get size(): number {
+    return this.#pending.size;
+  }
+
+  /** Replaces a query with the same correlation ID. */
+  add(query: JobEventQuery): void {
+    const { highWatermark, lastStableOffset } = this.#index.source.partition;
+    this.cancel(query.correlationId);
+    const isPosition = query.fromOffset === undefined;
+    const pending: Pending = {
+      ...query,
+      from: query.fromOffset ?? lastStableOffset,
+      hasGap: false,
+      stableFrom: query.mode === 'wait' || isPosition ? 0 : highWatermark,
+      foreign: undefined,
+      stopListening: undefined,
+      woken: undefined,
+    };
+    this.#pending.set(query.correlationId, pending);
+    this.#wake(pending);
+  }
+
+  cancel(correlationId: number): void {
+    const query = this.#pending.get(correlationId);
+    if (query === undefined) return;
+    this.#pending.delete(correlationId);
+    this.#ready.delete(query);
+    this.#parked.delete(query);
+    query.stopListening?.();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#index.source.partition.unwatch(this.#watcher);
+    for (const correlationId of this.#pending.keys()) this.cancel(correlationId);
+    this.#changed.resolve();
+  }
+
+  /** Resolves with at least one result, or with undefined after `close`. `beforeRead` is awaited before each round of reads. One call at a time. */
+  async next(
+    beforeRead: () => Promise<unknown> | undefined,
+  ): Promise<JobEventResult[] | Failure | undefined> {
+    const { partition } = this.#index.source;
+    for (;;) {
+      await beforeRead();
+      if (this.#isClosed) return undefined;
+      this.#changed = deferred();
+      const round: Round = { results: [], leftBytes: ROUND_BYTES };
+      const failed =
+        this.#failure ??
+        partition.checkLeader(this.#leaderEpoch) ??
+        checkLeaderCaughtUp(partition) ??
+        (await this.#run(round));
+      if (failed !== undefined || round.results.length > 0) return failed ?? round.results;
+      if (this.#ready.size === 0) await this.#changed.promise;
+    }
+  }
+
+  readonly #onChange = (): void => {
+    for (const query of this.#parked) this.#ready.add(query);
+    this.#parked.clear();
+    this.#changed.resolve();
+  };
+
+  readonly #watcher = { onHighWatermark: this.#onChange, onInvalidated: this.#onChange };
+
+  #wake(query: Pending): void {
+    query.stopListening?.();
+    query.stopListening = undefined;
+    this.#ready.add(query);
+    this.#changed.resolve();
+  }
+
+  async #run(round: Round): Promise<Failure | undefined> {
+    const index = this.#index;
+    const { partition, clock } = index.source;
+    const stableOffset = partition.lastStableOffset;
+    const needsIndex =
+      this.#pending.size > this.#ready.size + this.#parked.size ||
+      [...this.#ready].some(({ id }) => id !== undefined);
+    const unindexed = needsIndex ? await index.update() : undefined;
+    if (unindexed !== undefined) return unindexed;
+    const [ofJobs, ofQueue]: [Pending[], Pending[]] = [[], []];
+    for (const query of this.#ready) {
+      if (ofJobs.length + ofQueue.length + round.results.length === ROUND_QUERIES) break;
+      if (query.woken !== undefined) {
+        query.from += 1;
+        this.#respond(round, query, [query.woken], false);
+        continue;
+      }
+      const { logStartOffset, nextOffset } = partition.log;
+      if (query.from < logStartOffset || query.from > nextOffset) {
+        query.from = logStartOffset;
+        query.hasGap = true;
+      }
+      if (query.stableFrom > stableOffset) this.#park(query, stableOffset);
+      else if (query.id === undefined) ofQueue.push(query);
+      else if (index.covers(query.from)) ofJobs.push(query);
+      else this.#awaitEarlier(query);
+    }
+    let failed = ofJobs.length === 0 ? undefined : await this.#readJobs(round, ofJobs, ROUND_BYTES);
+    const deadlineMs = clock.monotonicMs() + ROUND_MS;
+    for (const query of ofQueue) {
+      if (failed !== undefined || round.leftBytes <= 0 || clock.monotonicMs() > deadlineMs) break;
+      failed = await this.#readQueue(round, query, deadlineMs);
+    }
+    return failed;
+  }
+
+  async #readQueue(round: Round, query: Pending, deadlineMs: number): Promise<Failure | undefined> {
+    const { source } = this.#index;
+    const { from, maxCount, types } = query;
+    const to = Math.max(from, maxCount === 0 ? 0 : source.partition.lastStableOffset);
+    const limits = { maxCount: Math.max(1, maxCount), maxBytes: round.leftBytes, deadlineMs };
+    const range = { selection: COMMITTED_RECORDS, from, to };
+    const read = await readJobEvents(source, range, (_, type) => types.includes(type), limits);
+    if (isFailure(read)) return read;
+    query.hasGap ||= from < source.partition.log.logStartOffset;
+    query.from = read.nextOffset;
+    if (read.events.length > 0 || query.mode !== 'wait' || query.hasGap)
+      this.#respond(round, query, read.events, query.from >= to);
+    else this.#park(query, query.from);
+    return undefined;
+  }
+
+  async #readJobs(round: Round, queries: readonly Pending[], maxBytes: number): Promise<Failure | undefined> {
+    const { source, endOffset } = this.#index;
+    const plans = queries.map((query) => ({ query, offsets: this.#wantedOffsets(query) }));
+    const reading = plans.filter(({ query, offsets }) => {
+      if (offsets.length === 0) this.#foundNone(round, query, endOffset);
+      return offsets.length > 0;
+    });
+    if (reading.length === 0) return undefined;
+    const wanted = new Set(reading.flatMap(({ offsets }) => offsets));
+    const sorted = [...wanted].sort((one, other) => one - other);
+    const range = rangeOfOffsets(COMMITTED_RECORDS, sorted);
+    const limits = { maxCount: Infinity, maxBytes };
+    const read = await readJobEvents(source, range, (offset) => wanted.has(offset), limits);
+    if (isFailure(read)) return read;
+    const byOffset = new Map(read.events.map((stored) => [stored.offset, stored]));
+    let hasProgress = false;
+    for (const { query, offsets } of reading) {
+      const known = offsets.filter((offset) => offset < read.nextOffset);
+      if (round.leftBytes <= 0 || known.length < (query.mode === 'last' ? offsets.length : 1)) continue;
+      hasProgress = true;
+      const isOwn = (offset: number): boolean => byOffset.get(offset)?.id === query.id;
+      const events = known.filter(isOwn).map((offset) => byOffset.get(offset)!);
+      if (query.mode !== 'last') {
+        query.from = known.at(-1)! + 1;
+        if (events.length > 0) this.#respond(round, query, events, false);
+      } else if (events.length === known.length) {
+        query.from = endOffset;
+        this.#respond(round, query, events, true);
+      } else for (const offset of known) if (!isOwn(offset)) (query.foreign ??= new Set()).add(offset);
+    }
+    // The result of the mode `last` cannot be divided. `maxCount` limits its size.
+    return hasProgress || maxBytes === Infinity
+      ? undefined
+      : this.#readJobs(round, [reading[0]!.query], Infinity);
+  }
+
+  /** In ascending order. */
+  #wantedOffsets({ id, from, types, mode, maxCount, foreign }: Pending): number[] {
+    const found = this.#index
+      .find(id!, from)
+      .filter(({ offset, type }) => types.includes(type) && foreign?.has(offset) !== true);
+    const counts = new Map<JobEventType, number>();
+    const isAmongLast = ({ type }: { readonly type: JobEventType }): boolean => {
+      const count = counts.get(type) ?? 0;
+      counts.set(type, count + 1);
+      return count < (REPEATED_TYPES.includes(type) ? maxCount : 1);
+    };
+    const chosen = mode === 'last' ? found.filter(isAmongLast) : found.slice(-maxCount);
+    return chosen.map(({ offset }) => offset).reverse();
+  }
+
+  /** Must run in the turn in which the index was asked. */
+  #foundNone(round: Round, query: Pending, endOffset: number): void {
+    query.from = Math.max(query.from, endOffset);
+    if (query.mode !== 'wait' || query.hasGap) this.#respond(round, query, [], true);
+    else if (this.#ready.delete(query)) {
+      query.stopListening = this.#index.listen(query.id!, ({ offset, type }, value) => {
+        if (!query.types.includes(type) || offset < query.from) return;
+        // Retention may have passed the earlier position, although the query has missed nothing.
+        query.from = offset;
+        const isKept = query.maxCount === 1 && value.length <= MAX_WOKEN_BYTES;
+        const stored = isKept ? toStoredEvent(offset, query.id!, value) : undefined;
+        query.woken = isFailure(stored) ? undefined : stored;
+        this.#wake(query);
+      });
+    }
+  }
+
+  #respond(round: Round, query: Pending, events: readonly StoredJobEvent[], isAtEnd: boolean): void {
+    // It may have been cancelled during the read.
+    if (!this.#ready.has(query)) return;
+    const { correlationId, from: nextOffset, hasGap } = query;
+    this.cancel(correlationId);
+    round.results.push({ correlationId, events, nextOffset, hasGap, isAtEnd });
+    for (const { sizeBytes } of events) round.leftBytes -= sizeBytes;
+  }
+
+  /** Leaves the query ready if the log has grown beyond `seenOffset` in the meantime. */
+  #park(query: Pending, seenOffset: number): void {
+    const hasGrown = this.#index.source.partition.lastStableOffset > seenOffset;
+    if (!hasGrown && this.#ready.delete(query)) this.#parked.add(query);
+  }
+
+  #awaitEarlier(query: Pending): void {
+    this.#park(query, Infinity);
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    void this.#index.loadEarlier().then((failed) => {
+      this.#isLoading = false;
+      this.#failure ??= failed;
+      this.#onChange();
+    });
+  }
+}

@@ -1,0 +1,70 @@
+// Converts results and events from the client library to the messages of QueueService. Results and progress stay the bytes that the worker has sent.
+
+import type { CompletedJob, FoundJob, JobEvent, JobFailure } from '@tidemark/client';
+import type { JobFailure as FailureMessage, JobInfo, QueueJobEvent } from '@tidemark/messages';
+import { jobInfoMessage } from './job-messages.ts';
+import type { JobData } from './queue-client.ts';
+
+const TYPES = {
+  completed: 'JOB_EVENT_TYPE_COMPLETED',
+  failed: 'JOB_EVENT_TYPE_FAILED',
+  progress: 'JOB_EVENT_TYPE_PROGRESS',
+  log: 'JOB_EVENT_TYPE_LOG',
+  dead: 'JOB_EVENT_TYPE_DEAD',
+  cancelled: 'JOB_EVENT_TYPE_CANCELLED',
+} as const;
+
+export const bytesOf = (json: unknown): Uint8Array => (json instanceof Uint8Array ? json : new Uint8Array());
+
+const timesOf = (job: Pick<FoundJob, 'addedAt' | 'finishedAt' | 'startedAt'>) => ({
+  ...(job.addedAt && { addedAtMs: job.addedAt.getTime() }),
+  ...(job.startedAt && { startedAtMs: job.startedAt.getTime() }),
+  ...(job.finishedAt && { finishedAtMs: job.finishedAt.getTime() }),
+});
+
+const failureMessage = ({ attempt, error, stack = '', worker, at, retryAt }: JobFailure): FailureMessage => ({
+  attempt,
+  error,
+  stack,
+  worker,
+  failedAtMs: at.getTime(),
+  ...(retryAt && { retryAtMs: retryAt.getTime() }),
+});
+
+export const foundJobMessage = (job: FoundJob<JobData>): JobInfo => ({
+  ...jobInfoMessage(job),
+  ...timesOf(job),
+  result: bytesOf(job.result),
+  progress: bytesOf(job.progress),
+  failures: job.failures.map(failureMessage),
+  logs: job.logs.map(({ line }) => line),
+});
+
+export const completedJobMessage = (job: CompletedJob): JobInfo => ({
+  reference: job.position,
+  state: 'QUEUE_JOB_STATE_COMPLETED',
+  id: job.id,
+  name: job.name ?? '',
+  attempts: job.attempts,
+  result: bytesOf(job.result),
+  ...timesOf(job),
+});
+
+export function eventMessage(event: Exclude<JobEvent, { type: 'gap' }>): QueueJobEvent {
+  const { id, name = '', attempt, at } = event;
+  const common = { type: TYPES[event.type], id, name, attempt, timeMs: at.getTime() };
+  switch (event.type) {
+    case 'completed':
+      return { ...common, result: bytesOf(event.result) };
+    case 'failed':
+      return { ...common, failure: failureMessage(event) };
+    case 'progress':
+      return { ...common, progress: bytesOf(event.progress) };
+    case 'log':
+      return { ...common, line: event.line };
+    case 'dead':
+      return { ...common, reason: event.reason, error: event.error };
+    case 'cancelled':
+      return { ...common, reason: event.reason };
+  }
+}
