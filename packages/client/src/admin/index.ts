@@ -30,7 +30,7 @@ export type {
   RebalanceInfo,
   TopicGroupInfo,
 } from './group-types.ts';
-export type { JobDetails, JobLogLine } from './job-history.ts';
+export type { JobDetails, JobLogLine, MinuteOfJobs } from './job-history.ts';
 export type { JobWorker, StoredJob } from './job-types.ts';
 export type { ListJobsOptions } from './jobs.ts';
 export type {

@@ -71,10 +71,25 @@ export interface ListCompletedOptions {
   readonly after?: { readonly position: string } | undefined;
   /** The list ends at most about 1 MiB after this size. Default: 32 MiB. */
   readonly maxBytes?: number | undefined;
+  /** Default: false. */
+  readonly newestFirst?: boolean | undefined;
+}
+
+/** What has happened in a queue within one minute. */
+export interface MinuteOfJobs {
+  /** In ms since the Unix epoch. */
+  readonly startMs: number;
+  readonly completed: number;
+  /** Failed attempts. */
+  readonly failed: number;
+  /** The counts may be too low: the minute is not over, or its events were deleted or are not read yet. */
+  readonly isPartial: boolean;
 }
 
 const MAX_HISTORY = 100;
 const MAX_PAGE = 1_000;
+/** In offsets of the event log. */
+const MAX_RANGE = 50_000;
 const MAX_LIST_BYTES = 32 * 1024 * 1024;
 /** A list is still useful without the last errors. */
 const LAST_ERROR_TIMEOUT_MS = 2_000;
@@ -121,6 +136,8 @@ export class JobHistory {
         'INVALID_REQUEST',
         `after is not from a list of the completed jobs of ${queue}`,
       );
+    if (options.newestFirst === true)
+      return this.#listNewest(queue, last && last.nextOffset - 1, limit, maxBytes);
     const jobs: CompletedJob[] = [];
     for (
       let [fromOffset, sizeBytes] = [last?.nextOffset ?? 0, 0];
@@ -134,6 +151,48 @@ export class JobHistory {
       }
       if (page.atEnd) break;
       fromOffset = page.nextOffset;
+    }
+    return jobs;
+  }
+
+  async activity(queue: string): Promise<MinuteOfJobs[]> {
+    return (await this.#log.read(queue, { activity: true })).minutes;
+  }
+
+  /** The log can only be read forwards, so this reads one range after the other towards its start. A range grows while it has few completed jobs. */
+  async #listNewest(
+    queue: string,
+    beforeOffset: number | undefined,
+    limit: number,
+    maxBytes: number,
+  ): Promise<CompletedJob[]> {
+    const jobs: CompletedJob[] = [];
+    let endOffset = beforeOffset ?? (await this.#log.read(queue, {})).nextOffset;
+    for (
+      let [length, sizeBytes] = [limit, 0];
+      endOffset > 0 && jobs.length < limit && sizeBytes < maxBytes;
+    ) {
+      const firstOffset = Math.max(0, endOffset - Math.min(length, MAX_RANGE));
+      const maxCount = Math.min(MAX_PAGE, limit);
+      let found: { readonly topicId: string; readonly event: JobEventOutput }[] = [];
+      let isAtStart = false;
+      for (let fromOffset = firstOffset; fromOffset < endOffset;) {
+        const { topicId, events, nextOffset, gap, atEnd } = await this.#log.read(queue, {
+          types: [EVENT_TYPES.completed],
+          fromOffset,
+          maxCount,
+        });
+        const own = events.flatMap((event) => (event.offset < endOffset ? [{ topicId, event }] : []));
+        found = [...found, ...own].slice(jobs.length - limit);
+        isAtStart ||= gap;
+        fromOffset = atEnd ? endOffset : nextOffset;
+      }
+      for (const { topicId, event } of found.toReversed()) {
+        if (sizeBytes < maxBytes) jobs.push(toCompletedJob(topicId, event, this.#decode));
+        sizeBytes += 256 + event.value.length;
+      }
+      if (2 * found.length < limit) length *= 4;
+      endOffset = isAtStart ? 0 : firstOffset;
     }
     return jobs;
   }

@@ -8,7 +8,13 @@ import type { AdminContext } from './admin-context.ts';
 import type { DeadLetterPartition } from './dead-letters.ts';
 import { JobEventLog } from './job-event-log.ts';
 import { decodeJson, type JsonDecoder } from './job-events.ts';
-import { JobHistory, type CompletedJob, type JobDetails, type ListCompletedOptions } from './job-history.ts';
+import {
+  JobHistory,
+  type CompletedJob,
+  type JobDetails,
+  type ListCompletedOptions,
+  type MinuteOfJobs,
+} from './job-history.ts';
 import { JobIds, requireJobId, type CancelJobOutcome } from './job-ids.ts';
 import type { LocatedJob } from './job-locator.ts';
 import type { JobState, StoredJob } from './job-types.ts';
@@ -160,9 +166,14 @@ export class QueueCalls {
     return this.#history.withLastErrors(queue, await this.#jobs.list(queue, state, options));
   }
 
-  /** Lists the completed jobs that `keepFinished` has kept, the oldest first. Rejects with RESOURCE_NOT_FOUND if the queue does not exist. */
+  /** Lists the completed jobs that `keepFinished` has kept, by default the oldest first. Rejects with RESOURCE_NOT_FOUND if the queue does not exist. */
   listCompletedJobs(queue: string, options: ListCompletedOptions = {}): Promise<CompletedJob[]> {
     return this.#history.listCompleted(queue, options);
+  }
+
+  /** Counts the completed jobs and failed attempts in each of the last 60 minutes, the oldest first. Rejects like `listCompletedJobs`. */
+  recentActivity(queue: string): Promise<MinuteOfJobs[]> {
+    return this.#history.activity(queue);
   }
 
   /**

@@ -9,6 +9,7 @@ import type { RecordCursor } from '@tidemark/record';
 import { COMMITTED_RECORDS } from '../scan/job-selection.ts';
 import { KeyIndex } from '../scan/key-index.ts';
 import { scanRecords, type ScanSource } from '../scan/scan-records.ts';
+import { JobActivity } from './job-activity.ts';
 
 /** An event that may belong to the job. */
 export interface Candidate {
@@ -21,6 +22,7 @@ export type IndexListener = (event: Candidate, value: Uint8Array) => void;
 
 export class JobEventIndex {
   readonly source: ScanSource;
+  readonly activity: JobActivity;
   readonly #earlier = new KeyIndex();
   readonly #recent = new KeyIndex();
   /** Where `#recent` begins. */
@@ -33,6 +35,7 @@ export class JobEventIndex {
 
   constructor(source: ScanSource) {
     this.source = source;
+    this.activity = new JobActivity(source);
     this.#firstRecent = this.#endOffset = source.partition.lastStableOffset;
   }
 

@@ -8,6 +8,7 @@ import { isFailure, type Failure } from '@tidemark/core';
 import type { JobEventType } from '@tidemark/queue';
 import { COMMITTED_RECORDS } from '../scan/job-selection.ts';
 import { checkLeaderCaughtUp, rangeOfOffsets } from '../scan/scan-records.ts';
+import type { MinuteOfJobs } from './job-activity.ts';
 import type { JobEventIndex } from './job-event-index.ts';
 import { readJobEvents, toStoredEvent, type StoredJobEvent } from './job-event-reads.ts';
 
@@ -19,8 +20,8 @@ export interface JobEventQuery {
   /** Undefined: the end of the log. */
   readonly fromOffset: number | undefined;
   readonly maxCount: number;
-  /** `first`: the first events. `wait`: the same, but at least one. `last`: the last ones of each type, only with an `id`. */
-  readonly mode: 'first' | 'last' | 'wait';
+  /** `first`: the first events. `wait`: the same, but at least one. `last`: the last ones of each type, only with an `id`. `activity`: only counts, without an `id`. */
+  readonly mode: 'activity' | 'first' | 'last' | 'wait';
 }
 
 export interface JobEventResult {
@@ -32,6 +33,8 @@ export interface JobEventResult {
   readonly hasGap: boolean;
   /** No further event was committed when the log was read. */
   readonly isAtEnd: boolean;
+  /** Only in the mode `activity`. */
+  readonly minutes?: readonly MinuteOfJobs[] | undefined;
 }
 
 interface Pending extends JobEventQuery {
@@ -181,9 +184,18 @@ export class JobEventSession {
     const deadlineMs = clock.monotonicMs() + ROUND_MS;
     for (const query of ofQueue) {
       if (failed !== undefined || round.leftBytes <= 0 || clock.monotonicMs() > deadlineMs) break;
-      failed = await this.#readQueue(round, query, deadlineMs);
+      failed = await (query.mode === 'activity'
+        ? this.#readActivity(round, query)
+        : this.#readQueue(round, query, deadlineMs));
     }
     return failed;
+  }
+
+  async #readActivity(round: Round, query: Pending): Promise<Failure | undefined> {
+    const minutes = await this.#index.activity.read();
+    if (isFailure(minutes)) return minutes;
+    this.#respond(round, query, [], true, minutes);
+    return undefined;
   }
 
   async #readQueue(round: Round, query: Pending, deadlineMs: number): Promise<Failure | undefined> {
@@ -270,12 +282,18 @@ export class JobEventSession {
     }
   }
 
-  #respond(round: Round, query: Pending, events: readonly StoredJobEvent[], isAtEnd: boolean): void {
+  #respond(
+    round: Round,
+    query: Pending,
+    events: readonly StoredJobEvent[],
+    isAtEnd: boolean,
+    minutes?: readonly MinuteOfJobs[],
+  ): void {
     // It may have been cancelled during the read.
     if (!this.#ready.has(query)) return;
     const { correlationId, from: nextOffset, hasGap } = query;
     this.cancel(correlationId);
-    round.results.push({ correlationId, events, nextOffset, hasGap, isAtEnd });
+    round.results.push({ correlationId, events, nextOffset, hasGap, isAtEnd, minutes });
     for (const { sizeBytes } of events) round.leftBytes -= sizeBytes;
   }
 

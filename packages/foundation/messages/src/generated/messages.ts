@@ -2985,6 +2985,7 @@ export interface JobEventQuery {
   'maxCount'?: (number);
   'wait'?: (boolean);
   'last'?: (boolean);
+  'activity'?: (boolean);
   '_fromOffset'?: "fromOffset";
 }
 
@@ -2996,6 +2997,7 @@ export interface JobEventQueryOutput {
   'maxCount': (number);
   'wait': (boolean);
   'last': (boolean);
+  'activity': (boolean);
   '_fromOffset'?: "fromOffset";
 }
 
@@ -3006,6 +3008,7 @@ export interface JobEventResult {
   'nextOffset'?: (number);
   'gap'?: (boolean);
   'atEnd'?: (boolean);
+  'minutes'?: (MinuteOfJobs)[];
 }
 
 export interface JobEventResultOutput {
@@ -3015,6 +3018,7 @@ export interface JobEventResultOutput {
   'nextOffset': (number);
   'gap': (boolean);
   'atEnd': (boolean);
+  'minutes': (MinuteOfJobsOutput)[];
 }
 
 export interface JobEventStreamRequest {
@@ -3913,6 +3917,20 @@ export interface MemberAssignment {
 export interface MemberAssignmentOutput {
   'memberId': (string);
   'assignment': (Uint8Array);
+}
+
+export interface MinuteOfJobs {
+  'startMs'?: (number);
+  'completed'?: (number);
+  'failed'?: (number);
+  'isPartial'?: (boolean);
+}
+
+export interface MinuteOfJobsOutput {
+  'startMs': (number);
+  'completed': (number);
+  'failed': (number);
+  'isPartial': (boolean);
 }
 
 export interface NamespaceDefault {

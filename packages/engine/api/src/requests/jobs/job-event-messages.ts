@@ -27,6 +27,8 @@ export function parseJobEventQuery(wire: JobEventQueryOutput): JobEventQuery {
   const fault = id === '' ? undefined : validateJobId(id);
   if (fault !== undefined) throw new MalformedRequest(`the job ID ${fault}`);
   if (last && (wait || id === '')) throw new MalformedRequest('`last` needs an ID, and cannot wait');
+  if (wire.activity && (wait || id !== ''))
+    throw new MalformedRequest('`activity` takes no ID, and cannot wait');
   if (fromOffset !== undefined && (fromOffset < 0 || !Number.isSafeInteger(fromOffset)))
     throw new MalformedRequest(`from_offset ${fromOffset} is out of range`);
   const [min, max] = [wait || id !== '' ? 1 : 0, id === '' ? MAX_COUNT.ofQueue : MAX_COUNT.ofJob];
@@ -36,7 +38,7 @@ export function parseJobEventQuery(wire: JobEventQueryOutput): JobEventQuery {
     wire.types.length === 0
       ? jobEventTypes
       : jobEventTypes.filter((type) => wire.types.includes(TYPES[type]));
-  const mode = last ? 'last' : wait ? 'wait' : 'first';
+  const mode = wire.activity ? 'activity' : last ? 'last' : wait ? 'wait' : 'first';
   return { correlationId, id: id || undefined, types, fromOffset, maxCount, mode };
 }
 

@@ -109,9 +109,18 @@ class JobEventStream implements StreamHandler {
     metrics.rpc('JobEventStream').responseBytes += bytes;
     const stalled = watchStalledReader(this.#context, this.#stream);
     try {
-      const messages = results.map(({ correlationId, events, nextOffset, hasGap: gap, isAtEnd: atEnd }) => {
-        return { correlationId, events: events.map(jobEventMessage), nextOffset, gap, atEnd };
-      });
+      const messages = results.map(
+        ({ correlationId, events, nextOffset, hasGap: gap, isAtEnd: atEnd, minutes = [] }) => {
+          return {
+            correlationId,
+            events: events.map(jobEventMessage),
+            nextOffset,
+            gap,
+            atEnd,
+            minutes: [...minutes],
+          };
+        },
+      );
       if (!this.#stream.isClosed) await this.#stream.sent({ topicId, results: messages });
     } finally {
       stalled();
