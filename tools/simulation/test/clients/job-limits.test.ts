@@ -166,6 +166,7 @@ describe('a job that is cancelled while it runs', () => {
       await fixture.pause(1_000);
       expect([handlers.started, errors]).to.deep.equal([['first', 'second'], []]);
       expect(await queue.counts()).to.include({ active: 0, retrying: 0, dead: 0 });
+      expect(await queue.find('x')).to.deep.include({ state: 'cancelled', failures: [] });
     }));
 
   it('is neither repeated nor dead after its worker and its leader have crashed @extended', () =>
@@ -225,6 +226,25 @@ describe('a debounced job', () => {
       expect(await add('f')).to.equal(false);
       await fixture.until(() => handlers.running.has('f'));
       expect(handlers.started).to.deep.equal(['c', 'e', 'f']);
+    }));
+
+  it('passes its callers on to the job that replaces it @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const queue = queueOf(fixture.process('worker'));
+      queue.process(({ data }) => data);
+      await queue.add('first', { id: 'x', debounce: '2s' });
+      const events = queue.events();
+      await events.ready;
+      const result = queue.wait('x');
+      await fixture.pause(1_000);
+      await queue.add('last', { id: 'x', debounce: '2s' });
+      expect(await result).to.equal('last');
+      const seen: string[] = [];
+      for await (const event of events) {
+        seen.push(event.type === 'cancelled' ? event.reason : event.type);
+        if (event.type === 'completed') break;
+      }
+      expect(seen).to.deep.equal(['replaced', 'completed']);
     }));
 
   it('can still be replaced if the previous one has become due during its own add @extended', () =>
