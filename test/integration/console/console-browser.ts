@@ -112,7 +112,11 @@ export class ConsoleBrowser {
   async audit(name: string): Promise<void> {
     const folder = process.env['SCREENSHOTS'];
     if (folder !== undefined)
-      await this.page.screenshot({ path: join(folder, `${name}.png`), fullPage: true });
+      await this.page.screenshot({
+        path: join(folder, `${name}.png`),
+        fullPage: true,
+        style: '.toasts { display: none }',
+      });
     if (await this.page.evaluate('!window.axe')) await this.page.evaluate(axe.source);
     const violations = await this.page.evaluate<axe.Result[]>(
       "axe.run({ resultTypes: ['violations'], preload: false }).then((each) => each.violations)",

@@ -4,6 +4,7 @@ import { testAccess } from './pages/access.ts';
 import { testBindings } from './pages/bindings.ts';
 import { testClients } from './pages/clients.ts';
 import { testGroups } from './pages/groups.ts';
+import { testJobs } from './pages/jobs.ts';
 import { testNamespaces } from './pages/namespaces.ts';
 import { testOverview } from './pages/overview.ts';
 import { testQueues } from './pages/queues.ts';
@@ -18,6 +19,7 @@ describe('the console @extended', () => {
   describe('topics', () => testTopics(test));
   describe('records', () => testRecords(test));
   describe('queues', () => testQueues(test));
+  describe('jobs', () => testJobs(test));
   describe('groups', () => testGroups(test));
   describe('bindings', () => testBindings(test));
   describe('schedules', () => testSchedules(test));

@@ -152,6 +152,7 @@ export {
   queueFlagNames,
   type QueueFlags,
 } from './queues/queue-flags.ts';
+export { jobOfRecord, keyBlockOf, searchJob } from './queues/job-search.ts';
 export { formatQueueOption, queueOptionNames, type QueueOptions } from './queues/queue-options.ts';
 export {
   queueOverview,

@@ -6,6 +6,7 @@ import { BindingsPage } from '../pages/bindings/bindings-page.tsx';
 import { ClientsPage } from '../pages/clients/clients-page.tsx';
 import { GroupPage } from '../pages/groups/group-page.tsx';
 import { GroupsPage } from '../pages/groups/groups-page.tsx';
+import { JobPage } from '../pages/jobs/job-page.tsx';
 import { NamespacePage } from '../pages/namespaces/namespace-page.tsx';
 import { NamespacesPage } from '../pages/namespaces/namespaces-page.tsx';
 import { OverviewPage } from '../pages/overview/overview-page.tsx';
@@ -40,7 +41,7 @@ export const menu: readonly MenuItem[] = [
   {
     title: 'Queues',
     icon: 'M4 7v10M9 7v10M13 12h8m-3-3 3 3-3 3',
-    pages: { queues: QueuesPage, queue: GroupPage },
+    pages: { queues: QueuesPage, queue: GroupPage, job: JobPage },
   },
   {
     title: 'Groups',

@@ -31,6 +31,7 @@ export const backlogSummary = z.object({
       title: z.string(),
       detail: z.string(),
       record: addressOutput.optional(),
+      jobId: z.string().optional(),
       topic: z.string().optional(),
       transactionalId: z.string().optional(),
     }),

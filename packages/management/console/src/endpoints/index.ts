@@ -9,6 +9,7 @@ import { bindingEndpoints } from './bindings.ts';
 import { clientEndpoints } from './clients.ts';
 import { clusterEndpoints } from './cluster.ts';
 import { groupEndpoints } from './groups.ts';
+import { jobEndpoints } from './jobs.ts';
 import { queueEndpoints } from './queues.ts';
 import { recordEndpoints } from './records.ts';
 import { scheduleEndpoints } from './schedules.ts';
@@ -23,6 +24,7 @@ export const endpoints = {
   ...clientEndpoints,
   ...clusterEndpoints,
   ...groupEndpoints,
+  ...jobEndpoints,
   ...namespaceEndpoints,
   ...queueEndpoints,
   ...quotaEndpoints,

@@ -23,17 +23,17 @@ import {
   backlogListOutput,
   backlogRows,
 } from './backlog-rows.ts';
+import { workerOutput } from './jobs.ts';
 
 const job = z.object({
   id: z.string(),
+  name: z.string().optional(),
   record: addressOutput.extend({ topicId: z.string() }),
   origin: addressOutput.optional().describe('The original record of a dead letter.'),
   key: payloadSchema,
   value: payloadSchema,
   attempts: z.number(),
-  worker: z
-    .object({ memberId: z.string(), clientId: z.string().optional(), host: z.string().optional() })
-    .optional(),
+  worker: workerOutput,
   lastError: z.string().optional(),
   ageMs: z.number(),
   dueMs: z.number().optional(),

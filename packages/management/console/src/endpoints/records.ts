@@ -4,6 +4,7 @@ import { isTopicName } from '@tidemark/core';
 import {
   deliveryStates,
   isCopiedHeader,
+  jobOfRecord,
   noRecordError,
   readRecord,
   readRecordTrace,
@@ -16,7 +17,7 @@ import {
 import { readDeadLetterHeaders } from '@tidemark/record';
 import * as z from 'zod';
 import { action, download, query, type EndpointContext } from '../endpoint.ts';
-import { HttpError } from '../errors.ts';
+import { attempt, HttpError } from '../errors.ts';
 import { contentOutput, cutContent, DETAIL_BYTES, LIST_BYTES } from '../payloads/payload.ts';
 import { decodedSchema, formatSchema } from '../payloads/schema-registry.ts';
 import {
@@ -92,7 +93,15 @@ export const recordEndpoints = {
   record: query({
     summary: 'Reads one record.',
     input: addressInput,
-    output: z.object({ ...contentOutput, timestampMs: z.number(), deadLetterOf: addressOutput.optional() }),
+    output: z.object({
+      ...contentOutput,
+      timestampMs: z.number(),
+      deadLetterOf: addressOutput.optional(),
+      job: z
+        .object({ queue: z.string(), id: z.string() })
+        .optional()
+        .describe('Set in the topics of a queue.'),
+    }),
     async handle(address, context) {
       const record = await recordAt(context, address);
       const origin = readDeadLetterHeaders(record.headers);
@@ -101,6 +110,7 @@ export const recordEndpoints = {
         ...cutContent(record, DETAIL_BYTES),
         timestampMs: record.timestampMs,
         deadLetterOf: isDeadLetter ? origin : undefined,
+        job: (await attempt(jobOfRecord(context.admin, record))).value,
       };
     },
   }),

@@ -88,7 +88,7 @@ const pausedDeadLetters: Rule = ({ pausedDeadLetters: [first] = [], controls }) 
     detail: `Failed jobs stay in ${formatPartition(first)} until their dead letters can be written: ${first.message}`,
   };
 
-const failingJobs: Rule = ({ jobs, failing }) => {
+const failingJobs: Rule = ({ kind, jobs, failing }) => {
   if (jobs === undefined || jobs.retrying === 0) return undefined;
   const lastError = failing?.job.lastError?.split('\n')[0];
   const error = lastError === undefined ? '' : ` Last error: ${shortened(lastError)}`;
@@ -102,7 +102,13 @@ const failingJobs: Rule = ({ jobs, failing }) => {
   const { topic, partition, offset } = failing.job.record;
   const record = { topic, partition, offset };
   const detail = `Jobs with the key "${shortened(key)}" run in order. They wait for job ${id}, which has failed ${attempts === 1 ? 'once' : `${attempts} times`}.${error}`;
-  return { type: 'failing-key', title: 'Failing key', detail, record };
+  return {
+    type: 'failing-key',
+    title: 'Failing key',
+    detail,
+    record,
+    ...(kind === 'queue' && { jobId: id }),
+  };
 };
 
 const rateLimit: Rule = ({ controls, jobs }) => {

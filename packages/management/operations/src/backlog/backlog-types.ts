@@ -84,6 +84,8 @@ export interface BacklogCause {
   readonly detail: string;
   /** What to inspect or change, depending on the type. */
   readonly record?: RecordAddress | undefined;
+  /** Of the job in `record`, if the group is a queue. */
+  readonly jobId?: string | undefined;
   readonly topic?: string | undefined;
   readonly transactionalId?: string | undefined;
 }

@@ -4,7 +4,8 @@ import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import { ErrorNotice, Notice } from '../../components/feedback.tsx';
 import { Copyable, recordHref } from '../../components/values.tsx';
-import { currentRoute, href, type Parameters } from '../../router.ts';
+import { href, type Parameters } from '../../router.ts';
+import { jobHref } from '../jobs/job-state.tsx';
 import { PauseOrResume, RemoveRateLimit } from '../queues/queue-actions.tsx';
 import { EditOptions } from '../queues/queue-options.tsx';
 import { toneOf, type Cause, type Group } from './backlog.tsx';
@@ -40,9 +41,12 @@ const link = (text: string, target: string) => (
   </a>
 );
 
-function nextStep(group: Group, { type, record, topic, transactionalId }: Cause): ComponentChildren {
+export function nextStep(
+  group: Group,
+  { type, record, jobId, topic, transactionalId }: Cause,
+): ComponentChildren {
   const view = (text: string, parameters: Parameters) =>
-    link(text, href(currentRoute().page, { name: group.groupId, ...parameters }));
+    link(text, href(group.kind === 'queue' ? 'queue' : 'group', { name: group.groupId, ...parameters }));
   switch (type) {
     case 'no-leader':
       return link('Show cluster health', href('overview'));
@@ -90,7 +94,10 @@ function nextStep(group: Group, { type, record, topic, transactionalId }: Cause)
       if (record === undefined) return view('Show workers', { tab: 'members' });
       return (
         <>
-          {link(group.jobs ? 'Show the job' : 'Show the record', recordHref(record))}
+          {link(
+            group.jobs ? 'Show the job' : 'Show the record',
+            jobId === undefined ? recordHref(record) : jobHref(group.groupId, jobId),
+          )}
           <Skip group={group} record={record} />
         </>
       );

@@ -10,6 +10,7 @@ import { currentRoute, href, parameter } from '../../router.ts';
 import { BindingList } from '../bindings/binding-list.tsx';
 import { JobList } from '../queues/job-list.tsx';
 import { DeleteQueue, Drain, PauseOrResume } from '../queues/queue-actions.tsx';
+import { QueueChart } from '../queues/queue-chart.tsx';
 import { EditOptions } from '../queues/queue-options.tsx';
 import { SendRecord } from '../records/send-record.tsx';
 import { KIND_NAMES, Lag, type Group } from './backlog.tsx';
@@ -74,6 +75,7 @@ function Details({ group }: { group: Group }) {
             : { label: 'State', value: group.state ?? UNKNOWN },
         ]}
       />
+      {group.kind === 'queue' && <QueueChart queue={groupId} />}
       <Tabs
         tabs={[
           ...(jobs ? [{ id: 'jobs', title: 'Jobs', content: <JobList group={group} /> }] : []),

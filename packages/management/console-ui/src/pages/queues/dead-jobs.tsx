@@ -11,7 +11,9 @@ export type Job = Output<'group/jobs'>['jobs'][number];
 
 interface Selection {
   group: Group;
-  job: Job | 'all';
+  job: Pick<Job, 'id' | 'lastError' | 'origin' | 'record' | 'value'> | 'all';
+  /** Default: true for one job. */
+  isInRow?: boolean;
 }
 
 const WORDS = { resend: ['Resend', 'Resent'], discard: ['Discard', 'Discarded'] } as const;
@@ -31,7 +33,7 @@ function effectOf(action: keyof typeof WORDS, { kind, groupId }: Group): string 
     : `A resent job gets new attempts in ${groupId}. Other groups do not get it again.`;
 }
 
-function Close({ action, group, job }: Selection & { action: keyof typeof WORDS }) {
+function Close({ action, group, job, isInRow = job !== 'all' }: Selection & { action: keyof typeof WORDS }) {
   const [name, isQueue, isAll] = [group.groupId, group.kind === 'queue', job === 'all'];
   const [verb, done] = WORDS[action];
   const label = isAll ? `${verb} all` : verb;
@@ -52,7 +54,7 @@ function Close({ action, group, job }: Selection & { action: keyof typeof WORDS 
     <Action
       label={label}
       title={`${verb} ${isAll ? 'all dead jobs' : 'this job'}?`}
-      {...(!isAll && { variant: 'small' })}
+      {...(isInRow && { variant: 'small' })}
     >
       <ActionForm
         submit={label}

@@ -8,16 +8,16 @@ import { recordHref, Time } from '../../components/values.tsx';
 import { formatDuration, UNKNOWN } from '../../format.ts';
 import type { Group } from '../groups/backlog.tsx';
 import { Skip } from '../groups/group-actions.tsx';
+import { RunNow } from '../jobs/job-actions.tsx';
+import { jobHref } from '../jobs/job-state.tsx';
 import { DeadJobActions, type Job } from './dead-jobs.tsx';
 
-const nameOf = ({ id }: Job): string => id;
-
-/** A delayed job has no record to link to until it is due. */
-const identity = (isLinked: boolean): Column<Job> => ({
+const identity = ({ kind, groupId }: Group): Column<Job> => ({
   title: 'Job',
   cell: (job) => (
     <div class="job-name">
-      {isLinked ? <a href={recordHref(job.record)}>{nameOf(job)}</a> : nameOf(job)}
+      <a href={kind === 'queue' ? jobHref(groupId, job.id) : recordHref(job.record)}>{job.id}</a>
+      {job.name && <small>{job.name}</small>}
       {job.key && (
         <small>
           key <PayloadLine payload={job.key} />
@@ -67,6 +67,14 @@ export function jobColumns(group: Group, state: Input<'group/jobs'>['state']): r
   const actions = (cell: Column<Job>['cell']): Column<Job> => ({ title: 'Actions', kind: 'actions', cell });
   // Before its first worker, a queue has no group that could skip a job.
   const skip = actions(({ record }) => group.state && <Skip group={group} record={record} isInRow />);
+  const runNow: Column<Job>['cell'] = ({ id, dueMs }) =>
+    group.kind === 'queue' && dueMs !== undefined && <RunNow name={group.groupId} id={id} isInRow />;
+  const runOrSkip = actions((job) => (
+    <>
+      {runNow(job)}
+      {skip.cell(job)}
+    </>
+  ));
   const close = actions((job) =>
     job.origin ? (
       <DeadJobActions group={group} job={job} />
@@ -77,9 +85,9 @@ export function jobColumns(group: Group, state: Input<'group/jobs'>['state']): r
   const details = {
     waiting: [age, skip],
     active: [lastError, worker, attempts, age, skip],
-    retrying: [lastError, worker, attempts, due('Next try'), skip],
-    delayed: [due('Due')],
+    retrying: [lastError, worker, attempts, due('Next try'), runOrSkip],
+    delayed: [due('Due'), actions(runNow)],
     dead: [lastError, attempts, failed, close],
   };
-  return [identity(state !== 'delayed'), payload, ...details[state]];
+  return [identity(group), payload, ...details[state]];
 }

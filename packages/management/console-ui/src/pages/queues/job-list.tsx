@@ -1,5 +1,6 @@
 // The jobs of a queue or share group in one state. Listing them locks nothing and counts as no attempt.
 
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { useQuery, type Input, type Output } from '../../api.ts';
 import { Empty, Loaded, Notice } from '../../components/feedback.tsx';
@@ -7,6 +8,8 @@ import { Table } from '../../components/table.tsx';
 import { counted, formatCount } from '../../format.ts';
 import { hrefWith, parameter } from '../../router.ts';
 import { formatAddress, Lag, type Group } from '../groups/backlog.tsx';
+import { JobSearchField } from '../jobs/job-search.tsx';
+import { CompletedJobs } from './completed-jobs.tsx';
 import { DeadJobActions } from './dead-jobs.tsx';
 import { jobColumns } from './job-columns.tsx';
 
@@ -27,45 +30,55 @@ const NO_DEAD_LETTERS =
   'This group keeps no failed jobs. To keep them, set errors.deadletterqueue.topic.name.';
 
 export function JobList({ group }: { group: Group }) {
-  const counts = group.jobs!;
-  const states = (Object.keys(STATES) as State[]).filter(
-    (each) => each !== 'delayed' || group.kind === 'queue',
-  );
+  const [counts, isQueue] = [group.jobs!, group.kind === 'queue'];
+  const states = (Object.keys(STATES) as State[]).filter((each) => each !== 'delayed' || isQueue);
   const [initial] = useState(BY_URGENCY.find((each) => counts[each]) ?? 'waiting');
-  const state = states.find((each) => each === parameter('state')) ?? initial;
+  const showsCompleted = isQueue && parameter('state') === 'completed';
+  const state = showsCompleted ? undefined : (states.find((each) => each === parameter('state')) ?? initial);
   const [topic, partition = 0, offset] = parameter('after')?.split(':') ?? [];
-  const list = useQuery('group/jobs', {
-    name: group.groupId,
-    state,
-    topic,
-    partition: Number(partition),
-    offset,
-  });
+  const list = useQuery(
+    'group/jobs',
+    state && { name: group.groupId, state, topic, partition: Number(partition), offset },
+  );
+  const stateLink = (each: State | 'completed', content: ComponentChildren) => (
+    <a
+      key={each}
+      class="button"
+      href={hrefWith({ state: each, after: undefined })}
+      aria-current={each === (state ?? 'completed') ? 'true' : undefined}
+    >
+      {content}
+    </a>
+  );
   return (
     <>
       <div class="heading">
         <nav class="row job-states" aria-label="States of jobs">
-          {states.map((each) => (
-            <a
-              key={each}
-              class="button"
-              href={hrefWith({ state: each, after: undefined })}
-              aria-current={each === state ? 'true' : undefined}
-            >
-              {STATES[each].title}{' '}
-              <strong>
-                {each === 'waiting' ? <Lag count={counts.waiting} of={group} /> : formatCount(counts[each])}
-              </strong>
-            </a>
-          ))}
+          {states.map((each) =>
+            stateLink(
+              each,
+              <>
+                {STATES[each].title}{' '}
+                <strong>
+                  {each === 'waiting' ? <Lag count={counts.waiting} of={group} /> : formatCount(counts[each])}
+                </strong>
+              </>,
+            ),
+          )}
+          {isQueue && stateLink('completed', 'Completed')}
         </nav>
-        {state === 'dead' && list.data?.jobs.some(({ origin }) => origin) && (
-          <div class="row">
+        <div class="row">
+          {state === 'dead' && list.data?.jobs.some(({ origin }) => origin) && (
             <DeadJobActions group={group} job="all" />
-          </div>
-        )}
+          )}
+          {isQueue && <JobSearchField queue={group.groupId} />}
+        </div>
       </div>
-      <Loaded query={list}>{(page) => <JobPage group={group} state={state} page={page} />}</Loaded>
+      {state === undefined ? (
+        <CompletedJobs queue={group.groupId} />
+      ) : (
+        <Loaded query={list}>{(page) => <JobPage group={group} state={state} page={page} />}</Loaded>
+      )}
     </>
   );
 }

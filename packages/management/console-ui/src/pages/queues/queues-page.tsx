@@ -6,6 +6,7 @@ import { ListFilter } from '../../components/table.tsx';
 import { Copyable } from '../../components/values.tsx';
 import { formatCount } from '../../format.ts';
 import { BacklogList, figureColumn, Lag, leadingColumns, oldestColumn } from '../groups/backlog.tsx';
+import { JobSearchField } from '../jobs/job-search.tsx';
 
 const columns = [
   ...leadingColumns,
@@ -21,7 +22,12 @@ export const QueuesPage = () => (
   <Page
     title="Queues"
     description="The jobs of each queue, and why they wait."
-    actions={<ListFilter label="Filter queues" />}
+    actions={
+      <>
+        <ListFilter label="Filter queues" />
+        <JobSearchField />
+      </>
+    }
   >
     <BacklogList
       path="queues"

@@ -8,6 +8,7 @@ import { HeaderTable, PayloadText, PayloadView } from '../../components/payload.
 import { Command, recordHref, Time } from '../../components/values.tsx';
 import { indentJson, inspectPayload } from '../../payload-text.ts';
 import { href, hrefWith, parameter } from '../../router.ts';
+import { jobHref } from '../jobs/job-state.tsx';
 import { RecordPath } from './record-path.tsx';
 import { SendCopy } from './send-record.tsx';
 
@@ -56,6 +57,11 @@ export function RecordPage() {
           <a class="button" href={href('topic', { name: topic, tab: 'records', partition, offset })}>
             Browse from here
           </a>
+          {record.data?.job && (
+            <a class="button" href={jobHref(record.data.job.queue, record.data.job.id)}>
+              Open the job
+            </a>
+          )}
           {record.data && <SendCopy address={address} topic={copyTarget} />}
         </>
       }

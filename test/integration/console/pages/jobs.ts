@@ -1,0 +1,113 @@
+import { once } from 'node:events';
+import { connect } from '@tidemark/client';
+import { expect } from 'chai';
+import { until } from '../../../eventually.ts';
+import type { ConsoleTest } from '../console-fixture.ts';
+
+const STACK = `RangeError: The image is 0 pixels wide
+    at scaleTo (/app/images.js:41:11)
+    at resize (/app/workers/thumbnails.js:17:22)`;
+
+export function testJobs(test: ConsoleTest): void {
+  test('shows why a job waits and how it has failed, runs it now, and finds its result', async ({
+    admin,
+    brokers,
+    own,
+    ui,
+  }) => {
+    const name = 'thumbnail-renders';
+    const queue = own(connect(brokers, { onError: () => undefined })).queue<{ file: string }>(name, {
+      partitions: 1,
+      backoff: '1h',
+    });
+    const options = { key: 'album-7', name: 'resize' };
+    await queue.add({ file: 'beach.jpg' }, { id: 'render-beach', ...options });
+    await queue.add({ file: 'dunes.jpg' }, { id: 'render-dunes', ...options });
+    queue.process(({ data: { file }, attempt }) => {
+      if (file === 'beach.jpg' && attempt === 1)
+        throw Object.assign(new RangeError('The image is 0 pixels wide'), { stack: STACK });
+      return { url: `https://cdn.example.com/small/${file}`, bytes: 18_204 };
+    });
+    await until(async () => (await queue.find('render-beach'))?.failures.length === 1);
+    await ui.open('queue', { name, state: 'waiting' });
+    await ui.click('render-dunes');
+    const why = ui.page.getByRole('region', { name: 'Why it waits' });
+    await ui.see('Waiting for an earlier job with its key', why);
+    await ui.audit('job-blocked');
+    await ui.click('render-beach', why);
+    await ui.see('Waiting for its next attempt', why);
+    await ui.see(/RangeError: The image is 0 pixels wide\s+at /);
+    await ui.audit('job-retrying');
+    await ui.click('Run now');
+    expect(await ui.submit('Run now')).to.equal(`tidemark queue run-now ${name} render-beach`);
+    await admin.queues.waitForJob(name, 'render-dunes');
+
+    await ui.open('queues');
+    await ui.page.getByLabel('Find a job by ID').fill('render-beach');
+    await ui.page.keyboard.press('Enter');
+    await ui.see('small/beach.jpg', ui.page.getByRole('group', { name: 'Result' }));
+    await ui.audit('job-completed');
+    await ui.click(`${name}:0:0`);
+    await ui.click('Open the job');
+    await ui.see('Attempt 2');
+
+    await Promise.all(Array.from({ length: 30 }, (_, at) => queue.request({ file: `photo-${at}.jpg` })));
+    await ui.open('queue', { name, state: 'completed' });
+    await ui.row('photo-29.jpg').waitFor();
+    await ui.audit('queue-completed');
+    const minutes = await admin.queues.recentActivity(name);
+    const sum = (count: 'completed' | 'failed'): number =>
+      minutes.reduce((total, each) => total + each[count], 0);
+    expect([minutes.length, sum('completed'), sum('failed')]).to.deep.equal([60, 32, 1]);
+    await ui.click('Next');
+    await ui.row('render-beach').waitFor();
+    await ui.page.getByLabel('Find a job by ID').fill('render-forest');
+    await ui.page.keyboard.press('Enter');
+    await ui.see('has no job with this ID');
+  });
+
+  test('shows the progress and log of a running job, cancels it, and resends a dead one', async ({
+    brokers,
+    own,
+    ui,
+  }) => {
+    const name = 'report-exports';
+    const queue = own(connect(brokers, { onError: () => undefined })).queue<{ year: number }>(name, {
+      partitions: 1,
+      attempts: 1,
+    });
+    let isDown = true;
+    queue.process(async (job) => {
+      if (job.data.year === 2024 && isDown) throw new Error('The archive of 2024 is offline');
+      if (job.data.year === 2024) return;
+      job.log('Read 12,000 of 30,000 rows');
+      job.progress(40);
+      await once(job.signal, 'abort');
+    });
+    const dead = await queue.add({ year: 2024 });
+    await queue.add({ year: 2025 }, { id: 'export-2025', name: 'yearly-report' });
+    try {
+      await until(async () => (await queue.find('export-2025'))?.progress === 40);
+      await ui.open('queue', { name, state: 'active' });
+      await ui.click('export-2025');
+      await ui.see('40 %');
+      await ui.see('Read 12,000 of 30,000 rows');
+      await ui.audit('job-active');
+      await ui.click('Cancel job');
+      expect(await ui.submit('Cancel job')).to.equal(`tidemark queue cancel ${name} export-2025`);
+      await ui.see('It was cancelled by its ID.');
+    } finally {
+      await queue.cancel('export-2025');
+    }
+    await until(async () => (await queue.counts()).dead === 1);
+    await ui.open('queue', { name, state: 'dead' });
+    await ui.click(dead.id);
+    await ui.see('It has failed for good');
+    await ui.page.getByRole('button', { name: 'Discard' }).waitFor();
+    await ui.audit('job-dead');
+    isDown = false;
+    await ui.click('Resend');
+    await ui.submit('Resend');
+    await until(async () => (await queue.find(dead.id))?.state === 'completed');
+  });
+}
