@@ -34,6 +34,8 @@ export const grpcCoverage: Coverage = {
     AlterQueue: 'topic',
     // The topic only selects from the bindings that the user may see.
     DescribeBindings: 'topic',
+    // The ID is only compared with that of the queue's event log.
+    JobEventStream: 'topicId',
     // Known bound topics are only compared with visible topics.
     ShareGroupHeartbeat: 'topicId',
     ShareGroupHeartbeatStream: 'topicId',
