@@ -560,7 +560,9 @@ describe('QueueService', () => {
     const worker = queue.work(1_000);
     for (const each of fc.sample(request, { seed: 1, numRuns: 40 })) {
       for (const method of methods) {
-        const { error } = await caller.call(method as typeof queueService.FindJob, each);
+        // The worker finishes no job, so a wait needs a limit.
+        const limit = method === queueService.WaitForJob && { timeoutMs: 50 };
+        const { error } = await caller.call(method as typeof queueService.FindJob, { ...each, ...limit });
         expect(error?.name, `${method.path}: ${error?.message}`).to.not.equal('UNKNOWN_SERVER_ERROR');
       }
     }
