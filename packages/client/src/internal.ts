@@ -1,8 +1,10 @@
 // The entry point `@tidemark/client/internal`, for other packages of this repository. It is not published.
-export { jobStates } from './admin/job-types.ts';
+export { jobStates, storedJobStates } from './admin/job-types.ts';
 export type { CallStream, Connection, Transport } from './connection/transport.ts';
 export {
+  addFlowWith,
   attemptOf,
+  childrenOf,
   closeDeadJobs,
   keepResultsAsBytes,
   processRemotely,

@@ -27,11 +27,14 @@ export const grpcCoverage: Coverage = {
     OffsetForLeaderEpoch PrepareTxn Produce ProduceRecords ProduceStream PutRecurringRecords ReassignPartitions RefreshOffsets
     RemoveVoter RescheduleRecords SearchRecords SeekGroup ShareSeek ShareAcknowledge ShareDescribeRecords ShareFetch ShareGroupHeartbeat
     ShareGroupHeartbeatStream ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
+    AddFlow AddParents GetChildren
     AddJobs CancelJob DiscardJobs FindJob GetJobCounts ListQueueJobs ProcessJobs ResendJobs RunJobNow WaitForJob WatchJobs JobEventStream
     AlterQueue DeclareQueue DeleteQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreTopic WatchMetadata`),
   neverDenied: {
     // The name of the queue is checked as that of its group.
     AlterQueue: 'topic',
+    // The ID is only compared with that of the queue's topic.
+    AddParents: 'topicId',
     // The topic only selects from the bindings that the user may see.
     DescribeBindings: 'topic',
     // The ID is only compared with that of the queue's event log.

@@ -81,7 +81,7 @@ function scalarAt(path: string, type: string, target: Target): unknown {
 
 /** They exclude other fields, or contradict them. */
 const OMITTED =
-  /^(partitions\.records|(records|jobs)\.delayMs|jobs\.(attempts|backoff\w+|debounceMs)|topics\.assignments|calls\.acknowledge|\.(acknowledge|results|remove|ownedPartitions|forgottenTopicsData|cursor|inlineBindings)|\w*\.acknowledgementBatches)$/;
+  /^(partitions\.records|(records|jobs?)\.delayMs|job\.deliverAtMs|jobs?\.(attempts|backoff\w+|debounceMs)|topics\.assignments|calls\.acknowledge|\.(acknowledge|results|remove|ownedPartitions|forgottenTopicsData|cursor|inlineBindings)|\w*\.acknowledgementBatches)$/;
 const childPath = (path: string, name: string): string => `${path.split('.').at(-1)!}.${name}`;
 const listOf = (item: unknown): unknown[] => (item === '' ? [] : [item]);
 

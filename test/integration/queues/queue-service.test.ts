@@ -318,6 +318,38 @@ describe('QueueService', () => {
     worker.call.cancel();
   });
 
+  it('adds a flow, shows what its parent waits for, and returns the results of the children', async () => {
+    const job = (data: string, id = '') => ({ queue: queue.name, job: { data: Buffer.from(data), id } });
+    const addFlow = () =>
+      caller.call(queueService.AddFlow, { jobs: [job('all', 'root'), job('a', 'a'), job('b')] });
+    expect((await addFlow()).error?.name).to.equal('RESOURCE_NOT_FOUND');
+    await declare({});
+    expect(await addFlow()).to.include({ error: null, id: 'root', duplicate: false });
+    expect(await addFlow()).to.include({ duplicate: true });
+    const root = (await find('root'))!;
+    expect(root.state).to.equal('QUEUE_JOB_STATE_WAITING_CHILDREN');
+    expect(root.children!.waitingFor[0]).to.include({ id: 'a', state: 'QUEUE_JOB_STATE_WAITING' });
+    expect((await find('a'))!.parent).to.deep.equal({ queue: queue.name, id: 'root' });
+    expect(await caller.call(queueService.GetJobCounts, { queue: queue.name })).to.include({
+      waitingChildren: 1,
+    });
+    const worker = queue.work();
+    for (const result of ['1', '12345678901234567890'])
+      worker.finish(await worker.next(), 'JOB_OUTCOME_COMPLETED', { value: Buffer.from(result) });
+    const parent = await worker.next();
+    const { children, total } = await caller.call(queueService.GetChildren, {
+      queue: queue.name,
+      id: parent.id,
+      fromIndex: 1,
+    });
+    expect([total, children.map(({ result }) => textOf({ data: result }))]).to.deep.equal([
+      2,
+      ['12345678901234567890'],
+    ]);
+    worker.finish(parent);
+    await worker.stop();
+  });
+
   it('finds, cancels, lists, resends and discards jobs', async () => {
     const request = { queue: queue.name };
     await queue.add({ data: 'later', id: 'later', key: 'ann', delayMs: 3_600_000 }, 'a', 'b', 'c', 'd');
@@ -427,6 +459,7 @@ describe('QueueService', () => {
       'FindJob',
       'CancelJob',
       'RunJobNow',
+      'GetChildren',
       'ListQueueJobs',
       'ResendJobs',
       'DiscardJobs',

@@ -48,6 +48,7 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
         new Option('--state <state>', 'only jobs in this state').choices([
           'waiting',
           'delayed',
+          'waiting-children',
           'active',
           'retrying',
           'dead',

@@ -31,7 +31,8 @@ export type {
   TopicGroupInfo,
 } from './group-types.ts';
 export type { JobDetails, JobLogLine, MinuteOfJobs } from './job-history.ts';
-export type { JobWorker, StoredJob } from './job-types.ts';
+export type { JobWorker, StoredJob, StoredJobState } from './job-types.ts';
+export type { ChildrenSummary } from './flow-types.ts';
 export type { ListJobsOptions } from './jobs.ts';
 export type {
   NamespaceChanges,

@@ -12,8 +12,10 @@ import {
   type JobFailure,
   type JsonDecoder,
 } from './job-events.ts';
+import type { ChildJob, ChildrenSummary } from './flow-types.ts';
+import type { FlowCalls } from './flows.ts';
 import type { JobIds } from './job-ids.ts';
-import type { JobRecord, JobState, StoredJob } from './job-types.ts';
+import type { JobRecord, StoredJob, StoredJobState } from './job-types.ts';
 import type { JobAdmin } from './jobs.ts';
 import { storedJob } from './stored-jobs.ts';
 
@@ -45,7 +47,7 @@ export interface CompletedJob<R = unknown> {
 /** All that is known about a job. What comes from its events is limited by `keepFinished`. */
 export interface JobDetails<R = unknown> extends Omit<StoredJob, 'state'> {
   /** `cancelled` includes jobs that were drained, and dead ones that were discarded. */
-  readonly state: JobState | 'completed' | 'cancelled';
+  readonly state: StoredJobState | 'completed' | 'cancelled';
   /** Undefined unless the job is completed. */
   readonly result: R | undefined;
   readonly completedBy: string | undefined;
@@ -62,6 +64,8 @@ export interface JobDetails<R = unknown> extends Omit<StoredJob, 'state'> {
   readonly progress: unknown;
   /** The last 100 lines, the oldest first. */
   readonly logs: readonly JobLogLine[];
+  /** Only present for a parent in a flow. */
+  readonly children?: ChildrenSummary;
 }
 
 export interface ListCompletedOptions {
@@ -97,19 +101,42 @@ const LAST_ERROR_TIMEOUT_MS = 2_000;
 export class JobHistory {
   readonly #log: JobEventLog;
   readonly #ids: JobIds;
+  readonly #flows: FlowCalls;
   readonly #admin: JobAdmin;
   readonly #clock: Clock;
   readonly #decode: JsonDecoder;
 
-  constructor(log: JobEventLog, ids: JobIds, admin: JobAdmin, clock: Clock, decode: JsonDecoder) {
+  constructor(
+    log: JobEventLog,
+    ids: JobIds,
+    flows: FlowCalls,
+    admin: JobAdmin,
+    clock: Clock,
+    decode: JsonDecoder,
+  ) {
     this.#clock = clock;
     this.#decode = decode;
     this.#log = log;
     this.#ids = ids;
+    this.#flows = flows;
     this.#admin = admin;
   }
 
   async find(queue: string, id: string): Promise<JobDetails | undefined> {
+    const job = await this.#find(queue, id);
+    const children = job && (await this.#flows.summary(queue, job));
+    return children === undefined ? job : { ...job!, children };
+  }
+
+  /** See `QueueCalls.listChildren`. */
+  async children(queue: string, id: string): Promise<ChildJob[]> {
+    const job = await this.#find(queue, id);
+    if (job === undefined)
+      throw new TidemarkError('RESOURCE_NOT_FOUND', `${queue} has no job with the ID ${JSON.stringify(id)}`);
+    return this.#flows.requireChildren(queue, job, this.#decode);
+  }
+
+  async #find(queue: string, id: string): Promise<JobDetails | undefined> {
     const history = async () => (await this.#log.last(queue, id, [], MAX_HISTORY)).events;
     // No other job can have a derived ID, and only a dead job can come back.
     const early = parseDerivedJobId(id) === undefined ? [] : await history();
@@ -231,7 +258,7 @@ export class JobHistory {
     const cancelled = end?.type === EVENT_TYPES.cancelled ? end : undefined;
     const final = end ?? (job.state === 'dead' ? ofType('dead')[0] : undefined);
     const progress = ofType('progress').find(({ attempt }) => attempt >= job.attempts);
-    const isQueued = final === undefined && job.state !== 'delayed' && job.state !== 'dead';
+    const isQueued = final === undefined && ['waiting', 'active', 'retrying'].includes(job.state);
     const addedMs = isQueued
       ? this.#clock.wallMs() - job.ageMs
       : events.find((event) => event.addedMs > 0)?.addedMs;

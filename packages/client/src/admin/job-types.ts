@@ -13,7 +13,13 @@ export const jobStates = ['waiting', 'delayed', 'active', 'retrying', 'dead'] as
  */
 export type JobState = (typeof jobStates)[number];
 
+/** `waiting-children`: the parent in a flow, some of whose children have not ended. */
+export type StoredJobState = JobState | 'waiting-children';
+export const storedJobStates: readonly StoredJobState[] = [...jobStates, 'waiting-children'];
+
 export interface JobCounts extends Readonly<Record<JobState, number>> {
+  /** The number of jobs in the state `waiting-children`. Absent if there are none. */
+  readonly waitingChildren?: number;
   /** Only present if `waiting` or `dead` may be too high, for example while a new leader is still counting a large backlog. */
   readonly isUpperBound?: true;
 }
@@ -44,7 +50,9 @@ export interface StoredJob {
   readonly id: string;
   /** Undefined if the job was added without a name. */
   readonly name: string | undefined;
-  readonly state: JobState;
+  readonly state: StoredJobState;
+  /** Only present for a child in a flow. */
+  readonly parent?: { readonly queue: string; readonly id: string };
   readonly key: string | undefined;
   /** The bound topic to which the job was sent, or the name of the queue if it was added directly. */
   readonly topic: string;

@@ -4,6 +4,7 @@ import { inspect } from 'node:util';
 import { deadLetterTopicName, TidemarkError } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import type { ListJobsRequest } from '@tidemark/messages';
+import { HELD_DUE_MS } from '@tidemark/record';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { Wiring } from '../settings/client-settings.ts';
@@ -14,7 +15,14 @@ import {
   MAX_LISTED_JOBS,
 } from './dead-letters.ts';
 import type { GroupCalls } from './groups.ts';
-import { jobStates, type JobCounts, type JobLocation, type JobState, type StoredJob } from './job-types.ts';
+import {
+  storedJobStates,
+  type StoredJobState,
+  type JobCounts,
+  type JobLocation,
+  type JobState,
+  type StoredJob,
+} from './job-types.ts';
 import type { ScheduleCalls } from './schedules.ts';
 import { toDeadJob, toDelayedJob, sizeOfJob, toUnfinishedJob, WIRE_JOB_STATES } from './stored-jobs.ts';
 import type { TopicCalls } from './topics.ts';
@@ -27,6 +35,8 @@ export interface QueueStatus {
 
 /** `dead` counts only the jobs whose dead letters are paused. */
 export interface PartitionJobCounts extends Readonly<Record<JobState, number>> {
+  /** Absent if it is 0. */
+  readonly waitingChildren?: number;
   /** `waiting` may be too high. */
   readonly isUpperBound: boolean;
   readonly oldestWaitingTimestampMs?: number | undefined;
@@ -63,6 +73,9 @@ export interface JobAdmin {
   readonly schedules: ScheduleCalls;
 }
 
+const isScheduled = (state: StoredJobState): state is 'delayed' | 'waiting-children' =>
+  state === 'delayed' || state === 'waiting-children';
+
 export class Jobs {
   readonly #admin: JobAdmin;
   readonly #calls: LeaderCalls;
@@ -91,13 +104,15 @@ export class Jobs {
       const isStable = after.every(({ endOffset }, at) => endOffset === before[at]!.endOffset);
       before = after;
       if (!isStable && attempt < COUNT_ATTEMPTS) continue;
-      const sum = (state: JobState): number => found.reduce((total, each) => total + each[state], 0);
+      const sum = (state: JobState | 'waitingChildren'): number =>
+        found.reduce((total, each) => total + (each[state] ?? 0), 0);
       const counts = {
         waiting: sum('waiting'),
         delayed: sum('delayed'),
         active: sum('active'),
         retrying: sum('retrying'),
         dead: after.reduce((total, { openCount }) => total + openCount, sum('dead')),
+        ...(sum('waitingChildren') > 0 && { waitingChildren: sum('waitingChildren') }),
       };
       const oldestMs = Math.min(...found.map((each) => each.oldestWaitingTimestampMs ?? Infinity));
       const isCountedOnce = isStable || counts.waiting + counts.active + counts.retrying === 0;
@@ -110,21 +125,21 @@ export class Jobs {
     }
   }
 
-  async list(queue: string, state: JobState, options: ListJobsOptions): Promise<StoredJob[]> {
+  async list(queue: string, state: StoredJobState, options: ListJobsOptions): Promise<StoredJob[]> {
     requireJobState(state);
     // The queue itself has dead jobs while their dead letters are paused.
     const partitions = [
       ...(state === 'dead'
         ? await this.#admin.groups.deadLetterPartitions(queue, deadLetterTopicName(queue))
         : []),
-      ...(await (state === 'delayed' ? this.#partitions(queue) : this.#jobPartitions(queue))),
+      ...(await (isScheduled(state) ? this.#partitions(queue) : this.#jobPartitions(queue))),
     ];
     return this.listIn(queue, state, partitions, options);
   }
 
   async listIn(
     queue: string,
-    state: JobState,
+    state: StoredJobState,
     partitions: readonly (DeadLetterPartition | TopicPartition)[],
     { limit = 100, after, maxBytes = MAX_LIST_BYTES }: ListJobsOptions,
   ): Promise<StoredJob[]> {
@@ -195,23 +210,25 @@ export class Jobs {
 
   async countIn(groupId: string, { topic, partition }: TopicPartition): Promise<PartitionJobCounts> {
     const request = { groupId, topic, partition };
-    const counts = await this.#calls.callOne(
+    const { waitingChildren, ...counts } = await this.#calls.callOne(
       request,
       (channel, timeoutMs) => channel.unary(logService.CountJobs, request, { timeoutMs }),
       this.#timeoutMs,
     );
     // Bindings apply to a delayed record only when it is due.
-    return topic === groupId ? counts : { ...counts, delayed: 0 };
+    return topic === groupId
+      ? { ...counts, ...(waitingChildren > 0 && { waitingChildren }) }
+      : { ...counts, delayed: 0 };
   }
 
   #page(
     queue: string,
-    state: JobState,
+    state: StoredJobState,
     partition: DeadLetterPartition | TopicPartition,
     fromOffset: number,
     maxCount: number,
   ): Promise<Page> {
-    if (state === 'delayed') return this.#delayed(partition, fromOffset, maxCount);
+    if (isScheduled(state)) return this.#scheduled(state, partition, fromOffset, maxCount);
     if ('groupId' in partition) return this.#dead(partition, fromOffset, maxCount);
     return this.#unfinished(queue, { ...partition, state: WIRE_JOB_STATES[state], fromOffset, maxCount });
   }
@@ -234,6 +251,26 @@ export class Jobs {
       ),
       nextOffset,
     };
+  }
+
+  async #scheduled(
+    state: StoredJobState,
+    partition: TopicPartition,
+    fromOffset: number,
+    maxCount: number,
+  ): Promise<Page> {
+    const { jobs: all, nextOffset } = await this.#delayed(partition, fromOffset, maxCount);
+    const jobs = all.filter((job) => job.state === state);
+    if (jobs.length > 0 || nextOffset === undefined) return { jobs, nextOffset };
+    // Passes over jobs of the other state without their contents.
+    const next = await this.#admin.schedules.list(partition, {
+      fromOffset: nextOffset,
+      maxCount: MAX_LISTED_JOBS,
+    });
+    const first = next.find(
+      ({ deliverAtMs }) => (deliverAtMs === HELD_DUE_MS) === (state === 'waiting-children'),
+    );
+    return { jobs, nextOffset: first?.offset ?? (next.length === 0 ? undefined : next.at(-1)!.offset + 1) };
   }
 
   async #delayed(partition: TopicPartition, fromOffset: number, maxCount: number): Promise<Page> {
@@ -302,11 +339,11 @@ export class Jobs {
 }
 
 /** Throws INVALID_REQUEST. */
-export function requireJobState(state: JobState, ...others: readonly string[]): void {
-  if (jobStates.includes(state)) return;
+export function requireJobState(state: StoredJobState, ...others: readonly string[]): void {
+  if (storedJobStates.includes(state)) return;
   throw new TidemarkError(
     'INVALID_REQUEST',
-    `the state is ${inspect(state)}; use one of ${[...jobStates, ...others].join(', ')}`,
+    `the state is ${inspect(state)}; use one of ${[...storedJobStates, ...others].join(', ')}`,
   );
 }
 

@@ -1,5 +1,6 @@
 // Removes the jobs that wait in a queue, by moving its share group to the end of every partition that it reads.
 import { TidemarkError } from '@tidemark/core';
+import { HELD_DUE_MS } from '@tidemark/record';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import type { AdminContext } from './admin-context.ts';
 import { GroupSeeks } from './group-seeks.ts';
@@ -9,7 +10,7 @@ import type { ScheduleCalls } from './schedules.ts';
 import type { RecordReference } from './share-records.ts';
 
 export interface DrainOptions {
-  /** Also cancels the delayed jobs. Cron entries stay. Default: false. */
+  /** Also cancels the delayed jobs. Cron entries and the parents of flows stay. Default: false. */
   readonly delayed?: boolean | undefined;
 }
 
@@ -58,7 +59,11 @@ async function cancelDelayed(schedules: ScheduleCalls, ends: readonly RecordRefe
   for (const end of ends) {
     for (let fromOffset = 0; fromOffset < end.offset;) {
       const page = await schedules.list(end, { fromOffset, maxCount: CANCEL_PAGE_SIZE });
-      await Promise.all(page.filter(({ offset }) => offset < end.offset).map((job) => schedules.cancel(job)));
+      await Promise.all(
+        page
+          .filter(({ offset, deliverAtMs }) => offset < end.offset && deliverAtMs !== HELD_DUE_MS)
+          .map((job) => schedules.cancel(job)),
+      );
       fromOffset = (page.at(-1)?.offset ?? Infinity) + 1;
     }
   }

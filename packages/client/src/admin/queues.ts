@@ -6,6 +6,8 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import type { AdminContext } from './admin-context.ts';
 import type { DeadLetterPartition } from './dead-letters.ts';
+import type { ChildJob } from './flow-types.ts';
+import { FlowCalls } from './flows.ts';
 import { JobEventLog } from './job-event-log.ts';
 import { decodeJson, type JsonDecoder } from './job-events.ts';
 import {
@@ -17,7 +19,7 @@ import {
 } from './job-history.ts';
 import { JobIds, requireJobId, type CancelJobOutcome } from './job-ids.ts';
 import type { LocatedJob } from './job-locator.ts';
-import type { JobState, StoredJob } from './job-types.ts';
+import type { StoredJob, StoredJobState } from './job-types.ts';
 import { JobWaits, type JobEvents, type JobEventsOptions } from './job-waits.ts';
 import {
   Jobs,
@@ -54,6 +56,8 @@ const queueChanges = createPropertyCheck<QueueChanges>(queueChangeNames);
 export class QueueCalls {
   /** @internal */
   readonly eventLog: JobEventLog;
+  /** @internal */
+  readonly flows: FlowCalls;
   readonly #context: AdminContext;
   readonly #admin: JobAdmin;
   readonly #jobs: Jobs;
@@ -71,6 +75,7 @@ export class QueueCalls {
     this.#jobs = new Jobs(admin, leaders, wiring, settings.apiTimeoutMs);
     this.#jobIds = new JobIds(context, admin, this.#jobs);
     this.eventLog = new JobEventLog(context);
+    this.flows = new FlowCalls(context, this.eventLog, this.#jobIds);
     ({ history: this.#history, waits: this.#waits } = this.resultCalls(decodeJson));
   }
 
@@ -78,7 +83,7 @@ export class QueueCalls {
   resultCalls(decode: JsonDecoder): { readonly history: JobHistory; readonly waits: JobWaits } {
     const { clock } = this.#context.wiring;
     return {
-      history: new JobHistory(this.eventLog, this.#jobIds, this.#admin, clock, decode),
+      history: new JobHistory(this.eventLog, this.#jobIds, this.flows, this.#admin, clock, decode),
       waits: new JobWaits(this.eventLog, this.#jobIds, this.#jobs, clock, decode),
     };
   }
@@ -162,7 +167,7 @@ export class QueueCalls {
    * Lists jobs by partition and offset. The list also ends after about 32 MiB, so only an empty one shows that there are no more. Rejects with
    * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist, and with INVALID_REQUEST for an invalid `state` or `after`.
    */
-  async listJobs(queue: string, state: JobState, options: ListJobsOptions = {}): Promise<StoredJob[]> {
+  async listJobs(queue: string, state: StoredJobState, options: ListJobsOptions = {}): Promise<StoredJob[]> {
     return this.#history.withLastErrors(queue, await this.#jobs.list(queue, state, options));
   }
 
@@ -181,7 +186,7 @@ export class QueueCalls {
    */
   async listJobsIn(
     queue: string,
-    state: JobState,
+    state: StoredJobState,
     partitions: readonly (DeadLetterPartition | TopicPartition)[],
     options: ListJobsOptions = {},
   ): Promise<StoredJob[]> {
@@ -205,6 +210,12 @@ export class QueueCalls {
   async findJob(queue: string, id: string): Promise<JobDetails | undefined> {
     requireJobId(id);
     return this.#history.find(queue, id);
+  }
+
+  /** The children of a job with their outcomes, in the order of the flow. Rejects with RESOURCE_NOT_FOUND if `findJob` does not find the job. */
+  async listChildren(queue: string, id: string): Promise<ChildJob[]> {
+    requireJobId(id);
+    return this.#history.children(queue, id);
   }
 
   /** Like `Queue.wait`. `timeoutMs` has no default. */

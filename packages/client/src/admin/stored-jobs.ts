@@ -1,9 +1,16 @@
 // Converts what brokers list into jobs.
 import { decodeUtf8, localName } from '@tidemark/core';
 import type { JobState as WireState, ListedJobOutput } from '@tidemark/messages';
-import { jobIdOf, jobNameOf, readDeadLetterHeaders, routingKeyOf } from '@tidemark/record';
+import {
+  HELD_DUE_MS,
+  jobIdOf,
+  parentLinkOf,
+  jobNameOf,
+  readDeadLetterHeaders,
+  routingKeyOf,
+} from '@tidemark/record';
 import { jobTopic, type JobQueue } from './job-topic.ts';
-import type { JobLocation, JobRecord, JobState, StoredJob } from './job-types.ts';
+import type { JobLocation, JobRecord, JobState, StoredJob, StoredJobState } from './job-types.ts';
 
 type Partition = Omit<JobLocation, 'offset'> & JobQueue;
 type Content = {
@@ -43,8 +50,10 @@ export function toUnfinishedJob(partition: Partition, job: ListedJobOutput, nowM
 
 export function toDelayedJob(location: JobLocation, content: Content, dueMs: number): StoredJob {
   const record = { ...content, offset: location.offset, timestampMs: dueMs };
+  const partition = { ...location, groupId: location.topic, namespace: undefined };
+  if (dueMs === HELD_DUE_MS) return storedJob('waiting-children', partition, record, dueMs);
   return {
-    ...storedJob('delayed', { ...location, groupId: location.topic, namespace: undefined }, record, dueMs),
+    ...storedJob('delayed', partition, record, dueMs),
     dueAt: new Date(dueMs),
   };
 }
@@ -70,7 +79,7 @@ export const sizeOfJob = ({ record: { key, value, headers } }: StoredJob): numbe
   );
 
 export function storedJob(
-  state: JobState,
+  state: StoredJobState,
   { topic, topicId, partition, ...queue }: Partition,
   listed: Listed,
   nowMs: number,
@@ -78,7 +87,9 @@ export function storedJob(
   const { offset, timestampMs, key = null, value = null } = listed;
   const headers = listed.headers.map((header) => ({ key: header.key, value: header.value ?? null }));
   const record: JobRecord = { topic, topicId, partition, offset, key, value, headers };
+  const link = parentLinkOf(headers);
   return {
+    ...(link && { parent: { queue: link.queue, id: link.id } }),
     id: jobIdOf(headers, record),
     name: jobNameOf(headers),
     state,

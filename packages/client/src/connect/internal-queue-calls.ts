@@ -1,5 +1,10 @@
 // The methods of `Queue` that the gateway needs, and that its published types leave out.
+import type { ChildJob } from '../admin/flow-types.ts';
 import type { JobReference } from '../admin/jobs.ts';
+import type { Flow } from './add-flow.ts';
+import type { AddResult } from './add-result.ts';
+import type { Tidemark } from './connect.ts';
+import type { FormatOptions } from './data-format.ts';
 import type { JobAttempt } from './job-attempt.ts';
 import type { QueueJob } from './queue-worker.ts';
 import type { ProcessOptions, Queue } from './queue.ts';
@@ -22,6 +27,16 @@ export function closeDeadJobs<T>(
 ): Promise<number> {
   return queue.closeDeadJobs(action, jobs);
 }
+
+/** Like `admin.queues.listChildren`. */
+export const childrenOf = <T>(queue: Queue<T>, id: string): Promise<ChildJob[]> => queue.childrenOf(id);
+
+/** Like `Tidemark.addFlow`, with a serializer for the queues that are given by name. */
+export const addFlowWith = (
+  tidemark: Tidemark,
+  flow: Flow,
+  format: FormatOptions<never>,
+): Promise<AddResult> => tidemark.addFlowWith(flow, format);
 
 export const attemptOf = (job: QueueJob<unknown>): JobAttempt => job.writer;
 

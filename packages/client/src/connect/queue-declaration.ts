@@ -30,6 +30,11 @@ export class QueueDeclaration {
     return this.#declaredAtMs !== undefined;
   }
 
+  /** Resolves when the declarations so far have ended. */
+  get settled(): Promise<unknown> {
+    return this.#previous;
+  }
+
   /** Has no effect until the result is called. */
   with(options: NewQueueOptions): Declare {
     const key = JSON.stringify(toWireDeclaration(options));

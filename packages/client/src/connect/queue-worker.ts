@@ -1,5 +1,7 @@
 // Implements `Queue.process` with a ShareConsumer.
 import { JOB_TIMEOUT_GRACE_MS, jobIdOf, jobOptionsOf, type JobOptions } from '@tidemark/record';
+import type { ChildJob } from '../admin/flow-types.ts';
+import type { FlowCalls } from '../admin/flows.ts';
 import { jobTopic, type JobQueue } from '../admin/job-topic.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
@@ -17,6 +19,8 @@ import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded, type JobTimeout } from './time-limit.ts';
 import type { TransactionBuffer } from './transaction-buffer.ts';
 
+/** What the jobs of a worker have in common. */
+type WorkerQueue = JobQueue & { readonly flows: () => FlowCalls };
 type LockedJob = ShareRecord<string, Uint8Array>;
 
 /**
@@ -44,10 +48,17 @@ export class QueueJob<T> {
   readonly record: ConsumerRecord<string, Uint8Array>;
   /** @internal */
   readonly writer: JobAttempt;
+  readonly #queue: WorkerQueue;
   readonly #job: LockedJob;
 
   /** @internal */
-  constructor(queue: JobQueue, job: LockedJob, data: T, options: JobOptions | undefined, writer: JobAttempt) {
+  constructor(
+    queue: WorkerQueue,
+    job: LockedJob,
+    data: T,
+    options: JobOptions | undefined,
+    writer: JobAttempt,
+  ) {
     const { headers, partition, offset } = job.record;
     this.id = jobIdOf(headers, { topicId: job.locked.topicId, partition, offset });
     this.name = options?.name;
@@ -58,6 +69,7 @@ export class QueueJob<T> {
     this.isLastAttempt = job.deliveryCount >= (options?.attempts ?? job.locked.deliveryLimit);
     this.record = job.record;
     this.writer = writer;
+    this.#queue = queue;
     this.#job = job;
   }
 
@@ -77,6 +89,15 @@ export class QueueJob<T> {
    */
   get transaction(): TransactionBuffer {
     return this.writer.transaction;
+  }
+
+  /** The children of this job with their results of type `R`, in the order of the flow. Empty if it has none. */
+  async children<R = unknown>(): Promise<ChildJob<R>[]> {
+    const { groupId, flows } = this.#queue;
+    // A bound queue gets a copy of a parent, whose children belong to the original.
+    return this.record.topic === groupId
+      ? ((await flows().requireChildren(groupId, this)) as ChildJob<R>[])
+      : [];
   }
 
   /**
@@ -113,14 +134,18 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
   readonly #clients: SharedClients;
   readonly #options: QueueWorkerOptions<T>;
   readonly #consumer: ShareConsumer<string>;
-  readonly #queue: JobQueue;
+  readonly #queue: WorkerQueue;
   readonly #limit: TimeLimit;
 
   constructor(clients: SharedClients, options: QueueWorkerOptions<T>) {
     const { queue, concurrency, maxProcessingMs, remote } = options;
     this.#clients = clients;
     this.#options = options;
-    this.#queue = { groupId: queue, namespace: clients.options.namespace };
+    this.#queue = {
+      groupId: queue,
+      namespace: clients.options.namespace,
+      flows: () => clients.provisioner.admin.queues.flows,
+    };
     this.#limit = new TimeLimit(clients.clock, maxProcessingMs);
     this.#consumer = new ShareConsumer<string>({
       ...clients.options,

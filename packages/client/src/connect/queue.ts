@@ -3,11 +3,12 @@ import { sleep } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, validateNewJobId } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
+import type { ChildJob } from '../admin/flow-types.ts';
 import type { DrainOptions } from '../admin/queue-drain.ts';
 import { decodeJson } from '../admin/job-events.ts';
 import type { CompletedJob, JobDetails, ListCompletedOptions } from '../admin/job-history.ts';
 import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
-import type { JobCounts, JobState } from '../admin/job-types.ts';
+import type { JobCounts, StoredJobState } from '../admin/job-types.ts';
 import type { JobEvents, JobEventsOptions } from '../admin/job-waits.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
 import {
@@ -118,6 +119,8 @@ const addOptions = createPropertyCheck<AddOptions>(
   },
   {
     repeat: 'use cron()',
+    parent: 'use tidemark.addFlow()',
+    children: 'use tidemark.addFlow()',
     jobId: 'use id',
     deduplication: 'use id with debounce, or with deduplicationWindow of the queue',
     group: 'use key',
@@ -223,12 +226,22 @@ export class Queue<T = unknown, R = unknown> {
         if (third !== undefined)
           throw new TidemarkError('INVALID_REQUEST', `add has three arguments: ${NAME_IS_OPTION}`);
         requireKnownProperties('add', typeof data === 'string' ? addOptionsAfterText : addOptions, options);
-        write = { record: this.#record(data, options), setUp: this.#setUp, onStored: this.#onTopic };
-        return write;
+        return (write = this.toWrite(data, options));
       },
       options.transaction,
       (receipt) => addResult(options, receipt, () => write),
     );
+  }
+
+  /** @internal */
+  toWrite(data: T, options: AddOptions): BufferedWrite {
+    return { record: this.#record(data, options), setUp: this.#setUp, onStored: this.#onTopic };
+  }
+
+  /** See `childrenOf` in internal-queue-calls.ts. @internal */
+  childrenOf(id: string): Promise<ChildJob[]> {
+    requireJobId(id);
+    return this.#clients.call(() => this.#results.history.children(this.name, id));
   }
 
   /** The unfinished job with this ID, or else the one that has ended last. Undefined if there is none, or if `keepFinished` has passed. */
@@ -445,11 +458,11 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /** Lists jobs by topic and partition, the oldest first. A list also ends after `maxBytes`: continue with `after` until it is empty. */
-  list(state: JobState, options?: ListJobsOptions): Promise<JobInfo<T>[]>;
+  list(state: StoredJobState, options?: ListJobsOptions): Promise<JobInfo<T>[]>;
   /** Lists completed jobs with their results, in the order of their completion. `find` also has their data. */
   list(state: 'completed', options?: ListCompletedOptions): Promise<CompletedJob<R>[]>;
   async list(
-    state: JobState | 'completed',
+    state: StoredJobState | 'completed',
     options: ListJobsOptions | ListCompletedOptions = {},
   ): Promise<unknown[]> {
     if (state !== 'completed') requireJobState(state, 'completed');

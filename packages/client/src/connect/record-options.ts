@@ -4,7 +4,9 @@ import { TidemarkError } from '@tidemark/core';
 import {
   DERIVED_JOB_ID_HEADER,
   isJobOptionHeader,
+  JOB_CHILDREN_HEADER,
   JOB_ID_HEADER,
+  JOB_PARENT_HEADER,
   JOB_OWNER_HEADER,
   JOB_REPLACE_HEADER,
   JOB_TOPIC_HEADER,
@@ -63,6 +65,8 @@ const JOB_HEADERS = new Set([
   DERIVED_JOB_ID_HEADER,
   JOB_OWNER_HEADER,
   JOB_TOPIC_HEADER,
+  JOB_CHILDREN_HEADER,
+  JOB_PARENT_HEADER,
 ]);
 
 /** With the ID of another job, the record would be dropped as a duplicate. With its reply address, the caller could get the wrong result. */

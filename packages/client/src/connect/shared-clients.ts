@@ -13,7 +13,7 @@ import { Provisioner } from './provisioner.ts';
 import { RecordWriter } from './record-writer.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
 import { TransactionBuffer, type BufferedWrite } from './transaction-buffer.ts';
-import { TransactionWriter, type JobCompletion } from './transaction-writer.ts';
+import { TransactionWriter, type JobCompletion, type OrderedStore } from './transaction-writer.ts';
 
 /** `record` is set if the error concerns a job or record. */
 export type ErrorListener = (error: unknown, record?: ConsumerRecord<string, Uint8Array>) => void;
@@ -105,6 +105,15 @@ export class SharedClients {
   /** Commits the writes of a handler together with the completion of its job. Rejects like `TransactionWriter.commit`. */
   completeJob(writes: readonly BufferedWrite[], complete: JobCompletion): Promise<void> {
     return this.call(() => this.#transactions.commit(writes, complete));
+  }
+
+  /** `store` writes the jobs of a flow, and `addParents` follows. Rejects like `TransactionWriter.commit`. */
+  commitFlow(
+    writes: readonly BufferedWrite[],
+    store: OrderedStore,
+    addParents: JobCompletion,
+  ): Promise<void> {
+    return this.call(() => this.#transactions.commit(writes, addParents, store));
   }
 
   /** Rejects if the client is closed. Otherwise, `close` waits for the call. */

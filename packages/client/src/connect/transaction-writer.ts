@@ -33,13 +33,20 @@ export interface ConsumedOffsets {
   readonly offsets: readonly OffsetToCommit[];
 }
 
-/** Completes a job in the transaction. */
+/** Completes a job in the transaction, or adds the parents of a flow. */
 export type JobCompletion = (producer: TransactionalProducer) => Promise<void>;
+
+/** Writes the records of a transaction in steps, for records that depend on the receipts of others. Called for each attempt. */
+export type OrderedStore = (
+  store: (writes: readonly BufferedWrite[]) => Promise<readonly Receipt[]>,
+) => Promise<void>;
 
 /** A transaction with the state of its attempts. */
 interface Commit {
   readonly writes: readonly BufferedWrite[];
   readonly consumed: ConsumedOffsets | JobCompletion | undefined;
+  /** Replaces storing `writes`. */
+  readonly inOrder: OrderedStore | undefined;
   /** Aborted at the deadline, and when the client is closed. */
   readonly stop: AbortSignal;
   /** The topics that have refused a record. Further attempts write to them first, and to the others only if that succeeds. */
@@ -111,11 +118,15 @@ export class TransactionWriter {
    * Rejects like `Producer.transaction`, at the latest after the timeout. Unless the error is `TransactionOutcomeUnknown`, the transaction is not
    * committed later. The next commit works after any error.
    */
-  async commit(writes: readonly BufferedWrite[], consumed?: ConsumedOffsets | JobCompletion): Promise<void> {
+  async commit(
+    writes: readonly BufferedWrite[],
+    consumed?: Commit['consumed'],
+    inOrder?: OrderedStore,
+  ): Promise<void> {
     const deadline = new SendDeadline(clockOf(this.#options), this.#timeoutMs);
     const lane = [...new Set(writes.map(({ record }) => record.topic))].sort().join(', ');
     const bytes = writes.reduce((sum, write) => sum + writeBytes(write), 0);
-    // Jobs that run at the same time have no order.
+    // Jobs that run at the same time have no order, and neither have flows.
     const turns = typeof consumed === 'function' ? `${lane} (job ${++this.#completionCount})` : lane;
     // A transaction's turn comes by its deadline, because those before it have earlier ones.
     const checks = await this.#lanes.run(turns, bytes, async () => {
@@ -123,7 +134,7 @@ export class TransactionWriter {
         lane,
         Promise.all([...new Set(writes.map(({ setUp }) => setUp))].map((setUp) => setUp())),
       );
-      return this.#commitUntil(deadline, writes, consumed);
+      return this.#commitUntil(deadline, writes, consumed, inOrder);
     });
     for (const [onStored, receipt] of checks) {
       const checking = onStored((await receipt).topicId);
@@ -141,11 +152,13 @@ export class TransactionWriter {
     deadline: SendDeadline,
     writes: readonly BufferedWrite[],
     consumed: Commit['consumed'],
+    inOrder: OrderedStore | undefined,
   ): Promise<StoredChecks> {
     const stop = new AbortController();
     const commit: Commit = {
       writes,
       consumed,
+      inOrder,
       stop: stop.signal,
       refusals: new Map(),
       receipts: new Map(),
@@ -228,14 +241,14 @@ async function storeAll(
   producer: Producer,
   transaction: Transaction<Bytes, Bytes>,
 ): Promise<StoredChecks> {
-  const { writes, consumed, refusals, stop } = commit;
+  const { writes, consumed, inOrder, refusals, stop } = commit;
   const checks = new Map<NonNullable<BufferedWrite['onStored']>, Promise<Receipt>>();
-  const store = (some: readonly BufferedWrite[]): Promise<unknown> => {
+  const store = (some: readonly BufferedWrite[]): Promise<readonly Receipt[]> => {
     const receipts = some.map((write) => {
       const { record, onStored } = write;
       const receipt = transaction.send(record);
       if (onStored !== undefined) checks.set(onStored, receipt);
-      const kept = receipt.then((stored) => commit.receipts.set(write, stored));
+      const kept = receipt.then((stored) => (commit.receipts.set(write, stored), stored));
       return kept.catch((error: unknown) => {
         // The other records fail with an error that has this one as its cause.
         const refusal =
@@ -247,11 +260,11 @@ async function storeAll(
     void producer.flush();
     return Promise.all(receipts);
   };
-  const refused = new Set(refusals.keys());
+  const refused = new Set(inOrder === undefined ? refusals.keys() : []);
   stop.throwIfAborted();
   if (refused.size > 0) await store(writes.filter(({ record }) => refused.has(record.topic)));
   await Promise.all([
-    store(writes.filter(({ record }) => !refused.has(record.topic))),
+    inOrder?.(store) ?? store(writes.filter(({ record }) => !refused.has(record.topic))),
     typeof consumed === 'object' ? transaction.sendOffsets(consumed.consumer, consumed.offsets) : undefined,
   ]);
   // Last, so that a transaction that waits for a full queue does not hold its job.

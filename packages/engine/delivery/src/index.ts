@@ -51,3 +51,5 @@ export { DerivedJobIds, type JobPlace } from './job-ids/derived-job-ids.ts';
 export type { StoredJobEvent } from './job-results/job-event-reads.ts';
 export { JobEventSession, type JobEventQuery, type JobEventResult } from './job-results/job-event-session.ts';
 export { JobResults } from './job-results/job-results.ts';
+export { Flows } from './flows/flows.ts';
+export { appendParents, type NewParent } from './flows/parent-events.ts';

@@ -112,3 +112,4 @@ export { MAX_ROUTING_KEY_BYTES, ROUTING_KEY_HEADER, routingKeyOf } from './routi
 export { MAX_INVALID_RECORDS } from './batch-records-rules.ts';
 export { correctTimestamps } from './timestamp-correction.ts';
 export * from './job-options.ts';
+export * from './flow-headers.ts';

@@ -11,9 +11,13 @@ export interface JobOptions {
   readonly backoff?: RetryPolicy | undefined;
   readonly jitter?: number | undefined;
   readonly timeoutMs?: number | undefined;
+  /** The job is dead at once, with this error. Brokers add it to a parent that has lost a child. */
+  readonly rejection?: string | undefined;
 }
 
 export const JOB_NAME_HEADER = 'tidemark.job.name';
+
+export const JOB_REJECTION_HEADER = 'tidemark.job.rejection';
 
 export const MAX_JOB_NAME_BYTES = 256;
 export const MAX_JOB_ATTEMPTS = 100;
@@ -79,6 +83,12 @@ const headers: { readonly [Name in keyof JobOptions]-?: OptionHeader<NonNullable
     key: 'tidemark.job.timeout',
     expected: 'a duration from 1ms to 7d, such as 30s',
     parse: (text) => parseMs(text, 1),
+    format: String,
+  },
+  rejection: {
+    key: JOB_REJECTION_HEADER,
+    expected: `text of up to ${MAX_VALUE_BYTES} bytes`,
+    parse: String,
     format: String,
   },
 };

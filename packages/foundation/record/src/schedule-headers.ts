@@ -22,6 +22,11 @@ const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 const HOUR_MS = 60 * MINUTE_MS;
 
+/** With this value of `DELIVER_AT_HEADER`, a record waits until a broker releases it. The parent of a flow has it. */
+export const HELD = 'never';
+/** The due time of such a record: the last one that a `Date` can have. */
+export const HELD_DUE_MS = 8.64e15;
+
 /** A year, also a leap year. */
 export const MAX_DELAY_MS = 366 * 24 * HOUR_MS;
 
@@ -97,6 +102,8 @@ function deliveryIn(headers: readonly RecordHeader[], nowMs: TimestampMs): Reque
       `${header.key} is ${quoted(text)}, but must be one of ${[...delayLevels.keys()].join(' ')}`,
     );
   }
+  if (header.key === DELIVER_AT_HEADER && text === HELD)
+    return { ok: true, at: 'time', timestampMs: HELD_DUE_MS };
   const value = /^\d{1,16}$/.test(text) ? Number(text) : NaN;
   if (!Number.isSafeInteger(value)) {
     return invalid(`${header.key} is ${quoted(text)}, but must be a whole number of milliseconds from 0`);

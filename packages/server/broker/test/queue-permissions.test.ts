@@ -160,6 +160,21 @@ describe('the permissions of a queue', () => {
     expect(await query()).to.equal(TOPIC);
   });
 
+  it('let a user list the children of a flow only with write on it, and read on their queues', async () => {
+    for (const queue of ['parents', 'children'])
+      await secured.admin.call(adminService.DeclareQueue, { queue });
+    const parents = [{ id: 'root', token: 'too short', children: [{ queue: 'children', id: 'a' }] }];
+    const request = { queue: 'parents', parents, transaction: { transactionalId: 'flows' } };
+    const add = async () => (await ann.call(logService.AddParents, request)).error?.message;
+    expect(await add()).to.match(/write.*parents/);
+    await secured.allow(topic('write', 'parents'), topic('write', 'children'));
+    expect(await add()).to.match(/read.*children/);
+    await secured.allow(topic('read', 'children'));
+    expect(await add()).to.match(/write.*flows/);
+    await secured.allow({ ...topic('write', 'flows'), resourceType: 'transactional-id' });
+    expect(await add()).to.contain('a token must have');
+  });
+
   it('count its partitions against the quota for mutations', async () => {
     const bob = await secured.as('bob');
     const all = [topic('all', 'big'), group('all', 'big')];

@@ -61,6 +61,7 @@ const elsewhere: Readonly<Record<string, string>> = {
   'LogService/JobEventStream': 'a stream, in queue-permissions.test.ts',
   'GroupService/ShareGroupHeartbeatStream': 'a stream, below',
   'ClusterService/WatchMetadata': 'a stream, below',
+  'LogService/AddParents': 'three questions: queue-permissions.test.ts',
   'GroupService/CommitOffsets': 'two questions, below',
   'GroupService/SeekGroup': 'two questions, below',
   'GroupService/AlterBindings': 'two questions, below',

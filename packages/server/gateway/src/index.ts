@@ -15,3 +15,4 @@ export {
 } from './queues/manage-jobs.ts';
 export { processJobs } from './queues/process-jobs.ts';
 export { QueueGateway } from './queues/queue-gateway.ts';
+export { addFlow, getChildren } from './queues/flow-calls.ts';

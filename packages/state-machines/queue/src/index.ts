@@ -57,3 +57,4 @@ export { rewindStateChange, type ShareSeek } from './share-seek.ts';
 export * from './backlog/backlog-limit.ts';
 export * from './events/job-event.ts';
 export type { JobOutcome } from './events/job-outcomes.ts';
+export { FlowParents, type FlowParent } from './events/flow-parents.ts';

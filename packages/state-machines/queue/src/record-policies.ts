@@ -14,6 +14,8 @@ export interface RecordPolicy extends Partial<
   readonly key: string;
   /** How long a member can hold the record, however often it renews the lock, in ms. */
   readonly timeoutMs?: number;
+  /** The record becomes a dead letter with this reason, without a delivery. */
+  readonly rejection?: string;
 }
 
 export interface RecordsWithPolicies {

@@ -8,17 +8,18 @@ import type { AcquisitionLocks, AcquisitionLock } from './acquisition-locks.ts';
 import type { CancelledLocks } from './cancelled-locks.ts';
 import type { ChangedRecords } from './changed-records.ts';
 import type { DeadLetters } from './dead-letters.ts';
-import type { JobEvent } from './events/job-event.ts';
+import { isFinalJobEvent, type JobEvent } from './events/job-event.ts';
 import type { JobOutcomes } from './events/job-outcomes.ts';
 import type { LastErrors } from './last-errors.ts';
 import { LAST_ATTEMPT_GRACE_MS, mayBeLate } from './late-acknowledgements.ts';
 import type { RecordInspection } from './record-inspection.ts';
-import { withJitter, type RecordPolicies } from './record-policies.ts';
+import { withJitter, type RecordPolicies, type RecordsWithPolicies } from './record-policies.ts';
 import {
   ACKNOWLEDGED,
   ACQUIRED,
   ARCHIVED,
   AVAILABLE,
+  BLOCKED,
   DEAD,
   isTerminal,
   type RecordStates,
@@ -186,12 +187,22 @@ export class RecordTransitions {
     });
   }
 
+  archiveRejected({ offsets, policies }: RecordsWithPolicies): void {
+    for (let at = 0; at < offsets.length; at++) {
+      const { rejection } = policies[at]!;
+      if (rejection === undefined) continue;
+      this.#states.eachRun(offsets[at]!, offsets[at]!, (run) => {
+        if (run.state === AVAILABLE || run.state === BLOCKED) this.deadLetter(run, 'rejected', rejection);
+      });
+    }
+  }
+
   /**
    * Applies an event that an earlier leader has written, if the state does not reflect it yet. `isOpen`: its transaction has not ended. Returns
    * whether it had an effect.
    */
   replay(run: StateRun, event: JobEvent, isOpen: boolean, { nowMs, timestampMs }: ShardTime): boolean {
-    if (event.type === 'progress' || event.type === 'log') return false;
+    if (event.type !== 'failed' && !isFinalJobEvent(event.type)) return false;
     if (event.type === 'dead') this.#outcomes.forget(run.first);
     if (isTerminal(run.state)) return false;
     const counted = { ...run, count: event.attempt };

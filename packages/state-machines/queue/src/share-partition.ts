@@ -282,6 +282,7 @@ export class SharePartition {
     }
     this.#states.extendTo(found.endOffset);
     this.#inspection.add(found, time);
+    if (found.withPolicies !== undefined) this.#transitions.archiveRejected(found.withPolicies);
     if (knownTo < readTo) this.#transitions.archiveExhausted(knownTo, Math.min(readTo, found.endOffset) - 1);
     this.#advance();
     return true;

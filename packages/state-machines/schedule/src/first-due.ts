@@ -3,7 +3,7 @@
 import { SlotHeap } from './slot-heap.ts';
 import type { WaitingRecord, WaitingRecords } from './waiting-records.ts';
 
-export type WaitingView = Pick<WaitingRecords, 'inDueOrder' | 'size'>;
+export type WaitingView = Pick<WaitingRecords, 'heldCount' | 'inDueOrder' | 'size'>;
 
 /** Records with the same time are in the order of `sources`, and then of their offsets. */
 export function firstDue<Source extends { readonly waiting: WaitingView }>(

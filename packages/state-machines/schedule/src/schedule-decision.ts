@@ -110,6 +110,8 @@ function decideFor(
       return forward(state, request);
     case 'cancel':
       return cancel(state, request);
+    case 'locate':
+      return { records: [], response: { ok: true, result: locate(state, request.offset) } };
     case 'reschedule':
       return reschedule(state, request);
     case 'repeat':
@@ -213,6 +215,11 @@ function reschedule(
   const { accepted: source } = NO_DELIVERY_PROGRESS;
   const waitingNow = { type: 'waiting', destination, offset, source, dueMs, payload, owner } as const;
   return { records: [waitingNow, progressOf(state)], response: { ok: true, result: 'RESCHEDULED' } };
+}
+
+function locate(state: DestinationState, offset: Offset): 'WAITING' | 'CANCELLED' | MissingResult {
+  if (state.waiting.get(offset) !== undefined) return 'WAITING';
+  return state.cancelled.has(offset) ? 'CANCELLED' : missing(state, offset);
 }
 
 function missing({ progress, cancelled }: DestinationState, offset: Offset): MissingResult {

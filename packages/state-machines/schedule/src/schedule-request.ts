@@ -57,6 +57,8 @@ interface Requests {
     readonly maxWaiting: number;
   };
   readonly cancel: Change & { readonly destination: TopicIdPartition; readonly offset: Offset };
+  /** Changes nothing, and responds when its result is committed. */
+  readonly locate: { readonly destination: TopicIdPartition; readonly offset: Offset };
   /** `payload`: that of the waiting record, which the shard does not keep in memory. */
   readonly reschedule: Change & {
     readonly destination: TopicIdPartition;
@@ -106,6 +108,7 @@ interface Responses {
     readonly ownerCounts?: readonly { readonly owner: string; readonly count: number }[];
   };
   readonly cancel: { readonly ok: true; readonly result: 'CANCELLED' | MissingResult };
+  readonly locate: { readonly ok: true; readonly result: 'WAITING' | 'CANCELLED' | MissingResult };
   readonly reschedule: {
     readonly ok: true;
     readonly result: 'RESCHEDULED' | 'CANCELLED' | MissingResult;

@@ -214,12 +214,18 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
    * The scheduled records that wait or are being delivered, without recurring ones, and the sequence of the first one. Records in the topic's log
    * from this sequence on are already delivered.
    */
-  count(destination: Destination): { count: number; producerEpoch: ProducerEpoch; sequence: number } {
+  count(destination: Destination): {
+    count: number;
+    heldCount: number;
+    producerEpoch: ProducerEpoch;
+    sequence: number;
+  } {
     const { waiting, progress } = this.#state.of(destination);
     const { producerEpoch, nextSequence, delivering, recurring } = progress;
     const inDelivery = recurring === undefined ? delivering.length : 0;
     return {
       count: waiting.size + inDelivery,
+      heldCount: waiting.heldCount,
       producerEpoch,
       sequence: sequenceAfter(nextSequence, -inDelivery),
     };

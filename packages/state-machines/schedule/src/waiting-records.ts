@@ -1,6 +1,7 @@
 // The scheduled records of one partition, ordered by due time and then by offset. Each takes 36 bytes in typed arrays, so that millions can
 // wait. Removed records keep their slot until `shrink`.
 
+import { HELD_DUE_MS } from '@tidemark/record';
 import { PrincipalIds } from './principal-ids.ts';
 import { SlotHeap } from './slot-heap.ts';
 
@@ -35,6 +36,7 @@ export class WaitingRecords {
   #slotCount = 0;
   #size = 0;
   #sizeBytes = 0;
+  #heldCount = 0;
   /**
    * The last slots by offset, from the first one that is out of order. In those before it, the offsets increase. A record is out of order if it was
    * rescheduled and `__schedules` is compacted, after an unclean election of the topic, or when its removal was undone.
@@ -52,6 +54,11 @@ export class WaitingRecords {
 
   get sizeBytes(): number {
     return this.#sizeBytes;
+  }
+
+  /** The number of records without a due time, which `size` includes. */
+  get heldCount(): number {
+    return this.#heldCount;
   }
 
   /** By principal. Records without an owner are left out. */
@@ -131,8 +138,9 @@ export class WaitingRecords {
     if (this.#slotCount - this.#size >= Math.max(MIN_REMOVED, this.#size)) this.#rebuild();
   }
 
-  #count({ owner, sizeBytes }: WaitingRecord, change: 1 | -1): void {
+  #count({ owner, sizeBytes, dueMs }: WaitingRecord, change: 1 | -1): void {
     this.#size += change;
+    if (dueMs === HELD_DUE_MS) this.#heldCount += change;
     this.#sizeBytes += change * sizeBytes;
     if (owner === undefined) return;
     const size = (this.#sizeByOwner.get(owner) ?? 0) + change;

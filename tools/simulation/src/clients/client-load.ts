@@ -12,6 +12,7 @@ import { ConnectLoad } from './connect-load.ts';
 import { CopyLoad, type CopyLoadOptions } from './copy-load.ts';
 import { DeliveryHistory } from './delivery-history.ts';
 import { enabledExpectations, type Expectation } from './expectations.ts';
+import { FlowLoad } from './flow-load.ts';
 import { GatewayLoad } from './gateway-load.ts';
 import { JobEventLoad } from './job-event-load.ts';
 import type { GroupProtocolChoice } from './group-protocol.ts';
@@ -51,6 +52,7 @@ export interface ClientLoadOptions {
   /** Clients of RecordService and QueueService. Undefined, also in older saved runs: none. */
   readonly gateway?: ApplicationLoadOptions | undefined;
   readonly results?: ApplicationLoadOptions | undefined;
+  readonly flows?: ApplicationLoadOptions | undefined;
 }
 
 const PATTERN = new RegExp(`^${CLIENT_TOPIC_PREFIX}`);
@@ -119,6 +121,9 @@ export class ClientLoad {
     }
     if (options.results !== undefined) {
       this.#applications.push(new JobEventLoad(world, this.#network, options.results, prng.fork('results')));
+    }
+    if (options.flows !== undefined) {
+      this.#applications.push(new FlowLoad(world, this.#network, options.flows, prng.fork('flows')));
     }
     if (options.gateway !== undefined) {
       this.#applications.push(new GatewayLoad(world, this.#network, options.gateway, prng.fork('gateway')));

@@ -2,6 +2,7 @@
 // `find` refers to the compiled files. Lost metadata also causes lost records.
 
 import { applicationMutants } from './application-mutants.ts';
+import { flowMutants } from './flow-mutants.ts';
 import { jobEventMutants } from './job-event-mutants.ts';
 import { bufferMutants } from './buffer-mutants.ts';
 import { cleanupMutants } from './cleanup-mutants.ts';
@@ -147,6 +148,7 @@ export const mutants: readonly Mutant[] = [
   ...queueMutants,
   ...applicationMutants,
   ...jobEventMutants,
+  ...flowMutants,
   ...routingMutants,
   ...scheduleMutants,
   ...tieringMutants,

@@ -37,7 +37,7 @@ function detailOf(event: JobEvent): string {
   if (event.type === 'completed') return decodeUtf8(event.result);
   if (event.type === 'progress') return decodeUtf8(event.progress);
   if (event.type === 'log') return event.line;
-  return event.type === 'cancelled' ? event.reason : event.error;
+  return event.type === 'cancelled' ? event.reason : 'error' in event ? event.error : '';
 }
 
 const linesOf = async (fixture: ClientFixture): Promise<string[]> =>

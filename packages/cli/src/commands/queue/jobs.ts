@@ -1,7 +1,6 @@
 // Implements `tidemark queue jobs`, `find`, `cancel` and `run-now`.
-import type { JobState } from '@tidemark/client';
 import type { JobDetails, StoredJob } from '@tidemark/client/admin';
-import { jobStates } from '@tidemark/client/internal';
+import { storedJobStates } from '@tidemark/client/internal';
 import { formatRecordAddress, requireQueue } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { terminalSize, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -14,7 +13,7 @@ import { parseRecordAddress } from '../../partition-selection.ts';
 import { detailsRow, detailsText, listCompletedJobs } from './results.ts';
 
 interface ListOptions {
-  readonly state?: JobState | 'completed';
+  readonly state?: StoredJob['state'] | 'completed';
   readonly num: number;
   readonly after?: string;
 }
@@ -61,7 +60,7 @@ const columns: readonly Column<ReturnType<typeof jobRow>>[] = [
   { header: 'attempts', cell: ({ attempts }) => attempts, align: 'right' },
   {
     header: 'age',
-    cell: ({ state, ageMs }) => (state === 'delayed' ? '-' : formatMs(ageMs)),
+    cell: ({ state, ageMs }) => (state === 'delayed' || state === 'waiting-children' ? '-' : formatMs(ageMs)),
     align: 'right',
   },
   { header: 'due', cell: ({ dueAt }) => dueAt ?? '-', optional: true },
@@ -99,7 +98,7 @@ export async function listJobs(
   const jobs = await withAdmin(context.cluster, async (admin) => {
     await requireQueue(admin, queue!);
     const lists: (readonly StoredJob[])[] = [];
-    for (const each of state === undefined ? jobStates : [state]) {
+    for (const each of state === undefined ? storedJobStates : [state]) {
       const listed = await admin.queues.listJobs(queue!, each, { limit, after });
       lists.push(listed);
       const end = listed.at(-1);

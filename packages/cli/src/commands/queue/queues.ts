@@ -63,6 +63,9 @@ export async function describeQueue(context: CommandContext, [name]: readonly st
       ['partitions', queue.partitions],
       ['replicas', queue.replicationFactor],
       ...jobStates.map((state) => [state, countText(queue, state)] as const),
+      ...(queue.waitingChildren === undefined
+        ? []
+        : [['waiting for children', queue.waitingChildren] as const]),
       ['oldest waiting', ageText(queue)],
       ['paused', queue.isPaused ? 'yes' : 'no'],
       ...optionFields(queue.options),

@@ -21,13 +21,28 @@ export const detailsRow = (job: JobDetails) => ({
   progress: job.progress ?? null,
   failures: job.failures,
   logs: job.logs,
+  parent: job.parent ?? null,
+  children: job.children ?? null,
 });
 
 /** The lines below the row of a job. */
-export function detailsText({ result, progress, finishedAt, failures, logs }: JobDetails): string {
+export function detailsText({
+  result,
+  progress,
+  finishedAt,
+  failures,
+  logs,
+  parent,
+  children,
+}: JobDetails): string {
   const printable = (text: string): string =>
     text.replaceAll(/[^\P{Cc}\n]/gu, '\uFFFD').replaceAll('\n', '\n  ');
   const lines = [
+    parent && printable(`parent: ${parent.id} in ${parent.queue}`),
+    children && `children: ${children.ended} of ${children.total} have ended`,
+    ...(children?.waitingFor ?? []).map(({ queue, id, state = 'unknown', lastError }) =>
+      printable(`waits for ${id} in ${queue}: ${state}${lastError === undefined ? '' : ` (${lastError})`}`),
+    ),
     finishedAt && `finished: ${timeOf(finishedAt)}`,
     result !== undefined && `result: ${json(result)}`,
     progress !== undefined && `progress: ${json(progress)}`,

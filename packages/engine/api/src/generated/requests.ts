@@ -45,6 +45,7 @@ export { refreshOffsets } from '../requests/groups/refresh-offsets.ts';
 export { seekGroup } from '../requests/groups/seek-group.ts';
 export { shareGroupHeartbeat } from '../requests/groups/share-group-heartbeat.ts';
 export { syncGroup } from '../requests/groups/sync-group.ts';
+export { addParents } from '../requests/jobs/add-parents.ts';
 export { cancelJobs } from '../requests/jobs/cancel-jobs.ts';
 export { closeDeadLetters } from '../requests/jobs/close-dead-letters.ts';
 export { countJobs } from '../requests/jobs/count-jobs.ts';

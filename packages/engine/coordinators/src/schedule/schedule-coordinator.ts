@@ -15,11 +15,12 @@ import {
   type TopicId,
   type TopicIdPartition,
 } from '@tidemark/core';
-import { checkExpiration, jobHeaders } from '@tidemark/record';
+import { checkExpiration, flowTokenOf, HELD_DUE_MS, jobHeaders, jobOptionHeaders } from '@tidemark/record';
 import type { LeadershipListener } from '@tidemark/replica';
 import {
   checkOwner,
   decodePayload,
+  encodePayload,
   type ScheduleShard,
   type ScheduleShardTypes,
   type WaitingRecord,
@@ -236,11 +237,30 @@ const responses: {
       (checkOwner(requester, waiting.owner, `scheduled record ${offset}`) ??
         served.chargeMove(waiting, requester.caller));
     if (denied !== undefined) return denied;
+    if (waiting?.dueMs === HELD_DUE_MS)
+      return failure(
+        'INVALID_REQUEST',
+        `record ${offset} is a job that waits for its children, so it can only be cancelled`,
+      );
     const payload = waiting === undefined ? new Uint8Array(0) : await served.payloadOf(waiting);
     if (isFailure(payload)) return payload;
     const expired = waiting && checkExpiration(decodePayload(payload).headers, request.dueMs);
     if (expired !== undefined) return expired;
     return send<'reschedule'>(served, { type: 'reschedule', ...request, payload }, payload.length);
+  },
+  release: async (served, { token, rejection, ...request }) => {
+    const waiting = served.shard?.find(request.destination, request.offset);
+    const stored = waiting && (await served.payloadOf(waiting));
+    if (isFailure(stored)) return stored;
+    const content = stored && decodePayload(stored);
+    if (content !== undefined && flowTokenOf(content.headers) !== token) return { result: 'OTHER_RECORD' };
+    // The record may arrive before the shard sees this request, which must not replace it then.
+    if (content === undefined) return send<'locate'>(served, { type: 'locate', ...request });
+    const payload = encodePayload({
+      ...content,
+      headers: [...content.headers, ...jobOptionHeaders({ rejection })],
+    });
+    return send<'reschedule'>(served, { type: 'reschedule', ...request, dueMs: 0, payload }, payload.length);
   },
   listRecurring: async (served, { destination, name }) => {
     const all = served.shard?.listRecurring(destination) ?? [];

@@ -2,6 +2,7 @@
 
 import type { MetadataImage } from '@tidemark/controller';
 import type { Failure, TopicIdPartition, TopicName } from '@tidemark/core';
+import { HELD_DUE_MS } from '@tidemark/record';
 import { firstDue, type RecurringRecord, type WaitingRecord } from '@tidemark/schedule';
 import type { CoordinatedSchedules } from './coordinated-schedules.ts';
 
@@ -64,11 +65,13 @@ export function listSchedules(
   return {
     recurring: recurring.slice(0, maxRecurring),
     recurringCount: recurring.length,
-    waiting: firstDue(sources, maxWaiting).map(([{ topic, destination }, record]) => ({
-      topic,
-      destination,
-      record,
-    })),
-    waitingCount: sources.reduce((sum, { waiting }) => sum + waiting.size, 0),
+    waiting: firstDue(sources, maxWaiting)
+      .filter(([, { dueMs }]) => dueMs !== HELD_DUE_MS)
+      .map(([{ topic, destination }, record]) => ({
+        topic,
+        destination,
+        record,
+      })),
+    waitingCount: sources.reduce((sum, { waiting }) => sum + waiting.size - waiting.heldCount, 0),
   };
 }

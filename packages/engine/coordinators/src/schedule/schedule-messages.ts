@@ -105,6 +105,7 @@ const codecs = {
     request: struct({ destination }),
     response: struct({
       count,
+      heldCount: count,
       producerId: integer<ProducerId>(Number.MAX_SAFE_INTEGER - 1, -1),
       producerEpoch: count,
       sequence: count,
@@ -113,6 +114,11 @@ const codecs = {
   cancel: { request: struct({ destination, offset, requester }), response: struct({ result: text }) },
   reschedule: {
     request: struct({ destination, offset, dueMs: timestamp, requester }),
+    response: struct({ result: text }),
+  },
+  /** Makes the parent of a flow due, with a `rejection` as a dead job. The results are those of `reschedule`, and OTHER_RECORD for another token. */
+  release: {
+    request: struct({ destination, offset, token: text, rejection: optional(text) }),
     response: struct({ result: text }),
   },
   /** With a `name`, only that record and its `payload`. */
@@ -177,6 +183,7 @@ const calls: readonly ScheduleCall[] = [
   'listJobs',
   'areWaiting',
   'forward',
+  'release',
 ];
 
 /** A request with its type. */

@@ -28,6 +28,7 @@ export interface PartitionJobCounts {
   readonly ok: true;
   readonly waiting: number;
   readonly delayed: number;
+  readonly waitingChildren: number;
   readonly active: number;
   readonly retrying: number;
   /** Jobs that failed for good while dead-letter writes are paused. Other jobs are active until their dead letter is stored. */
@@ -72,7 +73,9 @@ export class JobQueries {
     // The moment of the counts. The log does not change below the high watermark, so it can be read afterwards.
     const { waiting, active, retrying, dead } = jobs.count();
     const { cancelledCount } = jobs;
-    const delayed = scheduled === undefined ? 0 : undelivered(partition, scheduled);
+    const waitingChildren = scheduled?.heldCount ?? 0;
+    const delayed =
+      scheduled === undefined ? 0 : Math.max(0, undelivered(partition, scheduled) - waitingChildren);
     const { logStartOffset, localLogStartOffset, remote } = partition.log;
     const from = Math.max(jobs.endOffset, localLogStartOffset);
     const remoteCount = from - Math.max(jobs.endOffset, logStartOffset);
@@ -98,6 +101,7 @@ export class JobQueries {
       ok: true,
       waiting: waitingCount,
       delayed,
+      waitingChildren,
       active: view.hasPausedDeadLetters ? active : active + dead,
       retrying,
       dead: view.hasPausedDeadLetters ? dead : 0,

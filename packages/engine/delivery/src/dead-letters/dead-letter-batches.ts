@@ -9,6 +9,7 @@ import {
   DELAY_HEADER,
   DELAY_LEVEL_HEADER,
   DELIVER_AT_HEADER,
+  JOB_REJECTION_HEADER,
   type BuildOptions,
   type RecordCursor,
   type RecordHeader,
@@ -30,12 +31,13 @@ export interface DeadLetterCopy {
   readonly addedBytes: number;
 }
 
-/** Headers that a dead letter stores under another name, so that it does not expire, and is not delayed when it is sent again. */
-const TIME_HEADERS: ReadonlySet<string> = new Set([
+/** Headers that a dead letter stores under another name, so that it does not expire, and is not delayed or rejected when it is sent again. */
+const RENAMED_HEADERS: ReadonlySet<string> = new Set([
   EXPIRATION_HEADER,
   DELIVER_AT_HEADER,
   DELAY_HEADER,
   DELAY_LEVEL_HEADER,
+  JOB_REJECTION_HEADER,
 ]);
 const MISSING = originHeader('missing', 'The record was deleted from its topic before it was copied.');
 
@@ -92,7 +94,7 @@ const ownHeaders = (headers: readonly RecordHeader[]): readonly RecordHeader[] =
   headers
     .filter(({ key }) => !key.startsWith(PREFIX))
     .map((header) =>
-      TIME_HEADERS.has(header.key) ? { key: PREFIX + header.key, value: header.value } : header,
+      RENAMED_HEADERS.has(header.key) ? { key: PREFIX + header.key, value: header.value } : header,
     );
 
 /** Each header has two lengths, which usually take up to 4 bytes. */

@@ -21,7 +21,7 @@ import {
   type TopicId,
 } from '@tidemark/core';
 import { jobEventCodec, type JobTransaction } from '@tidemark/queue';
-import { BatchBuilder } from '@tidemark/record';
+import { BatchBuilder, type RecordHeader } from '@tidemark/record';
 
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
 const epoch = integer<LeaderEpoch>(2 ** 31 - 1);
@@ -96,10 +96,16 @@ export const eventLogResponseCodec = ({ call }: EventLogMessage): FieldCodec<obj
 export interface EncodedEvent {
   readonly id: string;
   readonly value: Uint8Array;
+  /** Only the events that flows need have headers. */
+  readonly headers?: readonly RecordHeader[] | undefined;
 }
 
 /** Without the ID, whose size in bytes is not known yet, a record has up to 16 bytes beside its value. */
-export const encodedEventBytes = ({ id, value }: EncodedEvent): number => 16 + 3 * id.length + value.length;
+export const encodedEventBytes = ({ id, value, headers }: EncodedEvent): number =>
+  16 +
+  3 * id.length +
+  value.length +
+  (headers?.reduce((sum, header) => sum + 32 + header.value!.length, 0) ?? 0);
 
 /** The log changes the bytes of a batch, so each attempt needs its own. */
 export function buildEventBatch(
@@ -110,6 +116,6 @@ export function buildEventBatch(
   let capacityBytes = 64;
   for (const event of events) capacityBytes += encodedEventBytes(event);
   const builder = new BatchBuilder({ capacityBytes });
-  for (const { id, value } of events) builder.append(nowMs, encodeUtf8(id), value, []);
+  for (const { id, value, headers } of events) builder.append(nowMs, encodeUtf8(id), value, headers ?? []);
   return builder.build(transaction && { ...transaction, isTransactional: true });
 }

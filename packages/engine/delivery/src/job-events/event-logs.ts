@@ -89,21 +89,28 @@ export class EventLogs {
 
   /**
    * Reports a cancelled job of a led partition, once in each leadership. So call it for a repeated cancellation, too: the earlier leader may have
-   * stopped before its report.
+   * stopped before its report. `delayed` is the job if it was delayed, because it is not in the log then.
    */
-  async cancelledAt(partition: Partition, offset: number, id: string, reason: CancelReason): Promise<void> {
+  async cancelledAt(
+    partition: Partition,
+    offset: number,
+    id: string,
+    reason: CancelReason,
+    delayed?: JobIdentity,
+  ): Promise<void> {
     const { topic, topicId, index, leading = partition } = partition;
     const recent = this.#recentlyCancelled.get(leading) ?? new Set<number>();
     if (recent.has(offset) || this.logOf(topic) === undefined) return;
     this.#recentlyCancelled.set(leading, recent.add(offset));
     if (recent.size > RECENT_CANCELLATIONS) recent.delete(recent.values().next().value!);
     const position = { topicId, partition: index, offset };
+    if (delayed !== undefined) return this.cancelled(topic, position, delayed, reason);
+    // Without its record, the event lacks the name and the time, and does not reach a parent.
     let job: JobIdentity = { id, name: '', addedMs: 0 };
-    // A delayed job is not in the log. Without its record, the event only lacks the name and the time.
     await scanRecords(
       { ...this.#options, partition },
       rangeOfOffsets(ALL_RECORDS, [offset]),
-      { waitsForStore: 'never' },
+      { waitsForStore: 'until-deadline', deadlineMs: this.#options.clock.monotonicMs() + TIMEOUT_MS },
       (records) => {
         for (const record of records.jobs())
           if (record.offset === offset) job = identifyJob(position, record.headers(), record.timestampMs);
@@ -117,7 +124,7 @@ export class EventLogs {
   cancelled(
     queue: string,
     position: JobPosition,
-    { id, name, addedMs }: JobIdentity,
+    { id, name, addedMs, flow }: JobIdentity,
     reason: CancelReason,
     attempt = 0,
   ): Promise<void> {
@@ -133,14 +140,18 @@ export class EventLogs {
       name,
       attempt,
     };
-    return this.report(queue, { id, event: { type: 'cancelled', ...fields, reason } });
+    return this.report(queue, { id, event: { type: 'cancelled', ...fields, reason } }, flow);
   }
 
   /**
    * Appends a small event about something that is stored elsewhere already. Its `leaderEpoch` must be -1. Resolves when it is committed, or after
    * 2 s; attempts then continue in the background. The event is lost if this broker stops first, and can be written twice after a timeout.
    */
-  async report(queue: string, { id, event }: IdentifiedJobEvent): Promise<void> {
+  async report(
+    queue: string,
+    { id, event }: IdentifiedJobEvent,
+    headers?: EncodedEvent['headers'],
+  ): Promise<void> {
     const topicId = this.logOf(queue);
     if (topicId === undefined || this.#reportedCount >= REPORT.maxEvents) return;
     let reports = this.#reports.get(topicId);
@@ -149,7 +160,7 @@ export class EventLogs {
       const written = (reports?.written ?? Promise.resolve()).then(() => this.#write(topicId, events));
       this.#reports.set(topicId, (reports = { events, written }));
     }
-    reports.events.push({ id, value: encodeJobEvent(event) });
+    reports.events.push({ id, value: encodeJobEvent(event), headers });
     this.#reportedCount += 1;
     await settledWithin(this.#options.clock, [reports.written], REPORT.waitMs);
   }

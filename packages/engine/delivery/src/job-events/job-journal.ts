@@ -12,7 +12,13 @@ import {
   type ShardTime,
   type TopicId,
 } from '@tidemark/core';
-import { encodeJobEvent, type JobOutcome, type JobTransaction, type SharePartition } from '@tidemark/queue';
+import {
+  encodeJobEvent,
+  isFinalJobEvent,
+  type JobOutcome,
+  type JobTransaction,
+  type SharePartition,
+} from '@tidemark/queue';
 import type { RecordCursor } from '@tidemark/record';
 import type { JobSelection } from '../scan/job-selection.ts';
 import type { ScanSource } from '../scan/scan-records.ts';
@@ -177,6 +183,7 @@ export class JobJournal {
       const encoded = {
         id: job.identity.id,
         value: encodeJobEvent(event),
+        headers: isFinalJobEvent(event.type) ? job.identity.flow : undefined,
         completion: transaction && { offset, transaction },
       };
       this.#events.push(encoded);

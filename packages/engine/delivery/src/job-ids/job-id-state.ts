@@ -47,12 +47,12 @@ export class JobIdState {
     return this.#state!.startOffset;
   }
 
-  /** Creates the state if the partition has none, and reads it. */
-  open(): Promise<Failure | undefined> {
+  /** Creates the state if the partition has none, and reads it. A new state starts at `firstOffset`, or else at the end. */
+  open(firstOffset?: number): Promise<Failure | undefined> {
     return this.#serialize(async () => {
       let state = await this.#read();
       if (isFailure(state) && state.error === 'RESOURCE_NOT_FOUND') {
-        const startOffset = this.#partition.highWatermark;
+        const startOffset = firstOffset ?? this.#partition.highWatermark;
         const failed = await this.#states.initialize({ ...this.#id, stateEpoch: 0, startOffset });
         state = failed ?? (await this.#read());
       }

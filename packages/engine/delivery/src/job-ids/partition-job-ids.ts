@@ -20,8 +20,9 @@ import {
   readJobsInBatch,
   type StoredJob,
 } from '@tidemark/replica';
-import type { ScheduleChangeRequester } from '@tidemark/schedule';
+import { decodePayload, type ScheduleChangeRequester } from '@tidemark/schedule';
 import type { EventLogs } from '../job-events/event-logs.ts';
+import { identifyJob } from '../job-events/job-identity.ts';
 import { ALL_RECORDS } from '../scan/job-selection.ts';
 import { scanRecords } from '../scan/scan-records.ts';
 import type { CancelOutcome, RecordProgress } from '../share-partition/share-leader-types.ts';
@@ -147,9 +148,13 @@ export class PartitionJobIds {
       if (outcome === 'active') return undefined;
       return job.isCancelled && !isFailure(outcome) ? result : outcome;
     }
-    const response =
+    const destination = this.#destination;
+    // Only the record knows the name and the parent of the job.
+    const read =
       (await forwarder.accepted(this.#partition, (offset + 1) as Offset, ACCEPTED_MS)) ??
-      (await schedules.send('cancel', { destination: this.#destination, offset, requester }));
+      (await schedules.send('read', { destination, offset }));
+    if (isFailure(read)) return read;
+    const response = await schedules.send('cancel', { destination, offset, requester });
     if (isFailure(response)) return response;
     if (response.result !== 'CANCELLED') {
       await this.refresh([id]);
@@ -158,6 +163,11 @@ export class PartitionJobIds {
         : undefined;
     }
     markCancelled();
+    const delayed = read.isWaiting
+      ? identifyJob({ ...destination, offset }, decodePayload(read.payload).headers, 0)
+      : undefined;
+    if (delayed !== undefined)
+      await this.#options.eventLogs.cancelledAt(this.#partition, offset, id, reason, delayed);
     return result;
   }
 

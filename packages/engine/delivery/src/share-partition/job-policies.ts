@@ -42,12 +42,13 @@ export class JobPolicyReader {
   };
 }
 
-function policyOf({ attempts, backoff, jitter, timeoutMs }: JobOptions): RecordPolicy {
+function policyOf({ attempts, backoff, jitter, timeoutMs, rejection }: JobOptions): RecordPolicy {
   const delays = backoff?.kind === 'list' ? `${backoff.delaysMs.join()},` : backoff?.firstMs;
   return {
-    key: [attempts, delays, jitter, timeoutMs].join(' '),
+    key: [attempts, delays, jitter, timeoutMs, rejection].join(' '),
     ...(attempts !== undefined && { deliveryLimit: attempts }),
     ...(backoff !== undefined && { retryDelayMs: (failures: number) => retryDelayMs(backoff, failures) }),
+    ...(rejection !== undefined && { rejection }),
     ...(jitter !== undefined && { jitter }),
     ...(timeoutMs !== undefined && { timeoutMs: timeoutMs + JOB_TIMEOUT_GRACE_MS }),
   };

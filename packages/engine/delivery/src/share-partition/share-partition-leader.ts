@@ -115,6 +115,7 @@ export class SharePartitionLeader implements PartitionWatcher {
       ...options,
       settings: () => this.#groupSettings,
       onDownloaded: onChange,
+      onInspected: () => this.#deadLetters?.start(),
     });
     this.#throttle = new DeliveryThrottle({
       ...options,

@@ -25,6 +25,8 @@ export interface ShareRecordReaderOptions {
   readonly settings: () => ShareGroupSettings;
   /** A read that was deferred will now return records or an error. */
   readonly onDownloaded: () => void;
+  /** The policy of a job can make it a dead letter when it is inspected. */
+  readonly onInspected: () => void;
 }
 
 /** With priorities, each request also looks for urgent records for this time, in ms. */
@@ -99,10 +101,11 @@ export class ShareRecordReader {
 
   /** Does nothing for groups that get all records. Only groups with a filter are charged. */
   async inspect(records: SharePartition, read: LogRead, meter?: ScanMeter): Promise<void> {
-    const { settings, inspector } = this.#options;
+    const { settings, inspector, onInspected } = this.#options;
     const { rules } = settings();
-    if (rules !== undefined)
-      this.filteredCount += await inspector.inspect(records, rules, read, rules.filter && meter);
+    if (rules === undefined) return;
+    this.filteredCount += await inspector.inspect(records, rules, read, rules.filter && meter);
+    onInspected();
   }
 
   /** With priorities, later records may have to be delivered first. Returns what it has read last. */

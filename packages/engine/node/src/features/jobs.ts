@@ -1,9 +1,10 @@
-// Jobs, on top of share groups and schedules: job IDs, counts and lists by state, and the resending of dead letters.
+// Jobs, on top of share groups and schedules: job IDs, counts and lists by state, the resending of dead letters, and flows.
 
 import {
   DeadLetterIndexes,
   DeadLetterRetention,
   DerivedJobIds,
+  Flows,
   JobIdMemory,
   JobIdRetention,
   JobIds,
@@ -72,11 +73,20 @@ export function openJobs(
   });
   replicas.followLeaderships(deadLetters);
   replicas.floors.add(new DeadLetterRetention({ image: () => replicas.image, deadLetters }));
+  const flows = new Flows({
+    ...options,
+    states: shareStates,
+    readBarrier,
+    onFatal: context.fatalIn('the flows of a queue'),
+  });
+  replicas.followLeaderships(flows);
+  replicas.floors.add(flows);
   const metrics = new JobMetrics({ ...options, queries, deadLetters });
   const waiting = new WaitingJobs({ clock, replicas, metrics, queries });
   return {
     services: { jobIds, jobs: { queries, derivedIds, results, deadLetters, metrics, waiting } },
     close: () => {
+      flows.close();
       deadLetters.close();
       jobIds.close();
     },

@@ -62,6 +62,7 @@ export const requestKinds = {
   tieringProblems: 77,
   jobEvents: 95,
   jobEventCheckpoints: 96,
+  flows: 97,
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);

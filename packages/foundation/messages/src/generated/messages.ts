@@ -85,6 +85,28 @@ export interface ActivitySampleOutput {
   'waitingJobs': (number);
 }
 
+export interface AddFlowRequest {
+  'jobs'?: (FlowJob)[];
+  'timeoutMs'?: (number);
+}
+
+export interface AddFlowRequestOutput {
+  'jobs': (FlowJobOutput)[];
+  'timeoutMs': (number);
+}
+
+export interface AddFlowResponse {
+  'error'?: (ErrorDetail | null);
+  'id'?: (string);
+  'duplicate'?: (boolean);
+}
+
+export interface AddFlowResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'id': (string);
+  'duplicate': (boolean);
+}
+
 export interface AddJobResult {
   'error'?: (ErrorDetail | null);
   'duplicate'?: (boolean);
@@ -140,6 +162,28 @@ export interface AddOffsetsToTxnResponse {
 }
 
 export interface AddOffsetsToTxnResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface AddParentsRequest {
+  'queue'?: (string);
+  'topicId'?: (string);
+  'parents'?: (NewParent)[];
+  'transaction'?: (ShareTransaction | null);
+}
+
+export interface AddParentsRequestOutput {
+  'queue': (string);
+  'topicId': (string);
+  'parents': (NewParentOutput)[];
+  'transaction': (ShareTransactionOutput | null);
+}
+
+export interface AddParentsResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface AddParentsResponseOutput {
   'error': (ErrorDetailOutput | null);
 }
 
@@ -391,6 +435,20 @@ export interface AlterShareGroupOffsetsResponseOutput {
   'results': (GroupPartitionResultOutput)[];
 }
 
+export interface AwaitedChild {
+  'queue'?: (string);
+  'id'?: (string);
+  'state'?: (QueueJobState);
+  'lastError'?: (string);
+}
+
+export interface AwaitedChildOutput {
+  'queue': (string);
+  'id': (string);
+  'state': (QueueJobStateOutput);
+  'lastError': (string);
+}
+
 export interface Binding {
   'type'?: (string);
   'expression'?: (string);
@@ -573,6 +631,60 @@ export interface CancelledRecordsOutput {
   'partition': (number);
   'offsets': (number)[];
 }
+
+export interface ChildInfo {
+  'queue'?: (string);
+  'id'?: (string);
+  'optional'?: (boolean);
+  'state'?: (ChildState);
+  'result'?: (Uint8Array);
+  'reason'?: (string);
+}
+
+export interface ChildInfoOutput {
+  'queue': (string);
+  'id': (string);
+  'optional': (boolean);
+  'state': (ChildStateOutput);
+  'result': (Uint8Array);
+  'reason': (string);
+}
+
+export interface ChildOutcome {
+  'index'?: (number);
+  'type'?: (JobEventType);
+  'reason'?: (string);
+  'result'?: (Uint8Array);
+}
+
+export interface ChildOutcomeOutput {
+  'index': (number);
+  'type': (JobEventTypeOutput);
+  'reason': (string);
+  'result': (Uint8Array);
+}
+
+export const ChildState = {
+  CHILD_STATE_UNSPECIFIED: 'CHILD_STATE_UNSPECIFIED',
+  CHILD_STATE_COMPLETED: 'CHILD_STATE_COMPLETED',
+  CHILD_STATE_CANCELLED: 'CHILD_STATE_CANCELLED',
+  CHILD_STATE_DEAD: 'CHILD_STATE_DEAD',
+  CHILD_STATE_PENDING: 'CHILD_STATE_PENDING',
+} as const;
+
+export type ChildState =
+  | 'CHILD_STATE_UNSPECIFIED'
+  | 0
+  | 'CHILD_STATE_COMPLETED'
+  | 1
+  | 'CHILD_STATE_CANCELLED'
+  | 2
+  | 'CHILD_STATE_DEAD'
+  | 3
+  | 'CHILD_STATE_PENDING'
+  | 4
+
+export type ChildStateOutput = typeof ChildState[keyof typeof ChildState]
 
 export interface CloseConnectionRequest {
   'id'?: (string);
@@ -1045,6 +1157,7 @@ export interface CountJobsResponse {
   'dead'?: (number);
   'isUpperBound'?: (boolean);
   'oldestWaitingTimestampMs'?: (number);
+  'waitingChildren'?: (number);
   '_oldestWaitingTimestampMs'?: "oldestWaitingTimestampMs";
 }
 
@@ -1057,6 +1170,7 @@ export interface CountJobsResponseOutput {
   'dead': (number);
   'isUpperBound': (boolean);
   'oldestWaitingTimestampMs'?: (number);
+  'waitingChildren': (number);
   '_oldestWaitingTimestampMs'?: "oldestWaitingTimestampMs";
 }
 
@@ -2577,6 +2691,20 @@ export interface FinishAuthenticationResponseOutput {
   'sessionLifetimeMs': (number);
 }
 
+export interface FlowJob {
+  'queue'?: (string);
+  'job'?: (NewJob | null);
+  'parent'?: (number);
+  'optional'?: (boolean);
+}
+
+export interface FlowJobOutput {
+  'queue': (string);
+  'job': (NewJobOutput | null);
+  'parent': (number);
+  'optional': (boolean);
+}
+
 export interface FollowUpJob {
   'queue'?: (string);
   'job'?: (NewJob | null);
@@ -2653,6 +2781,30 @@ export type FollowingState =
 
 export type FollowingStateOutput = typeof FollowingState[keyof typeof FollowingState]
 
+export interface GetChildrenRequest {
+  'queue'?: (string);
+  'id'?: (string);
+  'fromIndex'?: (number);
+}
+
+export interface GetChildrenRequestOutput {
+  'queue': (string);
+  'id': (string);
+  'fromIndex': (number);
+}
+
+export interface GetChildrenResponse {
+  'error'?: (ErrorDetail | null);
+  'children'?: (ChildInfo)[];
+  'total'?: (number);
+}
+
+export interface GetChildrenResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'children': (ChildInfoOutput)[];
+  'total': (number);
+}
+
 export interface GetJobCountsRequest {
   'queue'?: (string);
 }
@@ -2669,6 +2821,7 @@ export interface GetJobCountsResponse {
   'retrying'?: (number);
   'dead'?: (number);
   'upperBound'?: (boolean);
+  'waitingChildren'?: (number);
 }
 
 export interface GetJobCountsResponseOutput {
@@ -2679,6 +2832,7 @@ export interface GetJobCountsResponseOutput {
   'retrying': (number);
   'dead': (number);
   'upperBound': (boolean);
+  'waitingChildren': (number);
 }
 
 export interface GetMetadataRequest {
@@ -2933,6 +3087,18 @@ export type IsolationLevel =
 
 export type IsolationLevelOutput = typeof IsolationLevel[keyof typeof IsolationLevel]
 
+export interface JobChildren {
+  'total'?: (number);
+  'ended'?: (number);
+  'waitingFor'?: (AwaitedChild)[];
+}
+
+export interface JobChildrenOutput {
+  'total': (number);
+  'ended': (number);
+  'waitingFor': (AwaitedChildOutput)[];
+}
+
 export interface JobEvent {
   'offset'?: (number);
   'type'?: (JobEventType);
@@ -2951,6 +3117,9 @@ export interface JobEvent {
   'text'?: (string);
   'stack'?: (string);
   'reason'?: (string);
+  'token'?: (string);
+  'children'?: (ListedChild)[];
+  'outcomes'?: (ChildOutcome)[];
   '_startedMs'?: "startedMs";
   '_retryAtMs'?: "retryAtMs";
 }
@@ -2973,6 +3142,9 @@ export interface JobEventOutput {
   'text': (string);
   'stack': (string);
   'reason': (string);
+  'token': (string);
+  'children': (ListedChildOutput)[];
+  'outcomes': (ChildOutcomeOutput)[];
   '_startedMs'?: "startedMs";
   '_retryAtMs'?: "retryAtMs";
 }
@@ -3057,6 +3229,8 @@ export const JobEventType = {
   JOB_EVENT_TYPE_LOG: 'JOB_EVENT_TYPE_LOG',
   JOB_EVENT_TYPE_DEAD: 'JOB_EVENT_TYPE_DEAD',
   JOB_EVENT_TYPE_CANCELLED: 'JOB_EVENT_TYPE_CANCELLED',
+  JOB_EVENT_TYPE_PARENT: 'JOB_EVENT_TYPE_PARENT',
+  JOB_EVENT_TYPE_CHILDREN: 'JOB_EVENT_TYPE_CHILDREN',
 } as const;
 
 export type JobEventType =
@@ -3074,6 +3248,10 @@ export type JobEventType =
   | 5
   | 'JOB_EVENT_TYPE_CANCELLED'
   | 6
+  | 'JOB_EVENT_TYPE_PARENT'
+  | 20
+  | 'JOB_EVENT_TYPE_CHILDREN'
+  | 21
 
 export type JobEventTypeOutput = typeof JobEventType[keyof typeof JobEventType]
 
@@ -3117,6 +3295,8 @@ export interface JobInfo {
   'failures'?: (JobFailure)[];
   'logs'?: (string)[];
   'name'?: (string);
+  'parent'?: (JobParent | null);
+  'children'?: (JobChildren | null);
   '_dueAtMs'?: "dueAtMs";
   '_addedAtMs'?: "addedAtMs";
   '_startedAtMs'?: "startedAtMs";
@@ -3143,6 +3323,8 @@ export interface JobInfoOutput {
   'failures': (JobFailureOutput)[];
   'logs': (string)[];
   'name': (string);
+  'parent': (JobParentOutput | null);
+  'children': (JobChildrenOutput | null);
   '_dueAtMs'?: "dueAtMs";
   '_addedAtMs'?: "addedAtMs";
   '_startedAtMs'?: "startedAtMs";
@@ -3184,6 +3366,16 @@ export type JobOutcome =
   | 4
 
 export type JobOutcomeOutput = typeof JobOutcome[keyof typeof JobOutcome]
+
+export interface JobParent {
+  'queue'?: (string);
+  'id'?: (string);
+}
+
+export interface JobParentOutput {
+  'queue': (string);
+  'id': (string);
+}
 
 export interface JobReport {
   'deliveryId'?: (number);
@@ -3805,6 +3997,18 @@ export interface ListTransactionsResponseOutput {
   'transactions': (ListedTransactionOutput)[];
 }
 
+export interface ListedChild {
+  'queue'?: (string);
+  'id'?: (string);
+  'optional'?: (boolean);
+}
+
+export interface ListedChildOutput {
+  'queue': (string);
+  'id': (string);
+  'optional': (boolean);
+}
+
 export interface ListedGroup {
   'groupId'?: (string);
   'protocolType'?: (string);
@@ -4025,6 +4229,22 @@ export interface NewJobOutput {
   '_backoffMs'?: "backoffMs";
   '_jitter'?: "jitter";
   '_debounceMs'?: "debounceMs";
+}
+
+export interface NewParent {
+  'id'?: (string);
+  'token'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+  'children'?: (ListedChild)[];
+}
+
+export interface NewParentOutput {
+  'id': (string);
+  'token': (string);
+  'partition': (number);
+  'offset': (number);
+  'children': (ListedChildOutput)[];
 }
 
 export interface NewPartitions {
@@ -4626,6 +4846,7 @@ export const QueueJobState = {
   QUEUE_JOB_STATE_DEAD: 'QUEUE_JOB_STATE_DEAD',
   QUEUE_JOB_STATE_COMPLETED: 'QUEUE_JOB_STATE_COMPLETED',
   QUEUE_JOB_STATE_CANCELLED: 'QUEUE_JOB_STATE_CANCELLED',
+  QUEUE_JOB_STATE_WAITING_CHILDREN: 'QUEUE_JOB_STATE_WAITING_CHILDREN',
 } as const;
 
 export type QueueJobState =
@@ -4645,6 +4866,8 @@ export type QueueJobState =
   | 6
   | 'QUEUE_JOB_STATE_CANCELLED'
   | 7
+  | 'QUEUE_JOB_STATE_WAITING_CHILDREN'
+  | 10
 
 export type QueueJobStateOutput = typeof QueueJobState[keyof typeof QueueJobState]
 

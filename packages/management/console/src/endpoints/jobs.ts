@@ -23,7 +23,16 @@ const PAGE_BYTES = 1024 * 1024;
 const idInput = z.string().min(1).max(256);
 const jobInput = z.object({ name: nameInput, id: idInput });
 const timeMs = z.number().optional();
-const state = z.enum(['waiting', 'delayed', 'active', 'retrying', 'dead', 'completed', 'cancelled']);
+const state = z.enum([
+  'waiting',
+  'delayed',
+  'waiting-children',
+  'active',
+  'retrying',
+  'dead',
+  'completed',
+  'cancelled',
+]);
 
 export const workerOutput = z
   .object({ memberId: z.string(), clientId: z.string().optional(), host: z.string().optional() })

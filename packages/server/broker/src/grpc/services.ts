@@ -13,11 +13,13 @@ import {
 } from '@tidemark/api';
 import { invariant } from '@tidemark/core';
 import {
+  addFlow,
   addJobs,
   cancelJob,
   consumeRecords,
   discardJobs,
   findJob,
+  getChildren,
   getJobCounts,
   listQueueJobs,
   processJobs,
@@ -105,10 +107,12 @@ export function clientServices(
 
 const allStreams = { ...streams, consumeRecords, processJobs, produceRecords, watchJobs };
 const queueRequests = {
+  addFlow,
   addJobs,
   cancelJob,
   discardJobs,
   findJob,
+  getChildren,
   getJobCounts,
   listQueueJobs,
   resendJobs,

@@ -63,6 +63,11 @@ async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall
 }
 
 function requestBytes({ jobs }: AddJobsRequestOutput): number {
+  return jobsBytes(jobs);
+}
+
+/** The memory of a call that adds these jobs. */
+export function jobsBytes(jobs: readonly NewJobOutput[]): number {
   let bytes = CALL_BYTES;
   for (const { data, id, key, name, backoffDelaysMs, headers } of jobs) {
     bytes += JOB_BYTES + data.length + id.length + key.length + name.length + 10 * backoffDelaysMs.length;

@@ -15,7 +15,8 @@ type JobReference = {
   readonly record: Pick<JobInfo['record'], 'offset' | 'partition' | 'topic' | 'topicId'>;
 };
 
-const STATES = {
+export const STATES = {
+  'waiting-children': 'QUEUE_JOB_STATE_WAITING_CHILDREN',
   waiting: 'QUEUE_JOB_STATE_WAITING',
   delayed: 'QUEUE_JOB_STATE_DELAYED',
   active: 'QUEUE_JOB_STATE_ACTIVE',
@@ -58,6 +59,7 @@ export function jobInfoMessage(job: FoundJob<JobData> | JobInfo<JobData>): JobIn
     lastError,
     ageMs,
     ...(dueAt && { dueAtMs: dueAt.getTime() }),
+    ...(job.parent && { parent: job.parent }),
   };
 }
 

@@ -2,7 +2,7 @@
 
 import type { CompletedJob, FoundJob, JobEvent, JobFailure } from '@tidemark/client';
 import type { JobFailure as FailureMessage, JobInfo, QueueJobEvent } from '@tidemark/messages';
-import { jobInfoMessage } from './job-messages.ts';
+import { jobInfoMessage, STATES } from './job-messages.ts';
 import type { JobData } from './queue-client.ts';
 
 const TYPES = {
@@ -31,6 +31,17 @@ const failureMessage = ({ attempt, error, stack = '', worker, at, retryAt }: Job
   ...(retryAt && { retryAtMs: retryAt.getTime() }),
 });
 
+const childrenMessage = ({ total, ended, waitingFor }: NonNullable<FoundJob['children']>) => ({
+  total,
+  ended,
+  waitingFor: waitingFor.map(({ queue, id, state, lastError = '' }) => ({
+    queue,
+    id,
+    lastError,
+    ...(state && { state: STATES[state] }),
+  })),
+});
+
 export const foundJobMessage = (job: FoundJob<JobData>): JobInfo => ({
   ...jobInfoMessage(job),
   ...timesOf(job),
@@ -38,6 +49,7 @@ export const foundJobMessage = (job: FoundJob<JobData>): JobInfo => ({
   progress: bytesOf(job.progress),
   failures: job.failures.map(failureMessage),
   logs: job.logs.map(({ line }) => line),
+  ...(job.children && { children: childrenMessage(job.children) }),
 });
 
 export const completedJobMessage = (job: CompletedJob): JobInfo => ({

@@ -28,7 +28,7 @@ import type { JobData } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 
 /** The memory of a call with jobs or references in its messages. One page of jobs can exceed it. */
-const LARGE_CALL_BYTES = MEMORY_PER_STREAM_BYTES;
+export const LARGE_CALL_BYTES = MEMORY_PER_STREAM_BYTES;
 const MAX_JOBS = 1_000;
 
 const CANCEL_OUTCOMES = {
@@ -119,7 +119,7 @@ async function close(
   return { count: await closing };
 }
 
-function defineQueueCall<Request extends { readonly queue: string }, Response extends object>(
+export function defineQueueCall<Request extends { readonly queue: string }, Response extends object>(
   name: string,
   bytes: number,
   respond: (queue: Queue<JobData>, request: Request) => Promise<Response>,

@@ -4,7 +4,7 @@
 
 import type { Caller } from '@tidemark/api';
 import { settledWithin } from '@tidemark/async';
-import type { Queue } from '@tidemark/client';
+import type { Queue, Tidemark } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import { shuttingDownError } from '../caller-connection.ts';
 import type { GatewayContext } from '../context.ts';
@@ -54,7 +54,7 @@ export class QueueGateway {
   async call<T>(
     caller: Caller,
     { queue, sendTimeout = DEFAULT_SEND_TIMEOUT_MS }: Omit<QueueClientOptions, 'onError'>,
-    work: (queue: Queue<JobData>) => Promise<T>,
+    work: (queue: Queue<JobData>, tidemark: Tidemark) => Promise<T>,
   ): Promise<T> {
     if (this.#isClosed) throw shuttingDownError();
     const key = JSON.stringify([caller.principal, caller.host, caller.clientId, queue, sendTimeout]);
@@ -68,7 +68,7 @@ export class QueueGateway {
     shared.endIdleTime = undefined;
     shared.calls += 1;
     try {
-      return await work(shared.client.queue);
+      return await work(shared.client.queue, shared.client.tidemark);
     } finally {
       shared.calls -= 1;
       if (shared.calls === 0 && this.#clients.has(key)) this.#beginIdleTime(key, shared);

@@ -6,7 +6,9 @@ import {
   byteString,
   FieldReader,
   FieldWriter,
+  flag,
   integer,
+  listOf,
   MalformedRecord,
   optional,
   struct,
@@ -62,6 +64,19 @@ const ofAttempt = {
   startedMs: optional(time),
 };
 
+/** How a child has ended. A `dead` one can be resent, and then end in another way. `result` is JSON, or empty. */
+export const childOutcomeCodec = struct({
+  /** Among its siblings. */
+  index: count,
+  /** Empty if its queue was deleted. */
+  id: text,
+  type: oneOf(['completed', 'dead', 'cancelled'] as const),
+  /** The error of a dead child, or why a child was cancelled. */
+  reason: text,
+  result: byteString,
+});
+export type ChildOutcome = CodecValue<typeof childOutcomeCodec>;
+
 /** The position of a type is its code. Add new ones at the end. */
 const codecs = {
   /** `result` is JSON, or empty. */
@@ -73,6 +88,15 @@ const codecs = {
   log: struct({ ...common, line: text }),
   dead: struct({ ...common, cause: oneOf(deadLetterReasons), error: text }),
   cancelled: struct({ ...common, reason: oneOf(cancelReasons) }),
+  /** The job waits for these children. It is written in the transaction of the flow. `queue` is a position in `queues`. */
+  parent: struct({
+    ...common,
+    token: text,
+    queues: listOf(struct({ name: text, logId: uuid<TopicId>() })),
+    children: listOf(struct({ queue: count, id: text, isOptional: flag })),
+  }),
+  /** Children of the job have ended. An outcome can be repeated. */
+  children: struct({ ...common, token: text, outcomes: listOf(childOutcomeCodec) }),
 };
 
 export type JobEventType = keyof typeof codecs;

@@ -98,6 +98,12 @@ export const checkerNames = [
   'job-result-wrong',
   /** What a handler wrote in the transaction of its job was committed twice, or without the completion. */
   'job-effect-wrong',
+  /** The parent in a flow became ready before its children had ended, or did not get their results. */
+  'parent-ready-early',
+  /** The parent in a flow became ready twice. */
+  'parent-ready-twice',
+  /** A repeated add of a flow has stored jobs. */
+  'flow-added-twice',
   /** A job was delivered after its cancellation was confirmed. */
   'cancelled-job-started',
   /** More handlers run with a signal that is not aborted than `share.max.active.records` allows. */

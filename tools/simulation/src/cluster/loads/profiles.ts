@@ -127,6 +127,7 @@ export function withProfile(loads: Workloads, profile: Profile, prng: SimPrng): 
       connect: application('connect'),
       gateway: application('gateway'),
       results: application('results'),
+      flows: application('flows'),
     };
     return { ...quiet, clients: { ...clients, ...applications, routing, burst: 6 } };
   }

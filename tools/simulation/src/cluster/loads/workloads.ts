@@ -49,6 +49,7 @@ export const clientWorkloadKinds = [
   'connect',
   'gateway',
   'results',
+  'flows',
   'all',
 ] as const;
 export type ClientWorkloadKind = (typeof clientWorkloadKinds)[number];
@@ -99,6 +100,7 @@ export function randomWorkloads(prng: SimPrng, share: ClientWorkloadSelection): 
       routing: only === 'routing' ? drawRouting(prng.fork('routing')) : undefined,
       connect: only === 'connect' ? drawApplication(prng.fork('connect')) : undefined,
       gateway: only === 'gateway' ? drawApplication(prng.fork('gateway')) : undefined,
+      flows: only === 'flows' ? drawApplication(prng.fork('flows')) : undefined,
       results: only === 'results' ? drawApplication(prng.fork('results')) : undefined,
     },
   };

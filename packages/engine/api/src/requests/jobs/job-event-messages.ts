@@ -17,7 +17,11 @@ const TYPES = {
   log: 'JOB_EVENT_TYPE_LOG',
   dead: 'JOB_EVENT_TYPE_DEAD',
   cancelled: 'JOB_EVENT_TYPE_CANCELLED',
+  parent: 'JOB_EVENT_TYPE_PARENT',
+  children: 'JOB_EVENT_TYPE_CHILDREN',
 } as const satisfies Record<JobEventType, WireType>;
+
+const DEFAULT_TYPES = jobEventTypes.filter((type) => type !== 'parent' && type !== 'children');
 
 const MAX_COUNT = { ofJob: 100, ofQueue: 1_000 };
 
@@ -36,7 +40,7 @@ export function parseJobEventQuery(wire: JobEventQueryOutput): JobEventQuery {
     throw new MalformedRequest(`max_count is ${maxCount}; use ${min} to ${max}`);
   const types =
     wire.types.length === 0
-      ? jobEventTypes
+      ? DEFAULT_TYPES
       : jobEventTypes.filter((type) => wire.types.includes(TYPES[type]));
   const mode = wire.activity ? 'activity' : last ? 'last' : wait ? 'wait' : 'first';
   return { correlationId, id: id || undefined, types, fromOffset, maxCount, mode };
@@ -56,6 +60,23 @@ export function jobEventMessage({ offset, id, event }: StoredJobEvent): WireEven
     case 'failed':
       if (event.retryAtMs !== undefined) message.retryAtMs = event.retryAtMs;
       return Object.assign(message, { text: event.error, stack: event.stack });
+    case 'parent': {
+      const children = event.children.map((child) => ({
+        queue: event.queues[child.queue]!.name,
+        id: child.id,
+        optional: child.isOptional,
+      }));
+      return Object.assign(message, { token: event.token, children });
+    }
+    case 'children': {
+      const outcomes = event.outcomes.map(({ index, type, reason, result }) => ({
+        index,
+        type: TYPES[type],
+        reason,
+        result,
+      }));
+      return Object.assign(message, { token: event.token, outcomes });
+    }
     case 'progress':
       return Object.assign(message, { value: event.progress });
     case 'log':

@@ -75,7 +75,6 @@ export function transactionOf(
   { transaction, partitions }: ShareAcknowledgeRequestOutput,
 ): JobTransaction | Failure | undefined {
   if (transaction === null) return undefined;
-  const { transactionalId, producerId, producerEpoch } = transaction;
   const [only, ...others] = partitions.flatMap(({ acknowledgements }) => acknowledgements);
   if (
     only?.types.join() !== 'SHARE_ACKNOWLEDGE_TYPE_ACCEPT' ||
@@ -83,6 +82,16 @@ export function transactionOf(
     others.length > 0
   )
     return failure('INVALID_REQUEST', 'a request with a transaction must accept exactly one record');
+  return checkJobTransaction(context, caller, transaction);
+}
+
+/** Errors: INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED. */
+export function checkJobTransaction(
+  context: BrokerContext,
+  caller: Caller,
+  transaction: ShareAcknowledgeRequestOutput['transaction'],
+): JobTransaction | Failure {
+  const { transactionalId = '', producerId = -1, producerEpoch = -1 } = transaction ?? {};
   const isValid =
     producerId >= 0 && producerId < Number.MAX_SAFE_INTEGER && producerEpoch >= 0 && producerEpoch < 2 ** 15;
   if (transactionalId === '' || !isValid)

@@ -2,6 +2,8 @@
 
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
+import type { AddParentsRequest as _tidemark_v1_AddParentsRequest, AddParentsRequestOutput as _tidemark_v1_AddParentsRequestOutput } from '@tidemark/messages';
+import type { AddParentsResponse as _tidemark_v1_AddParentsResponse, AddParentsResponseOutput as _tidemark_v1_AddParentsResponseOutput } from '@tidemark/messages';
 import type { CancelJobsRequest as _tidemark_v1_CancelJobsRequest, CancelJobsRequestOutput as _tidemark_v1_CancelJobsRequestOutput } from '@tidemark/messages';
 import type { CancelJobsResponse as _tidemark_v1_CancelJobsResponse, CancelJobsResponseOutput as _tidemark_v1_CancelJobsResponseOutput } from '@tidemark/messages';
 import type { CloseDeadLettersRequest as _tidemark_v1_CloseDeadLettersRequest, CloseDeadLettersRequestOutput as _tidemark_v1_CloseDeadLettersRequestOutput } from '@tidemark/messages';
@@ -52,6 +54,8 @@ import type { ShareStreamRequest as _tidemark_v1_ShareStreamRequest, ShareStream
 import type { ShareStreamResponse as _tidemark_v1_ShareStreamResponse, ShareStreamResponseOutput as _tidemark_v1_ShareStreamResponseOutput } from '@tidemark/messages';
 
 export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
+  AddParents: grpc.handleUnaryCall<_tidemark_v1_AddParentsRequestOutput, _tidemark_v1_AddParentsResponse>;
+  
   CancelJobs: grpc.handleUnaryCall<_tidemark_v1_CancelJobsRequestOutput, _tidemark_v1_CancelJobsResponse>;
   
   CloseDeadLetters: grpc.handleUnaryCall<_tidemark_v1_CloseDeadLettersRequestOutput, _tidemark_v1_CloseDeadLettersResponse>;
@@ -103,6 +107,7 @@ export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
 }
 
 export interface LogServiceDefinition extends grpc.ServiceDefinition {
+  AddParents: MethodDefinition<_tidemark_v1_AddParentsRequest, _tidemark_v1_AddParentsResponse, _tidemark_v1_AddParentsRequestOutput, _tidemark_v1_AddParentsResponseOutput>
   CancelJobs: MethodDefinition<_tidemark_v1_CancelJobsRequest, _tidemark_v1_CancelJobsResponse, _tidemark_v1_CancelJobsRequestOutput, _tidemark_v1_CancelJobsResponseOutput>
   CloseDeadLetters: MethodDefinition<_tidemark_v1_CloseDeadLettersRequest, _tidemark_v1_CloseDeadLettersResponse, _tidemark_v1_CloseDeadLettersRequestOutput, _tidemark_v1_CloseDeadLettersResponseOutput>
   CountJobs: MethodDefinition<_tidemark_v1_CountJobsRequest, _tidemark_v1_CountJobsResponse, _tidemark_v1_CountJobsRequestOutput, _tidemark_v1_CountJobsResponseOutput>

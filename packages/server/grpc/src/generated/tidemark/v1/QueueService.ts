@@ -2,6 +2,8 @@
 
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
+import type { AddFlowRequest as _tidemark_v1_AddFlowRequest, AddFlowRequestOutput as _tidemark_v1_AddFlowRequestOutput } from '@tidemark/messages';
+import type { AddFlowResponse as _tidemark_v1_AddFlowResponse, AddFlowResponseOutput as _tidemark_v1_AddFlowResponseOutput } from '@tidemark/messages';
 import type { AddJobsRequest as _tidemark_v1_AddJobsRequest, AddJobsRequestOutput as _tidemark_v1_AddJobsRequestOutput } from '@tidemark/messages';
 import type { AddJobsResponse as _tidemark_v1_AddJobsResponse, AddJobsResponseOutput as _tidemark_v1_AddJobsResponseOutput } from '@tidemark/messages';
 import type { CancelJobRequest as _tidemark_v1_CancelJobRequest, CancelJobRequestOutput as _tidemark_v1_CancelJobRequestOutput } from '@tidemark/messages';
@@ -10,6 +12,8 @@ import type { DiscardJobsRequest as _tidemark_v1_DiscardJobsRequest, DiscardJobs
 import type { DiscardJobsResponse as _tidemark_v1_DiscardJobsResponse, DiscardJobsResponseOutput as _tidemark_v1_DiscardJobsResponseOutput } from '@tidemark/messages';
 import type { FindJobRequest as _tidemark_v1_FindJobRequest, FindJobRequestOutput as _tidemark_v1_FindJobRequestOutput } from '@tidemark/messages';
 import type { FindJobResponse as _tidemark_v1_FindJobResponse, FindJobResponseOutput as _tidemark_v1_FindJobResponseOutput } from '@tidemark/messages';
+import type { GetChildrenRequest as _tidemark_v1_GetChildrenRequest, GetChildrenRequestOutput as _tidemark_v1_GetChildrenRequestOutput } from '@tidemark/messages';
+import type { GetChildrenResponse as _tidemark_v1_GetChildrenResponse, GetChildrenResponseOutput as _tidemark_v1_GetChildrenResponseOutput } from '@tidemark/messages';
 import type { GetJobCountsRequest as _tidemark_v1_GetJobCountsRequest, GetJobCountsRequestOutput as _tidemark_v1_GetJobCountsRequestOutput } from '@tidemark/messages';
 import type { GetJobCountsResponse as _tidemark_v1_GetJobCountsResponse, GetJobCountsResponseOutput as _tidemark_v1_GetJobCountsResponseOutput } from '@tidemark/messages';
 import type { ListQueueJobsRequest as _tidemark_v1_ListQueueJobsRequest, ListQueueJobsRequestOutput as _tidemark_v1_ListQueueJobsRequestOutput } from '@tidemark/messages';
@@ -26,6 +30,8 @@ import type { WatchJobsRequest as _tidemark_v1_WatchJobsRequest, WatchJobsReques
 import type { WatchJobsResponse as _tidemark_v1_WatchJobsResponse, WatchJobsResponseOutput as _tidemark_v1_WatchJobsResponseOutput } from '@tidemark/messages';
 
 export interface QueueServiceHandlers extends grpc.UntypedServiceImplementation {
+  AddFlow: grpc.handleUnaryCall<_tidemark_v1_AddFlowRequestOutput, _tidemark_v1_AddFlowResponse>;
+  
   AddJobs: grpc.handleUnaryCall<_tidemark_v1_AddJobsRequestOutput, _tidemark_v1_AddJobsResponse>;
   
   CancelJob: grpc.handleUnaryCall<_tidemark_v1_CancelJobRequestOutput, _tidemark_v1_CancelJobResponse>;
@@ -33,6 +39,8 @@ export interface QueueServiceHandlers extends grpc.UntypedServiceImplementation 
   DiscardJobs: grpc.handleUnaryCall<_tidemark_v1_DiscardJobsRequestOutput, _tidemark_v1_DiscardJobsResponse>;
   
   FindJob: grpc.handleUnaryCall<_tidemark_v1_FindJobRequestOutput, _tidemark_v1_FindJobResponse>;
+  
+  GetChildren: grpc.handleUnaryCall<_tidemark_v1_GetChildrenRequestOutput, _tidemark_v1_GetChildrenResponse>;
   
   GetJobCounts: grpc.handleUnaryCall<_tidemark_v1_GetJobCountsRequestOutput, _tidemark_v1_GetJobCountsResponse>;
   
@@ -51,10 +59,12 @@ export interface QueueServiceHandlers extends grpc.UntypedServiceImplementation 
 }
 
 export interface QueueServiceDefinition extends grpc.ServiceDefinition {
+  AddFlow: MethodDefinition<_tidemark_v1_AddFlowRequest, _tidemark_v1_AddFlowResponse, _tidemark_v1_AddFlowRequestOutput, _tidemark_v1_AddFlowResponseOutput>
   AddJobs: MethodDefinition<_tidemark_v1_AddJobsRequest, _tidemark_v1_AddJobsResponse, _tidemark_v1_AddJobsRequestOutput, _tidemark_v1_AddJobsResponseOutput>
   CancelJob: MethodDefinition<_tidemark_v1_CancelJobRequest, _tidemark_v1_CancelJobResponse, _tidemark_v1_CancelJobRequestOutput, _tidemark_v1_CancelJobResponseOutput>
   DiscardJobs: MethodDefinition<_tidemark_v1_DiscardJobsRequest, _tidemark_v1_DiscardJobsResponse, _tidemark_v1_DiscardJobsRequestOutput, _tidemark_v1_DiscardJobsResponseOutput>
   FindJob: MethodDefinition<_tidemark_v1_FindJobRequest, _tidemark_v1_FindJobResponse, _tidemark_v1_FindJobRequestOutput, _tidemark_v1_FindJobResponseOutput>
+  GetChildren: MethodDefinition<_tidemark_v1_GetChildrenRequest, _tidemark_v1_GetChildrenResponse, _tidemark_v1_GetChildrenRequestOutput, _tidemark_v1_GetChildrenResponseOutput>
   GetJobCounts: MethodDefinition<_tidemark_v1_GetJobCountsRequest, _tidemark_v1_GetJobCountsResponse, _tidemark_v1_GetJobCountsRequestOutput, _tidemark_v1_GetJobCountsResponseOutput>
   ListQueueJobs: MethodDefinition<_tidemark_v1_ListQueueJobsRequest, _tidemark_v1_ListQueueJobsResponse, _tidemark_v1_ListQueueJobsRequestOutput, _tidemark_v1_ListQueueJobsResponseOutput>
   ProcessJobs: MethodDefinition<_tidemark_v1_ProcessJobsRequest, _tidemark_v1_ProcessJobsResponse, _tidemark_v1_ProcessJobsRequestOutput, _tidemark_v1_ProcessJobsResponseOutput>

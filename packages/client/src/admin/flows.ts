@@ -1,0 +1,148 @@
+// Writes and reads what the event log of a queue has about the children of its jobs.
+import { TidemarkError } from '@tidemark/core';
+import { logService, throwFromDetail } from '@tidemark/grpc';
+import type { JobEventOutput, NewParent } from '@tidemark/messages';
+import { flowTokenOf, type RecordHeader } from '@tidemark/record';
+import type { TransactionalProducer } from '../producer/producer-identity.ts';
+import type { AdminContext } from './admin-context.ts';
+import type { AwaitedChild, ChildJob, ChildrenSummary } from './flow-types.ts';
+import type { JobEventLog } from './job-event-log.ts';
+import { decodeJson, type JsonDecoder } from './job-events.ts';
+import type { JobIds } from './job-ids.ts';
+
+export interface ParentToAdd {
+  readonly queue: string;
+  readonly topicId: string;
+  readonly parent: NewParent;
+}
+
+/** A job, or only what its children need. */
+export interface ParentReference {
+  readonly id: string;
+  readonly record: { readonly headers: readonly RecordHeader[] };
+}
+
+const TYPES = ['JOB_EVENT_TYPE_PARENT', 'JOB_EVENT_TYPE_CHILDREN'] as const;
+const PAGE_EVENTS = 100;
+const MAX_AWAITED = 20;
+/** The limit of the list of one parent, and about the size of a request. */
+const MAX_LIST_BYTES = 2 * 1024 * 1024;
+
+export class FlowCalls {
+  readonly #context: AdminContext;
+  readonly #log: JobEventLog;
+  readonly #ids: Pick<JobIds, 'findDead' | 'findUnfinished'>;
+
+  constructor(context: AdminContext, log: JobEventLog, ids: Pick<JobIds, 'findDead' | 'findUnfinished'>) {
+    this.#context = context;
+    this.#log = log;
+    this.#ids = ids;
+  }
+
+  /** Adds the lists of children to the open transaction of the producer. */
+  async addParents(
+    all: readonly ParentToAdd[],
+    { transactionalId, producerId, producerEpoch }: TransactionalProducer,
+  ): Promise<void> {
+    const transaction = { transactionalId, producerId, producerEpoch };
+    const requests: { queue: string; topicId: string; parents: NewParent[]; bytes: number }[] = [];
+    for (const { queue, topicId, parent } of all) {
+      const bytes = listBytes(parent);
+      let request = requests.findLast((each) => each.topicId === topicId);
+      if (request === undefined || request.bytes + bytes > MAX_LIST_BYTES)
+        requests.push((request = { queue, topicId, parents: [], bytes: 0 }));
+      request.parents.push(parent);
+      request.bytes += bytes;
+    }
+    for (const { queue, topicId, parents } of requests)
+      throwFromDetail(
+        (await this.#context.any.read(logService.AddParents, { queue, topicId, parents, transaction })).error,
+      );
+  }
+
+  /** Undefined if the event log does not have them any more. */
+  async #children(
+    queue: string,
+    { id, record }: ParentReference,
+    decode: JsonDecoder,
+  ): Promise<ChildJob[] | undefined> {
+    const token = flowTokenOf(record.headers);
+    if (token === undefined) return [];
+    let children: ChildJob[] | undefined;
+    for (let fromOffset = 0; children?.every(hasEnded) !== true;) {
+      const page = await this.#log.read(queue, { id, types: [...TYPES], fromOffset, maxCount: PAGE_EVENTS });
+      // Earlier jobs can have had the same ID.
+      for (const event of page.events.filter((each) => each.token === token)) {
+        if (event.type === TYPES[0]) children ??= event.children.map(toPendingChild);
+        else if (children !== undefined) addOutcomes(children, event, decode);
+      }
+      if (page.atEnd) break;
+      fromOffset = page.nextOffset;
+    }
+    return children;
+  }
+
+  /** In the order of the flow. Empty for a job without children. Rejects with RESOURCE_NOT_FOUND if the event log does not have them any more. */
+  async requireChildren(
+    queue: string,
+    job: ParentReference,
+    decode: JsonDecoder = decodeJson,
+  ): Promise<ChildJob[]> {
+    const children = await this.#children(queue, job, decode);
+    if (children !== undefined) return children;
+    const text = `the event log of ${queue} does not have the children of job ${JSON.stringify(job.id)}; after its end, they stay only for keepFinished`;
+    throw new TidemarkError('RESOURCE_NOT_FOUND', text);
+  }
+
+  /** Undefined for a job without children, and if the event log does not have them any more. */
+  async summary(queue: string, job: ParentReference): Promise<ChildrenSummary | undefined> {
+    const children = await this.#children(queue, job, () => undefined);
+    if (children === undefined || children.length === 0) return undefined;
+    const open = ['dead', 'pending'].flatMap((state) => children.filter((child) => child.state === state));
+    const waitingFor = await Promise.all(open.slice(0, MAX_AWAITED).map((child) => this.#awaited(child)));
+    return { total: children.length, ended: children.length - open.length, waitingFor };
+  }
+
+  async #awaited({ queue, id, state, reason }: ChildJob): Promise<AwaitedChild> {
+    try {
+      const job = (await this.#ids.findUnfinished(queue, id)) ?? (await this.#ids.findDead(queue, id));
+      return { queue, id, state: job?.state, lastError: job?.lastError };
+    } catch (error) {
+      if (!(error instanceof TidemarkError)) throw error;
+      return { queue, id, state: state === 'dead' ? state : undefined, lastError: reason };
+    }
+  }
+}
+
+const hasEnded = ({ state }: ChildJob): boolean => state === 'completed' || state === 'cancelled';
+
+const toPendingChild = ({ queue, id, optional }: JobEventOutput['children'][number]): ChildJob => ({
+  queue,
+  id,
+  optional,
+  state: 'pending',
+  result: undefined,
+  reason: undefined,
+});
+
+function addOutcomes(children: ChildJob[], { outcomes }: JobEventOutput, decode: JsonDecoder): void {
+  for (const { index, type, reason, result } of outcomes) {
+    const child = children[index]!;
+    if (hasEnded(child)) continue;
+    children[index] =
+      type === 'JOB_EVENT_TYPE_COMPLETED'
+        ? { ...child, state: 'completed', result: decode(result), reason: undefined }
+        : { ...child, state: type === 'JOB_EVENT_TYPE_DEAD' ? 'dead' : 'cancelled', reason };
+  }
+}
+
+/** Throws RECORD_LIST_TOO_LARGE. */
+function listBytes({ children = [] }: NewParent): number {
+  const bytes = children.reduce(
+    (sum, { queue = '', id = '' }) => sum + 8 + queue.length + Buffer.byteLength(id),
+    512,
+  );
+  if (bytes <= MAX_LIST_BYTES) return bytes;
+  const text = `the IDs and queue names of a job's children take ${bytes} bytes, above the limit of ${MAX_LIST_BYTES}; add a level of parents`;
+  throw new TidemarkError('RECORD_LIST_TOO_LARGE', text);
+}

@@ -1,0 +1,213 @@
+// Adds a tree of jobs in one transaction. It is written level by level, because a child names its parent, whose ID can depend on its offset. The
+// lists of children come last, and go to the event logs of the parents' queues.
+import { randomUUID } from 'node:crypto';
+import { inspect } from 'node:util';
+import { TidemarkError } from '@tidemark/core';
+import {
+  childrenHeader,
+  DELIVER_AT_HEADER,
+  derivedJobId,
+  FLOW_LIMITS,
+  HELD,
+  parentHeader,
+  type RecordHeader,
+} from '@tidemark/record';
+import type { ParentToAdd } from '../admin/flows.ts';
+import { newMemberId } from '../group/member-identity.ts';
+import type { Receipt } from '../producer/receipt.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
+import type { AddResult } from './add-result.ts';
+import type { FormatOptions } from './data-format.ts';
+import { jobOptionNames } from './job-options.ts';
+import { Queue, type AddOptions } from './queue.ts';
+import type { SharedClients } from './shared-clients.ts';
+import { MAX_TRANSACTION_BYTES, writeBytes, type BufferedWrite } from './transaction-buffer.ts';
+import type { OrderedStore } from './transaction-writer.ts';
+
+/** A job with the options of `Queue.add`, and with the jobs that it waits for. A job with children can have no `delay` or `at`. */
+export interface Flow extends Omit<AddOptions, 'debounce' | 'transaction'> {
+  /** A `Queue`, which is created if it does not exist, or the name of an existing queue. */
+  readonly queue: string | Pick<Queue, 'counts' | 'name'>;
+  readonly data?: unknown;
+  /** Up to 20,000. */
+  readonly children?: readonly Flow[] | undefined;
+  /** If this child is cancelled, drained or discarded, or its queue is deleted, its parent runs anyway instead of being dead. Default: false. */
+  readonly optional?: boolean | undefined;
+}
+
+interface FlowJob {
+  readonly flow: Flow;
+  readonly parent: FlowJob | undefined;
+  /** Among its siblings. */
+  readonly index: number;
+  /** Without the headers of the flow. */
+  readonly write: BufferedWrite;
+  readonly children: FlowJob[];
+  /** Set in each attempt of the transaction. */
+  stored?: { readonly id: string; readonly token: string; readonly receipt: Receipt };
+}
+
+const flowOptions = createPropertyCheck<Flow>(
+  {
+    ...jobOptionNames,
+    queue: true,
+    data: true,
+    children: true,
+    optional: true,
+    id: true,
+    key: true,
+    routingKey: true,
+    headers: true,
+    delay: true,
+    at: true,
+    priority: true,
+  },
+  {
+    queueName: 'use queue',
+    opts: 'put the options beside data',
+    failParentOnFailure: 'a dead child keeps its parent waiting until it is resent or discarded',
+    ignoreDependencyOnFailure: 'use optional, and discard the child when it is dead',
+  },
+);
+const HOLD: RecordHeader = { key: DELIVER_AT_HEADER, value: Buffer.from(HELD) };
+
+/** Aborts the transaction. */
+class DuplicateFlow extends Error {}
+
+/** `format` applies to the queues that are given by name. */
+export async function addFlow(
+  clients: SharedClients,
+  flow: Flow,
+  format: FormatOptions<never> = {},
+): Promise<AddResult> {
+  const levels = levelsOf(flow, queueResolver(clients, format));
+  const jobs = levels.flat();
+  const root = jobs[0]!;
+  const { random } = clients.options;
+  const newToken = (): string => (random === undefined ? randomUUID() : newMemberId(random));
+  const storeLevels: OrderedStore = async (store) => {
+    for (const level of levels) {
+      const tokens = level.map(({ children }) => (children.length === 0 ? '' : newToken()));
+      const receipts = await store(level.map((job, at) => withFlowHeaders(job, tokens[at]!)));
+      for (const [at, job] of level.entries()) {
+        const receipt = receipts[at]!;
+        if (receipt.isDuplicateJob === true) throw job === root ? new DuplicateFlow() : takenError(job);
+        job.stored = { id: job.flow.id ?? derivedJobId(receipt), token: tokens[at]!, receipt };
+      }
+    }
+  };
+  const { queues } = clients.provisioner.admin;
+  const parents = jobs.filter(({ children }) => children.length > 0);
+  try {
+    await clients.commitFlow(
+      jobs.map(({ write }) => write),
+      storeLevels,
+      (producer) => queues.flows.addParents(parents.map(toParent), producer),
+    );
+  } catch (error) {
+    if (!(error instanceof DuplicateFlow)) throw error;
+    return { id: flow.id!, isDuplicate: true };
+  }
+  return { id: root.stored!.id, isDuplicate: false };
+}
+
+type WriteOf = (queue: Flow['queue'], data: unknown, options: AddOptions) => BufferedWrite;
+
+function queueResolver(clients: SharedClients, format: FormatOptions<never>): WriteOf {
+  const named = new Map<string, { readonly queue: Queue<never>; readonly setUp: () => Promise<unknown> }>();
+  return (given, data, options) => {
+    if (given instanceof Queue) return given.toWrite(data, options);
+    if (typeof given !== 'string')
+      throw invalid(`queue is ${inspect(given, { depth: 0 })}; pass a Queue or the name of one`);
+    let known = named.get(given);
+    if (known === undefined) {
+      const { provisioner } = clients;
+      const setUp = async (): Promise<unknown> => {
+        // A worker of this process may just be creating it.
+        await provisioner.queue(given).settled;
+        return provisioner.admin.queues.describe(given, { allowStale: true });
+      };
+      named.set(given, (known = { queue: new Queue(clients, given, format), setUp }));
+    }
+    return { record: known.queue.toWrite(data as never, options).record, setUp: known.setUp };
+  };
+}
+
+/** Throws INVALID_REQUEST, RECORD_LIST_TOO_LARGE, and the errors of `Queue.add` for invalid jobs. */
+function levelsOf(root: Flow, writeOf: WriteOf): FlowJob[][] {
+  let [count, bytes] = [0, 0];
+  const create = (flow: Flow, parent: FlowJob | undefined, index: number): FlowJob => {
+    if (typeof (flow as unknown) !== 'object' || (flow as unknown) === null)
+      throw invalid(`a job of the flow is ${inspect(flow)}; pass an object such as { queue, data }`);
+    requireKnownProperties('addFlow', flowOptions, flow);
+    const { queue, data, children = [], optional = false, ...options } = flow;
+    if (!Array.isArray(children))
+      throw invalid(`children is ${inspect(children, { depth: 0 })}; pass an array`);
+    if (typeof (optional as unknown) !== 'boolean')
+      throw invalid(`optional is ${inspect(optional)}; use true or false`);
+    for (let above = parent; above !== undefined; above = above.parent)
+      if (above.flow === flow) throw invalid('the flow has a cycle: a job is among its own descendants');
+    if (children.length > FLOW_LIMITS.children)
+      throw invalid(
+        `a job has ${children.length} children, above the limit of ${FLOW_LIMITS.children}; add a level of parents`,
+      );
+    if (children.length > 0 && (options.delay ?? options.at) !== undefined)
+      throw invalid(
+        'a job with children runs when they have ended, so it can have no delay; delay the children instead',
+      );
+    const write = writeOf(queue, data, options);
+    if (++count > FLOW_LIMITS.jobs || (bytes += writeBytes(write)) > MAX_TRANSACTION_BYTES) {
+      const text = `the flow has more than ${FLOW_LIMITS.jobs} jobs or ${MAX_TRANSACTION_BYTES} bytes; divide it`;
+      throw new TidemarkError('RECORD_LIST_TOO_LARGE', text);
+    }
+    const job = { flow, parent, index, write, children: [] };
+    parent?.children.push(job);
+    return job;
+  };
+  const levels: FlowJob[][] = [];
+  for (let level = [create(root, undefined, 0)]; level.length > 0;) {
+    if (levels.push(level) > FLOW_LIMITS.depth)
+      throw invalid(`the flow has more than ${FLOW_LIMITS.depth} levels; divide it`);
+    level = level.flatMap((job) =>
+      Array.from(job.flow.children ?? [], (child, at) => create(child, job, at)),
+    );
+  }
+  return levels;
+}
+
+function withFlowHeaders({ write, parent, index }: FlowJob, token: string): BufferedWrite {
+  const headers = [...write.record.headers];
+  if (token !== '') headers.push(childrenHeader(token), HOLD);
+  if (parent !== undefined) {
+    const { id, token: parentToken, receipt } = parent.stored!;
+    headers.push(
+      parentHeader({
+        token: parentToken,
+        index,
+        topicId: receipt.topicId,
+        queue: parent.write.record.topic,
+        id,
+      }),
+    );
+  }
+  return { ...write, record: { ...write.record, headers } };
+}
+
+function toParent({ write, stored, children }: FlowJob): ParentToAdd {
+  const { id, token, receipt } = stored!;
+  const { topicId, partition, offset } = receipt;
+  const listed = children.map((child) => ({
+    queue: child.write.record.topic,
+    id: child.stored!.id,
+    optional: child.flow.optional === true,
+  }));
+  return { queue: write.record.topic, topicId, parent: { id, token, partition, offset, children: listed } };
+}
+
+const takenError = ({ flow, write }: FlowJob): TidemarkError =>
+  new TidemarkError(
+    'DUPLICATE_RESOURCE',
+    `the flow was not added, because the ID ${JSON.stringify(flow.id)} of a child is taken in ${write.record.topic}; use another ID, or none`,
+  );
+
+const invalid = (text: string): TidemarkError => new TidemarkError('INVALID_REQUEST', `addFlow: ${text}`);

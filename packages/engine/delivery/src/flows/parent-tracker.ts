@@ -1,0 +1,140 @@
+// Keeps the outcomes of children in the event log of their parents' queue, and releases each parent when that log says so.
+//
+// Contract: a release is repeated until `__schedules` has confirmed it, and again by each new leader. Only the first one has an effect.
+
+import { retry, Semaphore } from '@tidemark/async';
+import type { MetadataImage } from '@tidemark/controller';
+import type { ScheduleClient } from '@tidemark/coordinators';
+import { failure, isFailure, type Failure, type Offset } from '@tidemark/core';
+import { encodeJobEvent, FlowParents, type ChildOutcome, type FlowParent } from '@tidemark/queue';
+import { childrenHeader } from '@tidemark/record';
+import { buildEventBatch } from '../job-events/event-log-messages.ts';
+import type { EventLogs } from '../job-events/event-logs.ts';
+import { FLOW_RETRY, type EndedChildren } from './child-relay.ts';
+import type { FlowEventReader, FlowLogSource } from './flow-event-reader.ts';
+
+export interface ParentTrackerOptions extends FlowLogSource {
+  readonly image: () => MetadataImage;
+  /** Resolves when the metadata of this broker contains everything that was committed at the time of the call. */
+  readonly readBarrier: () => Promise<unknown>;
+  readonly eventLogs: Pick<EventLogs, 'call'>;
+  readonly schedules: Pick<ScheduleClient, 'send'>;
+  readonly onFatal: (cause: unknown) => void;
+}
+
+const CATCH_UP_MS = 2_000;
+const DELETION_CHECK_MS = 1_000;
+const MAX_RELEASES = 256;
+const BEHIND = failure(
+  'OFFSET_NOT_AVAILABLE',
+  'the event log of the parents is being read, or has an open transaction',
+);
+const NOT_ACCEPTED = failure('OFFSET_NOT_AVAILABLE', 'the parent is not in __schedules yet');
+
+export class ParentTracker {
+  readonly #options: ParentTrackerOptions;
+  readonly #reader: FlowEventReader;
+  readonly #parents = new FlowParents();
+  readonly #releases = new Semaphore(MAX_RELEASES);
+  #isWatchingQueues = false;
+
+  constructor(options: ParentTrackerOptions, reader: FlowEventReader) {
+    this.#options = options;
+    this.#reader = reader;
+  }
+
+  /** The events of an unfinished parent stay, because they have the results of its children. */
+  get neededFrom(): number {
+    return Math.min(this.#reader.neededFrom, this.#parents.firstOffset);
+  }
+
+  /** Resolves at the end of the leadership. */
+  async run(): Promise<void> {
+    const { onFatal } = this.#options;
+    const reader = this.#reader;
+    for (let events = await reader.next(); events !== undefined; events = await reader.next()) {
+      for (const each of events)
+        if (each.token !== undefined) this.#parents.apply(each.token, each, each.offset);
+      // Most parents of earlier leaders have ended since.
+      if (!reader.isCurrent) continue;
+      for (const parent of this.#parents.takeDecided()) this.#release(parent).catch(onFatal);
+      if (!this.#isWatchingQueues) this.#watchQueues().catch(onFatal);
+    }
+  }
+
+  /** Resolves when the outcomes that a parent expects are committed. Others are dropped. Errors are transient. */
+  async add({ logId, children }: EndedChildren): Promise<Failure | undefined> {
+    const parents = this.#parents;
+    // A child can end before the marker of its flow has reached this log.
+    const areKnown = (): boolean => children.every(({ token }) => parents.get(token) !== undefined);
+    if (!areKnown() && !(await this.#reader.catchUp(CATCH_UP_MS))) return BEHIND;
+    // The next leader may have a parent that this one has never seen.
+    if (!areKnown() && !(await this.#isStillLeader())) return BEHIND;
+    const byParent = new Map<FlowParent, ChildOutcome[]>();
+    for (const { token, outcome } of children) {
+      if (!parents.expects(token, logId, outcome)) continue;
+      const parent = parents.get(token)!;
+      const outcomes = byParent.get(parent) ?? [];
+      outcomes.push(outcome);
+      byParent.set(parent, outcomes);
+    }
+    return this.#append([...byParent]);
+  }
+
+  async #isStillLeader(): Promise<boolean> {
+    const { readBarrier, image, partition, sleeper } = this.#options;
+    if (isFailure(await readBarrier()) || sleeper.isClosed) return false;
+    return image().topicById(partition.topicId)?.partitions[0]!.leaderEpoch === partition.leaderEpoch;
+  }
+
+  async #append(
+    ended: readonly (readonly [FlowParent, readonly ChildOutcome[]])[],
+  ): Promise<Failure | undefined> {
+    if (ended.length === 0) return undefined;
+    const { clock, eventLogs, partition } = this.#options;
+    const timeMs = clock.wallMs();
+    const events = ended.map(([{ id, event }, outcomes]) => ({
+      id,
+      value: encodeJobEvent({ ...event, type: 'children', timeMs, outcomes }),
+      headers: [childrenHeader(event.token)],
+    }));
+    const appended = await eventLogs.call(partition.topicId, 'append', {
+      batches: [{ bytes: buildEventBatch(events, timeMs) }],
+    });
+    return isFailure(appended) ? appended : undefined;
+  }
+
+  async #release(parent: FlowParent): Promise<void> {
+    const { schedules, sleeper } = this.#options;
+    const { event, rejection } = parent;
+    const { topicId, partition, token } = event;
+    const request = { destination: { topicId, partition }, offset: event.offset as Offset, token, rejection };
+    await retry(sleeper, FLOW_RETRY, async () => {
+      const isNeeded = (): boolean => !sleeper.isClosed && this.#parents.get(token) === parent;
+      const response = await this.#releases.run(async () =>
+        isNeeded() ? schedules.send('release', request) : undefined,
+      );
+      if (response === undefined || isFailure(response)) return response;
+      if (response.result === 'CANCELLED' || response.result === 'OTHER_RECORD') this.#parents.close(token);
+      return response.result === 'NOT_FOUND' || response.result === 'WAITING' ? NOT_ACCEPTED : undefined;
+    });
+  }
+
+  /** A deleted queue cannot report its jobs. */
+  async #watchQueues(): Promise<void> {
+    const { image, readBarrier, sleeper } = this.#options;
+    const missing = () => this.#parents.awaitedLogs.filter((logId) => image().topicById(logId) === undefined);
+    this.#isWatchingQueues = true;
+    while (this.#parents.awaitedLogs.length > 0 && !sleeper.isClosed) {
+      // A queue can also be newer than the metadata of this broker.
+      const before = missing();
+      if (before.length > 0 && !isFailure(await readBarrier())) {
+        for (const logId of missing().filter((each) => before.includes(each))) {
+          for (const lost of [...this.#parents.lostWith(logId)]) await this.#append([lost]);
+        }
+      }
+      await sleeper.sleep(DELETION_CHECK_MS);
+    }
+    this.#isWatchingQueues = false;
+  }
+}

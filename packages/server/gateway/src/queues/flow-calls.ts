@@ -1,0 +1,106 @@
+// QueueService.AddFlow and GetChildren.
+
+import { allowAuthenticated, defineRequest, type ApiCall } from '@tidemark/api';
+import type { ChildJob, Flow } from '@tidemark/client';
+import { addFlowWith, childrenOf } from '@tidemark/client/internal';
+import { TidemarkError } from '@tidemark/core';
+import type {
+  AddFlowRequestOutput,
+  AddFlowResponse,
+  ChildInfo,
+  FlowJobOutput,
+  GetChildrenRequestOutput,
+  GetChildrenResponse,
+} from '@tidemark/messages';
+import { fieldInRange } from '../field-range.ts';
+import { jobsBytes, addOptionsOf } from './add-jobs.ts';
+import { defineQueueCall, LARGE_CALL_BYTES } from './manage-jobs.ts';
+import { respondWithin } from './queue-call.ts';
+import { AS_BYTES } from './queue-client.ts';
+import type { QueueServiceContext } from './queue-gateway.ts';
+
+const STATES = {
+  completed: 'CHILD_STATE_COMPLETED',
+  cancelled: 'CHILD_STATE_CANCELLED',
+  dead: 'CHILD_STATE_DEAD',
+  pending: 'CHILD_STATE_PENDING',
+} as const;
+/** A response ends after this size. One more result of 1 MiB stays below the usual limit of gRPC clients. */
+const PAGE_BYTES = 2 * 1024 * 1024;
+
+const requestBytes = ({ jobs }: AddFlowRequestOutput): number =>
+  jobsBytes(jobs.flatMap(({ job }) => job ?? []));
+
+export const addFlow = defineRequest({
+  name: 'AddFlow',
+  allow: allowAuthenticated,
+  recordBytes: requestBytes,
+  handle(
+    context: QueueServiceContext,
+    request: AddFlowRequestOutput,
+    call: ApiCall,
+  ): Promise<AddFlowResponse> {
+    const { queueGateway } = context;
+    const bytes = requestBytes(request);
+    return respondWithin(context, call, bytes, async () => {
+      const sendTimeout = fieldInRange('timeout_ms', request.timeoutMs, 100, 120_000);
+      const flow = toFlow(request.jobs);
+      const { queue } = request.jobs[0]!;
+      const { id, isDuplicate = false } = await queueGateway.call(
+        call.caller,
+        { queue, sendTimeout },
+        (_, tidemark) =>
+          queueGateway.limitPending(queue, bytes, () => addFlowWith(tidemark, flow, AS_BYTES as never)),
+      );
+      return { id, duplicate: isDuplicate };
+    });
+  },
+});
+
+export const getChildren = defineQueueCall(
+  'GetChildren',
+  LARGE_CALL_BYTES,
+  async (queue, { id, fromIndex }: GetChildrenRequestOutput): Promise<GetChildrenResponse> => {
+    const all = await childrenOf(queue, id);
+    const children: ChildInfo[] = [];
+    for (let [at, bytes] = [Math.max(0, fromIndex), 0]; at < all.length && bytes < PAGE_BYTES; at++) {
+      const child = all[at]! as ChildJob<Uint8Array | undefined>;
+      const { result, reason = '' } = child;
+      children.push({
+        queue: child.queue,
+        id: child.id,
+        optional: child.optional,
+        state: STATES[child.state],
+        reason,
+        ...(result && { result }),
+      });
+      bytes += 16 + child.queue.length + child.id.length + reason.length + (result?.length ?? 0);
+    }
+    return { children, total: all.length };
+  },
+);
+
+/** Throws INVALID_REQUEST. */
+function toFlow(jobs: readonly FlowJobOutput[]): Flow {
+  if (jobs.length === 0) throw new TidemarkError('INVALID_REQUEST', 'the flow has no jobs');
+  const flows: (Flow & { readonly children: Flow[] })[] = [];
+  for (const [at, { queue, job, parent, optional }] of jobs.entries()) {
+    if (job === null || parent < 0 || parent >= Math.max(1, at)) {
+      const text = `jobs[${at}] needs a \`job\`, and its \`parent\` must be the index of an earlier one; the first job is the root`;
+      throw new TidemarkError('INVALID_REQUEST', text);
+    }
+    const { debounce, ...options } = addOptionsOf(job);
+    if (debounce !== undefined)
+      throw new TidemarkError('INVALID_REQUEST', 'the jobs of a flow cannot be debounced');
+    const flow = {
+      ...options,
+      queue,
+      data: job.data.length === 0 ? undefined : job.data,
+      optional,
+      children: [],
+    };
+    if (at > 0) flows[parent]!.children.push(flow);
+    flows.push(flow);
+  }
+  return flows[0]!;
+}

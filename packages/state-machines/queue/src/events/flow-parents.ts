@@ -1,0 +1,161 @@
+// The unfinished parents of one queue, as its event log describes them, and which of them need not wait any longer.
+//
+// Contract: the caller applies the committed events in their order. What it decides depends only on them, so every leader decides the same. A dead
+// child keeps its parent waiting. A cancelled one makes it dead, unless the child is optional.
+
+import type { TopicId } from '@tidemark/core';
+import type { ChildOutcome, IdentifiedJobEvent, JobEvent } from './job-event.ts';
+
+export interface FlowParent {
+  readonly id: string;
+  /** That of its `parent` event. */
+  readonly eventOffset: number;
+  readonly event: Omit<JobEvent<'parent'>, 'children'>;
+  /** Why it is to be dead instead of running. */
+  readonly rejection: string | undefined;
+}
+
+interface OpenParent extends FlowParent {
+  /** By child: a position in `queues`, a hash of its ID, and the marks below. */
+  readonly queues: Uint16Array;
+  readonly idHashes: Int32Array;
+  readonly marks: Uint8Array;
+  /** The number of children that have not ended. */
+  openCount: number;
+  rejection: string | undefined;
+  isDecided: boolean;
+}
+
+const OPTIONAL = 1;
+const DEAD = 2;
+const ENDED = 4;
+
+/** The reason of a cancelled child whose queue is gone. */
+export const QUEUE_DELETED = 'deleted';
+
+export class FlowParents {
+  /** By token, in the order of their events. */
+  readonly #parents = new Map<string, OpenParent>();
+  /** Those that are decided, and that `takeDecided` has not returned. */
+  readonly #decided = new Set<OpenParent>();
+  /** By event log: the parents that have children in its queue, and whose children have not all ended. */
+  readonly #waitingFor = new Map<TopicId, Set<OpenParent>>();
+
+  /** The first event that an unfinished parent needs. Infinity if there is none. */
+  get firstOffset(): number {
+    return this.#parents.values().next().value?.eventOffset ?? Infinity;
+  }
+
+  /** The event logs of the queues that may have unfinished children. */
+  get awaitedLogs(): readonly TopicId[] {
+    return [...this.#waitingFor.keys()];
+  }
+
+  get(token: string): FlowParent | undefined {
+    return this.#parents.get(token);
+  }
+
+  /** `token` is that of the job of the event. */
+  apply(token: string, { id, event }: IdentifiedJobEvent, eventOffset: number): void {
+    const parent = this.#parents.get(token);
+    if (parent === undefined) {
+      if (event.type === 'parent') this.#open(id, event, eventOffset);
+    } else if (event.type === 'children') {
+      for (const outcome of event.outcomes) this.#applyOutcome(parent, outcome);
+    } else if (id === parent.id && (event.type === 'completed' || event.type === 'cancelled'))
+      this.close(token);
+  }
+
+  /** The parent has ended. A dead one has not, because it needs the results of its children if it is resent. */
+  close(token: string): void {
+    const parent = this.#parents.get(token);
+    if (parent === undefined) return;
+    this.#parents.delete(token);
+    this.#decided.delete(parent);
+    this.#stopWaiting(parent);
+  }
+
+  /** Returns each parent once. */
+  takeDecided(): readonly FlowParent[] {
+    const decided = [...this.#decided];
+    this.#decided.clear();
+    return decided;
+  }
+
+  /** Whether the parent has this child in the queue with the event log `logId`, and does not know this outcome yet. */
+  expects(token: string, logId: TopicId, { index, id, type }: ChildOutcome): boolean {
+    const parent = this.#parents.get(token);
+    if (parent === undefined || index >= parent.marks.length) return false;
+    const isChild =
+      parent.event.queues[parent.queues[index]!]!.logId === logId && parent.idHashes[index] === hashOf(id);
+    return isChild && (parent.marks[index]! & (type === 'dead' ? DEAD | ENDED : ENDED)) === 0;
+  }
+
+  /** The outcomes of the unfinished children in a queue that was deleted. */
+  *lostWith(logId: TopicId): Generator<readonly [FlowParent, ChildOutcome[]]> {
+    const result = new Uint8Array(0);
+    for (const parent of this.#waitingFor.get(logId) ?? []) {
+      const queue = parent.event.queues.findIndex((each) => each.logId === logId);
+      const outcomes: ChildOutcome[] = [];
+      for (const [index, marks] of parent.marks.entries()) {
+        if (parent.queues[index] === queue && (marks & ENDED) === 0)
+          outcomes.push({ index, id: '', type: 'cancelled', reason: QUEUE_DELETED, result });
+      }
+      if (outcomes.length > 0) yield [parent, outcomes];
+      else this.#forget(logId, parent);
+    }
+  }
+
+  #open(id: string, { children, ...event }: JobEvent<'parent'>, eventOffset: number): void {
+    const parent: OpenParent = {
+      id,
+      eventOffset,
+      event,
+      queues: Uint16Array.from(children, ({ queue }) => queue),
+      idHashes: Int32Array.from(children, (child) => hashOf(child.id)),
+      marks: Uint8Array.from(children, ({ isOptional }) => (isOptional ? OPTIONAL : 0)),
+      openCount: children.length,
+      rejection: undefined,
+      isDecided: false,
+    };
+    this.#parents.set(event.token, parent);
+    for (const { logId } of event.queues)
+      this.#waitingFor.set(logId, (this.#waitingFor.get(logId) ?? new Set<OpenParent>()).add(parent));
+  }
+
+  #applyOutcome(parent: OpenParent, outcome: ChildOutcome): void {
+    const { index, type } = outcome;
+    const marks = parent.marks[index]!;
+    if ((marks & ENDED) !== 0) return;
+    parent.marks[index] = marks | (type === 'dead' ? DEAD : ENDED);
+    if (type === 'dead') return;
+    parent.openCount -= 1;
+    if (parent.openCount === 0) this.#stopWaiting(parent);
+    const isLost = type === 'cancelled' && (marks & OPTIONAL) === 0;
+    if (parent.isDecided || (parent.openCount > 0 && !isLost)) return;
+    parent.isDecided = true;
+    if (isLost) parent.rejection = rejectionOf(parent.event.queues[parent.queues[index]!]!.name, outcome);
+    this.#decided.add(parent);
+  }
+
+  #stopWaiting(parent: OpenParent): void {
+    for (const { logId } of parent.event.queues) this.#forget(logId, parent);
+  }
+
+  #forget(logId: TopicId, parent: OpenParent): void {
+    const parents = this.#waitingFor.get(logId);
+    if (parents?.delete(parent) === true && parents.size === 0) this.#waitingFor.delete(logId);
+  }
+}
+
+const rejectionOf = (queue: string, { id, reason }: ChildOutcome): string =>
+  reason === QUEUE_DELETED
+    ? `the queue ${queue} was deleted with an unfinished child of this job`
+    : `its child ${id} in the queue ${queue} was ${reason}`;
+
+/** FNV-1a */
+function hashOf(id: string): number {
+  let hash = 0x81_1c_9d_c5;
+  for (let at = 0; at < id.length; at++) hash = Math.imul(hash ^ id.charCodeAt(at), 0x01_00_01_93);
+  return hash | 0;
+}

@@ -1,0 +1,170 @@
+// Flows with three levels over two queues. Each add is repeated until it is confirmed, workers are killed, and an operator resends dead children.
+// Readers follow the topics of the queues, where a parent appears when it becomes ready.
+
+import {
+  connect,
+  Consumer,
+  UnrecoverableError,
+  type Flow,
+  type QueueJob,
+  type Tidemark,
+} from '@tidemark/client';
+import { decodeUtf8 } from '@tidemark/core';
+import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
+import { ApplicationLoad, CLIENT_CONFIG, unless } from './application-load.ts';
+import type { ClientProcess } from './client-process.ts';
+
+/** The data of a job. */
+interface Step {
+  readonly flow: number;
+  /** Differs for each call of `addFlow`. */
+  readonly add: number;
+  /** Unique in its flow. It is also the result of the job. */
+  readonly path: string;
+  readonly childCount: number;
+  readonly diesOnce: boolean;
+}
+
+const QUEUES = [`${JOB_TOPIC_PREFIX}flows-a`, `${JOB_TOPIC_PREFIX}flows-b`] as const;
+/** Windows are measured with wall clocks, which faults set forward by hours. */
+const FOR_EVER_MS = 10 * 365 * 86_400_000;
+/** So that no parent is dead because its workers were killed. */
+const ATTEMPTS = 100;
+
+const childPaths = ({ path, childCount }: Step): string[] =>
+  Array.from({ length: childCount }, (_, at) => `${path}.${at}`);
+
+export class FlowLoad extends ApplicationLoad {
+  readonly clients = ['flows-producer', 'flows-worker-0', 'flows-worker-1'];
+  /** By flow: the add whose jobs were seen. */
+  readonly #adds = new Map<number, number>();
+  /** These three have paths. */
+  readonly #ready = new Set<string>();
+  readonly #died = new Set<string>();
+  readonly #returned = new Set<string>();
+  #addCount = 0;
+
+  start(): void {
+    this.track('the flows', this.#run());
+  }
+
+  async #run(): Promise<void> {
+    const process = this.process('flows-operator');
+    const { queues, configs } = this.admin(process);
+    const kept = { deduplicationWindow: FOR_EVER_MS, keepFinished: { age: FOR_EVER_MS } };
+    const options = { partitions: this.options.partitions, attempts: ATTEMPTS, backoff: [20], ...kept };
+    const changes = { 'share.record.lock.duration.ms': '1000' };
+    for (const name of QUEUES) {
+      await this.until(process, () => queues.create(name, options).catch(unless('DUPLICATE_RESOURCE')));
+      await this.until(process, () => configs.alter({ resource: { type: 'group', name }, changes }));
+      void this.#follow(name);
+    }
+    for (const name of this.clients.slice(1)) void this.#runWorkers(name);
+    let flowCount = Infinity;
+    void this.#produce().then((count) => (flowCount = count));
+    for (let finished = 0; finished < flowCount;) {
+      await process.pause(500);
+      for (const name of QUEUES)
+        await queues.closeDeadJobs(name, 'resend').catch((error: unknown) => this.note(error));
+      while (this.#returned.has(`${finished}`) && this.#ready.has(`${finished}`)) finished += 1;
+    }
+  }
+
+  /** Resolves with the number of flows. */
+  async #produce(): Promise<number> {
+    const process = this.process('flows-producer');
+    const tidemark = this.#connect(process);
+    let flow = 0;
+    for (; flow === 0 || !this.faultsStopped; flow++) {
+      const id = `${flow}`;
+      const add = () =>
+        tidemark.addFlow({ ...this.#tree({ flow, add: ++this.#addCount }, id, 2), queue: QUEUES[0], id });
+      await this.until(process, add);
+      if (this.prng.chance(5)) await this.until(process, add);
+      await process.pause(this.prng.below(4 * this.options.pauseMs));
+    }
+    return flow;
+  }
+
+  #tree(of: Pick<Step, 'add' | 'flow'>, path: string, depth: number): Flow {
+    const { prng } = this;
+    const childCount = depth === 2 || (depth === 1 && prng.chance(3)) ? 1 + prng.below(3) : 0;
+    const data: Step = { ...of, path, childCount, diesOnce: childCount === 0 && prng.chance(8) };
+    const children = childPaths(data).map((each) => this.#tree(of, each, depth - 1));
+    return {
+      queue: prng.pick(QUEUES),
+      data,
+      children,
+      delay: childCount === 0 && prng.chance(8) ? 300 : undefined,
+    };
+  }
+
+  async #runWorkers(name: string): Promise<void> {
+    const supervisor = this.process(`${name}-supervisor`);
+    for (;;) {
+      const process = this.process(name);
+      const tidemark = this.#connect(process);
+      for (const queue of QUEUES)
+        tidemark.queue<Step>(queue).process((job) => this.#handle(process, job), { concurrency: 4 });
+      await supervisor.pause(this.prng.below(4 * this.options.workerMs));
+      if (this.faultsStopped) return;
+      if (this.prng.chance(2)) process.kill();
+      else void tidemark.close({ timeout: this.prng.below(50) });
+    }
+  }
+
+  async #handle(process: ClientProcess, job: QueueJob<Step>): Promise<string> {
+    const { path, diesOnce } = job.data;
+    const [expected, results] = [childPaths(job.data), (await job.children()).map(({ result }) => result)];
+    if (results.join() !== expected.join())
+      this.world.violations.report(
+        'parent-ready-early',
+        `job ${path} has got the results [${results.join()}]`,
+      );
+    await process.pause(this.prng.below(this.prng.chance(10) ? 1_500 : 40));
+    if (diesOnce && !this.#died.has(path)) {
+      this.#died.add(path);
+      throw new UnrecoverableError('it needs an operator');
+    }
+    this.#returned.add(path);
+    return path;
+  }
+
+  async #follow(topic: string): Promise<void> {
+    const process = this.process(`${topic}-reader`);
+    const config = {
+      ...CLIENT_CONFIG,
+      'isolation.level': 'read_committed',
+      'auto.offset.reset': 'earliest',
+    } as const;
+    const consumer = new Consumer({ ...process.options, config });
+    await this.until(process, () => consumer.assignAll([topic]));
+    for (;;) {
+      for (const { value } of await this.until(process, () => consumer.poll({ timeoutMs: 1_000 })))
+        this.#onRecord(JSON.parse(decodeUtf8(value!)) as Step);
+    }
+  }
+
+  #onRecord(step: Step): void {
+    const { report } = this.world.violations;
+    const { flow, add, path, childCount } = step;
+    if ((this.#adds.get(flow) ?? add) !== add)
+      report('flow-added-twice', `two adds of flow ${flow} have stored jobs`);
+    this.#adds.set(flow, add);
+    if (childCount === 0) return;
+    if (this.#ready.has(path)) report('parent-ready-twice', `job ${path} is in its topic twice`);
+    this.#ready.add(path);
+    const running = childPaths(step).find((child) => !this.#returned.has(child));
+    if (running !== undefined)
+      report('parent-ready-early', `job ${path} is ready, but its child ${running} has not ended`);
+  }
+
+  #connect({ options: { brokers, ...own } }: ClientProcess): Tidemark {
+    return connect(brokers, {
+      ...own,
+      config: CLIENT_CONFIG,
+      sendTimeout: 3_000,
+      onError: (error) => this.note(error),
+    });
+  }
+}

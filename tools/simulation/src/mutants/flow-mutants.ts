@@ -1,0 +1,53 @@
+// Mistakes in flows. `find` refers to the compiled files.
+
+import type { Mutant } from './mutant.ts';
+
+const PARENTS = 'queue/dist/events/flow-parents.js';
+
+const mutants: readonly Omit<Mutant, 'clients'>[] = [
+  {
+    name: 'flows: a parent does not wait for its last child',
+    file: PARENTS,
+    find: 'parent.openCount > 0 &&',
+    replace: 'parent.openCount > 1 &&',
+    expected: ['parent-ready-early'],
+  },
+  {
+    name: 'flows: a dead child counts as ended',
+    file: PARENTS,
+    find: "if (type === 'dead')",
+    replace: 'if (false)',
+    expected: ['parent-ready-early'],
+  },
+  {
+    name: 'flows: an outcome that a new leader repeats counts again',
+    file: PARENTS,
+    find: 'if ((marks & ENDED) !== 0)',
+    replace: 'if (false)',
+    also: [{ find: 'DEAD | ENDED : ENDED)) === 0', replace: 'DEAD | ENDED : 0)) === 0' }],
+    expected: ['parent-ready-early'],
+  },
+  {
+    name: 'flows: a new leader does not read the events of its predecessor',
+    file: 'delivery/dist/flows/flow-log.js',
+    find: 'reader.skipTo(from);',
+    replace: 'reader.skipTo(Infinity);',
+    expected: ['liveness'],
+  },
+  {
+    name: 'flows: the release of a parent has no sequence',
+    file: 'schedule/dist/staged-records.js',
+    find: 'return builder.build({ producerId, producerEpoch, baseSequence });',
+    replace: 'return builder.build();',
+    expected: ['parent-ready-twice'],
+  },
+  {
+    name: 'flows: a repeated add stores the children',
+    file: 'client/dist/connect/add-flow.js',
+    find: 'if (receipt.isDuplicateJob === true)',
+    replace: 'if (false)',
+    expected: ['flow-added-twice'],
+  },
+];
+
+export const flowMutants: readonly Mutant[] = mutants.map((mutant) => ({ ...mutant, clients: 'flows' }));

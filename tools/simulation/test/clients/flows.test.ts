@@ -1,0 +1,275 @@
+// A flow is added as a whole, and each parent runs after its children.
+import { expect } from 'chai';
+import { connect, UnrecoverableError, type ChildJob, type Flow, type QueueJob } from '@tidemark/client';
+import { ClientFixture, failureOf } from './client-fixture.ts';
+
+/** The jobs of `uploads` are parents, and record what they get. Those of `resize` return their data, or die if it is `bad`. */
+async function setUp(fixture: ClientFixture) {
+  const { brokers, clock, random, transport } = fixture.main.options;
+  const tidemark = connect(brokers, {
+    clock,
+    random,
+    transport,
+    sendTimeout: '20s',
+    onError: () => undefined,
+  });
+  const [uploads, resize] = [tidemark.queue<string>('uploads'), tidemark.queue<string>('resize')];
+  for (const name of ['uploads', 'resize'])
+    await fixture.admin.queues.create(name, { partitions: 2, deduplicationWindow: 0 });
+  const runs: (readonly ChildJob[])[] = [];
+  const state = { isRepaired: false };
+  uploads.process(async (job) => {
+    const children = await job.children<string | undefined>();
+    runs.push(children);
+    return children.map(({ result, state: outcome }) => result ?? outcome).join();
+  });
+  const work = ({ data }: QueueJob<string>): string => {
+    if (data === 'bad' && !state.isRepaired) throw new UnrecoverableError('no such image');
+    return data;
+  };
+  const startResizing = () => resize.process(work, { concurrency: 100 });
+  const add = (children: readonly Partial<Flow>[]) =>
+    tidemark.addFlow({
+      queue: 'uploads',
+      id: 'root',
+      data: 'all',
+      children: children.map((child) => ({ queue: 'resize', data: 'a', ...child })),
+    });
+  const untilState = (id: string, expected: string) =>
+    fixture.until(async () => (await uploads.find(id))?.state === expected);
+  return { fixture, tidemark, uploads, resize, runs, state, startResizing, add, untilState };
+}
+
+const withQueues = (test: (app: Awaited<ReturnType<typeof setUp>>) => Promise<void>) => () =>
+  ClientFixture.run(async (fixture) => test(await setUp(fixture)));
+
+describe('a flow', () => {
+  it(
+    'runs each parent after its children, with their results in the order of the flow',
+    withQueues(async ({ tidemark, uploads, resize, runs, startResizing }) => {
+      const inner = {
+        queue: uploads,
+        data: 'inner',
+        children: ['b', 'c'].map((data) => ({ queue: resize, data, key: data })),
+      };
+      const { id, isDuplicate } = await tidemark.addFlow({
+        queue: 'uploads',
+        name: 'publish',
+        data: 'all',
+        children: [
+          { queue: 'resize', data: 'a', delay: '2s' },
+          inner,
+          { queue: 'resize', data: 'd', id: 'last' },
+        ],
+      });
+      expect(isDuplicate).to.equal(false);
+      expect(await uploads.counts()).to.include({ waitingChildren: 2, delayed: 0, waiting: 0 });
+      expect((await uploads.list('waiting-children')).map(({ data }) => data)).to.have.members([
+        'all',
+        'inner',
+      ]);
+      expect(await uploads.list('delayed')).to.deep.equal([]);
+      expect((await resize.find('last'))!.parent).to.deep.equal({ queue: 'uploads', id });
+      const waiting = (await uploads.find(id))!;
+      expect(waiting).to.include({ state: 'waiting-children', name: 'publish', dueAt: undefined });
+      expect(waiting.children!.waitingFor.map(({ state }) => state)).to.deep.equal([
+        'delayed',
+        'waiting-children',
+        'waiting',
+      ]);
+      expect(await uploads.runNow(id)).to.equal(false);
+      startResizing();
+      expect(await uploads.wait(id)).to.equal('a,b,c,d');
+      expect(runs).to.have.length(2);
+      expect((await uploads.find(id))!.children).to.deep.equal({ total: 3, ended: 3, waitingFor: [] });
+    }),
+  );
+
+  it(
+    'is added once while its root holds the ID, and anew afterwards',
+    withQueues(async ({ uploads, resize, add, startResizing, untilState }) => {
+      await add([{ data: 'first' }]);
+      expect(await add([{ data: 'again' }])).to.deep.equal({ id: 'root', isDuplicate: true });
+      expect(await resize.counts()).to.include({ waiting: 1 });
+      const worker = startResizing();
+      expect(await uploads.wait('root')).to.equal('first');
+      await worker.close();
+      await add([{ data: 'second' }, { data: 'third' }]);
+      await untilState('root', 'waiting-children');
+      startResizing();
+      expect(await uploads.wait('root')).to.equal('second,third');
+    }),
+  );
+
+  it(
+    'stores nothing if a part of it is invalid, missing, taken or full',
+    withQueues(async ({ fixture, tidemark, uploads, resize, add }) => {
+      const cycle = { queue: 'uploads', children: [] as Flow[] };
+      cycle.children.push(cycle);
+      expect(await failureOf(tidemark.addFlow(cycle))).to.contain('has a cycle');
+      let deep: Flow = { queue: 'resize' };
+      for (let level = 0; level < 32; level++) deep = { queue: 'uploads', children: [deep] };
+      expect(await failureOf(tidemark.addFlow(deep))).to.contain('more than 32 levels');
+      expect(await failureOf(add(Array.from({ length: 20_001 }, () => ({}))))).to.contain(
+        'above the limit of 20000',
+      );
+      expect(await failureOf(add([{ delay: 5, children: [{ queue: 'resize' }] }]))).to.contain(
+        'can have no delay',
+      );
+      expect(await failureOf(add([{}, { queue: 'resise' }]))).to.contain('the queue resise does not exist');
+      await resize.add('other', { id: 'taken' });
+      expect(await failureOf(add([{}, { id: 'taken' }]))).to.contain('"taken" of a child is taken in resize');
+      await resize.setMaxBacklog({ jobs: 1 });
+      await fixture.pause(2_000);
+      expect(await failureOf(add([{}]))).to.contain('THROTTLING_QUOTA_EXCEEDED');
+      await resize.setMaxBacklog(null);
+      await uploads.pause();
+      await uploads.add('other');
+      await uploads.setMaxBacklog({ jobs: 1 });
+      await fixture.pause(2_000);
+      expect(await failureOf(add([{}]))).to.contain('THROTTLING_QUOTA_EXCEEDED');
+      for (const queue of [uploads, resize])
+        expect(await queue.counts()).to.deep.equal({
+          waiting: 1,
+          delayed: 0,
+          active: 0,
+          retrying: 0,
+          dead: 0,
+        });
+    }),
+  );
+
+  it(
+    'shows the dead child that blocks it, and continues when that is resent, also after a restart',
+    withQueues(async ({ fixture, uploads, resize, state, add, startResizing, runs }) => {
+      await add([...Array.from({ length: 30 }, () => ({ delay: '20s' })), { data: 'bad', id: 'broken' }]);
+      startResizing();
+      const first = async () => (await uploads.find('root'))!.children!.waitingFor[0];
+      await fixture.until(async () => (await first())!.id === 'broken');
+      await fixture.pause(30_000);
+      await fixture.restartBrokers();
+      expect(await first()).to.deep.equal({
+        queue: 'resize',
+        id: 'broken',
+        state: 'dead',
+        lastError: 'no such image',
+      });
+      expect(runs).to.have.length(0);
+      state.isRepaired = true;
+      await resize.resendAll();
+      expect(await uploads.wait('root')).to.equal(`${'a,'.repeat(30)}bad`);
+      await fixture.restartBrokers();
+      await fixture.pause(10_000);
+      expect(runs).to.have.length(1);
+    }),
+  );
+
+  type App = Awaited<ReturnType<typeof setUp>>;
+  const losses: readonly (readonly [string, Partial<Flow>, (app: App) => Promise<unknown>, string])[] = [
+    ['cancelled', {}, ({ resize }) => resize.cancel('lost'), 'cancelled'],
+    ['cancelled while it is delayed', { delay: '1h' }, ({ resize }) => resize.cancel('lost'), 'cancelled'],
+    ['drained', {}, ({ resize }) => resize.drain(), 'drained'],
+    [
+      'drained while it is delayed',
+      { delay: '1h' },
+      ({ resize }) => resize.drain({ delayed: true }),
+      'cancelled',
+    ],
+    [
+      'discarded',
+      { data: 'bad' },
+      async ({ fixture, resize, startResizing }) => {
+        startResizing();
+        await fixture.until(async () => (await resize.discardAll()) === 1);
+      },
+      'discarded',
+    ],
+    ['deleted with its queue', {}, ({ fixture }) => fixture.admin.queues.delete('resize'), 'deleted'],
+  ];
+  for (const [what, options, lose, reason] of losses) {
+    it(
+      `has a dead parent if a child is ${what}, which runs when it is resent`,
+      withQueues(async (app) => {
+        const { uploads, runs, add, untilState } = app;
+        await add([{ id: 'lost', ...options }]);
+        await lose(app);
+        await untilState('root', 'dead');
+        expect((await uploads.find('root'))!.lastError).to.contain(`queue resize was ${reason}`);
+        expect(runs).to.have.length(0);
+        await uploads.resendAll();
+        await untilState('root', 'completed');
+        expect(runs[0]![0]).to.include({ id: 'lost', state: 'cancelled', reason, optional: false });
+      }),
+    );
+  }
+
+  it(
+    'runs a parent without an optional child',
+    withQueues(async ({ uploads, resize, add, startResizing }) => {
+      await add([{ id: 'lost', optional: true }, {}]);
+      await resize.cancel('lost');
+      startResizing();
+      expect(await uploads.wait('root')).to.equal('cancelled,a');
+    }),
+  );
+
+  it(
+    'keeps the children of a cancelled parent, and tells the parent above',
+    withQueues(async ({ uploads, resize, add, startResizing, untilState, runs }) => {
+      await add([{ queue: 'uploads', id: 'inner', children: [{ queue: 'resize', id: 'leaf', data: 'a' }] }]);
+      await uploads.drain({ delayed: true });
+      expect(await uploads.cancel('inner')).to.equal('cancelled');
+      await untilState('root', 'dead');
+      startResizing();
+      expect(await resize.wait('leaf')).to.equal('a');
+      expect(runs).to.have.length(0);
+    }),
+  );
+
+  it(
+    'does not involve a queue that was created again',
+    withQueues(async ({ fixture, resize, add, startResizing, runs }) => {
+      await add([{ id: 'orphan' }]);
+      await fixture.admin.queues.delete('uploads');
+      await fixture.admin.queues.create('uploads');
+      startResizing();
+      expect(await resize.wait('orphan')).to.equal('a');
+      await fixture.pause(3_000);
+      expect([runs, await fixture.records('uploads-job-events')]).to.deep.equal([[], []]);
+    }),
+  );
+
+  it(
+    'counts a child that is completed in a transaction',
+    withQueues(async ({ tidemark, uploads, resize, add }) => {
+      await add([{}]);
+      resize.process(async ({ transaction }) => {
+        await tidemark.topic('sizes').send(1, { transaction });
+        return 'committed';
+      });
+      expect(await uploads.wait('root')).to.equal('committed');
+    }),
+  );
+
+  it(
+    'ignores a job that copies the headers of a child, and an operator who moves its parent',
+    withQueues(async ({ fixture, uploads, resize, add, startResizing }) => {
+      await add([{ id: 'real', delay: '1h' }]);
+      const { value } = (await resize.find('real'))!.record.headers.find(
+        ({ key }) => key === 'tidemark.job.parent',
+      )!;
+      const { id } = await resize.add('forged', {
+        headers: { 'tidemark.job.parent': Buffer.from(value!).toString() },
+      });
+      startResizing();
+      await resize.wait(id);
+      const { record } = (await uploads.find('root'))!;
+      expect(await failureOf(fixture.admin.schedules.reschedule(record, 0))).to.contain(
+        'waits for its children',
+      );
+      await fixture.pause(2_000);
+      await resize.runNow('real');
+      expect(await uploads.wait('root')).to.equal('a');
+    }),
+  );
+});
