@@ -201,6 +201,11 @@ describe('events', () => {
         return undefined;
       };
       expect(await firstAfter(seen[0]!.position)).to.deep.equal(seen[1]);
+      const second = { topic: 'jobs-job-events', partition: 0, beforeOffset: 2 };
+      await fixture.admin.topics.deleteRecords([second]);
+      const gap = (await firstAfter(seen[0]!.position))!;
+      expect([gap.type, await firstAfter(gap.position)]).to.deep.equal(['gap', seen[2]]);
+      expect(await queue.find(seen[0]!.id!)).to.equal(undefined);
       await fixture.admin.queues.delete('jobs');
       await queue.add(3);
       expect(await firstAfter(seen[2]!.position)).to.include({ type: 'gap' });
