@@ -1,4 +1,4 @@
-// A queue whose jobs report progress, fail, return results and write records in the transaction of their completion. Workers are closed, killed and
+// A queue whose jobs report progress, fail, return results and write records in the transaction of their completion. Workers are frozen, closed, killed and
 // started again. A reader follows the event log and the records, and compares them with what the handlers have done.
 
 import {
@@ -47,8 +47,17 @@ export class JobEventLoad extends ApplicationLoad {
   /** The number of the run that has written the record of a job. */
   readonly #effects = new Map<string, number>();
   readonly #runs: Run[] = [];
+  /** Workers that are to freeze between the pin of their job and their commit, with the topic of their next write. */
+  readonly #committing = new Map<ClientProcess, string>();
 
   start(): void {
+    this.world.onCommitted((topic) => {
+      for (const [process, next] of this.#committing) {
+        if (topic !== next) continue;
+        this.#committing.set(process, EVENTS);
+        if (topic === EVENTS && this.#committing.delete(process)) this.#freeze(process);
+      }
+    });
     this.track(`the events of ${QUEUE}`, this.#run());
   }
 
@@ -108,7 +117,10 @@ export class JobEventLoad extends ApplicationLoad {
         await process.pause(this.prng.below(this.prng.chance(10) ? 2 * LOCK_MS : 40));
         if (plan === 'dead') throw new UnrecoverableError('it cannot succeed');
         if (plan === 'retried' && attempt === 1) throw new Error('the first attempt fails');
-        if (plan === 'transactional') await effects.send(run, { key: id, transaction: job.transaction });
+        if (plan !== 'transactional') return run;
+        await effects.send(run, { key: id, transaction: job.transaction });
+        if (this.prng.chance(8)) this.#freeze(process);
+        else if (this.prng.chance(2)) this.#committing.set(process, EFFECTS);
         return run;
       };
       this.#queue(tidemark).process(handle, { concurrency: 4 });
@@ -117,6 +129,13 @@ export class JobEventLoad extends ApplicationLoad {
       if (this.prng.chance(2)) process.kill();
       else void tidemark.close({ timeout: this.prng.below(50) });
     }
+  }
+
+  /** For longer than a lock lasts. */
+  #freeze({ clock }: ClientProcess): void {
+    if (this.faultsStopped) return;
+    clock.pause();
+    this.world.clock.setTimer(LOCK_MS + this.prng.below(LOCK_MS / 2), () => clock.resume());
   }
 
   async #follow(topic: string, onRecord: (key: string, value: Uint8Array) => void): Promise<void> {
