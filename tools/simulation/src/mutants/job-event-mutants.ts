@@ -29,6 +29,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     file: 'delivery/dist/share-partition/share-state-store.js',
     find: 'Math.min(pinnedFrom, journal.endOffset)',
     replace: 'journal.endOffset',
+    also: [{ find: 'Math.min(journal.endOffset, journal.pinnedFrom)', replace: 'journal.endOffset' }],
     expected: ['job-ended-twice', 'ended-job-started', 'job-effect-wrong'],
   },
   {

@@ -13,14 +13,14 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'an acknowledgement of a queue is confirmed before it is stored',
     file: 'delivery/dist/share-partition/share-partition-leader.js',
-    find: 'const unstored = await this.#store.stored(lingers);',
+    find: 'const unstored = await this.#store.stored(lingers, releases);',
     replace: 'void this.#store.stored(); const unstored = undefined;',
     expected: ['finished-record-delivered'],
   },
   {
     name: 'records are sent before their delivery is stored',
     file: 'delivery/dist/share-partition/share-partition-leader.js',
-    find: 'const failed = await this.#store.stored();',
+    find: 'const failed = await this.#store.stored(false, false);',
     replace: 'void this.#store.stored(); const failed = undefined;',
     expected: ['delivery-not-counted', 'record-locked-twice'],
   },

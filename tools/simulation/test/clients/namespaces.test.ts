@@ -226,7 +226,7 @@ describe('a namespace', () => {
       queue.process(() => Promise.reject(new UnrecoverableError('bad')));
       await fixture.pause(5_000);
       expect(await fixture.values('shop.jobs-dead')).to.have.length(0);
-      await admin.namespaces.alter('shop', { limits: { maxStorageBytes: 300 } });
+      await admin.namespaces.alter('shop', { limits: { maxStorageBytes: 1_000 } });
       await fixture.until(async () => (await fixture.values('shop.jobs-dead')).length === 1);
     }));
 });

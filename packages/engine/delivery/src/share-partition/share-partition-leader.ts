@@ -241,7 +241,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Resolves with the delivery when it is stored, or without records if the member has gone meanwhile. */
   async confirm(member: string, delivery: AcquiredBatches): Promise<AcquiredBatches | Failure> {
     if (delivery.acquired.length === 0) return delivery;
-    const failed = await this.#store.stored();
+    const failed = await this.#store.stored(false, false);
     if (!this.#unconfirmed.delete(delivery)) return failed ?? NOTHING;
     if (failed === undefined) return delivery;
     this.takeBack(member, delivery.acquired);
@@ -288,9 +288,9 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#throttle.acknowledged(acknowledgements);
     this.sendCancellations(member);
     const lingers = mayLinger && this.#records!.status.locked === 0;
-    const unstored = await this.#store.stored(lingers);
-    if (unstored === undefined || !acknowledgements.some(({ types }) => types.includes('release')))
-      return unstored;
+    const releases = acknowledgements.some(({ types }) => types.includes('release'));
+    const unstored = await this.#store.stored(lingers, releases);
+    if (unstored === undefined || !releases) return unstored;
     // The write may still succeed, and clients repeat a request after errors such as NOT_LEADER_OR_FOLLOWER. A repeated release could end the
     // next delivery to the same member, which has the same delivery count.
     return failure('REQUEST_TIMED_OUT', `the release may or may not be stored: ${unstored.message}`);

@@ -1,6 +1,6 @@
 // The stored state of one share partition, as its leader uses it: loaded once, and then changed by one write at a time.
 //
-// Contract: every call settles. In a queue, each write begins with the events of its changes. After a failed write, or when the state was replaced, `end` is called, and the owner must call `close`.
+// Contract: every call settles. In a queue, the stored state never gets ahead of the event log. After a failed write, or when the state was replaced, `end` is called, and the owner must call `close`.
 
 import type { Sleeper } from '@tidemark/async';
 import {
@@ -22,6 +22,7 @@ import {
   type SharePartitionSettings,
   type ShareSnapshot,
 } from '@tidemark/queue';
+import { DeferredCompletions } from '../job-events/deferred-completions.ts';
 import { JobJournal } from '../job-events/job-journal.ts';
 import type { JobSelection } from '../scan/job-selection.ts';
 import { applyStateChange, redeliveryStateChange, stateChangeOnLoad } from './loaded-state.ts';
@@ -95,6 +96,9 @@ export class ShareStateStore {
   #rewindOffset = Infinity;
   /** Unlocked records whose cancellation is being stored. */
   readonly #cancelling = new Set<number>();
+  readonly #deferred = new DeferredCompletions();
+  /** A waiter of the next write needs the finished records in the state, and not only in the event log. */
+  #needsEverything = false;
   #unwrittenBytes = 0;
   /** The stored `eventOffset`, and the one that the next write has to reach. */
   #eventOffset = 0;
@@ -199,13 +203,14 @@ export class ShareStateStore {
 
   /**
    * Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. With `mayLinger`, the write begins
-   * with that of another caller, or after `LINGER_MS`.
+   * with that of another caller, or after `LINGER_MS`. Without `needsEverything`, completed jobs of a queue may only be in its event log.
    */
-  stored(mayLinger = false): Promise<Failure | undefined> {
+  stored(mayLinger = false, needsEverything = true): Promise<Failure | undefined> {
     if (this.#closed !== undefined) return Promise.resolve(this.#closed);
     const { clock, writeTimeoutMs } = this.#options;
     const deadlineMs = clock.monotonicMs() + writeTimeoutMs;
     this.#timeouts.setAt(deadlineMs);
+    this.#needsEverything ||= needsEverything;
     if (!mayLinger) this.#writeSoon();
     else if (!this.#isDue) this.#linger ??= clock.setTimer(LINGER_MS, () => this.#writeSoon());
     return new Promise((respond) => this.#waiters.push({ respond, deadlineMs }));
@@ -306,7 +311,14 @@ export class ShareStateStore {
         continue;
       }
       this.#isDue = false;
+      const outcomes = records.takeOutcomes();
+      // The last results of a queue are stored at once, so that its offsets are exact when it is idle.
+      const mayDefer = !this.#needsEverything && outcomes.length > 0 && records.status.locked > 0;
+      this.#needsEverything = false;
       let change = records.takeChanges(time());
+      const isSplit =
+        journal !== undefined && mayDefer && change !== undefined && this.#deferred.allows(outcomes);
+      if (journal !== undefined && !isSplit) change = this.#deferred.whole(change);
       const redelivered = records.finishedOf(this.#redelivered.splice(0));
       if (redelivered.length > 0) {
         change = redeliveryStateChange(change ?? { ...records.completion, batches: [] }, redelivered);
@@ -322,10 +334,11 @@ export class ShareStateStore {
       }
       this.#rewindOffset = Infinity;
       this.#writtenCount = this.#waiters.length;
-      const outcomes = records.takeOutcomes();
       const failed = await (journal === undefined
         ? change && states.write(id, this.#state!, change, sleeper)
-        : this.#writeWithEvents(journal, outcomes, change));
+        : isSplit
+          ? this.#writeBesideEvents(journal, outcomes, change!)
+          : this.#writeWithEvents(journal, outcomes, change));
       if (failed !== undefined) end(failed);
       for (const { respond } of this.#waiters.splice(0, this.#writtenCount)) respond(failed && this.#closed);
       this.#writtenCount = 0;
@@ -357,6 +370,26 @@ export class ShareStateStore {
     const failed = await states.write(id, this.#state!, { ...written, eventOffset }, sleeper);
     if (failed === undefined) this.#eventOffset = eventOffset;
     return failed;
+  }
+
+  /** See `DeferredCompletions`. Must be called in the turn in which `change` was taken. */
+  async #writeBesideEvents(
+    journal: JobJournal,
+    outcomes: readonly JobOutcome[],
+    change: ShareStateChange,
+  ): Promise<Failure | undefined> {
+    const { clock, id, states, sleeper } = this.#options;
+    const eventOffset = Math.min(journal.endOffset, journal.pinnedFrom);
+    this.#unwrittenBytes = 0;
+    const [unwritten, failed] = await Promise.all([
+      journal.write(outcomes),
+      states.write(id, this.#state!, { ...this.#deferred.split(change), eventOffset }, sleeper),
+    ]);
+    if (failed !== undefined || unwritten !== undefined) return failed ?? RELOADING;
+    this.#eventOffset = eventOffset;
+    if (!this.#isDue && this.#closed === undefined)
+      this.#linger ??= clock.setTimer(LINGER_MS, () => this.#writeSoon());
+    return undefined;
   }
 
   get #movesBack(): boolean {

@@ -208,7 +208,24 @@ function missingTopics(
   const created = createTopics.handle({ topics, validateOnly: false }, context);
   if (!created.ok) return created;
   const failed = created.response.topics.find(isFailure);
-  return isFailure(failed) ? failure(failed.error, failed.message) : created.records;
+  return isFailure(failed)
+    ? failure(failed.error, failed.message)
+    : withEventsBesideJobs(name, created.records);
+}
+
+/** Gives the event log the replicas of the first partition of a new topic for jobs. Its events then need no call to another broker. */
+function withEventsBesideJobs(queue: string, records: readonly MetadataRecord[]): readonly MetadataRecord[] {
+  const firstPartition = (name: string) => {
+    const topicId = records.flatMap((each) =>
+      each.type === 'topic' && each.name === name ? [each.topicId] : [],
+    )[0];
+    return records.flatMap((each) =>
+      each.type === 'partition' && each.topicId === topicId ? [each] : [],
+    )[0];
+  };
+  const [jobs, events] = [firstPartition(queue), firstPartition(jobEventsTopicName(queue))];
+  if (jobs === undefined || events === undefined) return records;
+  return records.map((each) => (each === events ? { ...jobs, topicId: events.topicId } : each));
 }
 
 /** The queue record replaces the settings of the group. Bindings to its own topics would hide jobs or repeat dead ones. */
