@@ -111,12 +111,11 @@ export class ConsoleBrowser {
   /** Fails if axe-core finds a serious violation. With SCREENSHOTS=FOLDER, it also saves the view. */
   async audit(name: string): Promise<void> {
     const folder = process.env['SCREENSHOTS'];
-    if (folder !== undefined)
-      await this.page.screenshot({
-        path: join(folder, `${name}.png`),
-        fullPage: true,
-        style: '.toasts { display: none }',
-      });
+    if (folder !== undefined) {
+      // The confirmations of earlier actions would cover the page.
+      await this.page.evaluate("document.querySelector('.toasts')?.replaceChildren()");
+      await this.page.screenshot({ path: join(folder, `${name}.png`), fullPage: true });
+    }
     if (await this.page.evaluate('!window.axe')) await this.page.evaluate(axe.source);
     const violations = await this.page.evaluate<axe.Result[]>(
       "axe.run({ resultTypes: ['violations'], preload: false }).then((each) => each.violations)",

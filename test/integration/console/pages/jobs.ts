@@ -110,4 +110,43 @@ export function testJobs(test: ConsoleTest): void {
     await ui.submit('Resend');
     await until(async () => (await queue.find(dead.id))?.state === 'completed');
   });
+
+  test('shows for which child a parent waits, and completes the flow after a resend', async ({
+    brokers,
+    own,
+    ui,
+  }) => {
+    const tidemark = own(connect(brokers, { onError: () => undefined }));
+    const albums = tidemark.queue<string>('photo-albums', { partitions: 1 });
+    const scaling = tidemark.queue<number>('photo-scaling', { partitions: 1, attempts: 1 });
+    let hasMemory = false;
+    albums.process(async (job) => (await job.children()).map(({ result }) => result));
+    scaling.process(({ data: width }) => {
+      if (width === 4_000 && !hasMemory) throw new Error('Out of memory');
+      return `cover-${width}.jpg`;
+    });
+    const children = [100, 800, 4_000].map((width) => ({
+      queue: scaling,
+      id: `cover-${width}`,
+      data: width,
+    }));
+    await tidemark.addFlow({ queue: albums, id: 'album-cover', data: 'cover.jpg', children });
+    await until(async () => {
+      const { ended, waitingFor = [] } = (await albums.find('album-cover'))?.children ?? {};
+      return ended === 2 && waitingFor[0]?.state === 'dead';
+    });
+    await ui.open('queue', { name: albums.name });
+    await ui.click('album-cover');
+    const why = ui.page.getByRole('region', { name: 'Why it waits' });
+    await ui.see('Waiting for a dead child', why);
+    await ui.row('cover-800.jpg').waitFor();
+    await ui.audit('job-parent');
+    await ui.click('cover-4000', why);
+    hasMemory = true;
+    await ui.click('Resend');
+    await ui.submit('Resend');
+    await albums.wait('album-cover');
+    await ui.click('album-cover');
+    await ui.see('cover-4000.jpg', ui.page.getByRole('group', { name: 'Result', exact: true }));
+  });
 }

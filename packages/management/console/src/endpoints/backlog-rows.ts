@@ -25,6 +25,7 @@ export const backlogSummary = z.object({
       dead: z.int().optional(),
     })
     .optional(),
+  waitingChildren: z.int().describe('The parents in flows whose children have not ended.'),
   causes: z.array(
     z.object({
       type: z.enum(BACKLOG_CAUSE_TYPES),
@@ -39,9 +40,12 @@ export const backlogSummary = z.object({
   gap: errorOutput.optional().describe('Why counts may be too low and causes may be missing.'),
 });
 
-export const summaryOf = (backlog: Backlog): Backlog & { readonly memberCount: number } => ({
+export const summaryOf = (
+  backlog: Backlog,
+): Backlog & { readonly memberCount: number; readonly waitingChildren: number } => ({
   ...backlog,
   memberCount: backlog.group?.members.length ?? 0,
+  waitingChildren: backlog.partitions.reduce((sum, { waitingChildren = 0 }) => sum + waitingChildren, 0),
 });
 
 export const backlogRow = z.object({

@@ -14,14 +14,16 @@ import {
   payloadSchema,
   type Payload,
 } from '../payloads/payload.ts';
-import { nameInput } from '../schemas.ts';
+import { nameInput, pageOf, pageOutput, pagingInput } from '../schemas.ts';
 import { addressOutput } from './backlog-rows.ts';
 
+const CHILD_STATES = ['dead', 'pending', 'cancelled', 'completed'] as const;
 const PAGE_JOBS = 25;
 const PAGE_BYTES = 1024 * 1024;
 
 const idInput = z.string().min(1).max(256);
 const jobInput = z.object({ name: nameInput, id: idInput });
+const jobReference = z.object({ queue: z.string(), id: z.string() });
 const timeMs = z.number().optional();
 const state = z.enum([
   'waiting',
@@ -67,6 +69,14 @@ const job = z.object({
     .object({ by: z.object({ id: z.string(), state }).optional() })
     .optional()
     .describe('Set if the job waits for an earlier one with its key.'),
+  parent: jobReference.optional(),
+  children: z
+    .object({
+      total: z.int(),
+      ended: z.int(),
+      waitingFor: z.array(jobReference.extend({ state: state.optional(), lastError: z.string().optional() })),
+    })
+    .optional(),
   result: payloadSchema,
   progress: payloadSchema,
   failures: z.array(failure),
@@ -117,6 +127,31 @@ export const jobEndpoints = {
           })),
           logs: found.logs.map((each) => ({ ...each, timeMs: each.at.getTime() })),
         },
+      };
+    },
+  }),
+  'job/children': query({
+    summary:
+      'Lists the children of a job in a flow: the dead ones, the other unfinished ones, and then those that have ended.',
+    input: jobInput.extend(pagingInput),
+    output: z.object(
+      pageOutput(
+        jobReference.extend({
+          optional: z.boolean(),
+          state: z.enum(CHILD_STATES),
+          result: payloadSchema,
+          reason: z.string().optional(),
+        }),
+      ),
+    ),
+    async handle({ name, id, ...paging }, { admin }) {
+      await requireQueue(admin, name);
+      const children = await admin.queues.listChildren(name, id);
+      const sorted = CHILD_STATES.flatMap((wanted) => children.filter((child) => child.state === wanted));
+      const page = pageOf(sorted, paging, (child) => child.id);
+      return {
+        ...page,
+        rows: page.rows.map((child) => ({ ...child, result: jsonPayload(child.result, LIST_BYTES) })),
       };
     },
   }),

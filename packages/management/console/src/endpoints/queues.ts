@@ -60,7 +60,9 @@ export const queueEndpoints = {
   'group/jobs': query({
     summary:
       'Lists the jobs of a queue or share group in one state, optionally after the job at a topic, partition and offset.',
-    input: addressInput.partial().extend({ name: nameInput, state: z.enum(jobStates) }),
+    input: addressInput
+      .partial()
+      .extend({ name: nameInput, state: z.enum([...jobStates, 'waiting-children']) }),
     output: z.object({ jobs: z.array(job), hasMore: z.boolean(), offlinePartitions: z.int() }),
     async handle({ name, state, topic, partition = 0, offset = -1 }, context) {
       const page = await listGroupJobs(

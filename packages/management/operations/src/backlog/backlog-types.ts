@@ -28,6 +28,8 @@ export interface PartitionBacklog extends GroupPartition {
   readonly isAtOpenTransaction?: boolean;
   /** `dead` counts only jobs whose dead letters are paused. */
   readonly jobs?: JobTotals;
+  /** The parents in flows whose children have not ended. Absent if there are none. */
+  readonly waitingChildren?: number;
   readonly error?: TidemarkError;
 }
 

@@ -1,6 +1,6 @@
 // Lists the jobs of a queue or share group in small pages.
-import { readDeadLetterHeaders, type JobState } from '@tidemark/client';
-import type { ListJobsOptions, StoredJob } from '@tidemark/client/admin';
+import { readDeadLetterHeaders } from '@tidemark/client';
+import type { ListJobsOptions, StoredJob, StoredJobState } from '@tidemark/client/admin';
 import { invalidInputError } from '../operation-error.ts';
 import type { RecordAddress } from '../partitions/partition-names.ts';
 import { deadLetterPartitions, groupScope } from './group-scope.ts';
@@ -17,7 +17,7 @@ const PAGE = { limit: 25, maxBytes: 1024 * 1024 };
 export async function listGroupJobs(
   context: ReadContext,
   groupId: string,
-  state: JobState,
+  state: StoredJobState,
   after: RecordAddress | undefined,
 ): Promise<{
   readonly jobs: readonly ListedJob[];
@@ -32,7 +32,9 @@ export async function listGroupJobs(
   const all = [
     ...(await deadLetterPartitions(admin, groupId, letterTopic)),
     // Bindings apply to a delayed record only when it is due.
-    ...partitions.filter(({ topic }) => state !== 'delayed' || topic === groupId),
+    ...partitions.filter(
+      ({ topic }) => (state !== 'delayed' && state !== 'waiting-children') || topic === groupId,
+    ),
   ];
   const online = all.filter(({ leaderId }) => leaderId >= 0);
   const list = (options: ListJobsOptions) =>

@@ -75,7 +75,12 @@ async function countJobs(
   return Promise.all(
     ends.map(({ topic, partition, lastStableOffset, highWatermark }, at) =>
       limit.run(async () => {
-        const { isUpperBound, oldestWaitingTimestampMs, ...jobs } = await admin.queues.countJobsIn(groupId, {
+        const {
+          isUpperBound,
+          oldestWaitingTimestampMs,
+          waitingChildren = 0,
+          ...jobs
+        } = await admin.queues.countJobsIn(groupId, {
           topic,
           partition,
         });
@@ -91,6 +96,7 @@ async function countJobs(
           highWatermark,
           isAtOpenTransaction: unstable !== undefined && jobs.waiting <= unstable.count,
           jobs,
+          ...(waitingChildren > 0 && { waitingChildren }),
         };
       }),
     ),

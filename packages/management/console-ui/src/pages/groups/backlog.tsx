@@ -48,7 +48,7 @@ export function Lag({
   );
 }
 
-function Status({ backlog: { causes, gap, lag, jobs } }: { backlog: Summary }) {
+function Status({ backlog: { causes, gap, lag, jobs, waitingChildren } }: { backlog: Summary }) {
   const dead = jobs?.dead ?? 0;
   return (
     <div class="row">
@@ -63,7 +63,8 @@ function Status({ backlog: { causes, gap, lag, jobs } }: { backlog: Summary }) {
         </span>
       )}
       {dead > 0 && <Badge tone="warning">{counted(dead, 'dead job')}</Badge>}
-      {causes.length + dead === 0 && !gap && (
+      {waitingChildren > 0 && <Badge tone="info">{counted(waitingChildren, 'parent')} waiting</Badge>}
+      {causes.length + dead + waitingChildren === 0 && !gap && (
         <Badge tone="good">{lag === 0 ? 'Up to date' : 'Running'}</Badge>
       )}
     </div>

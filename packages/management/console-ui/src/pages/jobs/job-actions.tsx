@@ -33,8 +33,8 @@ export function JobActions({
   }
   return (
     <>
-      {dueMs !== undefined && <RunNow name={queue} id={id} />}
-      <Cancel name={queue} id={id} isActive={state === 'active'} />
+      {dueMs !== undefined && state !== 'waiting-children' && <RunNow name={queue} id={id} />}
+      <Cancel name={queue} id={id} job={job} />
     </>
   );
 }
@@ -54,7 +54,7 @@ export const RunNow = ({ isInRow = false, ...target }: Target & { isInRow?: bool
   </Action>
 );
 
-const Cancel = ({ isActive, ...target }: Target & { isActive: boolean }) => (
+const Cancel = ({ job: { state, parent }, ...target }: Target & { job: JobDetails }) => (
   <Action label="Cancel job" title="Cancel this job?">
     <ActionForm
       submit="Cancel job"
@@ -64,7 +64,9 @@ const Cancel = ({ isActive, ...target }: Target & { isActive: boolean }) => (
     >
       <p>
         Job {target.id} will not run again, and cannot be resent.
-        {isActive &&
+        {state === 'waiting-children' && ' Its children continue.'}
+        {parent && ` Unless it is optional, its parent ${parent.id} fails for good.`}
+        {state === 'active' &&
           ' Its worker is told to stop, and its result is ignored. What it has already done stays.'}
       </p>
     </ActionForm>

@@ -5,14 +5,15 @@ import { useQuery, type Output } from '../../api.ts';
 import { Loaded, Notice } from '../../components/feedback.tsx';
 import { Facts, Page, Section } from '../../components/layout.tsx';
 import { HeaderTable, PayloadLine, PayloadView } from '../../components/payload.tsx';
-import { Command, recordHref, Time, TopicLink } from '../../components/values.tsx';
+import { Command, QueueLink, recordHref, Time, TopicLink } from '../../components/values.tsx';
 import { inspectPayload } from '../../payload-text.ts';
 import { href, parameter } from '../../router.ts';
 import { formatAddress } from '../groups/backlog.tsx';
 import { JobActions } from './job-actions.tsx';
+import { Children } from './job-children.tsx';
 import { Attempts, Logs } from './job-history.tsx';
 import { JobSearch, JobSearchField, NoSuchJob } from './job-search.tsx';
-import { JobState, type JobDetails } from './job-state.tsx';
+import { JobLink, JobState, type JobDetails } from './job-state.tsx';
 import { JobWait } from './job-wait.tsx';
 
 const CANCEL_REASONS: Readonly<Record<string, string>> = {
@@ -63,6 +64,7 @@ function JobOfQueue({ queue, id }: { queue: string; id: string }) {
             <>
               <JobWait queue={queue} job={job} group={group} />
               <Outcome job={job} />
+              {job.children && <Children queue={queue} id={id} summary={job.children} />}
               <Content queue={queue} job={job} />
               <Attempts job={job} />
               <Logs job={job} />
@@ -88,7 +90,7 @@ function Outcome({ job: { state, cancelReason = '', lastError } }: { job: JobDet
 }
 
 function Content({ queue, job }: { queue: string; job: JobDetails }) {
-  const { state, record, topic, key, value, result, progress, addedMs, finishedMs } = job;
+  const { state, record, topic, key, value, result, progress, parent, addedMs, finishedMs } = job;
   const hasEnded = state === 'completed' || state === 'cancelled';
   const isDeleted = hasEnded && value === null && job.headerCount === 0;
   const time = (ms: number | undefined) => (ms === undefined ? undefined : <Time ms={ms} isExact />);
@@ -108,14 +110,19 @@ function Content({ queue, job }: { queue: string; job: JobDetails }) {
             <Facts
               items={{
                 Progress: progress ? <Progress payload={progress} /> : undefined,
+                Parent: parent && (
+                  <>
+                    <JobLink {...parent} /> in <QueueLink name={parent.queue} />
+                  </>
+                ),
                 Attempts: job.attempts,
                 Added: time(addedMs),
                 Ended: time(finishedMs),
                 Key: key ? <PayloadLine payload={key} wraps /> : undefined,
                 'From topic': topic === queue ? undefined : <TopicLink name={topic} />,
-                // A delayed job has no record until it is due.
+                // A delayed job or a parent has no record until it is ready.
                 Record:
-                  state === 'delayed' || isDeleted ? undefined : (
+                  state === 'delayed' || state === 'waiting-children' || isDeleted ? undefined : (
                     <a href={recordHref(record)}>{formatAddress(record)}</a>
                   ),
               }}

@@ -2,6 +2,7 @@
 
 import { Notice } from '../../components/feedback.tsx';
 import { Time } from '../../components/values.tsx';
+import { counted } from '../../format.ts';
 import { toneOf, type Cause, type Group } from '../groups/backlog.tsx';
 import { nextStep } from '../groups/causes.tsx';
 import { JobLink, type JobDetails } from './job-state.tsx';
@@ -39,7 +40,8 @@ export function JobWait({ queue, job, group }: { queue: string; job: JobDetails;
   );
 }
 
-function ownReason(queue: string, { state, dueMs, keyBlock, lastError }: JobDetails) {
+function ownReason(queue: string, { state, dueMs, keyBlock, lastError, children }: JobDetails) {
+  if (state === 'waiting-children') return <AwaitedChildren summary={children} />;
   if (dueMs !== undefined) {
     const isDelayed = state === 'delayed';
     return (
@@ -66,6 +68,27 @@ function ownReason(queue: string, { state, dueMs, keyBlock, lastError }: JobDeta
           </>
         )}
       </p>
+    </Notice>
+  );
+}
+
+function AwaitedChildren({ summary }: { summary: JobDetails['children'] }) {
+  const dead = summary?.waitingFor.find(({ state }) => state === 'dead');
+  if (dead !== undefined)
+    return (
+      <Notice tone="bad" title="Waiting for a dead child">
+        <p>
+          It waits until you resend or discard <JobLink {...dead} /> in {dead.queue}.
+          {dead.lastError && ` Last error: ${dead.lastError}`}
+        </p>
+      </Notice>
+    );
+  return (
+    <Notice
+      tone="info"
+      title={`Waiting for ${summary ? counted(summary.total - summary.ended, 'child', 'children') : 'its children'}`}
+    >
+      <p>It runs when all of them have ended. Open a child to see why that one waits.</p>
     </Notice>
   );
 }

@@ -20,18 +20,27 @@ const STATES: Readonly<Record<State, { title: string; meaning: string }>> = {
   active: { title: 'Active', meaning: 'Jobs are active while a worker has them.' },
   retrying: { title: 'Retrying', meaning: 'Failed jobs wait here for their next attempt.' },
   delayed: { title: 'Delayed', meaning: 'Jobs with a delay wait here until they are due.' },
+  'waiting-children': {
+    title: 'Parents',
+    meaning: 'The parents in flows wait here until their children have ended.',
+  },
   dead: {
     title: 'Dead',
     meaning: 'After their last attempt, failed jobs stay here until you resend or discard them.',
   },
 };
-const BY_URGENCY: readonly State[] = ['retrying', 'waiting', 'dead', 'active', 'delayed'];
+const BY_URGENCY: readonly State[] = ['retrying', 'waiting', 'dead', 'active', 'waiting-children', 'delayed'];
 const NO_DEAD_LETTERS =
   'This group keeps no failed jobs. To keep them, set errors.deadletterqueue.topic.name.';
 
 export function JobList({ group }: { group: Group }) {
-  const [counts, isQueue] = [group.jobs!, group.kind === 'queue'];
-  const states = (Object.keys(STATES) as State[]).filter((each) => each !== 'delayed' || isQueue);
+  const isQueue = group.kind === 'queue';
+  const counts = { ...group.jobs!, 'waiting-children': group.waitingChildren };
+  const states = (Object.keys(STATES) as State[]).filter((each) =>
+    each === 'waiting-children'
+      ? counts[each] > 0 || parameter('state') === each
+      : each !== 'delayed' || isQueue,
+  );
   const [initial] = useState(BY_URGENCY.find((each) => counts[each]) ?? 'waiting');
   const showsCompleted = isQueue && parameter('state') === 'completed';
   const state = showsCompleted ? undefined : (states.find((each) => each === parameter('state')) ?? initial);
@@ -109,7 +118,9 @@ function JobPage({
         rowKey={({ record }) => formatAddress(record)}
         empty={
           offlinePartitions === 0 && (
-            <Empty title={`No ${isFirst ? '' : 'more '}${state} jobs`}>
+            <Empty
+              title={`No ${isFirst ? '' : 'more '}${state === 'waiting-children' ? 'parents' : `${state} jobs`}`}
+            >
               <p>{keepsNone ? NO_DEAD_LETTERS : STATES[state].meaning}</p>
             </Empty>
           )
