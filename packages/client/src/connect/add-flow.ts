@@ -9,7 +9,8 @@ import {
   derivedJobId,
   FLOW_LIMITS,
   HELD,
-  parentHeader,
+  formatParentLink,
+  JOB_PARENT_HEADER,
   type RecordHeader,
 } from '@tidemark/record';
 import type { ParentToAdd } from '../admin/flows.ts';
@@ -180,15 +181,14 @@ function withFlowHeaders({ write, parent, index }: FlowJob, token: string): Buff
   if (token !== '') headers.push(childrenHeader(token), HOLD);
   if (parent !== undefined) {
     const { id, token: parentToken, receipt } = parent.stored!;
-    headers.push(
-      parentHeader({
-        token: parentToken,
-        index,
-        topicId: receipt.topicId,
-        queue: parent.write.record.topic,
-        id,
-      }),
-    );
+    const link = formatParentLink({
+      token: parentToken,
+      index,
+      topicId: receipt.topicId,
+      queue: parent.write.record.topic,
+      id,
+    });
+    headers.push({ key: JOB_PARENT_HEADER, value: Buffer.from(link) });
   }
   return { ...write, record: { ...write.record, headers } };
 }

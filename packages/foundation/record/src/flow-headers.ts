@@ -27,7 +27,7 @@ const LINK = /^([\w-]{16,64}) (\d{1,9}) ([\w-]{1,36}) (\S{1,249}) (.{1,256})$/s;
 
 export const isFlowToken = (text: string): boolean => TOKEN.test(text);
 
-export const isFlowHeader = ({ key }: Pick<RecordHeader, 'key'>): boolean =>
+const isFlowHeader = ({ key }: Pick<RecordHeader, 'key'>): boolean =>
   key === JOB_CHILDREN_HEADER || key === JOB_PARENT_HEADER;
 
 export const childrenHeader = (token: string): RecordHeader => ({
@@ -35,10 +35,9 @@ export const childrenHeader = (token: string): RecordHeader => ({
   value: encodeUtf8(token),
 });
 
-export const parentHeader = ({ token, index, topicId, queue, id }: ParentLink): RecordHeader => ({
-  key: JOB_PARENT_HEADER,
-  value: encodeUtf8(`${token} ${index} ${topicId} ${queue} ${id}`),
-});
+/** The value of `JOB_PARENT_HEADER`. */
+export const formatParentLink = ({ token, index, topicId, queue, id }: ParentLink): string =>
+  `${token} ${index} ${topicId} ${queue} ${id}`;
 
 /** Undefined unless the job is a parent. */
 export function flowTokenOf(headers: readonly RecordHeader[]): string | undefined {

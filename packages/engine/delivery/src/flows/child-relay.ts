@@ -6,6 +6,7 @@ import { retry } from '@tidemark/async';
 import { listOf, struct, text, uuid, type CodecValue } from '@tidemark/codec';
 import type { Failure, TopicId } from '@tidemark/core';
 import { childOutcomeCodec, type ChildOutcome } from '@tidemark/queue';
+import type { ParentLink } from '@tidemark/record';
 import type { FlowEvent, FlowEventReader, FlowLogSource } from './flow-event-reader.ts';
 
 export const endedChildrenCodec = struct({
@@ -23,7 +24,7 @@ const NO_RESULT = new Uint8Array(0);
 /** Resolves at the end of the leadership. */
 export async function relayChildren(
   { partition, sleeper, onError }: FlowLogSource,
-  reader: FlowEventReader,
+  reader: FlowEventReader<ParentLink>,
   send: (ended: EndedChildren) => Promise<Failure | undefined>,
 ): Promise<void> {
   const onPersistentError = (error: Failure): void =>
@@ -33,7 +34,7 @@ export async function relayChildren(
     for (const each of events) {
       const outcome = outcomeOf(each);
       if (outcome === undefined) continue;
-      const { token, topicId } = each.link!;
+      const { token, topicId } = each.role;
       const children = byTopic.get(topicId) ?? [];
       children.push({ token, outcome });
       byTopic.set(topicId, children);
@@ -46,9 +47,7 @@ export async function relayChildren(
   }
 }
 
-function outcomeOf({ id, event, link }: FlowEvent): ChildOutcome | undefined {
-  if (link === undefined) return undefined;
-  const { index } = link;
+function outcomeOf({ id, event, role: { index } }: FlowEvent<ParentLink>): ChildOutcome | undefined {
   if (event.type === 'completed') return { index, id, type: 'completed', reason: '', result: event.result };
   if (event.type === 'dead')
     return { index, id, type: 'dead', reason: event.error || event.cause, result: NO_RESULT };

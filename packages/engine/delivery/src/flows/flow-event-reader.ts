@@ -5,17 +5,15 @@
 import { Backoff, deferred, settledWithin, type Sleeper } from '@tidemark/async';
 import { decodeUtf8, isFailure } from '@tidemark/core';
 import { decodeJobEvent, type IdentifiedJobEvent } from '@tidemark/queue';
-import { flowTokenOf, parentLinkOf, type ParentLink } from '@tidemark/record';
+import type { RecordHeader } from '@tidemark/record';
 import { CpuThrottle } from '@tidemark/replica';
 import { COMMITTED_RECORDS } from '../scan/job-selection.ts';
 import { READ_BYTES, scanRecords, type ScanSource } from '../scan/scan-records.ts';
 
-export interface FlowEvent extends IdentifiedJobEvent {
+/** The results in the outcomes of a `children` event must not be used. */
+export interface FlowEvent<Role> extends IdentifiedJobEvent {
   readonly offset: number;
-  /** Set if the job is a parent. */
-  readonly token: string | undefined;
-  /** Set if the job is a child. */
-  readonly link: ParentLink | undefined;
+  readonly role: Role;
 }
 
 export interface FlowLogSource extends ScanSource {
@@ -24,10 +22,12 @@ export interface FlowLogSource extends ScanSource {
   readonly onError: (cause: unknown, doing: string) => void;
 }
 
+const NOTHING = new Uint8Array(0);
 const RETRY = { firstMs: 10, maxMs: 5_000 };
 
-export class FlowEventReader {
+export class FlowEventReader<Role> {
   readonly #source: FlowLogSource;
+  readonly #roleOf: (headers: readonly RecordHeader[]) => Role | undefined;
   /** The end of the log when the leadership began. */
   readonly #inheritedEnd: number;
   /** No later record is an event of a flow. */
@@ -36,8 +36,9 @@ export class FlowEventReader {
   #returnedTo = 0;
   #changed = deferred();
 
-  /** Create it in the turn in which the leadership begins. */
-  constructor(source: FlowLogSource) {
+  /** Create it in the turn in which the leadership begins. It returns the events for whose headers `roleOf` has a result. */
+  constructor(source: FlowLogSource, roleOf: (headers: readonly RecordHeader[]) => Role | undefined) {
+    this.#roleOf = roleOf;
     const { logStartOffset, nextOffset } = source.partition.log;
     this.#source = source;
     this.#readTo = logStartOffset;
@@ -82,31 +83,25 @@ export class FlowEventReader {
   }
 
   /** The next committed events, which may be none. Undefined at the end of the leadership. */
-  async next(): Promise<readonly FlowEvent[] | undefined> {
+  async next(): Promise<readonly FlowEvent<Role>[] | undefined> {
     const { partition, clock, sleeper, onError } = this.#source;
     this.#readTo = Math.max(this.#readTo, this.#returnedTo);
     this.wake();
     const backoff = new Backoff(RETRY);
     while (await this.#hasUnread()) {
-      const events: FlowEvent[] = [];
+      const events: FlowEvent<Role>[] = [];
       const to = Math.min(this.#endOffset, partition.lastStableOffset);
       const range = { selection: COMMITTED_RECORDS, from: this.#readTo, to };
       const budget = { maxBytes: READ_BYTES, throttle: new CpuThrottle(clock, 0) };
       const scanned = await scanRecords(this.#source, range, budget, (records) => {
         for (const record of records.jobs()) {
-          if (record.headerCount === 0) continue;
-          // The record is a view of the log's memory.
-          const event = decodeJobEvent(new Uint8Array(record.value() ?? []));
+          const role = record.headerCount === 0 ? undefined : this.#roleOf(record.headers());
+          if (role === undefined) continue;
+          const event = decodeJobEvent(record.value() ?? NOTHING);
           if (isFailure(event)) return event;
-          const headers = record.headers();
-          const id = decodeUtf8(record.key()!);
-          events.push({
-            id,
-            event,
-            offset: record.offset,
-            token: flowTokenOf(headers),
-            link: parentLinkOf(headers),
-          });
+          // The record is a view of the log's memory.
+          const own = event.type === 'completed' ? { ...event, result: new Uint8Array(event.result) } : event;
+          events.push({ id: decodeUtf8(record.key()!), event: own, offset: record.offset, role });
         }
         return 'continue';
       });

@@ -5,7 +5,7 @@
 import { retry, Sleeper } from '@tidemark/async';
 import type { ScheduleClient } from '@tidemark/coordinators';
 import type { Failure } from '@tidemark/core';
-import type { RecordCursor } from '@tidemark/record';
+import { flowTokenOf, parentLinkOf, type ParentLink, type RecordCursor } from '@tidemark/record';
 import type { Partition, SuccessfulAppend } from '@tidemark/replica';
 import { JobIdState, type JobIdStates } from '../job-ids/job-id-state.ts';
 import { checkedBatchCursor } from '../scan/scanned-records.ts';
@@ -29,7 +29,7 @@ export class FlowLog {
   readonly #sleeper: Sleeper;
   readonly #state: JobIdState;
   readonly #cursor: RecordCursor;
-  readonly #readers: readonly [parents: FlowEventReader, children: FlowEventReader];
+  readonly #readers: readonly [parents: FlowEventReader<string>, children: FlowEventReader<ParentLink>];
   /** The end of the log at the last checkpoint. Infinity while the state is read or written. */
   #checkedAt = Infinity;
   #isOpen = false;
@@ -45,7 +45,7 @@ export class FlowLog {
     this.#state = new JobIdState(partition, options.states, this.#sleeper);
     this.#cursor = checkedBatchCursor(options.codecs);
     const source = { ...options, partition, sleeper: this.#sleeper };
-    this.#readers = [new FlowEventReader(source), new FlowEventReader(source)];
+    this.#readers = [new FlowEventReader(source, flowTokenOf), new FlowEventReader(source, parentLinkOf)];
     this.parents = new ParentTracker(source, this.#readers[0]);
     partition.appendListeners.add(this.#appended);
     this.#load()

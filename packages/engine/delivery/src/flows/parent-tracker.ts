@@ -33,12 +33,13 @@ const NOT_ACCEPTED = failure('OFFSET_NOT_AVAILABLE', 'the parent is not in __sch
 
 export class ParentTracker {
   readonly #options: ParentTrackerOptions;
-  readonly #reader: FlowEventReader;
+  readonly #reader: FlowEventReader<string>;
   readonly #parents = new FlowParents();
   readonly #releases = new Semaphore(MAX_RELEASES);
   #isWatchingQueues = false;
 
-  constructor(options: ParentTrackerOptions, reader: FlowEventReader) {
+  /** The role of an event is the token of its job. */
+  constructor(options: ParentTrackerOptions, reader: FlowEventReader<string>) {
     this.#options = options;
     this.#reader = reader;
   }
@@ -53,8 +54,7 @@ export class ParentTracker {
     const { onFatal } = this.#options;
     const reader = this.#reader;
     for (let events = await reader.next(); events !== undefined; events = await reader.next()) {
-      for (const each of events)
-        if (each.token !== undefined) this.#parents.apply(each.token, each, each.offset);
+      for (const each of events) this.#parents.apply(each.role, each, each.offset);
       // Most parents of earlier leaders have ended since.
       if (!reader.isCurrent) continue;
       for (const parent of this.#parents.takeDecided()) this.#release(parent).catch(onFatal);
