@@ -35,10 +35,10 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     expected: ['liveness'],
   },
   {
-    name: 'flows: the release of a parent has no sequence',
-    file: 'schedule/dist/staged-records.js',
-    find: 'return builder.build({ producerId, producerEpoch, baseSequence });',
-    replace: 'return builder.build();',
+    name: 'flows: a released parent stays in __schedules',
+    file: 'schedule/dist/schedule-state.js',
+    find: '(offset) => waiting.remove(offset) ?? []',
+    replace: '(offset) => waiting.get(offset) ?? []',
     expected: ['parent-ready-twice'],
   },
   {
