@@ -24,7 +24,7 @@ type WorkerQueue = JobQueue & { readonly flows: () => FlowCalls };
 type LockedJob = ShareRecord<string, Uint8Array>;
 
 /**
- * What the handler of a queue receives.
+ * What the handler of a queue receives. Its functions are bound, so a handler can destructure them or pass them as callbacks.
  *
  * @example
  * tidemark.queue<{ url: string }>('webhooks').process(async (job) => {
@@ -92,25 +92,24 @@ export class QueueJob<T> {
   }
 
   /** The children of this job with their results of type `R`, in the order of the flow. Empty if it has none. */
-  async children<R = unknown>(): Promise<ChildJob<R>[]> {
+  get children(): <R = unknown>() => Promise<ChildJob<R>[]> {
     const { groupId, flows } = this.#queue;
     // A bound queue gets a copy of a parent, whose children belong to the original.
-    return this.record.topic === groupId
-      ? ((await flows().requireChildren(groupId, this)) as ChildJob<R>[])
-      : [];
+    return async <R>() =>
+      this.record.topic === groupId ? ((await flows().requireChildren(groupId, this)) as ChildJob<R>[]) : [];
   }
 
   /**
    * Reports how far this attempt is, as JSON of up to 4 KiB. The latest value is sent up to 5 times per second, and with the end of the attempt.
    * Later calls have no effect. Throws INVALID_REQUEST for an invalid value.
    */
-  progress(progress: unknown): void {
-    this.writer.progress(progress);
+  get progress(): (progress: unknown) => void {
+    return (progress) => this.writer.progress(progress);
   }
 
   /** Adds a line to the log of this attempt, which keeps up to 1,000 lines and 128 KiB. A line is cut to 1,365 characters. */
-  log(line: string): void {
-    this.writer.log(line);
+  get log(): (line: string) => void {
+    return (line) => this.writer.log(line);
   }
 }
 

@@ -51,9 +51,10 @@ describe('the event log of a queue', () => {
       const { queue } = await prepare(fixture);
       let ended: QueueJob<string> | undefined;
       queue.process((job) => {
-        job.log(`attempt ${job.attempt}`);
+        const { log, progress } = job;
+        log(`attempt ${job.attempt}`);
         if (job.attempt === 1) throw new RangeError('too wide');
-        job.progress(50);
+        progress(50);
         job.progress({ done: true });
         ended = job;
         return { width: 640 };
