@@ -14,7 +14,14 @@ describe('a side-by-side comparison', () => {
         calls.push(`${name} ${seconds}`);
         const perSecond = left.shift()!;
         if (perSecond === 0) return Promise.reject(new Error('timed out'));
-        const others = { serverCpuUs: 0, clientCpuUs: 0, p50Ms: 1, p99Ms: 2, setupMs: 0 };
+        const others = {
+          serverCpuUs: 0,
+          clientCpuUs: 0,
+          p50Ms: 1,
+          p99Ms: 2,
+          setupMs: 0,
+          addedRssMebibytes: 0,
+        };
         return Promise.resolve({ perSecond, rssMebibytes: perSecond / 10, ...others });
       },
     }));

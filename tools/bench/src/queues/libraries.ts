@@ -1,4 +1,5 @@
-// Tidemark's `Queue` and BullMQ behind one interface. Jobs have three attempts, 50 ms apart. Other options have their defaults.
+// Tidemark's `Queue` and BullMQ behind one interface. Jobs have three attempts, 50 ms apart. Other options have their defaults,
+// so both keep finished jobs with their results.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { ClientLibrary } from '../client-library.ts';
@@ -12,17 +13,29 @@ export interface JobData {
   readonly dueMs?: number;
 }
 
+export interface JobResult {
+  readonly receipt: number;
+}
+
 export interface BenchQueue {
+  readonly name: string;
   add(
     data: JobData,
     options?: { readonly id?: string; readonly delay?: number | undefined },
-  ): Promise<unknown>;
+  ): Promise<{ readonly id: string }>;
   /** The fastest way that the library offers. */
   addMany(data: readonly JobData[]): Promise<unknown>;
   /** Adds a job and waits for its result. */
   request(data: JobData): Promise<unknown>;
+  /** Adds a job that waits for children in another queue. */
+  addFlow(data: JobData, childQueue: BenchQueue, children: readonly JobData[]): Promise<unknown>;
+  /** Undefined unless the job is completed. */
+  findResult(id: string): Promise<unknown>;
   /** The first attempt is 1. */
-  process(handler: (data: JobData, attempt: number) => unknown, concurrency: number): void;
+  process(
+    handler: (data: JobData, attempt: number) => JobResult | Promise<JobResult>,
+    concurrency: number,
+  ): void;
 }
 
 export interface QueueClient {
@@ -44,9 +57,11 @@ interface BullMq {
       name: string,
       data: JobData,
       options?: object,
-    ): Promise<{ waitUntilFinished(events: Closable): Promise<unknown> }>;
+    ): Promise<{ readonly id: string; waitUntilFinished(events: Closable): Promise<unknown> }>;
     addBulk(jobs: readonly { name: string; data: JobData }[]): Promise<unknown>;
+    getJob(id: string): Promise<{ readonly returnvalue: unknown } | undefined>;
   };
+  readonly FlowProducer: new (options: object) => Closable & { add(flow: object): Promise<unknown> };
   readonly QueueEvents: new (
     name: string,
     options: object,
@@ -73,9 +88,17 @@ export function tidemarkClient({ connect }: ClientLibrary, addresses: string): Q
     queue: (name) => {
       const queue = tidemark.queue<JobData>(name, RETRIES);
       return {
+        name,
         add: (data, options) => queue.add(data, options),
         addMany: (data) => Promise.all(data.map((each) => queue.add(each))),
         request: (data) => queue.request(data),
+        addFlow: (data, childQueue, children) =>
+          tidemark.addFlow({
+            queue,
+            data,
+            children: children.map((each) => ({ queue: childQueue.name, data: each })),
+          }),
+        findResult: async (id) => (await queue.find(id))?.result,
         process: (handler, concurrency) =>
           void queue.process((job) => handler(job.data, job.attempt), { concurrency }),
       };
@@ -86,12 +109,13 @@ export function tidemarkClient({ connect }: ClientLibrary, addresses: string): Q
 
 /** `folder` is that of `installBullMq`. */
 export function bullMqClient(folder: string, address: string): QueueClient {
-  const { Queue, QueueEvents, Worker } = createRequire(join(folder, 'package.json'))('bullmq') as BullMq;
+  const { FlowProducer, Queue, QueueEvents, Worker } = createRequire(join(folder, 'package.json'))(
+    'bullmq',
+  ) as BullMq;
   const [host, port] = address.split(':');
   const connection = { host, port: Number(port) };
-  // By default, finished jobs stay in the memory of Redis forever. `waitUntilFinished` fails if they are removed at once.
-  const defaultJobOptions = { ...RETRIES, removeOnComplete: 1_000 };
   const opened: Closable[] = [];
+  let flows: InstanceType<BullMq['FlowProducer']> | undefined;
   const openEvents = async (name: string): Promise<Closable> => {
     const events = new QueueEvents(name, { connection });
     opened.push(events);
@@ -100,16 +124,31 @@ export function bullMqClient(folder: string, address: string): QueueClient {
   };
   return {
     queue: (name) => {
-      const queue = new Queue(name, { connection, defaultJobOptions });
+      const queue = new Queue(name, { connection, defaultJobOptions: RETRIES });
       opened.push(queue);
       let events: Closable | undefined;
       return {
+        name,
         add: (data, options) => queue.add('job', data, { jobId: options?.id, delay: options?.delay }),
         addMany: (data) => queue.addBulk(data.map((each) => ({ name: 'job', data: each }))),
         request: async (data) => {
           events ??= await openEvents(name);
           return (await queue.add('job', data)).waitUntilFinished(events);
         },
+        addFlow: (data, childQueue, children) => {
+          if (flows === undefined) opened.push((flows = new FlowProducer({ connection })));
+          const jobIn = (queueName: string, each: JobData) => ({
+            name: 'job',
+            queueName,
+            data: each,
+            opts: RETRIES,
+          });
+          return flows.add({
+            ...jobIn(name, data),
+            children: children.map((each) => jobIn(childQueue.name, each)),
+          });
+        },
+        findResult: async (id) => (await queue.getJob(id))?.returnvalue ?? undefined,
         process: (handler, concurrency) => {
           opened.push(
             new Worker(name, (job) => handler(job.data, job.attemptsMade + 1), { connection, concurrency }),

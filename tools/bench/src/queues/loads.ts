@@ -2,12 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Countdown } from '../side-by-side/countdown.ts';
 import { closedLoop, type Figures, type Meter } from '../side-by-side/meter.ts';
-import type { BenchQueue, JobData } from './libraries.ts';
+import type { BenchQueue, JobData, JobResult } from './libraries.ts';
 
 export interface LoadContext {
   readonly newQueue: () => BenchQueue;
   readonly meter: Meter;
   readonly seconds: number;
+  /** Of each parent in the load `flow`. */
+  readonly children: number;
 }
 
 interface Load {
@@ -40,6 +42,7 @@ export const LOADS = {
     run: (context) => trickle(context, { failsOnce: (sequence) => sequence % 5 === 0 }),
   },
   request: { shown: RATE, run: request },
+  flow: { shown: ['p50Ms', ...RATE], run: flow },
   'queues-100': { shown: [...LATENCY, 'setupMs'], run: (context) => trickle(context, { queueCount: 100 }) },
 } satisfies Record<string, Load>;
 
@@ -49,9 +52,14 @@ const JOBS_PER_CALL = 1_000;
 const WORK_MS = 10;
 const TRICKLE_JOBS_PER_SECOND = 200;
 const TRICKLE_CONCURRENCY = 20;
+/** For handlers that return at once. */
+const BULK_CONCURRENCY = 100;
+const POLL_MS = 10;
 const TEXT = 'x'.repeat(200);
 
 const job = (sequence: number): JobData => ({ to: 'ann@example.com', text: TEXT, sequence });
+const smallJob = (sequence: number): JobData => ({ to: `customer-${sequence}@example.com`, sequence });
+const result = (sequence: number): JobResult => ({ receipt: sequence });
 const sequences = (first: number, length: number): number[] => Array.from({ length }, (_, at) => first + at);
 
 async function fill(queue: BenchQueue, jobs: number, dataOf: (sequence: number) => JobData): Promise<void> {
@@ -79,7 +87,7 @@ async function add(
 
 async function request({ newQueue, meter, seconds }: LoadContext): Promise<Figures> {
   const queue = newQueue();
-  queue.process(() => 1, 1);
+  queue.process(({ sequence }) => result(sequence), 1);
   await queue.request(job(0));
   return closedLoop(meter, seconds, [(sequence) => queue.request(job(sequence))]);
 }
@@ -99,9 +107,32 @@ async function work(
     if (started++ === 0) meter.start();
     await sleep(WORK_MS);
     finished.arrive(sequence);
+    return result(sequence);
   }, concurrency);
   await finished.done;
   return meter.stop(jobs);
+}
+
+/** Adds one flow after the other. Latency runs from the add to the start of the parent. The first flow has one child, and is not measured. */
+async function flow({ newQueue, meter, seconds, children }: LoadContext): Promise<Figures> {
+  const [parentQueue, childQueue] = [newQueue(), newQueue()];
+  let finished: Countdown;
+  let started: Countdown;
+  childQueue.process(({ sequence }) => {
+    finished.arrive(sequence);
+    return result(sequence);
+  }, BULK_CONCURRENCY);
+  parentQueue.process(({ sequence }) => {
+    started.arrive(sequence);
+    return result(sequence);
+  }, 1);
+  const run = async (count: number): Promise<void> => {
+    [finished, started] = [new Countdown(count), new Countdown(1)];
+    const added = parentQueue.addFlow(job(0), childQueue, sequences(0, count).map(job));
+    await Promise.all([added, finished.done, started.done]);
+  };
+  await run(1);
+  return closedLoop(meter, seconds, [() => run(children)], children);
 }
 
 interface Trickle {
@@ -117,14 +148,15 @@ async function trickle(
 ): Promise<Figures> {
   const jobs = Math.ceil(TRICKLE_JOBS_PER_SECOND * seconds);
   const [ready, finished] = [new Countdown(queueCount), new Countdown(jobs)];
-  const handle = ({ sequence, dueMs }: JobData, attempt: number): void => {
+  const handle = ({ sequence, dueMs }: JobData, attempt: number): JobResult => {
     if (dueMs === undefined) {
       ready.arrive(sequence);
-      return;
+      return result(sequence);
     }
     if (attempt === 1 && failsOnce?.(sequence) === true) throw new Error('the first attempt fails');
     meter.addLatency(dueMs);
     finished.arrive(sequence);
+    return result(sequence);
   };
   const queues = Array.from({ length: queueCount }, newQueue);
   for (const queue of queues) queue.process(handle, TRICKLE_CONCURRENCY);
@@ -146,15 +178,38 @@ async function trickle(
 export async function backlog({ newQueue, meter }: LoadContext, jobs: number): Promise<Figures> {
   const queue = newQueue();
   meter.start();
-  await fill(queue, jobs + JOBS_PER_CALL, (sequence) => ({
-    to: `customer-${sequence}@example.com`,
-    sequence,
-  }));
+  await fill(queue, jobs + JOBS_PER_CALL, smallJob);
   let taken = 0;
   await new Promise<void>((resolve) => {
-    queue.process(() => {
+    queue.process(({ sequence }) => {
       if (++taken === JOBS_PER_CALL) resolve();
+      return result(sequence);
     }, 1);
   });
+  return meter.stop(jobs);
+}
+
+/**
+ * Completes jobs of about 50 bytes, and looks up the first one, so that the memory includes an index by ID. The measurement begins after 5 % more
+ * of them, so that the added memory does not include what a server needs to work at this rate.
+ */
+export async function finishedJobs({ newQueue, meter }: LoadContext, jobs: number): Promise<Figures> {
+  const queue = newQueue();
+  let finished: Countdown;
+  queue.process(({ sequence }) => {
+    finished.arrive(sequence);
+    return result(sequence);
+  }, JOBS_PER_CALL);
+  /** Resolves with the ID of the first job. */
+  const complete = async (count: number): Promise<string> => {
+    finished = new Countdown(count);
+    const { id } = await queue.add(smallJob(0));
+    await Promise.all([finished.done, fill(queue, count - 1, (sequence) => smallJob(sequence + 1))]);
+    return id;
+  };
+  await complete(Math.ceil(jobs / 20));
+  meter.start();
+  const id = await complete(jobs);
+  while ((await queue.findResult(id)) === undefined) await sleep(POLL_MS);
   return meter.stop(jobs);
 }

@@ -25,6 +25,8 @@ const OPTIONS = {
   loads: option.choice(LOAD_NAMES, 'only these loads').list(),
   brokers: option.choice(['1', '3'], 'brokers of Tidemark, next to one Redis').default('1'),
   backlog: option.positive('instead of the loads, measure the memory with this many waiting jobs, once'),
+  finished: option.positive('instead of the loads, measure the memory with this many finished jobs, once'),
+  children: option.positive('children of the parent in the load flow').default(10_000),
 };
 type Options = OptionValues<typeof OPTIONS>;
 
@@ -35,7 +37,7 @@ export const scenario = defineScenario({
 });
 
 const PEER = `BullMQ ${BULLMQ_VERSION}`;
-/** Only for the time limit of `--backlog`. */
+/** Only for the time limit of `--backlog` and `--finished`. */
 const MIN_JOBS_PER_SECOND = 1_000;
 
 interface System {
@@ -60,11 +62,17 @@ async function startSystems(
   return systems;
 }
 
+function memoryLoadOf({ backlog, finished }: Options): Exclude<LoadRequest['load'], string> | undefined {
+  if (finished !== undefined) return { memoryOf: 'finished', jobs: finished };
+  return backlog === undefined ? undefined : { memoryOf: 'waiting', jobs: backlog };
+}
+
 function contenderOf(
   { name, servers, library }: System,
   loads: readonly string[],
-  { warm, backlog }: Options,
+  options: Options,
 ): Contender {
+  const { warm, children } = options;
   const application = new Application<LoadRequest>(new URL('application-process.js', import.meta.url));
   const { addresses, pids } = servers;
   return {
@@ -72,9 +80,9 @@ function contenderOf(
     loads,
     warmSeconds: warm,
     measure: async (loadName, seconds) => {
-      const load = backlog === undefined ? (loadName as LoadName) : { waitingJobs: backlog };
+      const load = memoryLoadOf(options) ?? (loadName as LoadName);
       try {
-        return await application.measure({ library, addresses, pids, load, seconds });
+        return await application.measure({ library, addresses, pids, load, seconds, children });
       } finally {
         await servers
           .clear()
@@ -86,14 +94,17 @@ function contenderOf(
 }
 
 function planOf(options: Options) {
-  const { backlog, loads = LOAD_NAMES, warm, seconds } = options;
-  if (backlog === undefined) {
+  const { loads = LOAD_NAMES, warm, seconds } = options;
+  const memory = memoryLoadOf(options);
+  if (memory === undefined) {
     const shown = Object.fromEntries(loads.map((load) => [load, LOADS[load].shown]));
     return { options, loads: shown, timing: `${warm} s of warm-up, ${seconds} s per load` };
   }
   return {
-    options: { ...options, warm: 0, rounds: 1, seconds: backlog / MIN_JOBS_PER_SECOND },
-    loads: { [`${count(backlog)} waiting jobs`]: ['rssMebibytes'] as const },
+    options: { ...options, warm: 0, rounds: 1, seconds: memory.jobs / MIN_JOBS_PER_SECOND },
+    loads: {
+      [`${count(memory.jobs)} ${memory.memoryOf} jobs`]: ['rssMebibytes', 'addedRssMebibytes'] as const,
+    },
     timing: 'no warm-up',
   };
 }

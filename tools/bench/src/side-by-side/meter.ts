@@ -13,6 +13,8 @@ export interface Figures {
   readonly setupMs: number;
   /** Of the largest server at the end, without the page cache. */
   readonly rssMebibytes: number;
+  /** How much that has grown since `start`. */
+  readonly addedRssMebibytes: number;
 }
 
 export const cpuSecondsOf = (pids: readonly number[]): number =>
@@ -22,7 +24,7 @@ export class Meter {
   readonly #serverPids: readonly number[];
   readonly #createdMs = performance.now();
   readonly #latenciesMs: number[] = [];
-  #start = { timeMs: NaN, serverCpuUs: NaN, clientCpuUs: NaN };
+  #start = { timeMs: NaN, serverCpuUs: NaN, clientCpuUs: NaN, rssMebibytes: NaN };
 
   constructor(serverPids: readonly number[]) {
     this.#serverPids = serverPids;
@@ -49,14 +51,17 @@ export class Meter {
       p50Ms: percentile(0.5),
       p99Ms: percentile(0.99),
       setupMs: start.timeMs - this.#createdMs,
-      rssMebibytes: Math.max(...this.#serverPids.map((pid) => familyUsage(pid).rssBytes)) / 1_048_576,
+      rssMebibytes: end.rssMebibytes,
+      addedRssMebibytes: end.rssMebibytes - start.rssMebibytes,
     };
   }
 
   #read() {
-    const serverCpuUs = cpuSecondsOf(this.#serverPids) * 1e6;
+    const servers = this.#serverPids.map((pid) => familyUsage(pid));
+    const serverCpuUs = servers.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0) * 1e6;
+    const rssMebibytes = Math.max(...servers.map(({ rssBytes }) => rssBytes)) / 1_048_576;
     const { user, system } = process.cpuUsage();
-    return { timeMs: performance.now(), serverCpuUs, clientCpuUs: user + system };
+    return { timeMs: performance.now(), serverCpuUs, clientCpuUs: user + system, rssMebibytes };
   }
 }
 

@@ -11,6 +11,7 @@ const TITLES = {
   p99Ms: 'p99, ms',
   setupMs: 'setup, ms',
   rssMebibytes: 'RSS, MiB',
+  addedRssMebibytes: 'added RSS, MiB',
 } satisfies Record<keyof Figures, string>;
 
 export interface Measurement {
