@@ -123,10 +123,12 @@ function queueResolver(clients: SharedClients, format: FormatOptions<never>): Wr
     let known = named.get(given);
     if (known === undefined) {
       const { provisioner } = clients;
-      const setUp = async (): Promise<unknown> => {
+      const setUp = async (): Promise<void> => {
+        const { queues } = provisioner.admin;
+        if ((await queues.find(given, { allowStale: true })) !== undefined) return;
         // A worker of this process may just be creating it.
         await provisioner.queue(given).settled;
-        return provisioner.admin.queues.describe(given, { allowStale: true });
+        await queues.describe(given);
       };
       named.set(given, (known = { queue: new Queue(clients, given, format), setUp }));
     }

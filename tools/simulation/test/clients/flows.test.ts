@@ -45,6 +45,15 @@ const withQueues = (test: (app: Awaited<ReturnType<typeof setUp>>) => Promise<vo
 
 describe('a flow', () => {
   it(
+    'can name a queue that a worker of its client has just begun to create',
+    withQueues(async ({ tidemark, uploads, add }) => {
+      await uploads.wait((await add([])).id);
+      tidemark.queue('new').process(() => 'done');
+      expect(await uploads.wait((await add([{ queue: 'new' }])).id)).to.equal('done');
+    }),
+  );
+
+  it(
     'runs each parent after its children, with their results in the order of the flow',
     withQueues(async ({ tidemark, uploads, resize, runs, startResizing }) => {
       const inner = {
