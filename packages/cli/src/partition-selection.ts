@@ -10,9 +10,13 @@ export function parseTopicSelector(text: string): TopicSelector {
   return { topic: match[1]!, partition: match[2] === undefined ? undefined : Number(match[2]) };
 }
 
+const RECORD_ADDRESS = /^([a-zA-Z0-9._-]{1,249}):(\d{1,9}):(\d{1,15})$/;
+
+export const isRecordAddress = (text: string): boolean => RECORD_ADDRESS.test(text);
+
 /** Parses `TOPIC:PARTITION:OFFSET`, the name of one record. */
 export function parseRecordAddress(text: string, hint = 'e.g. orders:0:47'): RecordAddress {
-  const match = /^([a-zA-Z0-9._-]{1,249}):(\d{1,9}):(\d{1,15})$/.exec(text);
+  const match = RECORD_ADDRESS.exec(text);
   if (match === null)
     throw usageFailure(`${JSON.stringify(text)} is not a record; use TOPIC:PARTITION:OFFSET`, hint);
   return { topic: match[1]!, partition: Number(match[2]), offset: Number(match[3]) };

@@ -189,7 +189,7 @@ describe('tidemark group and consume -g @extended', () => {
     await tidemark.close();
     const [job] = await json<readonly object[]>(['queue', 'jobs', 'letters']);
     expect(job).to.include({ record: 'letters-dead:0:0', state: 'dead', value: '"hello"' });
-    expect(await json(['queue', 'resend', 'letters', '--id', 'letter-1'])).to.include({ resent: 1 });
+    expect(await json(['queue', 'resend', 'letters', 'letter-1'])).to.include({ resent: 1 });
     expect(await cli(['queue', 'resend', 'letters', '--id', 'letter-1'])).to.include({ code: 4 });
     expect(await cli(['queue', 'discard', 'letters', 'letters-dead:0:0'])).to.include({ code: 4 });
     expect((await cli(['queue', 'list'])).stdout).to.match(/^letters +1 +0 +0 +0 +0 /m);

@@ -18,7 +18,7 @@ const loadDefinition = () => import('../commands/queue/definition.ts');
 const queue = (): Argument => new Argument('<queue>', 'name of a queue');
 const jobId = (): Argument => new Argument('<id>', 'ID of a job');
 const deadJobs = (): Argument =>
-  new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of dead jobs as listed, or of their original records');
+  new Argument('[job...]', 'IDs of dead jobs, or TOPIC:PARTITION:OFFSET of their records');
 
 export function declareQueueCommands(host: ProgramHost, program: Command): void {
   const queues = program
@@ -113,7 +113,7 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
       .description('Add dead jobs to their queue again, with new attempts')
       .addArgument(queue())
       .addArgument(deadJobs())
-      .option('--id <id>', 'the dead job with this ID; repeat for more', collectRepeatedOption)
+      .option('--id <id>', 'an ID that has the form of a record; repeat for more', collectRepeatedOption)
       .option('--all', 'all jobs that are dead now'),
     async () => (await loadClose()).resendDeadJobs,
   );
@@ -123,7 +123,7 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
       .description('Remove jobs from the list of dead jobs; this cannot be undone')
       .addArgument(queue())
       .addArgument(deadJobs())
-      .option('--id <id>', 'the dead job with this ID; repeat for more', collectRepeatedOption)
+      .option('--id <id>', 'an ID that has the form of a record; repeat for more', collectRepeatedOption)
       .option('--all', 'all jobs that are dead now')
       .option('-y, --yes', 'skip the confirmation of --all'),
     async () => (await loadClose()).discardDeadJobs,

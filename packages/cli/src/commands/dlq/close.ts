@@ -11,7 +11,7 @@ import { withOperations } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
 import { renderDocument } from '../../output/report.ts';
-import { parseRecordAddress } from '../../partition-selection.ts';
+import { isRecordAddress, parseRecordAddress } from '../../partition-selection.ts';
 import { confirm } from '../confirmation.ts';
 
 interface CloseOptions {
@@ -34,14 +34,15 @@ const command =
     [name = '', ...named]: readonly string[],
     options: CloseOptions,
   ): Promise<undefined> => {
-    const { all = false, yes = false, force = false, id: ids = [] } = options;
+    const { all = false, yes = false, force = false } = options;
+    const isId = (argument: string): boolean => kind === 'queue' && !isRecordAddress(argument);
+    const ids = [...(options.id ?? []), ...named.filter(isId)];
     const noun = NOUNS[kind];
     const list = kind === 'queue' ? `tidemark queue jobs ${name} --state dead` : `tidemark dlq list ${name}`;
     const hint = `list the ${noun}s with \`${list}\``;
     if (all === named.length + ids.length > 0)
-      throw usageFailure(`give either records${kind === 'queue' ? ', --id' : ''} or --all`, hint);
-    const addressHint = kind === 'queue' ? `for the ID of a job, use --id; or ${hint}` : hint;
-    const records = [...new Set(named)].map((each) => parseRecordAddress(each, addressHint));
+      throw usageFailure(`give either ${kind === 'queue' ? 'jobs' : 'records'} or --all`, hint);
+    const records = [...new Set(named)].flatMap((each) => (isId(each) ? [] : parseRecordAddress(each, hint)));
     if (all && verb === 'discard' && !yes) await confirm(context, `Discard all ${noun}s of ${name}?`);
 
     const { count, notOpen } = await withOperations(context, async (operation) => {
