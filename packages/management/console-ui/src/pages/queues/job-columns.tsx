@@ -27,7 +27,7 @@ const identity = ({ kind, groupId }: Group): Column<Job> => ({
   ),
 });
 const payload: Column<Job> = {
-  title: 'Payload',
+  title: 'Data',
   cell: ({ value }) => (
     <div class="job-payload">
       <PayloadLine payload={value} />
