@@ -259,9 +259,10 @@ export class JobHistory {
     const final = end ?? (job.state === 'dead' ? ofType('dead')[0] : undefined);
     const progress = ofType('progress').find(({ attempt }) => attempt >= job.attempts);
     const isQueued = final === undefined && ['waiting', 'active', 'retrying'].includes(job.state);
-    const addedMs = isQueued
-      ? this.#clock.wallMs() - job.ageMs
-      : events.find((event) => event.addedMs > 0)?.addedMs;
+    // A time that is derived from the age is late by the duration of the calls.
+    const addedMs =
+      events.find((event) => event.addedMs > 0)?.addedMs ??
+      (isQueued ? this.#clock.wallMs() - job.ageMs : undefined);
     return {
       ...job,
       // The event of a cancellation does not know the attempts.

@@ -171,7 +171,7 @@ function toWireBackoff(backoff: RetryOptions['backoff']) {
 
 const keepFinishedOptions = createPropertyCheck<KeepFinished>(
   { age: true, bytes: true },
-  { count: 'use bytes' },
+  { count: 'finished jobs are limited by age and bytes, not by their number' },
 );
 
 function toWireKeepFinished(limit: KeepFinished) {

@@ -14,7 +14,7 @@ import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { JobAttempt } from './job-attempt.ts';
 import { encodeResult, stackOf } from './job-content.ts';
 import { JobReleased, type RemoteOptions, type RemoteProcessing } from './remote-worker.ts';
-import { Postpone, RetryAfter, UnrecoverableError } from './retries.ts';
+import { isRetryDecision, Postpone, RetryAfter, UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded, type JobTimeout } from './time-limit.ts';
 import type { TransactionBuffer } from './transaction-buffer.ts';
@@ -220,6 +220,8 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     const request = job.record.topic === this.#options.queue ? jobRequestOf(job.record.headers) : undefined;
     try {
       const returned = await this.#callHandler(job, attempt);
+      // As a result, it would complete a job that the handler has not done.
+      if (isRetryDecision(returned)) throw returned;
       const transaction = attempt.end();
       const isRemote = this.#options.remote !== undefined;
       // Unlike a remote handler, a local one also returns when it stops early.

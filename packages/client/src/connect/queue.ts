@@ -101,6 +101,7 @@ const queueOptions = createPropertyCheck<QueueOptions<never>>(
       'the dead jobs of a queue are always in NAME-dead; bind another queue to that topic to collect them',
     connection: 'pass the addresses of the brokers to connect()',
     defaultJobOptions: 'set attempts and backoff directly in the options of the queue',
+    timeout: 'set it for a job in add(data, options), or set maxProcessingTime in process(handler, options)',
     concurrency: 'set it in process(handler, options), or use maxActive for all workers together',
   },
 );
@@ -145,6 +146,7 @@ const processOptions = createPropertyCheck<ProcessOptions>(
   {
     limiter: `use rateLimit, and ${PER_QUEUE}`,
     rateLimit: PER_QUEUE,
+    maxActive: PER_QUEUE,
     attempts: PER_QUEUE,
     backoff: PER_QUEUE,
   },
@@ -482,11 +484,11 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Adds a dead job again, with new attempts. Resolves with false if it was already resent or discarded, also by another process. Rejects with
-   * INVALID_REQUEST if the job is not dead.
+   * Adds a dead job again, with new attempts. Takes its ID, or what `list` or `find` has returned. Resolves with false if it was already resent or
+   * discarded, also by another process, or if the latest job with the ID is not dead. Rejects with INVALID_REQUEST for a listed job that is not dead.
    */
-  resend(job: JobReference): Promise<boolean> {
-    return this.#ifExists(({ queues }) => queues.closeDeadJob(this.name, 'resend', job), false);
+  resend(job: JobReference | string): Promise<boolean> {
+    return this.#closeDeadJob('resend', job);
   }
 
   /**
@@ -497,12 +499,9 @@ export class Queue<T = unknown, R = unknown> {
     return this.#ifExists(({ queues }) => queues.closeDeadJobs(this.name, 'resend'), 0);
   }
 
-  /**
-   * Removes a job from the dead ones. Resolves with false if it was already resent or discarded. Rejects with INVALID_REQUEST if the job is not
-   * dead.
-   */
-  discard(job: JobReference): Promise<boolean> {
-    return this.#ifExists(({ queues }) => queues.closeDeadJob(this.name, 'discard', job), false);
+  /** Removes a job from the dead ones. The argument, the result and the errors are those of `resend`. */
+  discard(job: JobReference | string): Promise<boolean> {
+    return this.#closeDeadJob('discard', job);
   }
 
   /** Discards the jobs that are dead now, and resolves with their number. */
@@ -513,6 +512,15 @@ export class Queue<T = unknown, R = unknown> {
   /** See `closeDeadJobs` in internal-queue-calls.ts. @internal */
   closeDeadJobs(action: 'discard' | 'resend', jobs: readonly JobReference[]): Promise<number> {
     return this.#ifExists(({ queues }) => queues.closeListedJobs(this.name, action, jobs), 0);
+  }
+
+  #closeDeadJob(action: 'discard' | 'resend', job: JobReference | string): Promise<boolean> {
+    return this.#ifExists(async ({ queues }) => {
+      if (typeof job !== 'string') return queues.closeDeadJob(this.name, action, job);
+      requireJobId(job);
+      const found = await this.#results.history.find(this.name, job);
+      return found?.state === 'dead' && queues.closeDeadJob(this.name, action, found);
+    }, false);
   }
 
   /** Neither creates the queue nor stores its options: the name may be misspelled, and the process may only be meant to look. */

@@ -73,10 +73,20 @@ export class Postpone extends Error {
   }
 }
 
+/** Whether `value` is one of the errors with which a handler decides about the next attempt. */
+export const isRetryDecision = (value: unknown): value is Error =>
+  value instanceof Postpone || value instanceof RetryAfter || value instanceof UnrecoverableError;
+
 export const MAX_ATTEMPTS = MAX_JOB_ATTEMPTS;
 
 /** Throws INVALID_REQUEST. */
 export function retryPolicy(backoff: RetryOptions['backoff'] = '10s'): RetryPolicy {
+  // BullMQ's form.
+  if (typeof backoff === 'object' && 'type' in Object(backoff))
+    throw new TidemarkError(
+      'INVALID_REQUEST',
+      `backoff is ${inspect(backoff)}; use a delay that doubles, such as '10s', or a list of fixed delays, such as ['10s']`,
+    );
   const delayMs = (delay: Duration): number => jobDurationMs('backoff', delay);
   if (!Array.isArray(backoff)) return doublingRetryPolicy(delayMs(backoff as Duration));
   if (backoff.length > 0 && backoff.length <= MAX_ATTEMPTS)

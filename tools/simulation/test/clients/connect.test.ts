@@ -249,6 +249,8 @@ describe('a queue', () => {
         'call add(data, { name })',
       );
       expect(await failureOf(add('send', { to: 'ann' }))).to.contain('call add(data, { name })');
+      const backoff = { type: 'fixed', delay: 1000 };
+      expect(await failureOf(add(1, { backoff }))).to.contain("fixed delays, such as ['10s']");
       expect(await failureOf(queue.cron('a', { pattern: '* * * * *' } as never, 1))).to.contain('call cron(');
       expect(() => queue.process('send' as never, (() => 1) as never)).to.throw('call process(handler');
       expect(() => connect({ host: 'localhost' } as never)).to.throw("connect('localhost:9290')");

@@ -1,7 +1,7 @@
 // One job overrides the retries of its queue, and a handler or an operator chooses when it runs again.
 import { expect } from 'chai';
 import { connect, Postpone, RetryAfter, ShareConsumer, type Queue, type QueueJob } from '@tidemark/client';
-import type { QueueOptions } from '@tidemark/client';
+import { UnrecoverableError, type QueueOptions } from '@tidemark/client';
 import type { ClientProcess } from '../../src/clients/client-process.ts';
 import { ClientFixture } from './client-fixture.ts';
 
@@ -200,6 +200,43 @@ describe('the next run of a job', () => {
       expect(runs[1]!.atMs - runs[0]!.atMs).to.be.closeTo(20_000, 500);
       expect(runs[2]!.atMs - runs[1]!.atMs).to.be.closeTo(5_000, 200);
       expect((await queue.find('hook'))!.lastError).to.contain('busy');
+    }));
+
+  it('is also chosen by a handler that returns its decision instead of throwing it', () =>
+    ClientFixture.run(async (fixture) => {
+      const queue = queueIn(fixture.main, { backoff: '1h' });
+      await queue.add('', { id: 'hook' });
+      const decisions = [new Postpone(0), new RetryAfter(0), new UnrecoverableError('gone')];
+      queue.process(() => decisions.shift());
+      await untilCount(fixture, queue, 'dead', 1);
+      expect(await queue.find('hook')).to.include({ attempts: 2, lastError: 'gone' });
+    }));
+
+  it('follows when a dead job is resent by its ID', () =>
+    ClientFixture.run(async (fixture) => {
+      const queue = queueIn(fixture.main, { attempts: 1 });
+      const [{ id }] = await Promise.all([queue.add(''), queue.add('', { id: 'junk' })]);
+      const worker = queue.process(() => Promise.reject(new Error('failed')));
+      await untilCount(fixture, queue, 'dead', 2);
+      await worker.close();
+      expect([await queue.resend(id), await queue.discard('junk')]).to.deep.equal([true, true]);
+      for (const each of [id, 'junk', 'unknown']) expect(await queue.resend(each), each).to.equal(false);
+      expect(await queue.counts()).to.include({ waiting: 1, dead: 0 });
+    }));
+
+  it('does not change when the job was added', () =>
+    ClientFixture.run(async (fixture) => {
+      const queue = queueIn(fixture.main, { backoff: '1h' });
+      const { id } = await queue.add('');
+      queue.process((job) => {
+        if (job.attempt === 1) throw new Error('failed');
+      });
+      await fixture.until(async () => (await queue.find(id))!.failures.length === 1);
+      const retrying = (await queue.find(id))!;
+      await queue.runNow(id);
+      await queue.wait(id);
+      const { addedAt } = (await queue.find(id))!;
+      expect(retrying.addedAt).to.deep.equal(addedAt);
     }));
 
   it('is now if an operator says so, and that is stored', () =>
