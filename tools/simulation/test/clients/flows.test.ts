@@ -1,6 +1,13 @@
 // A flow is added as a whole, and each parent runs after its children.
 import { expect } from 'chai';
-import { connect, UnrecoverableError, type ChildJob, type Flow, type QueueJob } from '@tidemark/client';
+import {
+  connect,
+  UnrecoverableError,
+  type ChildJob,
+  type Flow,
+  type Queue,
+  type QueueJob,
+} from '@tidemark/client';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 
 /** The jobs of `uploads` are parents, and record what they get. Those of `resize` return their data, or die if it is `bad`. */
@@ -208,6 +215,54 @@ describe('a flow', () => {
         await uploads.resendAll();
         await untilState('root', 'completed');
         expect(runs[0]![0]).to.include({ id: 'lost', state: 'cancelled', reason, optional: false });
+      }),
+    );
+  }
+
+  const crashes: readonly (readonly [string, Partial<Flow>, string, (queue: Queue) => Promise<unknown>])[] = [
+    ['cancels a child', {}, '__share_group_state', (queue) => queue.cancel('lost')],
+    ['cancels a delayed child', { delay: '1h' }, '__schedules', (queue) => queue.cancel('lost')],
+    ['drains a delayed child', { delay: '1h' }, '__schedules', (queue) => queue.drain({ delayed: true })],
+    ['discards a child', { data: 'bad' }, 'resize-dead', (queue) => queue.discardAll()],
+  ];
+  /** Crashes the brokers and the caller of `act` at the first commit in a topic. */
+  async function crashAt({ fixture }: App, topic: string, act: (queue: Queue) => Promise<unknown>) {
+    // Nothing else is written after this time.
+    await fixture.pause(10_000);
+    const operator = fixture.process('operator');
+    const { brokers, clock, random, transport } = operator.options;
+    let restarted: Promise<void> | undefined;
+    fixture.onCommitted((committed) => {
+      if (committed !== topic || restarted !== undefined) return;
+      operator.kill();
+      restarted = fixture.restartBrokers();
+    });
+    void failureOf(act(connect(brokers, { clock, random, transport }).queue('resize')));
+    await fixture.until(() => restarted !== undefined);
+  }
+  for (const [what, options, topic, act] of crashes) {
+    it(
+      `has a dead parent after all brokers and the client have crashed while it ${what} @extended`,
+      withQueues(async (app) => {
+        await app.add([{ id: 'lost', ...options }]);
+        if (options.data === 'bad') app.startResizing();
+        await crashAt(app, topic, act);
+        expect(await failureOf(app.uploads.wait('root', { timeout: '1m' }))).to.contain('its child lost');
+      }),
+    );
+  }
+
+  for (const delay of [undefined, '30s']) {
+    it(
+      `keeps a ${delay === undefined ? 'waiting' : 'delayed'} child whose cancellation was only announced @extended`,
+      withQueues(async (app) => {
+        await app.add([{ id: 'lost', delay }]);
+        await crashAt(app, 'resize-job-events', (queue) => queue.cancel('lost'));
+        await app.fixture.pause(15_000);
+        app.startResizing();
+        expect(await app.uploads.wait('root')).to.equal('a');
+        await app.fixture.pause(35_000);
+        expect((await app.resize.find('lost'))!.state).to.equal('completed');
       }),
     );
   }

@@ -227,6 +227,7 @@ const responses: {
   count: ({ shard }, { destination }) =>
     Promise.resolve({ ...shard!.count(destination), producerId: shard!.producerId ?? (-1 as ProducerId) }),
   cancel: (served, request) => send<'cancel'>(served, { type: 'cancel', ...request }),
+  locate: (served, request) => send<'locate'>(served, { type: 'locate', ...request }),
   reschedule: async (served, request) => {
     const waiting = served.shard?.find(request.destination, request.offset);
     const { offset, requester } = request;

@@ -112,6 +112,8 @@ const codecs = {
     }),
   },
   cancel: { request: struct({ destination, offset, requester }), response: struct({ result: text }) },
+  /** WAITING, CANCELLED, or why the record is missing. The result is committed. */
+  locate: { request: struct({ destination, offset }), response: struct({ result: text }) },
   reschedule: {
     request: struct({ destination, offset, dueMs: timestamp, requester }),
     response: struct({ result: text }),
@@ -184,6 +186,7 @@ const calls: readonly ScheduleCall[] = [
   'areWaiting',
   'forward',
   'release',
+  'locate',
 ];
 
 /** A request with its type. */

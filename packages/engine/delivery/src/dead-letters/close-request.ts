@@ -155,24 +155,27 @@ export class CloseRequest {
           letters.reduce((sum, letter) => sum + sizeOfRecord(letter), 0),
         );
       }
-      const error = await this.#append(letters, undefined);
+      // The events come first, because a discard can be repeated only while the dead letters are open.
+      const reports = action.mode === 'discard' ? letters.map((letter) => this.#reportDiscard(letter)) : [];
+      const error = (await Promise.all(reports)).find(isFailure) ?? (await this.#append(letters, undefined));
       if (error !== undefined) return error;
-      if (action.mode === 'discard') await Promise.all(letters.map((letter) => this.#reportDiscard(letter)));
     }
     return undefined;
   }
 
-  async #reportDiscard({ origin, headers }: OpenDeadLetter): Promise<void> {
+  /** Fails only for a job in a flow, whose parent would wait for ever without the event. */
+  async #reportDiscard({ origin, headers }: OpenDeadLetter): Promise<Failure | undefined> {
     // Any user who may write to the topic can write a dead letter.
-    if (!isTopicId(origin.topicId)) return;
+    if (!isTopicId(origin.topicId)) return undefined;
     const job = identifyJob(origin, headers, 0);
-    await this.#options.eventLogs.cancelled(
+    const failed = await this.#options.eventLogs.cancelled(
       this.#log.groupId,
       origin,
       job,
       'discarded',
       Math.max(0, origin.deliveryCount),
     );
+    return job.flow && failed;
   }
 
   async #decideCopies({ topic: name, owner }: CopyAction, deadlineMs: number): Promise<Failure | undefined> {

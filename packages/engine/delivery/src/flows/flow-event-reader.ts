@@ -5,7 +5,7 @@
 import { Backoff, deferred, settledWithin, type Sleeper } from '@tidemark/async';
 import { decodeUtf8, isFailure } from '@tidemark/core';
 import { decodeJobEvent, type IdentifiedJobEvent } from '@tidemark/queue';
-import type { RecordHeader } from '@tidemark/record';
+import { copyFlowHeaders, type RecordHeader } from '@tidemark/record';
 import { CpuThrottle } from '@tidemark/replica';
 import { COMMITTED_RECORDS } from '../scan/job-selection.ts';
 import { READ_BYTES, scanRecords, type ScanSource } from '../scan/scan-records.ts';
@@ -14,6 +14,8 @@ import { READ_BYTES, scanRecords, type ScanSource } from '../scan/scan-records.t
 export interface FlowEvent<Role> extends IdentifiedJobEvent {
   readonly offset: number;
   readonly role: Role;
+  /** Only for the type `cancelling`. */
+  readonly headers: readonly RecordHeader[] | undefined;
 }
 
 export interface FlowLogSource extends ScanSource {
@@ -26,6 +28,8 @@ const NOTHING = new Uint8Array(0);
 const RETRY = { firstMs: 10, maxMs: 5_000 };
 
 export class FlowEventReader<Role> {
+  /** Gets the events just before `next` returns them. */
+  onEvents: ((events: readonly FlowEvent<Role>[]) => void) | undefined;
   readonly #source: FlowLogSource;
   readonly #roleOf: (headers: readonly RecordHeader[]) => Role | undefined;
   /** The end of the log when the leadership began. */
@@ -101,13 +105,15 @@ export class FlowEventReader<Role> {
           if (isFailure(event)) return event;
           // The record is a view of the log's memory.
           const own = event.type === 'completed' ? { ...event, result: new Uint8Array(event.result) } : event;
-          events.push({ id: decodeUtf8(record.key()!), event: own, offset: record.offset, role });
+          const headers = event.type === 'cancelling' ? copyFlowHeaders(record.headers()) : undefined;
+          events.push({ id: decodeUtf8(record.key()!), event: own, offset: record.offset, role, headers });
         }
         return 'continue';
       });
       if (sleeper.isClosed) return undefined;
       if (!isFailure(scanned) && scanned.nextOffset > range.from) {
         this.#returnedTo = scanned.nextOffset;
+        this.onEvents?.(events);
         return events;
       }
       if (isFailure(scanned) && backoff.isAtMax) onError(scanned, `reading the flows of ${partition.topic}`);

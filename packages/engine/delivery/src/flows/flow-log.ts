@@ -9,12 +9,13 @@ import { flowTokenOf, parentLinkOf, type ParentLink, type RecordCursor } from '@
 import type { Partition, SuccessfulAppend } from '@tidemark/replica';
 import { JobIdState, type JobIdStates } from '../job-ids/job-id-state.ts';
 import { checkedBatchCursor } from '../scan/scanned-records.ts';
+import { AnnouncedCancellations, type AnnouncedCancellationsOptions } from './announced-cancellations.ts';
 import { FLOW_RETRY, relayChildren, type EndedChildren } from './child-relay.ts';
-import { FlowEventReader } from './flow-event-reader.ts';
+import { FlowEventReader, type FlowEvent } from './flow-event-reader.ts';
 import { ParentTracker, type ParentTrackerOptions } from './parent-tracker.ts';
 
 export interface FlowLogOptions extends Omit<ParentTrackerOptions, 'partition' | 'sleeper'> {
-  readonly states: JobIdStates;
+  readonly states: JobIdStates & AnnouncedCancellationsOptions['states'];
   readonly schedules: Pick<ScheduleClient, 'isUsed' | 'send'>;
 }
 
@@ -30,6 +31,8 @@ export class FlowLog {
   readonly #state: JobIdState;
   readonly #cursor: RecordCursor;
   readonly #readers: readonly [parents: FlowEventReader<string>, children: FlowEventReader<ParentLink>];
+  /** One for each reader. */
+  readonly #cancellations: readonly AnnouncedCancellations[];
   /** The end of the log at the last checkpoint. Infinity while the state is read or written. */
   #checkedAt = Infinity;
   #isOpen = false;
@@ -46,6 +49,11 @@ export class FlowLog {
     this.#cursor = checkedBatchCursor(options.codecs);
     const source = { ...options, partition, sleeper: this.#sleeper };
     this.#readers = [new FlowEventReader(source, flowTokenOf), new FlowEventReader(source, parentLinkOf)];
+    this.#cancellations = this.#readers.map((reader) => {
+      const cancellations = new AnnouncedCancellations(source, reader);
+      reader.onEvents = (events: readonly FlowEvent<unknown>[]) => cancellations.apply(events);
+      return cancellations;
+    });
     this.parents = new ParentTracker(source, this.#readers[0]);
     partition.appendListeners.add(this.#appended);
     this.#load()
@@ -55,7 +63,8 @@ export class FlowLog {
 
   /** Infinity if no event is needed. */
   get neededFrom(): number {
-    return Math.min(this.parents.neededFrom, this.#readers[1].neededFrom);
+    const announced = this.#cancellations.map(({ neededFrom }) => neededFrom);
+    return Math.min(this.parents.neededFrom, this.#readers[1].neededFrom, ...announced);
   }
 
   close(): void {

@@ -1,6 +1,6 @@
 // Gives any broker access to the event logs of queues.
 
-import { retry, Sleeper, settledWithin } from '@tidemark/async';
+import { retry, Sleeper, withTimeout } from '@tidemark/async';
 import {
   failure,
   isFailure,
@@ -9,7 +9,7 @@ import {
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
-import { encodeJobEvent, type CancelReason, type IdentifiedJobEvent } from '@tidemark/queue';
+import { encodeJobEvent, type CancelReason, type IdentifiedJobEvent, type JobEvent } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
 import type { JobPosition } from '@tidemark/record';
 import { brokerCalls, type BrokerCalls, type Partition } from '@tidemark/replica';
@@ -35,7 +35,7 @@ export interface EventLogsOptions extends EventLogLeaderOptions {
 /** Reported events that wait for the next append. */
 interface Reports {
   readonly events: EncodedEvent[];
-  readonly written: Promise<void>;
+  readonly written: Promise<Failure | undefined>;
 }
 
 const TIMEOUT_MS = 5_000;
@@ -43,6 +43,10 @@ export const EVENT_LOG_RETRY = { firstMs: 10, maxMs: 500 };
 const REPORT = { waitMs: 2_000, retryMs: 600_000, batchEvents: 1_000, maxEvents: 100_000 };
 const RECENT_CANCELLATIONS = 10_000;
 export const EVENT_LOG_DELETED = failure('UNKNOWN_TOPIC_ID', 'the queue was deleted');
+const EVENT_LOG_UNAVAILABLE = failure(
+  'LEADER_NOT_AVAILABLE',
+  'the event log of the queue is not available: try again',
+);
 
 export class EventLogs {
   readonly #options: EventLogsOptions;
@@ -104,8 +108,12 @@ export class EventLogs {
     this.#recentlyCancelled.set(leading, recent.add(offset));
     if (recent.size > RECENT_CANCELLATIONS) recent.delete(recent.values().next().value!);
     const position = { topicId, partition: index, offset };
-    if (delayed !== undefined) return this.cancelled(topic, position, delayed, reason);
-    // Without its record, the event lacks the name and the time, and does not reach a parent.
+    await this.cancelled(topic, position, delayed ?? (await this.identify(partition, offset, id)), reason);
+  }
+
+  /** Without its record, a job lacks its name and its time, and its events do not reach a parent. */
+  async identify(partition: Partition, offset: number, id: string): Promise<JobIdentity> {
+    const position = { topicId: partition.topicId, partition: partition.index, offset };
     let job: JobIdentity = { id, name: '', addedMs: 0 };
     await scanRecords(
       { ...this.#options, partition },
@@ -117,43 +125,59 @@ export class EventLogs {
         return 'stop';
       },
     );
-    await this.cancelled(topic, position, job, reason);
+    return job;
+  }
+
+  /**
+   * Call this before you store a cancellation, and do that only if it succeeds. A job in a flow then gets its `cancelled` event even if this broker
+   * stops: see `AnnouncedCancellations`. For other jobs, it does nothing. Errors are retriable.
+   */
+  async announce(
+    queue: string,
+    position: JobPosition,
+    job: JobIdentity,
+    cancellation: Pick<JobEvent<'cancelling'>, 'isDelayed' | 'reason'>,
+  ): Promise<Failure | undefined> {
+    const topicId = this.logOf(queue);
+    if (topicId === undefined || job.flow === undefined) return undefined;
+    const event = { type: 'cancelling', ...this.#fieldsOf(position, job, 0), ...cancellation } as const;
+    const bytes = buildEventBatch(
+      [{ id: job.id, value: encodeJobEvent(event), headers: job.flow }],
+      event.timeMs,
+    );
+    const appended = await this.call(topicId, 'append', { batches: [{ bytes }] });
+    return isFailure(appended) ? EVENT_LOG_UNAVAILABLE : undefined;
   }
 
   /** Reports the end of a job that no share state has decided. See `report`. */
   cancelled(
     queue: string,
     position: JobPosition,
-    { id, name, addedMs, flow }: JobIdentity,
+    job: JobIdentity,
     reason: CancelReason,
     attempt = 0,
-  ): Promise<void> {
-    const [topicId, partition] = [position.topicId as TopicId, position.partition as PartitionIndex];
-    const timeMs = this.#options.clock.wallMs();
-    const fields = {
-      topicId,
-      partition,
-      offset: position.offset,
-      leaderEpoch: -1,
-      timeMs,
-      addedMs,
-      name,
-      attempt,
-    };
-    return this.report(queue, { id, event: { type: 'cancelled', ...fields, reason } }, flow);
+  ): Promise<Failure | undefined> {
+    const event = { type: 'cancelled', ...this.#fieldsOf(position, job, attempt), reason } as const;
+    return this.report(queue, { id: job.id, event }, job.flow);
+  }
+
+  #fieldsOf({ topicId, partition, offset }: JobPosition, { name, addedMs }: JobIdentity, attempt: number) {
+    const position = { topicId: topicId as TopicId, partition: partition as PartitionIndex, offset };
+    return { ...position, leaderEpoch: -1, timeMs: this.#options.clock.wallMs(), addedMs, name, attempt };
   }
 
   /**
-   * Appends a small event about something that is stored elsewhere already. Its `leaderEpoch` must be -1. Resolves when it is committed, or after
-   * 2 s; attempts then continue in the background. The event is lost if this broker stops first, and can be written twice after a timeout.
+   * Appends a small event about something that is stored elsewhere already. Its `leaderEpoch` must be -1. Resolves when it is committed, or with
+   * an error after 2 s; attempts then continue in the background. The event is lost if this broker stops first, and can be written twice.
    */
   async report(
     queue: string,
     { id, event }: IdentifiedJobEvent,
     headers?: EncodedEvent['headers'],
-  ): Promise<void> {
+  ): Promise<Failure | undefined> {
     const topicId = this.logOf(queue);
-    if (topicId === undefined || this.#reportedCount >= REPORT.maxEvents) return;
+    if (topicId === undefined) return undefined;
+    if (this.#reportedCount >= REPORT.maxEvents) return EVENT_LOG_UNAVAILABLE;
     let reports = this.#reports.get(topicId);
     if (reports === undefined || reports.events.length === 0 || reports.events.length >= REPORT.batchEvents) {
       const events: EncodedEvent[] = [];
@@ -162,14 +186,20 @@ export class EventLogs {
     }
     reports.events.push({ id, value: encodeJobEvent(event), headers });
     this.#reportedCount += 1;
-    await settledWithin(this.#options.clock, [reports.written], REPORT.waitMs);
+    const { written } = reports;
+    return withTimeout(
+      this.#options.clock,
+      REPORT.waitMs,
+      () => written,
+      () => EVENT_LOG_UNAVAILABLE,
+    );
   }
 
   close(): void {
     this.#sleeper.close();
   }
 
-  async #write(topicId: TopicId, waiting: EncodedEvent[]): Promise<void> {
+  async #write(topicId: TopicId, waiting: EncodedEvent[]): Promise<Failure | undefined> {
     const { clock, onError } = this.#options;
     const events = waiting.splice(0);
     const policy = {
@@ -182,7 +212,8 @@ export class EventLogs {
     );
     this.#reportedCount -= events.length;
     if (this.#reports.get(topicId)?.events === waiting) this.#reports.delete(topicId);
-    if (isFailure(result) && result !== EVENT_LOG_DELETED)
-      onError(result, `writing ${events.length} events of cancelled jobs`);
+    if (!isFailure(result) || result === EVENT_LOG_DELETED) return undefined;
+    onError(result, `writing ${events.length} events of cancelled jobs`);
+    return EVENT_LOG_UNAVAILABLE;
   }
 }

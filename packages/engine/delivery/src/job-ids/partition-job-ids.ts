@@ -3,7 +3,7 @@
 //
 // Contract: after `isClosed`, the index is empty, and another instance has to be created.
 
-import { Sleeper } from '@tidemark/async';
+import { retry, Sleeper } from '@tidemark/async';
 import type { ScheduleForwarder, ScheduleClient } from '@tidemark/coordinators';
 import { failure, isFailure, type Clock, type Failure, type Offset, type TopicName } from '@tidemark/core';
 import {
@@ -21,8 +21,8 @@ import {
   type StoredJob,
 } from '@tidemark/replica';
 import { decodePayload, type ScheduleChangeRequester } from '@tidemark/schedule';
-import type { EventLogs } from '../job-events/event-logs.ts';
-import { identifyJob } from '../job-events/job-identity.ts';
+import { EVENT_LOG_RETRY, type EventLogs } from '../job-events/event-logs.ts';
+import { identifyJob, type JobIdentity } from '../job-events/job-identity.ts';
 import { ALL_RECORDS } from '../scan/job-selection.ts';
 import { scanRecords } from '../scan/scan-records.ts';
 import type { CancelOutcome, RecordProgress } from '../share-partition/share-leader-types.ts';
@@ -35,7 +35,7 @@ export interface PartitionJobIdsOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly memory: JobIdMemory;
-  readonly eventLogs: Pick<EventLogs, 'cancelledAt'>;
+  readonly eventLogs: Pick<EventLogs, 'announce' | 'cancelledAt' | 'identify'>;
   readonly sharePartitions: Pick<SharePartitions, 'cancel' | 'progress' | 'stored'>;
   readonly schedules: Pick<ScheduleClient, 'send' | 'isUsed'>;
   readonly forwarder: Pick<ScheduleForwarder, 'accepted' | 'neededFrom'>;
@@ -131,16 +131,25 @@ export class PartitionJobIds {
     requester: ScheduleChangeRequester,
     reason: 'cancelled' | 'replaced' = 'cancelled',
   ): Promise<JobCancellation | undefined | Failure> {
-    const { sharePartitions, schedules, forwarder } = this.#options;
+    const { sharePartitions, schedules, forwarder, eventLogs } = this.#options;
     const offset = job.offset as Offset;
+    const destination = this.#destination;
+    const position = { ...destination, offset };
+    const isDelayed = job.sourceOffset !== undefined;
+    const announce = (identity: JobIdentity): Promise<Failure | undefined> =>
+      eventLogs.announce(this.#partition.topic, position, identity, { reason, isDelayed });
     let result: JobCancellation = 'cancelled-earlier';
     const markCancelled = (): void => {
       if (!job.isCancelled) result = 'cancelled';
       job.isCancelled = true;
     };
-    if (job.sourceOffset === undefined) {
+    if (!isDelayed) {
+      // Every flow has a parent in `__schedules`.
+      const identity = schedules.isUsed ? await eventLogs.identify(this.#partition, offset, id) : undefined;
+      const announced = () =>
+        identity?.flow && retry(this.#sleeper, EVENT_LOG_RETRY, () => announce(identity));
       const store = async (): Promise<Failure | undefined> => {
-        const failed = job.isCancelled ? undefined : await this.#state.cancel(offset);
+        const failed = job.isCancelled ? undefined : await this.#state.cancel(offset, announced());
         if (failed === undefined) markCancelled();
         return failed;
       };
@@ -148,13 +157,17 @@ export class PartitionJobIds {
       if (outcome === 'active') return undefined;
       return job.isCancelled && !isFailure(outcome) ? result : outcome;
     }
-    const destination = this.#destination;
     // Only the record knows the name and the parent of the job.
     const read =
       (await forwarder.accepted(this.#partition, (offset + 1) as Offset, ACCEPTED_MS)) ??
       (await schedules.send('read', { destination, offset }));
     if (isFailure(read)) return read;
-    const response = await schedules.send('cancel', { destination, offset, requester });
+    const delayed = read.isWaiting
+      ? identifyJob(position, decodePayload(read.payload).headers, 0)
+      : undefined;
+    const response =
+      (delayed && (await announce(delayed))) ??
+      (await schedules.send('cancel', { destination, offset, requester }));
     if (isFailure(response)) return response;
     if (response.result !== 'CANCELLED') {
       await this.refresh([id]);
@@ -163,11 +176,7 @@ export class PartitionJobIds {
         : undefined;
     }
     markCancelled();
-    const delayed = read.isWaiting
-      ? identifyJob({ ...destination, offset }, decodePayload(read.payload).headers, 0)
-      : undefined;
-    if (delayed !== undefined)
-      await this.#options.eventLogs.cancelledAt(this.#partition, offset, id, reason, delayed);
+    if (delayed !== undefined) await eventLogs.cancelledAt(this.#partition, offset, id, reason, delayed);
     return result;
   }
 

@@ -97,6 +97,8 @@ const codecs = {
   }),
   /** Children of the job have ended. An outcome can be repeated. */
   children: struct({ ...common, token: text, outcomes: listOf(childOutcomeCodec) }),
+  /** The cancellation of a job in a flow is about to be stored, which can still fail. Only brokers read it. */
+  cancelling: struct({ ...common, reason: oneOf(cancelReasons), isDelayed: flag }),
 };
 
 export type JobEventType = keyof typeof codecs;

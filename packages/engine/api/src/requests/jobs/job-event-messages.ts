@@ -19,9 +19,11 @@ const TYPES = {
   cancelled: 'JOB_EVENT_TYPE_CANCELLED',
   parent: 'JOB_EVENT_TYPE_PARENT',
   children: 'JOB_EVENT_TYPE_CHILDREN',
+  cancelling: 'JOB_EVENT_TYPE_UNSPECIFIED',
 } as const satisfies Record<JobEventType, WireType>;
 
-const DEFAULT_TYPES = jobEventTypes.filter((type) => type !== 'parent' && type !== 'children');
+const SERVED_TYPES = jobEventTypes.filter((type) => type !== 'cancelling');
+const DEFAULT_TYPES = SERVED_TYPES.filter((type) => type !== 'parent' && type !== 'children');
 
 const MAX_COUNT = { ofJob: 100, ofQueue: 1_000 };
 
@@ -39,9 +41,7 @@ export function parseJobEventQuery(wire: JobEventQueryOutput): JobEventQuery {
   if (maxCount < min || maxCount > max)
     throw new MalformedRequest(`max_count is ${maxCount}; use ${min} to ${max}`);
   const types =
-    wire.types.length === 0
-      ? DEFAULT_TYPES
-      : jobEventTypes.filter((type) => wire.types.includes(TYPES[type]));
+    wire.types.length === 0 ? DEFAULT_TYPES : SERVED_TYPES.filter((type) => wire.types.includes(TYPES[type]));
   const mode = wire.activity ? 'activity' : last ? 'last' : wait ? 'wait' : 'first';
   return { correlationId, id: id || undefined, types, fromOffset, maxCount, mode };
 }
@@ -84,6 +84,7 @@ export function jobEventMessage({ offset, id, event }: StoredJobEvent): WireEven
     case 'dead':
       return Object.assign(message, { text: event.error, reason: event.cause });
     case 'cancelled':
+    case 'cancelling':
       return Object.assign(message, { reason: event.reason });
   }
 }

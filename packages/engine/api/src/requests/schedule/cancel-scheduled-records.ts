@@ -38,16 +38,16 @@ export const cancelScheduledRecords = defineRequest({
         const none = { isWaiting: false, dueMs: 0, payload: new Uint8Array(0) };
         const read = await callScheduleCoordinator(context, 'read', { destination, offset }, none);
         if (isFailure(read)) return read;
-        const response = await cancel();
-        if (read.isWaiting && !isFailure(response) && response.result === 'CANCELLED') {
-          const position = { ...destination, offset };
-          await context.eventLogs.cancelled(
-            topic,
-            position,
-            identifyJob(position, decodePayload(read.payload).headers, 0),
-            'cancelled',
-          );
-        }
+        if (!read.isWaiting) return cancel();
+        const position = { ...destination, offset };
+        const job = identifyJob(position, decodePayload(read.payload).headers, 0);
+        const response =
+          (await context.eventLogs.announce(topic, position, job, {
+            reason: 'cancelled',
+            isDelayed: true,
+          })) ?? (await cancel());
+        if (!isFailure(response) && response.result === 'CANCELLED')
+          await context.eventLogs.cancelled(topic, position, job, 'cancelled');
         return response;
       },
       { result: 'NOT_FOUND' },
