@@ -61,7 +61,7 @@ const SPOILED: ReadonlySet<string> = new Set(['INVALID_RECORD_STATE', 'INVALID_R
 const UNKNOWN_OUTCOME: ReadonlySet<string> = new Set(['REQUEST_TIMED_OUT', 'NETWORK_EXCEPTION']);
 /** Limits the size of a request. */
 const MAX_PER_REQUEST = 10_000;
-/** Limits the results and reports for each partition of a request. One can exceed it. */
+/** Limits the results and reports of a request. One can exceed it. */
 const MAX_CONTENT_BYTES = 256 * 1024;
 /** A broker has aborted the transaction by then, in ms. */
 const COMPLETE_MS = 10_000;
@@ -198,18 +198,26 @@ export class Acknowledger {
   }
 
   #flush(): void {
-    const byLeader = new Map<number, { readonly leader: Leader; readonly parts: Acknowledgement[][] }>();
+    const byLeader = new Map<
+      number,
+      { readonly leader: Leader; readonly parts: Acknowledgement[][]; bytes: number }
+    >();
     for (const [name, waiting] of [...this.#waiting]) {
       const leader = this.#leaderOf(waiting[0]!.records);
       if (leader !== undefined && this.#busy.has(leader.id)) continue;
       const valid = waiting.filter((each) => !this.#isLate(each));
-      const first = (leader && byLeader.get(leader.id)?.parts[0]?.[0]) ?? valid[0];
-      const { part, rest } =
-        leader === undefined ? { part: [], rest: valid } : nextPart(valid, first?.records.memberId);
-      if (rest.length === 0) this.#waiting.delete(name);
-      else this.#waiting.set(name, rest);
+      const earlier = leader && byLeader.get(leader.id);
+      const first = earlier?.parts[0]?.[0] ?? valid[0];
+      const { part, rest, bytes } =
+        leader === undefined
+          ? { part: [], rest: valid, bytes: 0 }
+          : nextPart(valid, first?.records.memberId, earlier?.bytes ?? 0);
+      // A partition that has had its turn comes last in the next request.
+      if (part.length > 0 || rest.length === 0) this.#waiting.delete(name);
+      if (rest.length > 0) this.#waiting.set(name, rest);
       if (leader === undefined || part.length === 0) continue;
-      const led = byLeader.get(leader.id) ?? { leader, parts: [] };
+      const led = earlier ?? { leader, parts: [], bytes };
+      led.bytes = bytes;
       led.parts.push(part);
       byLeader.set(leader.id, led);
     }
@@ -330,14 +338,17 @@ function canRepeat({ type, records }: Acknowledgement, error: TidemarkError): bo
 function nextPart(
   waiting: readonly Acknowledgement[],
   memberId: string | undefined,
+  earlierBytes: number,
 ): {
+  /** The results and reports of the request so far. */
+  readonly bytes: number;
   readonly part: Acknowledgement[];
   readonly rest: Acknowledgement[];
 } {
   const part: Acknowledgement[] = [];
   const rest: Acknowledgement[] = [];
   const seen = new Set<number>();
-  let bytes = 0;
+  let bytes = earlierBytes;
   for (const each of waiting) {
     const { firstOffset } = each.records;
     const isFull = part.length === MAX_PER_REQUEST || bytes >= MAX_CONTENT_BYTES;
@@ -348,7 +359,7 @@ function nextPart(
     }
     seen.add(firstOffset);
   }
-  return { part, rest };
+  return { part, rest, bytes };
 }
 
 /** Joins acknowledgements of the same type for successive records. */

@@ -45,6 +45,26 @@ interface NextMessage {
 
 /** The limit of the brokers for one message. */
 const MAX_CALLS = 16;
+/** Limits the results and log lines of a message. One call can exceed it. */
+const MAX_CONTENT_BYTES = 1024 * 1024;
+
+function contentBytes({ acknowledge }: ShareCall): number {
+  let bytes = 0;
+  for (const { acknowledgements = [] } of acknowledge?.partitions ?? []) {
+    for (const { result, logs = [] } of acknowledgements)
+      bytes += logs.reduce((sum, line) => sum + Buffer.byteLength(line), result?.length ?? 0);
+  }
+  return bytes;
+}
+
+/** How many of these calls fit into a message. */
+function fittingCount(calls: readonly ShareCall[]): number {
+  const maxCount = Math.min(calls.length, MAX_CALLS);
+  let count = 0;
+  for (let bytes = 0; count < maxCount && bytes < MAX_CONTENT_BYTES; count++)
+    bytes += contentBytes(calls[count]!);
+  return count;
+}
 
 export class ShareCalls {
   readonly #connections: Pick<Connections, 'channel'>;
@@ -123,7 +143,8 @@ export class ShareCalls {
     const send = (): void => {
       const { calls, endsWaits } = open.next!;
       open.next = undefined;
-      while (calls.length > MAX_CALLS) open.stream.write({ calls: calls.splice(0, MAX_CALLS) });
+      for (let count = fittingCount(calls); count < calls.length; count = fittingCount(calls))
+        open.stream.write({ calls: calls.splice(0, count) });
       open.stream.write({ calls, endsWaits });
     };
     return (open.next ??= { calls: [], endsWaits: false, timer: this.#clock.setTimer(0, send) });

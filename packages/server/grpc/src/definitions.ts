@@ -15,7 +15,7 @@ import type { ScheduleServiceDefinition } from './generated/tidemark/v1/Schedule
 import type { RecordServiceDefinition } from './generated/tidemark/v1/RecordService.ts';
 import type { SecurityServiceDefinition } from './generated/tidemark/v1/SecurityService.ts';
 import type { TransactionServiceDefinition } from './generated/tidemark/v1/TransactionService.ts';
-import { ServiceCodecs, type MethodSchema } from './service-codecs.ts';
+import { ServiceCodecs, type MessageShape, type MethodSchema } from './service-codecs.ts';
 
 /** A serialized google.protobuf.FileDescriptorSet. */
 export const descriptorSet: Buffer = Buffer.from(descriptorSetBase64, 'base64');
@@ -41,3 +41,5 @@ export const reflectionService = service('grpc.reflection.v1.ServerReflection') 
 
 /** All methods of the services above, with the fields of their messages. */
 export const methodSchemas = (): readonly MethodSchema[] => codecs.schemas();
+
+export const requestShape = (path: string): MessageShape => codecs.requestShape(path);

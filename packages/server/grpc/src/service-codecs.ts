@@ -18,6 +18,7 @@ export interface MessageShape {
   readonly name: string;
   readonly fields: readonly {
     readonly name: string;
+    readonly id: number;
     /** The name of a scalar type, an enum or a message. */
     readonly type: string;
     readonly kind: 'single' | 'list' | 'map';
@@ -60,13 +61,19 @@ export class ServiceCodecs {
       response: shapeOf(method.resolvedResponseType!),
     }));
   }
+
+  /** Of a method of a service that was created. */
+  requestShape(path: string): MessageShape {
+    return shapeOf(this.#methods.get(path)![0].resolvedRequestType!);
+  }
 }
 
 function shapeOf(message: protobuf.Type): MessageShape {
   return {
     name: message.name,
-    fields: message.fieldsArray.map(({ name, type, map, repeated, resolvedType }) => ({
+    fields: message.fieldsArray.map(({ name, id, type, map, repeated, resolvedType }) => ({
       name,
+      id,
       type,
       kind: map ? 'map' : repeated ? 'list' : 'single',
       message: resolvedType instanceof protobuf.Type ? shapeOf(resolvedType) : undefined,

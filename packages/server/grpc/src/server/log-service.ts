@@ -39,5 +39,9 @@ export function serverLogService(): ServiceDefinition {
       responseSerialize: asSerializer(encodeFetchStreamResponse),
     }),
   };
-  return withDecodeLimits(service, ['Produce', 'ProduceStream']);
+  return withDecodeLimits(
+    service,
+    ['Produce', 'ProduceStream'],
+    ['ShareStream', 'ShareAcknowledge', 'AddParents'],
+  );
 }

@@ -48,5 +48,5 @@ export function serverQueueService(): ServiceDefinition {
     ...queueService.AddJobs,
     requestDeserialize: decodeAddJobsRequest,
   } as MethodDefinition<unknown, unknown>;
-  return withDecodeLimits({ ...queueService, AddJobs }, ['AddJobs']);
+  return withDecodeLimits({ ...queueService, AddJobs }, ['AddJobs'], ['AddFlow']);
 }
