@@ -8,6 +8,7 @@ import { MAX_ROUTING_KEY_BYTES, ROUTING_KEY_HEADER } from './routing-key.ts';
 import type { BatchValidationError, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 import { decompressBorrowed } from './compression-type.ts';
 import { JOB_ID_HEADER } from './job-headers.ts';
+import { DERIVED_JOB_ID_HEADER } from './job-id.ts';
 import { isJobOptionKey, validateJobOptionHeader } from './job-options.ts';
 import { MIN_RECORD_BYTES, RecordFrame } from './record-frame.ts';
 import {
@@ -18,7 +19,7 @@ import {
   type HeaderVisitor,
 } from './record-header.ts';
 
-const JOB_ID_KEY = encodeUtf8(JOB_ID_HEADER);
+const JOB_ID_KEYS = [JOB_ID_HEADER, DERIVED_JOB_ID_HEADER].map(encodeUtf8);
 const ROUTING_KEY = encodeUtf8(ROUTING_KEY_HEADER);
 /** Readers build all headers of a record at once. One takes 2 bytes before compression, but over 100 as objects. */
 const MAX_HEADERS = 100_000;
@@ -152,11 +153,13 @@ interface JobHeaderScan {
 }
 
 const scanJobHeader: HeaderVisitor<JobHeaderScan> = (scan, bytes, keyAt, keyLength, valueAt, valueLength) => {
-  if (keyLength === JOB_ID_KEY.length) {
-    let at = scan.hasId ? -1 : keyLength - 1;
-    while (at >= 0 && bytes[keyAt + at] === JOB_ID_KEY[at]) at--;
+  for (const key of JOB_ID_KEYS) {
+    if (scan.hasId || keyLength !== key.length) continue;
+    let at = keyLength - 1;
+    while (at >= 0 && bytes[keyAt + at] === key[at]) at--;
     scan.hasId = at < 0;
-  } else if (isJobOptionKey(bytes, keyAt, keyLength)) {
+  }
+  if (isJobOptionKey(bytes, keyAt, keyLength)) {
     scan.fault ??= validateJobOptionHeader({
       key: decodeUtf8(byteView(bytes, keyAt, keyLength)),
       value: valueLength < 0 ? null : byteView(bytes, valueAt, valueLength),

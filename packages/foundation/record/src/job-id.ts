@@ -54,6 +54,12 @@ export function jobIdOf(headers: readonly RecordHeader[], position: JobPosition)
   return derivedJobId(position);
 }
 
+/** Whether the header would give a record in this topic the ID of another job. Only brokers may write such a one. */
+export const claimsDerivedJobId = ({ key, value }: RecordHeader, topicId: string): boolean =>
+  key === DERIVED_JOB_ID_HEADER &&
+  value !== null &&
+  topicId.startsWith(decodeUtf8(value.subarray(0, TAG_LENGTH)));
+
 /** The headers with which the job at `from` keeps its ID in the topic `toTopicId`. */
 export function withSameJobId(
   headers: readonly RecordHeader[],

@@ -53,7 +53,7 @@ export type ValidatedBatch = Omit<BatchHeader, 'maxTimestamp' | 'timestampType'>
   maxTimestamp: TimestampMs;
   /** See `ValidationRules.markedHeader`. */
   hasMarkedHeader?: boolean;
-  /** Whether a record may have `JOB_ID_HEADER`. Undefined if that is not known. */
+  /** Whether a record may have `JOB_ID_HEADER` or `DERIVED_JOB_ID_HEADER`. Undefined if that is not known. */
   hasJobId?: boolean;
   /** Whether a client has sent a routing key above `MAX_ROUTING_KEY_BYTES`. */
   hasLongRoutingKey?: boolean;

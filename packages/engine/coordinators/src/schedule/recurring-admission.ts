@@ -16,6 +16,7 @@ import {
 import {
   BatchBuilder,
   checkExpiration,
+  DERIVED_JOB_ID_HEADER,
   JOB_ID_HEADER,
   requestedDelivery,
   type RecordHeader,
@@ -57,8 +58,9 @@ function checkHeaders(
   nowMs: TimestampMs,
   dueMs: TimestampMs,
 ): Failure | undefined {
-  if (headers.some(({ key }) => key === JOB_ID_HEADER)) {
-    const message = `a recurring record would add many jobs with the same ID: remove the header ${JOB_ID_HEADER}`;
+  const id = headers.find(({ key }) => key === JOB_ID_HEADER || key === DERIVED_JOB_ID_HEADER);
+  if (id !== undefined) {
+    const message = `a recurring record would add many jobs with the same ID: remove the header ${id.key}`;
     return failure('INVALID_RECORD', message);
   }
   const requested = requestedDelivery(headers, nowMs);

@@ -5,6 +5,7 @@ import { encodeUtf8, isFailure, joinBytes, totalByteLength, type Failure, type O
 import {
   batchBaseOffset,
   BatchBuilder,
+  claimsDerivedJobId,
   compactBatch,
   formerJobOffset,
   toEmptyBatch,
@@ -18,6 +19,7 @@ import {
   rewriteBatch,
   type Codecs,
   type JobHeaders,
+  type RecordHeader,
   type ValidatedBatch,
 } from '@tidemark/record';
 import { decodePayload, readStagedRecords, type SourcePosition } from '@tidemark/schedule';
@@ -92,19 +94,24 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
   return cursor.failure ?? jobs;
 }
 
-/** The IDs in a request, by the index of their record in it, the indexes of those that replace jobs, and whether one names an owner. Stops after more than `maxCount`. */
+/**
+ * The IDs in a request, by the index of their record in it, the indexes of those that replace jobs, and whether a record names an owner, or claims a
+ * derived ID in the topic. Stops after more than `maxCount`.
+ */
 export function requestedJobIds(
   request: PartitionBatches,
   codecs: Codecs,
+  topicId: string,
   maxCount: number,
 ): {
   readonly ids: ReadonlyMap<number, string>;
   readonly replacing: ReadonlySet<number>;
   readonly hasOwner: boolean;
+  readonly hasDerivedId: boolean;
 } {
   const replacing = new Set<number>();
   const ids = new Map<number, string>();
-  let hasOwner = false;
+  let [hasOwner, hasDerivedId] = [false, false];
   let first = 0;
   for (const { at, sizeBytes, partitionLeaderEpoch, recordCount, hasJobId } of request.batches) {
     // A client can send any base offset, also one that a cursor rejects. The log replaces it anyway.
@@ -112,6 +119,7 @@ export function requestedJobIds(
     const cursor = cursorOn(request.bytes.subarray(at, at + sizeBytes), codecs);
     while (hasJobId === true && ids.size <= maxCount && cursor.next()) {
       const headers = cursor.headers();
+      hasDerivedId ||= headers.some((header) => claimsDerivedJobId(header, topicId));
       const job = jobHeaders(headers);
       if (job === undefined) continue;
       if (headers.some(({ key }) => key === JOB_REPLACE_HEADER)) replacing.add(first + cursor.offset);
@@ -120,25 +128,42 @@ export function requestedJobIds(
     }
     first += recordCount;
   }
-  return { ids, replacing, hasOwner };
+  return { ids, replacing, hasOwner, hasDerivedId };
 }
 
 /** The request with `owner` as the last header of each job with an ID. */
-export function withJobOwnerHeader(
-  { bytes, batches }: PartitionBatches,
-  owner: string,
-  codecs: Codecs,
-): Uint8Array {
+export function withJobOwnerHeader(request: PartitionBatches, owner: string, codecs: Codecs): Uint8Array {
   const added = { key: JOB_OWNER_HEADER, value: encodeUtf8(owner) };
+  return withChangedHeaders(request, codecs, (headers) =>
+    headers.some(({ key }) => key === JOB_ID_HEADER)
+      ? [...headers.filter(({ key }) => key !== JOB_OWNER_HEADER), added]
+      : headers,
+  );
+}
+
+/** The request without the headers that claim a derived ID in the topic. A client that sends a copy of a job adds a new job. */
+export const withoutDerivedJobIds = (
+  request: PartitionBatches,
+  topicId: string,
+  codecs: Codecs,
+): Uint8Array =>
+  withChangedHeaders(request, codecs, (headers) =>
+    headers.filter((header) => !claimsDerivedJobId(header, topicId)),
+  );
+
+/** Changes only batches with job IDs. */
+function withChangedHeaders(
+  { bytes, batches }: PartitionBatches,
+  codecs: Codecs,
+  change: (headers: readonly RecordHeader[]) => readonly RecordHeader[],
+): Uint8Array {
   const changed = batches.map((batch) => {
     const sent = bytes.subarray(batch.at, batch.at + batch.sizeBytes);
     if (batch.hasJobId !== true) return sent;
     const builder = new BatchBuilder({ capacityBytes: 2 * sent.length });
     const cursor = cursorOn(sent, codecs);
     while (cursor.next()) {
-      const headers = cursor.headers();
-      const hasId = headers.some(({ key }) => key === JOB_ID_HEADER);
-      const kept = hasId ? [...headers.filter(({ key }) => key !== JOB_OWNER_HEADER), added] : headers;
+      const kept = change(cursor.headers());
       builder.append(Math.max(-1, cursor.timestampMs), cursor.key(), cursor.value(), kept);
     }
     const { compression, producerId, producerEpoch, baseSequence, isTransactional } = batch;

@@ -7,7 +7,7 @@ import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { JOB_REPLACE_HEADER } from '@tidemark/record';
 import type { Partition } from '../../partition.ts';
 import { JOB_ID_CLAIM_LOST, JobAdmission, type JobIdClaim, type JobIdClaims } from '../job-admission.ts';
-import { requestedJobIds, withJobOwnerHeader } from '../job-batches.ts';
+import { requestedJobIds, withJobOwnerHeader, withoutDerivedJobIds } from '../job-batches.ts';
 import type { AppendPreparation, PendingAppend } from '../pending-append.ts';
 import type { RulesOptions } from '../validation-rules.ts';
 import { replaceRecords } from './validate-records.ts';
@@ -65,7 +65,16 @@ function beginClaim(
   const { codecs, jobIds } = options;
   const { request, partition, sent } = append;
   const first = sent.batches[0]!;
-  const { ids, replacing, hasOwner } = requestedJobIds(sent, codecs, MAX_IDS);
+  const { ids, replacing, hasOwner, hasDerivedId } = requestedJobIds(
+    sent,
+    codecs,
+    partition.topicId,
+    MAX_IDS,
+  );
+  if (hasDerivedId) {
+    const bytes = withoutDerivedJobIds(sent, partition.topicId, codecs);
+    return replaceRecords(options, append, bytes) ?? beginClaim(options, append, jobs);
+  }
   jobs.ids = ids;
   // The log responds to a repeated batch with its offset. If the write of the first one fails during a wait, the next pass claims the IDs.
   if (ids.size === 0 || partition.log.producers.isDuplicate(first)) return undefined;
