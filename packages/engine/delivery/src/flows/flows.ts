@@ -68,8 +68,7 @@ export class Flows implements LeadershipListener, RetentionHolder {
 
   /** Followers follow the log start offset of their leader. */
   neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number {
-    if (removal === 'compaction' || removal === 'deleteRecords' || !this.#isEventLog(partition))
-      return Infinity;
+    if (removal === 'compaction' || !this.#isEventLog(partition)) return Infinity;
     return this.#led.get(partition)?.neededFrom ?? from;
   }
 
