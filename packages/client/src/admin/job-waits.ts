@@ -12,6 +12,7 @@ import {
   hasReason,
   isEventOf,
   positionOf,
+  type EventQuery,
   type JobEventLog,
   type JobPosition,
   type ReadLimits,
@@ -244,6 +245,24 @@ export class JobWaits {
     return { ...start, topicId, nextOffset, job };
   }
 
+  /** Rejects with RESOURCE_NOT_FOUND if the job is removed without an event. */
+  async #readWhileJobExists(
+    queue: string,
+    query: EventQuery & { readonly id: string },
+    signal: AbortSignal | undefined,
+  ) {
+    for (;;) {
+      try {
+        return await this.#log.read(queue, query, { timeoutMs: CHECK.maxMs, signal });
+      } catch (error) {
+        if (!isTimeout(error) || signal?.aborted === true) throw error;
+      }
+      if ((await this.#locate(queue, query.id, { signal }))?.isFinished === false) continue;
+      const page = await this.#log.read(queue, { ...query, wait: false }, { timeoutMs: Infinity, signal });
+      return page.events.length > 0 || page.gap ? page : notFound(queue, query.id);
+    }
+  }
+
   async *#follow(
     queue: string,
     { id, after, signal }: JobEventsOptions,
@@ -257,7 +276,9 @@ export class JobWaits {
       // Retention has usually deleted the beginning of the log, which says nothing about one job.
       for (let reportsGaps = id === undefined || after !== undefined; ; reportsGaps = true) {
         const query = { id: id ?? '', fromOffset, maxCount, wait: !hasGap };
-        const page = await this.#log.read(queue, query, { timeoutMs: Infinity, signal });
+        const page = await (id === undefined
+          ? this.#log.read(queue, query, { timeoutMs: Infinity, signal })
+          : this.#readWhileJobExists(queue, query, signal));
         if (page.topicId !== topicId)
           throw new TidemarkError('RESOURCE_NOT_FOUND', `the queue ${queue} was deleted`);
         if (hasGap || (page.gap && reportsGaps))
