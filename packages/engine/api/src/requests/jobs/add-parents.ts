@@ -77,6 +77,9 @@ async function add(
   if (isFailure(barrier)) return barrier;
   const unknown = missing();
   if (unknown !== undefined) return queueNotFound(unknown);
+  // An ACL can deny the results of a queue, and allow its jobs.
+  for (const child of childQueues) denied ??= mayRead({ topic: jobEventsTopicName(child), topicId: '' });
+  if (denied !== undefined) return denied;
   const full = namespaces.limiter.checkStorage(jobEventsTopicName(queue));
   const events = parents.map((parent) => toNewParent(context, request.topicId as TopicId, parent));
   return full ?? appendParents(eventLogs, eventLogs.logOf(queue)!, events, transaction);
