@@ -19,11 +19,11 @@ export class TestBroker {
   #fail: (error: unknown) => void = () => undefined;
 
   /** @internal */
-  constructor(server: LocalNode, guard: Guard, hasPeers: boolean) {
+  constructor(server: LocalNode, guard: Guard) {
     this.id = server.id;
     this.#server = server;
     this.#guard = guard;
-    this.#hasPeers = hasPeers;
+    this.#hasPeers = server.ports.PEER !== undefined;
   }
 
   /** @internal */
@@ -35,7 +35,7 @@ export class TestBroker {
 
   /** @internal */
   onListening({ PEER }: ListenerAddresses): void {
-    if (!this.#hasPeers || PEER === undefined) return;
+    if (PEER === undefined) return;
     this.#guard.call('moveTo', this.id, Number(PEER.slice(PEER.lastIndexOf(':') + 1))).catch(this.#fail);
   }
 
