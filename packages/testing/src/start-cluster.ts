@@ -90,11 +90,12 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   try {
     const voters = count === 1 ? [] : await guard.call('link', count);
     const clientPorts = await freePorts(count, reservation.signal);
+    // Peers connect through the guard, so the system can choose their ports. A single broker needs the listener, too, for QueueService and RecordService.
+    const [peerPort = 0] = count === 1 ? await freePorts(1, reservation.signal) : [];
     const specOf = (id: number): NodeSpec => ({
       id,
       directory: `broker-${id}`,
-      // Peers connect through the guard, so the system can choose their ports.
-      ports: { CLIENT: clientPorts[id - 1]!, PEER: 0 },
+      ports: { CLIENT: clientPorts[id - 1]!, PEER: peerPort },
       onSpawn: (pid) => cluster.broker(id).onSpawn(pid),
       onListening: (listeners) => cluster.broker(id).onListening(listeners),
     });
@@ -108,11 +109,10 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
         'remote.log.storage.url': pathToFileURL(join(guard.folder, 'objects')).href,
         ...settings,
       },
-      ...(count === 1
-        ? { listeners: ['CLIENT'] }
-        : { votersSeenBy: (id) => Promise.resolve(voters[id - 1]!) }),
+      // A single broker gets no list of voters, so that it has the defaults of a standalone node.
+      votersSeenBy: (id) => Promise.resolve(voters[id - 1] ?? ''),
     });
-    brokers.push(...nodes.map((node) => new TestBroker(node, guard)));
+    brokers.push(...nodes.map((node) => new TestBroker(node, guard, count > 1)));
     await Promise.all(brokers.map((broker) => broker.start()));
     return cluster;
   } catch (error) {

@@ -19,11 +19,11 @@ export class TestBroker {
   #fail: (error: unknown) => void = () => undefined;
 
   /** @internal */
-  constructor(server: LocalNode, guard: Guard) {
+  constructor(server: LocalNode, guard: Guard, hasPeers: boolean) {
     this.id = server.id;
     this.#server = server;
     this.#guard = guard;
-    this.#hasPeers = server.ports.PEER !== undefined;
+    this.#hasPeers = hasPeers;
   }
 
   /** @internal */
@@ -35,7 +35,7 @@ export class TestBroker {
 
   /** @internal */
   onListening({ PEER }: ListenerAddresses): void {
-    if (PEER === undefined) return;
+    if (!this.#hasPeers || PEER === undefined) return;
     this.#guard.call('moveTo', this.id, Number(PEER.slice(PEER.lastIndexOf(':') + 1))).catch(this.#fail);
   }
 

@@ -1,5 +1,6 @@
 import { Consumer, Producer, stringDeserializer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
+import { Channel, queueService } from '@tidemark/grpc';
 import { startCluster, type TestCluster } from '@tidemark/testing';
 import { expect } from 'chai';
 import { spawn } from 'node:child_process';
@@ -95,6 +96,15 @@ describe('startCluster', () => {
       await cluster.stop();
     }
     expect(existsSync(cluster.folder), 'the folder was removed').to.equal(false);
+  });
+
+  it('serves QueueService with a single broker, also after a restart @extended', async () => {
+    await using cluster = await startCluster();
+    await cluster.broker(1).restart();
+    const channel = new Channel(cluster.broker(1).address);
+    const request = { queue: 'mails', jobs: [{ data: Buffer.from('1') }] };
+    const adding = channel.unary(queueService.AddJobs, request, { timeoutMs: 120_000 });
+    expect((await adding.finally(() => channel.close())).error).to.equal(null);
   });
 
   it('reports why a broker does not start', async () => {
