@@ -8,8 +8,8 @@ export interface ChildJob<R = unknown> {
   /** As in the flow. */
   readonly optional: boolean;
   /**
-   * When its parent runs, a child is `completed`, or `cancelled` if it is optional. Only a parent that was resent can have others. `dead` means
-   * that it has been dead; it may have been resent since.
+   * When its parent runs, a child is `completed`, or also `cancelled` or `dead` if it is optional. Only a parent that was resent can have others.
+   * `dead` means that it has been dead; it may have been resent since.
    */
   readonly state: 'completed' | 'cancelled' | 'dead' | 'pending';
   /** Undefined unless it is completed. */
@@ -30,7 +30,7 @@ export interface AwaitedChild {
 /** How far the children of a job have got. */
 export interface ChildrenSummary {
   readonly total: number;
-  /** The number of completed and cancelled children. */
+  /** The number of children that are completed, cancelled, or optional and dead. */
   readonly ended: number;
   /** Up to 20 of the others, the dead ones first. */
   readonly waitingFor: readonly AwaitedChild[];

@@ -98,7 +98,9 @@ export class FlowCalls {
   async summary(queue: string, job: ParentReference): Promise<ChildrenSummary | undefined> {
     const children = await this.#children(queue, job, () => undefined);
     if (children === undefined || children.length === 0) return undefined;
-    const open = ['dead', 'pending'].flatMap((state) => children.filter((child) => child.state === state));
+    const open = ['dead', 'pending'].flatMap((state) =>
+      children.filter((child) => child.state === state && !hasEnded(child)),
+    );
     const waitingFor = await Promise.all(open.slice(0, MAX_AWAITED).map((child) => this.#awaited(child)));
     return { total: children.length, ended: children.length - open.length, waitingFor };
   }
@@ -114,7 +116,8 @@ export class FlowCalls {
   }
 }
 
-const hasEnded = ({ state }: ChildJob): boolean => state === 'completed' || state === 'cancelled';
+const hasEnded = ({ state, optional }: ChildJob): boolean =>
+  state === 'dead' ? optional : state !== 'pending';
 
 const toPendingChild = ({ queue, id, optional }: JobEventOutput['children'][number]): ChildJob => ({
   queue,

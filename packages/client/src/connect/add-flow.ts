@@ -32,7 +32,7 @@ export interface Flow extends Omit<AddOptions, 'debounce' | 'transaction'> {
   readonly data?: unknown;
   /** Up to 20,000. */
   readonly children?: readonly Flow[] | undefined;
-  /** If this child is cancelled, drained or discarded, or its queue is deleted, its parent runs anyway instead of being dead. Default: false. */
+  /** If this child is dead, cancelled or drained, or its queue is deleted, its parent runs without its result. Default: false. */
   readonly optional?: boolean | undefined;
 }
 
@@ -67,7 +67,7 @@ const flowOptions = createPropertyCheck<Flow>(
     queueName: 'use queue',
     opts: 'put the options beside data',
     failParentOnFailure: 'a dead child keeps its parent waiting until it is resent or discarded',
-    ignoreDependencyOnFailure: 'use optional, and discard the child when it is dead',
+    ignoreDependencyOnFailure: 'use optional',
   },
 );
 const HOLD: RecordHeader = { key: DELIVER_AT_HEADER, value: Buffer.from(HELD) };

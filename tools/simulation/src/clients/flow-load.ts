@@ -34,6 +34,8 @@ const ATTEMPTS = 100;
 const childPaths = ({ path, childCount }: Step): string[] =>
   Array.from({ length: childCount }, (_, at) => `${path}.${at}`);
 
+const isOptional = (path: string): boolean => path.endsWith('.2');
+
 export class FlowLoad extends ApplicationLoad {
   readonly clients = ['flows-producer', 'flows-worker-0', 'flows-worker-1'];
   /** By flow: the add whose jobs were seen. */
@@ -95,6 +97,7 @@ export class FlowLoad extends ApplicationLoad {
       queue: prng.pick(QUEUES),
       data,
       children,
+      optional: isOptional(path),
       delay: childCount === 0 && prng.chance(8) ? 300 : undefined,
     };
   }
@@ -115,7 +118,10 @@ export class FlowLoad extends ApplicationLoad {
 
   async #handle(process: ClientProcess, job: QueueJob<Step>): Promise<string> {
     const { path, diesOnce } = job.data;
-    const [expected, results] = [childPaths(job.data), (await job.children()).map(({ result }) => result)];
+    const expected = childPaths(job.data);
+    const results = (await job.children()).map(({ state, result }, at) =>
+      state === 'dead' && this.#isDispensable(expected[at]!) ? expected[at] : result,
+    );
     if (results.join() !== expected.join())
       this.world.violations.report(
         'parent-ready-early',
@@ -154,9 +160,16 @@ export class FlowLoad extends ApplicationLoad {
     if (childCount === 0) return;
     if (this.#ready.has(path)) report('parent-ready-twice', `job ${path} is in its topic twice`);
     this.#ready.add(path);
-    const running = childPaths(step).find((child) => !this.#returned.has(child));
+    const running = childPaths(step).find(
+      (child) => !this.#returned.has(child) && !this.#isDispensable(child),
+    );
     if (running !== undefined)
       report('parent-ready-early', `job ${path} is ready, but its child ${running} has not ended`);
+  }
+
+  /** Whether the parent of this job may run without its result. */
+  #isDispensable(path: string): boolean {
+    return isOptional(path) && this.#died.has(path);
   }
 
   #connect({ options: { brokers, ...own } }: ClientProcess): Tidemark {

@@ -13,10 +13,10 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     expected: ['parent-ready-early'],
   },
   {
-    name: 'flows: a dead child counts as ended',
+    name: 'flows: a dead child that is not optional counts as ended',
     file: PARENTS,
-    find: "if (type === 'dead')",
-    replace: 'if (false)',
+    find: "type !== 'dead' ||",
+    replace: 'true ||',
     expected: ['parent-ready-early'],
   },
   {

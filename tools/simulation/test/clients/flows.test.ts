@@ -278,6 +278,30 @@ describe('a flow', () => {
   );
 
   it(
+    'counts a dead optional child as ended, once and for good',
+    withQueues(async ({ fixture, uploads, resize, state, add, startResizing, runs }) => {
+      await add([
+        { id: 'broken', data: 'bad', optional: true },
+        { id: 'late', delay: '1h' },
+      ]);
+      startResizing();
+      await fixture.until(async () => (await resize.counts()).dead === 1);
+      await fixture.pause(2_000);
+      const { ended, waitingFor } = (await uploads.find('root'))!.children!;
+      expect([ended, waitingFor.map(({ id }) => id)]).to.deep.equal([1, ['late']]);
+      await resize.runNow('late');
+      expect(await uploads.wait('root', { timeout: '1m' })).to.equal('dead,a');
+      expect(runs[0]![0]).to.include({ state: 'dead', reason: 'no such image', optional: true });
+      state.isRepaired = true;
+      await resize.resendAll();
+      await fixture.until(async () => (await resize.find('broken'))?.state === 'completed');
+      await fixture.restartBrokers();
+      await fixture.pause(5_000);
+      expect(runs).to.deep.equal([await fixture.admin.queues.listChildren('uploads', 'root')]);
+    }),
+  );
+
+  it(
     'keeps the children of a cancelled parent, and tells the parent above',
     withQueues(async ({ uploads, resize, add, startResizing, untilState, runs }) => {
       await add([{ queue: 'uploads', id: 'inner', children: [{ queue: 'resize', id: 'leaf', data: 'a' }] }]);

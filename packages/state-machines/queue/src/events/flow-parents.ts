@@ -1,7 +1,7 @@
 // The unfinished parents of one queue, as its event log describes them, and which of them need not wait any longer.
 //
 // Contract: the caller applies the committed events in their order. What it decides depends only on them, so every leader decides the same. A dead
-// child keeps its parent waiting. A cancelled one makes it dead, unless the child is optional.
+// child keeps its parent waiting. A cancelled one makes it dead. An optional child does neither: its first outcome is its last.
 
 import type { TopicId } from '@tidemark/core';
 import type { ChildOutcome, IdentifiedJobEvent, JobEvent } from './job-event.ts';
@@ -127,8 +127,9 @@ export class FlowParents {
     const { index, type } = outcome;
     const marks = parent.marks[index]!;
     if ((marks & ENDED) !== 0) return;
-    parent.marks[index] = marks | (type === 'dead' ? DEAD : ENDED);
-    if (type === 'dead') return;
+    const hasEnded = type !== 'dead' || (marks & OPTIONAL) !== 0;
+    parent.marks[index] = marks | (hasEnded ? ENDED : DEAD);
+    if (!hasEnded) return;
     parent.openCount -= 1;
     if (parent.openCount === 0) this.#stopWaiting(parent);
     const isLost = type === 'cancelled' && (marks & OPTIONAL) === 0;

@@ -64,7 +64,7 @@ const ofAttempt = {
   startedMs: optional(time),
 };
 
-/** How a child has ended. A `dead` one can be resent, and then end in another way. `result` is JSON, or empty. */
+/** How a child has ended. A `dead` one that is not optional can be resent, and then end in another way. `result` is JSON, or empty. */
 export const childOutcomeCodec = struct({
   /** Among its siblings. */
   index: count,
