@@ -1,6 +1,7 @@
 // Queues as operators define them: `tidemark queue create`, `alter` and `delete`, and the manifest.
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
+import { until } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
 const UNCHANGED = 'No changes: the cluster matches the file.\n';
@@ -200,5 +201,29 @@ bindings: [{ group: mails, topic: orders, fanout: true }]`);
       expect(stderr).to.include('nothing was changed').and.include(text);
     }
     expect(await run('queue list')).not.to.include('first');
+  });
+});
+
+describe('the queue of a flow @extended', () => {
+  let server: ServerProcess;
+  before(async () => {
+    const listeners = ['CLIENT', 'PEER', 'HTTP', 'CONSOLE'].map((name) => `${name}://127.0.0.1:0`).join();
+    server = await startServer({ settings: { listeners } });
+  });
+  after(() => server.dispose());
+
+  it('counts parents that wait for children in the list, the console and the metrics', async () => {
+    for (const name of ['albums', 'photos']) await server.cli(['queue', 'create', name, '-p', '1']);
+    const tidemark = connect(server.address);
+    await tidemark.addFlow({ queue: 'albums', children: [{ queue: 'photos' }] });
+    await tidemark.close();
+    const get = async (listener: 'CONSOLE' | 'HTTP', path: string) =>
+      (await fetch(`http://${server.listeners[listener]!}${path}`)).text();
+    const series = 'tidemark_queue_jobs{group="albums",state="waiting-children"} 1\n';
+    await until(async () => (await get('HTTP', '/metrics')).includes(series));
+    expect((await server.cli(['queue', 'list'])).stdout).to.match(
+      /DEAD +WAITING-CHILDREN .*\nalbums( +0){5} +1 /,
+    );
+    await until(async () => (await get('CONSOLE', '/api/queues')).includes('"waitingChildren":1'));
   });
 });

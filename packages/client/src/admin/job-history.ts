@@ -1,6 +1,6 @@
 // Combines what the leader of a job knows with its events, and lists completed jobs.
 import { deadLetterTopicName, TidemarkError, type Clock } from '@tidemark/core';
-import type { JobEventOutput } from '@tidemark/messages';
+import type { JobEventOutput, JobEventType } from '@tidemark/messages';
 import { parseDerivedJobId, readDeadLetterHeaders } from '@tidemark/record';
 import { finalEventOf, isEventOf, positionOf, type JobEventLog, type JobPosition } from './job-event-log.ts';
 import {
@@ -95,8 +95,8 @@ const MAX_PAGE = 1_000;
 /** In offsets of the event log. */
 const MAX_RANGE = 50_000;
 const MAX_LIST_BYTES = 32 * 1024 * 1024;
-/** A list is still useful without the last errors. */
-const LAST_ERROR_TIMEOUT_MS = 2_000;
+/** A list is still useful without the last errors and the ages of parents. */
+const LAST_EVENT_TIMEOUT_MS = 2_000;
 
 export class JobHistory {
   readonly #log: JobEventLog;
@@ -125,7 +125,7 @@ export class JobHistory {
   async find(queue: string, id: string): Promise<JobDetails | undefined> {
     const job = await this.#find(queue, id);
     const children = job && (await this.#flows.summary(queue, job));
-    return children === undefined ? job : { ...job!, children };
+    return children === undefined ? job : { ...job!, ...(await this.#timesOfParent(queue, job!)), children };
   }
 
   /** See `QueueCalls.listChildren`. */
@@ -224,23 +224,38 @@ export class JobHistory {
     return jobs;
   }
 
-  /** Adds the errors that only an earlier leader has had in memory. */
-  withLastErrors(queue: string, jobs: readonly StoredJob[]): Promise<StoredJob[]> {
-    const limits = { timeoutMs: LAST_ERROR_TIMEOUT_MS };
+  /** Adds the ages of waiting parents, and the errors that only an earlier leader has had in memory. */
+  withEventData(queue: string, jobs: readonly StoredJob[]): Promise<StoredJob[]> {
     const completing = jobs.map(async (job) => {
+      if (job.state === 'waiting-children')
+        return { ...job, ageMs: (await this.#timesOfParent(queue, job))?.ageMs ?? 0 };
       const hasFailed = job.state === 'retrying' || (job.state === 'active' && job.attempts > 1);
       if (!hasFailed || job.lastError !== undefined) return job;
-      const page = await this.#log
-        .last(queue, job.id, [EVENT_TYPES.failed], 1, limits)
-        .catch((error: unknown) => {
-          if (!(error instanceof TidemarkError)) throw error;
-        });
       return {
         ...job,
-        lastError: page?.events.find((event) => isEventOf(event, job.record))?.text || undefined,
+        lastError: (await this.#lastEvent(queue, job, EVENT_TYPES.failed))?.text || undefined,
       };
     });
     return Promise.all(completing);
+  }
+
+  /** A waiting parent is a scheduled record, which has no timestamp. Undefined for other jobs. */
+  async #timesOfParent(queue: string, job: Pick<JobDetails, 'id' | 'record' | 'state'>) {
+    if (job.state !== 'waiting-children') return undefined;
+    const event = await this.#lastEvent(queue, job, 'JOB_EVENT_TYPE_PARENT');
+    return (
+      event && { addedAt: dateOf(event.addedMs), ageMs: Math.max(0, this.#clock.wallMs() - event.addedMs) }
+    );
+  }
+
+  /** Also undefined if the event log does not respond. */
+  async #lastEvent(queue: string, { id, record }: Pick<StoredJob, 'id' | 'record'>, type: JobEventType) {
+    const page = await this.#log
+      .last(queue, id, [type], 1, { timeoutMs: LAST_EVENT_TIMEOUT_MS })
+      .catch((error: unknown) => {
+        if (!(error instanceof TidemarkError)) throw error;
+      });
+    return page?.events.find((event) => isEventOf(event, record));
   }
 
   /** `end` is set if the job is known only from its events. */

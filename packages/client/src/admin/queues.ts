@@ -168,7 +168,7 @@ export class QueueCalls {
    * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist, and with INVALID_REQUEST for an invalid `state` or `after`.
    */
   async listJobs(queue: string, state: StoredJobState, options: ListJobsOptions = {}): Promise<StoredJob[]> {
-    return this.#history.withLastErrors(queue, await this.#jobs.list(queue, state, options));
+    return this.#history.withEventData(queue, await this.#jobs.list(queue, state, options));
   }
 
   /** Lists the completed jobs that `keepFinished` has kept, by default the oldest first. Rejects with RESOURCE_NOT_FOUND if the queue does not exist. */
@@ -190,7 +190,7 @@ export class QueueCalls {
     partitions: readonly (DeadLetterPartition | TopicPartition)[],
     options: ListJobsOptions = {},
   ): Promise<StoredJob[]> {
-    return this.#history.withLastErrors(queue, await this.#jobs.listIn(queue, state, partitions, options));
+    return this.#history.withEventData(queue, await this.#jobs.listIn(queue, state, partitions, options));
   }
 
   /** Counts the jobs of any share group in one partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if it does not exist. */

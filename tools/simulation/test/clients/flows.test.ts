@@ -102,6 +102,18 @@ describe('a flow', () => {
   );
 
   it(
+    'has the age of a waiting parent',
+    withQueues(async ({ fixture, uploads, add }) => {
+      await add([{}]);
+      await fixture.pause(60_000);
+      const [found, [listed]] = [(await uploads.find('root'))!, await uploads.list('waiting-children')];
+      const sinceAddedMs = fixture.main.options.clock!.wallMs() - found.addedAt!.getTime();
+      for (const ageMs of [found.ageMs, listed!.ageMs, sinceAddedMs])
+        expect(ageMs).to.be.within(59_000, 65_000);
+    }),
+  );
+
+  it(
     'is added once while its root holds the ID, and anew afterwards',
     withQueues(async ({ uploads, resize, add, startResizing, untilState }) => {
       await add([{ data: 'first' }]);

@@ -60,7 +60,7 @@ const columns: readonly Column<ReturnType<typeof jobRow>>[] = [
   { header: 'attempts', cell: ({ attempts }) => attempts, align: 'right' },
   {
     header: 'age',
-    cell: ({ state, ageMs }) => (state === 'delayed' || state === 'waiting-children' ? '-' : formatMs(ageMs)),
+    cell: ({ state, ageMs }) => (state === 'delayed' ? '-' : formatMs(ageMs)),
     align: 'right',
   },
   { header: 'due', cell: ({ dueAt }) => dueAt ?? '-', optional: true },

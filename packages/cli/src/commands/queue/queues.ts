@@ -31,6 +31,7 @@ const queueColumns: readonly Column<QueueRow>[] = [
     cell: (row) => countText(row, state),
     align: 'right',
   })),
+  { header: 'waiting-children', cell: ({ waitingChildren = 0 }) => waitingChildren, align: 'right' },
   { header: 'oldest', cell: ageText, align: 'right' },
   { header: 'paused', cell: ({ isPaused }) => (isPaused ? 'yes' : 'no') },
 ];

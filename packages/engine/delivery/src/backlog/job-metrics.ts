@@ -24,6 +24,7 @@ export interface JobMetricsOptions {
 export interface GroupJobCounts {
   waiting: number;
   delayed: number;
+  waitingChildren: number;
   active: number;
   retrying: number;
   dead: number;
@@ -83,7 +84,7 @@ export class JobMetrics {
       plan(groupId, async (sum, deadlineMs) => {
         const jobs = await queries.count(groupId, address, deadlineMs);
         if (isFailure(jobs)) return;
-        for (const state of ['waiting', 'delayed', 'active', 'retrying', 'dead'] as const)
+        for (const state of ['waiting', 'delayed', 'waitingChildren', 'active', 'retrying', 'dead'] as const)
           sum[state] += jobs[state];
         sum.oldestWaitingMs = Math.min(sum.oldestWaitingMs, jobs.oldestWaitingMs ?? Infinity);
       });
@@ -131,6 +132,7 @@ export class JobMetrics {
 const noJobs = (): GroupJobCounts => ({
   waiting: 0,
   delayed: 0,
+  waitingChildren: 0,
   active: 0,
   retrying: 0,
   dead: 0,

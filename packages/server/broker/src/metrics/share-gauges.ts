@@ -39,12 +39,13 @@ export function addShareGauges(add: AddGauge, context: NodeContext): void {
   );
   add(
     'tidemark_queue_jobs',
-    'Number of jobs of a share group in the partitions that this broker leads: waiting, delayed, active, retrying, or dead and neither resent nor discarded. While a new leader still reads a large backlog, waiting and dead can be too high. With bindings or a filter, waiting is an upper bound.',
+    'Number of jobs of a share group in the partitions that this broker leads: waiting, delayed, waiting-children, active, retrying, or dead and neither resent nor discarded. While a new leader still reads a large backlog, waiting and dead can be too high. With bindings or a filter, waiting is an upper bound.',
     ['group', 'state'],
     async () =>
-      [...(await context.jobs.metrics.byGroup())].flatMap(([group, jobs]) =>
-        JOB_STATES.map((state) => ({ labels: { group, state }, value: jobs[state] })),
-      ),
+      [...(await context.jobs.metrics.byGroup())].flatMap(([group, jobs]) => [
+        ...JOB_STATES.map((state) => ({ labels: { group, state }, value: jobs[state] })),
+        { labels: { group, state: 'waiting-children' }, value: jobs.waitingChildren },
+      ]),
   );
   add(
     'tidemark_queue_oldest_waiting_job_age_seconds',

@@ -87,7 +87,7 @@ export function jobColumns(group: Group, state: Input<'group/jobs'>['state']): r
     active: [lastError, worker, attempts, age, skip],
     retrying: [lastError, worker, attempts, due('Next try'), runOrSkip],
     delayed: [due('Due'), actions(runNow)],
-    'waiting-children': [],
+    'waiting-children': [age],
     dead: [lastError, attempts, failed, close],
   };
   return [identity(group), payload, ...details[state]];
