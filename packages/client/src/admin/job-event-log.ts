@@ -29,6 +29,9 @@ export class JobEventLog {
   constructor(context: AdminContext) {
     this.#context = context;
     this.#requesters = new RequesterLiveness(context.wiring.clock, context.leaders);
+    context.wiring.connections.firstContact.onUnreachable((error) => {
+      for (const reader of this.#readers.values()) reader.close(error);
+    });
   }
 
   /** Workers can ask whether this client still reads. */
@@ -41,7 +44,7 @@ export class JobEventLog {
     return this.#requesters.isGone({ topic: jobEventsTopicName(queue), partition: 0, requesterId });
   }
 
-  /** Rejects with REQUEST_TIMED_OUT, with the reason of the signal, and with RESOURCE_NOT_FOUND if the queue does not exist or is deleted. */
+  /** Rejects with REQUEST_TIMED_OUT, with `BrokersUnreachable`, with the reason of the signal, and with RESOURCE_NOT_FOUND if the queue does not exist or is deleted. */
   async read(queue: string, query: EventQuery, limits: ReadLimits = {}): Promise<EventPage> {
     const { timeoutMs = this.#context.settings.apiTimeoutMs, signal } = limits;
     signal?.throwIfAborted();

@@ -2,7 +2,7 @@
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { expect } from 'chai';
-import { BrokersUnreachable, Consumer, Producer, type ClientOptions } from '@tidemark/client';
+import { BrokersUnreachable, connect, Consumer, Producer, type ClientOptions } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { NO_LIMIT } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
@@ -48,6 +48,13 @@ describe('a client that cannot reach any broker', () => {
     return admin;
   }
 
+  function queueAt() {
+    const { brokers, ...others } = options();
+    const tidemark = connect(brokers, { ...others, onError: () => undefined });
+    cleanUp.push(() => tidemark.close({ timeout: 0 }));
+    return tidemark.queue('emails');
+  }
+
   /** Advances time in steps, so that probes can complete. */
   async function pass(ms: number): Promise<void> {
     for (let leftMs = ms; leftMs > 0; leftMs -= 1000) {
@@ -76,6 +83,8 @@ describe('a client that cannot reach any broker', () => {
       () => adminAt().topics.listOffsets([{ topic: 'orders', partition: 0, spec: 'end' }]),
     ],
     ['describeGroup', () => adminAt().groups.describe('billing')],
+    ['events()', () => queueAt().events()[Symbol.asyncIterator]().next()],
+    ['wait()', () => queueAt().wait('a')],
     ['assignAll()', () => consumerAt().assignAll(['orders'])],
     ['committed()', () => consumerAt().committed([{ topic: 'orders', partition: 0 }])],
     [
