@@ -1,7 +1,8 @@
-// A line chart over time. Its legend has the latest values, or those at the time that the pointer or the arrow keys have selected.
+// A line chart over time. Its legend has the latest values or the totals, or the values at the time that the pointer or the arrow keys have selected.
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { formatTime } from '../../format.ts';
+import { legendValue } from './legend.ts';
 import { Plot, UNITS, type PlotData } from './plot.ts';
 
 const KEY_STEPS: Readonly<Record<string, number>> = {
@@ -15,7 +16,13 @@ const KEY_STEPS: Readonly<Record<string, number>> = {
   End: Infinity,
 };
 
-export function Chart({ title, ...data }: PlotData & { title: string }) {
+interface ChartProps extends PlotData {
+  readonly title: string;
+  /** If set, the legend has the total of each line while no time is selected, and this text says so. */
+  readonly totalsNote?: string;
+}
+
+export function Chart({ title, totalsNote, ...data }: ChartProps) {
   const { timestampsMs, isPartial, lines, unit } = data;
   const element = useRef<HTMLDivElement>(null);
   const plot = useRef<Plot | undefined>(undefined);
@@ -29,10 +36,10 @@ export function Chart({ title, ...data }: PlotData & { title: string }) {
   const last = timestampsMs.length - 1;
   const index = Math.min(selected ?? last, last);
   const time = formatTime(timestampsMs[index]!).slice(-8);
-  const legend = Object.entries(lines).map(([label, values]) => [
-    label,
-    UNITS[unit].format(values[index] ?? undefined),
-  ]);
+  const legendAt = (at: number | 'total') =>
+    Object.entries(lines).map(([label, values]) => [label, UNITS[unit].format(legendValue(values, at))]);
+  const legend = legendAt(selected === undefined && totalsNote !== undefined ? 'total' : index);
+  const note = selected === undefined ? totalsNote : time;
   const onKeyDown = (event: KeyboardEvent): void => {
     const step = KEY_STEPS[event.key];
     if (step === undefined || event.altKey || event.metaKey) return;
@@ -43,11 +50,11 @@ export function Chart({ title, ...data }: PlotData & { title: string }) {
     <figure class="card chart">
       <figcaption>
         <h3>
-          {selected === undefined ? (
+          {note === undefined ? (
             title
           ) : (
             <>
-              {title} <span class="muted">{time}</span>
+              {title} <span class="muted">{note}</span>
             </>
           )}
         </h3>
@@ -66,7 +73,9 @@ export function Chart({ title, ...data }: PlotData & { title: string }) {
         aria-valuemin={0}
         aria-valuemax={last}
         aria-valuenow={index}
-        aria-valuetext={`${time}: ${legend.map((each) => each.join(' ')).join(', ')}${isPartial[index] ? ', incomplete' : ''}`}
+        aria-valuetext={`${time}: ${legendAt(index)
+          .map((each) => each.join(' '))
+          .join(', ')}${isPartial[index] ? ', incomplete' : ''}`}
         onKeyDown={onKeyDown}
         onBlur={() => plot.current!.select(undefined)}
       />

@@ -23,5 +23,5 @@ function Minutes({ minutes }: Output<'queue/activity'>) {
     }),
     [minutes],
   );
-  return <Chart title="Jobs per minute" unit="count" {...data} />;
+  return <Chart title="Jobs per minute" totalsNote="totals of the last hour" unit="count" {...data} />;
 }
