@@ -319,6 +319,7 @@ export class QueueHistory implements RequestObserver {
           return;
         }
         this.#checkOrder(job, requestedMs);
+        if (eventsAtRequest.get(job) === job.events) this.#checkHolder(job, memberId);
         if (type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW') {
           const untilMs = requestedMs + lockDurationMs * FAST;
           if (holds(job.lock, memberId, deliveryCount)) job.lock.untilMs = untilMs;
@@ -336,6 +337,13 @@ export class QueueHistory implements RequestObserver {
         this.#checkDead(job);
       });
     }
+  }
+
+  /** The broker has applied an acknowledgement of the member, and nothing else has happened to the record since its request. */
+  #checkHolder({ name, lock }: Job, memberId: string): void {
+    const { report, nowMs } = this.#options;
+    if (lock === undefined || lock.memberId === memberId || nowMs() >= lock.untilMs) return;
+    report('record-locked-twice', `${memberId} has acknowledged ${name}, which ${lock.memberId} holds`);
   }
 
   #checkDead({ name, isAccepted, hasDeadLetter }: Job): void {

@@ -72,7 +72,6 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     replace: 'if (isInternalTopic(partition.topic) || !partition.isLeader)',
     expected: ['liveness'],
     profile: 'clients',
-    seeds: 30,
   },
   {
     name: 'declaring a recurring record drops the time that is due',
