@@ -142,14 +142,13 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     const made = chosen.filter((fault) => fault.skipped?.(context()) === undefined);
     if (made.length === 0) throw new Error(`no fault is possible: ${skipped.join('; ')}`);
 
-    // On a busy machine, the start of the clients can push a replica out of sync.
-    await inSync(admin, history);
     const log = new FaultLog({ history, watch, silentMs: SILENT_MS, say });
     const sync = new InSyncWatch(admin, history);
     let round: Fault[] = [];
     let unhealed = 0;
     do {
-      const isWhole = await sync.isWhole();
+      // On a busy machine, the start of the clients can push a replica out of sync.
+      const isWhole = await sync.within(log.strikes.length === 0 ? ISR_MS : 0);
       unhealed = isWhole ? 0 : unhealed + 1;
       // Gentle faults do not interrupt the recovery, because they keep all replicas in sync.
       const gentle = unhealed > MOST_UNHEALED ? made.filter(({ isGentle }) => isGentle) : [];
@@ -228,7 +227,7 @@ class InSyncWatch {
     this.#history = history;
   }
 
-  async isWhole(): Promise<boolean> {
+  async #isWhole(): Promise<boolean> {
     const missing = await notInSync(this.#admin, TOPICS, NODES.length);
     const now = performance.now();
     const lastedMs = now - this.#wholeMs;
@@ -243,10 +242,14 @@ class InSyncWatch {
     return missing === 0;
   }
 
-  /** Waits until all replicas are in sync, at most `leftMs`. */
-  async within(leftMs: number): Promise<void> {
+  /** Waits until all replicas are in sync, at most `leftMs`. Returns whether they are. */
+  async within(leftMs: number): Promise<boolean> {
     const untilMs = performance.now() + leftMs;
-    while (!(await this.isWhole()) && performance.now() < untilMs) await pause(100);
+    while (!(await this.#isWhole())) {
+      if (performance.now() >= untilMs) return false;
+      await pause(100);
+    }
+    return true;
   }
 }
 
