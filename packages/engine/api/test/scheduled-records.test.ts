@@ -44,6 +44,7 @@ function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
         checkLeader: () => (isInformed && isReplaced ? failure('NOT_LEADER_OR_FOLLOWER') : undefined),
       }),
     },
+    eventLogs: { logOf: () => undefined },
     scheduleForwarder: { accepted: () => Promise.resolve(undefined) },
     schedules: {
       isUsed: true,
@@ -68,8 +69,6 @@ describe('ListScheduledRecords', () => {
     expect([await shown(10), await shown(300_000), await shown(2_000_000)]).to.deep.equal([8, 3, 1]);
   });
 });
-
-describe('PutRecurringRecords', () => {});
 
 describe('CancelScheduledRecords', () => {
   it('finds delivered records on a new leader that does not know its high watermark yet', async () => {
