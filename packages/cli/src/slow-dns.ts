@@ -1,6 +1,7 @@
 // Extends the default timeouts of a command if DNS is slow. They are short, so that a frozen broker is noticed soon, and would otherwise
 // expire before the first connection. `--timeout` is never extended.
 import { lookup } from 'node:dns/promises';
+import { isIP } from 'node:net';
 import type { CommandContext } from './command-context.ts';
 
 /** Faster lookups fit into every default timeout, in ms. */
@@ -12,8 +13,10 @@ export async function extendTimeoutsForSlowDns(context: CommandContext): Promise
   const { cluster } = context;
   if (cluster.patient) return context;
   const host = cluster.brokers[0]!.replace(/^\[|\]?:\d+$/g, '');
+  // On a busy machine, even the lookup of an IP address can take long.
+  if (isIP(host) !== 0) return context;
   const startedMs = performance.now();
-  // An IP address takes no time. If the lookup fails, the client reports that.
+  // If the lookup fails, the client reports that.
   await Promise.allSettled([lookup(host)]);
   const tookMs = Math.round(performance.now() - startedMs);
   if (tookMs < SLOW_LOOKUP_MS) return context;

@@ -184,7 +184,8 @@ export function setLazyAction<Options extends object>(
 ): Command {
   return command.action(async () => {
     const options = allOptions(command) as Options & SharedOptions;
-    const usesCluster = command.options.some(({ long }) => long === '--brokers');
+    // The `--brokers` of `dev` is a number.
+    const usesCluster = command.options.some(({ flags }) => flags.startsWith('--brokers <host'));
     const run = await load();
     const given = makeContext(host, options);
     const context = usesCluster
