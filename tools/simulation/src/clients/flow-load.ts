@@ -9,10 +9,12 @@ import {
   type QueueJob,
   type Tidemark,
 } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { decodeUtf8 } from '@tidemark/core';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { ApplicationLoad, CLIENT_CONFIG, unless } from './application-load.ts';
 import type { ClientProcess } from './client-process.ts';
+import { isNotDue } from './schedule-history.ts';
 
 /** The data of a job. */
 interface Step {
@@ -66,10 +68,17 @@ export class FlowLoad extends ApplicationLoad {
     void this.#produce().then((count) => (flowCount = count));
     for (let finished = 0; finished < flowCount;) {
       await process.pause(500);
-      for (const name of QUEUES)
-        await queues.closeDeadJobs(name, 'resend').catch((error: unknown) => this.note(error));
+      for (const name of QUEUES) await this.#repair(queues, name).catch((error: unknown) => this.note(error));
       while (this.#returned.has(`${finished}`) && this.#ready.has(`${finished}`)) finished += 1;
     }
+  }
+
+  /** Resends the dead jobs, and runs the delayed ones that would wait for a clock that a fault has set back. */
+  async #repair(queues: Admin['queues'], name: string): Promise<void> {
+    await queues.closeDeadJobs(name, 'resend');
+    if (!this.faultsStopped) return;
+    for (const { id, record } of await queues.listJobs(name, 'delayed'))
+      if (isNotDue(this.world, record)) await queues.runJobNow(name, id);
   }
 
   /** Resolves with the number of flows. */

@@ -154,15 +154,17 @@ export class ScheduleHistory {
   }
 }
 
+type RecordPosition = Pick<Receipt, 'offset' | 'partition' | 'topicId'>;
+
 /** Whether a scheduled record is not due yet by the clock of its coordinator, which a fault may have set back. */
-export function isNotDue({ hosts }: SimWorld, receipt: Receipt): boolean {
+export function isNotDue({ hosts }: SimWorld, receipt: RecordPosition): boolean {
   return hosts.some((host) => (waitingAt(host, receipt)?.dueMs ?? 0) > host.wallMs());
 }
 
 /** The record, if `host` coordinates it and it still waits there. */
 function waitingAt(
   host: SimHost,
-  { topicId, partition, offset }: Receipt,
+  { topicId, partition, offset }: RecordPosition,
 ): { readonly dueMs: number } | undefined {
   const coordinator = host.node?.serving?.node.broker?.scheduleCoordinator;
   const destination = { topicId: topicId as TopicId, partition: partition as PartitionIndex };
