@@ -71,6 +71,7 @@ export class QueueLoad {
   readonly #topics: TopicChanges;
   readonly #writer: TopicWriter;
   readonly #workers: QueueWorker[] = [];
+  readonly #starters = new Map<string, string>();
   readonly #jobIds: JobIdLoad | undefined;
   readonly #jobLimits: JobLimitLoad | undefined;
   #stuckJob: StuckJobGroup | undefined;
@@ -237,6 +238,7 @@ export class QueueLoad {
       groupId: GROUP,
       topic: JOBS,
       hasShortJobs,
+      starters: this.#starters,
       faultsStopped: () => this.#faultsStopped,
     };
     const worker = new QueueWorker(this.#world, this.#network, options, this.#prng.fork(`start ${start}`));

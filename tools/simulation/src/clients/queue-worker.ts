@@ -11,6 +11,8 @@ export interface QueueWorkerOptions {
   readonly groupId: string;
   readonly topic: string;
   readonly hasShortJobs: boolean;
+  /** By the position of a record: the worker that has last started it. All workers of the group share it. */
+  readonly starters: Map<string, string>;
   /** All further jobs succeed. */
   readonly faultsStopped: () => boolean;
 }
@@ -18,7 +20,7 @@ export interface QueueWorkerOptions {
 const AFTER_ERROR_MS = 50;
 const CLOSE_MS = 1_000;
 /** Longer than a lock. */
-const LONG_JOB_MS = 1_500;
+const LONG_JOB_MS = 2_000;
 
 class PlannedFailure extends Error {}
 
@@ -51,6 +53,8 @@ export class QueueWorker {
         'request.timeout.ms': 1_000,
         'share.acquire.mode': prng.chance(2) || options.hasShortJobs ? 'record_limit' : 'batch_optimized',
       },
+      // Such a worker does not renew its locks, so the results of its long jobs are late.
+      ...(prng.chance(3) && { maxProcessingMs: 100 }),
       prefetchesShortJobs: options.hasShortJobs,
       onLate: (_job, error) => note('late acknowledgement', error),
       onError: (error) => note('queue error', error),
@@ -82,8 +86,13 @@ export class QueueWorker {
 
   async #work(job: ShareRecord<Uint8Array, string>): Promise<void> {
     const prng = this.#prng;
+    const { starters } = this.#options;
+    const position = `${job.record.partition} ${job.record.offset}`;
+    // A job that another worker has had often takes long, so that a late result of that worker meets the new lock.
+    const isTakenOver = (starters.get(position) ?? this.name) !== this.name;
+    starters.set(position, this.name);
     // Long jobs end with the other faults. Otherwise, a single worker might not finish its backlog within the recovery time.
-    const isLong = prng.chance(20) && !this.#options.faultsStopped();
+    const isLong = prng.chance(isTakenOver ? 2 : 20) && !this.#options.faultsStopped();
     const usualMs = this.#options.hasShortJobs ? 3 : 30;
     await this.#process.pause(prng.below(isLong ? LONG_JOB_MS : usualMs));
     if (this.#options.faultsStopped()) return;
