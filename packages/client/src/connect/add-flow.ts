@@ -19,7 +19,7 @@ import type { Receipt } from '../producer/receipt.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import type { AddResult } from './add-result.ts';
 import type { FormatOptions } from './data-format.ts';
-import { jobOptionNames } from './job-options.ts';
+import { addOptionNames } from './job-options.ts';
 import { Queue, type AddOptions } from './queue.ts';
 import type { SharedClients } from './shared-clients.ts';
 import { MAX_TRANSACTION_BYTES, writeBytes, type BufferedWrite } from './transaction-buffer.ts';
@@ -49,20 +49,7 @@ interface FlowJob {
 }
 
 const flowOptions = createPropertyCheck<Flow>(
-  {
-    ...jobOptionNames,
-    queue: true,
-    data: true,
-    children: true,
-    optional: true,
-    id: true,
-    key: true,
-    routingKey: true,
-    headers: true,
-    delay: true,
-    at: true,
-    priority: true,
-  },
+  { queue: true, data: true, children: true, optional: true, ...addOptionNames },
   {
     queueName: 'use queue',
     opts: 'put the options beside data',

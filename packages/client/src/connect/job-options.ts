@@ -44,3 +44,15 @@ export function toJobHeaders({ name, attempts, backoff, jitter, timeout }: JobOp
   const policy = backoff === undefined ? undefined : retryPolicy(backoff);
   return jobOptionHeaders({ name, attempts, backoff: policy, jitter, timeoutMs });
 }
+
+/** The options that `add` and the jobs of a flow have in common. */
+export const addOptionNames = {
+  ...jobOptionNames,
+  id: true,
+  key: true,
+  routingKey: true,
+  headers: true,
+  delay: true,
+  at: true,
+  priority: true,
+} as const;

@@ -39,7 +39,7 @@ import { DataFormat, type FormatOptions } from './data-format.ts';
 import { debounced } from './debounce.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { jobInfo, type FoundJob, type JobInfo } from './job-info.ts';
-import { jobOptionNames, toJobHeaders, type JobOptions } from './job-options.ts';
+import { addOptionNames, jobOptionNames, toJobHeaders, type JobOptions } from './job-options.ts';
 import type { Declare, QueueDeclaration } from './queue-declaration.ts';
 import { QueueResults, type WaitOptions } from './queue-results.ts';
 import { QueueWorker, type QueueJob, type QueueWorkerOptions } from './queue-worker.ts';
@@ -106,18 +106,7 @@ const queueOptions = createPropertyCheck<QueueOptions<never>>(
   },
 );
 const addOptions = createPropertyCheck<AddOptions>(
-  {
-    ...jobOptionNames,
-    id: true,
-    debounce: true,
-    key: true,
-    routingKey: true,
-    headers: true,
-    delay: true,
-    at: true,
-    priority: true,
-    transaction: true,
-  },
+  { ...addOptionNames, debounce: true, transaction: true },
   {
     repeat: 'use cron()',
     parent: 'use tidemark.addFlow()',
