@@ -140,12 +140,12 @@ export class JobHistory {
     const history = async () => (await this.#log.last(queue, id, [], MAX_HISTORY)).events;
     // No other job can have a derived ID, and only a dead job can come back.
     const early = parseDerivedJobId(id) === undefined ? [] : await history();
-    const isOver = (finalEventOf(early)?.type ?? EVENT_TYPES.dead) !== EVENT_TYPES.dead;
+    const hasEnded = hasEndedForGood(early);
     // The events come last, because a job has its final event before it counts as finished.
-    const open = isOver ? undefined : await this.#ids.findUnfinished(queue, id);
+    const open = hasEnded ? undefined : await this.#ids.findUnfinished(queue, id);
     if (open !== undefined) return this.#details(open, open.record, await history());
-    let events = isOver ? early : await history();
-    if ((finalEventOf(events)?.type ?? EVENT_TYPES.dead) === EVENT_TYPES.dead) {
+    let events = hasEnded ? early : await history();
+    if (!hasEndedForGood(events)) {
       // Dead letters are kept longer than events. One that is missing has just been resent or discarded.
       const job = (await this.#ids.findDead(queue, id)) ?? (await this.#ids.findUnfinished(queue, id));
       if (job !== undefined) return this.#details(job, firstPosition(queue, job.record), events);
@@ -348,4 +348,10 @@ function toCompletedJob(topicId: string, event: JobEventOutput, decode: JsonDeco
     finishedAt: new Date(event.timeMs),
     position: eventPosition(topicId, event.offset + 1),
   };
+}
+
+/** Whether the job is completed or cancelled. A dead job can still be resent. */
+function hasEndedForGood(events: Parameters<typeof finalEventOf>[0]): boolean {
+  const type = finalEventOf(events)?.type;
+  return type !== undefined && type !== EVENT_TYPES.dead;
 }
