@@ -26,7 +26,7 @@ interface Shared {
 
 export class ShareWiringPool {
   readonly #options: ClientOptions;
-  /** Those that have room for another consumer. */
+  /** The shared connections that have room for another consumer. */
   readonly #available = new Set<Shared>();
 
   constructor(options: ClientOptions) {

@@ -1,4 +1,4 @@
-// Finds the jobs of outcomes in the log: those that were never delivered, or by an earlier leader.
+// Reads the jobs of outcomes from the log. That is needed for jobs that this leader has not delivered.
 
 import { Backoff, type Sleeper } from '@tidemark/async';
 import { isFailure } from '@tidemark/core';
@@ -20,7 +20,7 @@ export class OutcomeScan {
   readonly #selection: JobSelection;
   /** The outcomes that the scan has not reached, the first one last. `order` is that in which they have happened. */
   readonly #ahead: (JobOutcome & { readonly order: number })[];
-  /** Those that have begun, by `order`. */
+  /** The outcomes whose first offset the scan has reached, by `order`. */
   #current: (JobOutcome & { readonly order: number })[] = [];
   readonly #endOffset: number;
   readonly #backoff = new Backoff(RETRY);

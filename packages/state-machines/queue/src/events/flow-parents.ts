@@ -36,7 +36,7 @@ export const QUEUE_DELETED = 'deleted';
 export class FlowParents {
   /** By token, in the order of their events. */
   readonly #parents = new Map<string, OpenParent>();
-  /** Those that are decided, and that `takeDecided` has not returned. */
+  /** The decided parents that `takeDecided` has not returned yet. */
   readonly #decided = new Set<OpenParent>();
   /** By event log: the parents that have children in its queue, and whose children have not all ended. */
   readonly #waitingFor = new Map<TopicId, Set<OpenParent>>();
