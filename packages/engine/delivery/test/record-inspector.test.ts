@@ -26,7 +26,7 @@ describe('the inspection of records for a share group', () => {
       charged.bytes += bytes;
     };
     await new RecordInspector({ clock, codecs: {} as Codecs }).inspect(
-      { inspectFrom: 0, inspected: () => true } as never,
+      { window: { inspectFrom: 0 }, inspected: () => true } as never,
       { inspection: '', filter, isOrdered: false, expiration: undefined, agingMs: undefined },
       {
         firstOffset: 0,

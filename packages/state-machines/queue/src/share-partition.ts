@@ -1,9 +1,9 @@
 // The records of one partition for one share group: which ones can be delivered, who has locked them, and which are finished (KIP-932).
 //
-// Contract: the caller reads records from `nextOffset` and passes what it has read to `acquireRecords`. Before it responds to a request, it stores
-// what `takeChanges` returns. It calls `tick` at `nextDeadlineMs`. After each call, `nextOffset` may have changed.
+// Contract: the caller reads records from `window.nextOffset` and passes what it has read to `acquireRecords`. Before it responds to a request, it stores
+// what `takeChanges` returns. It calls `tick` at `nextDeadlineMs`. After each call, `window.nextOffset` may have changed.
 
-import { failure, type Failure, type ShardTime } from '@tidemark/core';
+import type { Failure, ShardTime } from '@tidemark/core';
 import { checkAcknowledgements, type Acknowledgement } from './acknowledgement.ts';
 import { AcquisitionLocks, type AcquisitionLock } from './acquisition-locks.ts';
 import { acquireRecords, type AcquiredRange, type OffsetRange, type ReadRecords } from './acquisition.ts';
@@ -27,19 +27,19 @@ import {
   BLOCKED,
   DEAD,
   isFinished,
-  isTerminal,
   RecordStates,
   UNSTARTED_MARK,
   WAITING,
   type StateRun,
 } from './record-states.ts';
 import { RecordTransitions, type MemberLeaveReason } from './record-transitions.ts';
-import { checkRedeliverySize } from './redelivery-size.ts';
+import { RecordWindow } from './record-window.ts';
 import type { LockedRange } from './revoked-locks.ts';
 import type { SharePartitionSettings } from './share-partition-settings.ts';
-import { checkDeadLetterSkip, checkSkipDistance, hasNoHistory, type ShareSeek } from './share-seek.ts';
+import { hasNoHistory, type ShareSeek } from './share-seek.ts';
+import { SkippedRecords } from './skipped-records.ts';
 import { allStateBatches, type PagedState } from './state/paged-state.ts';
-import { includesOffset, type ShareStateChange } from './state/share-state.ts';
+import type { ShareStateChange } from './state/share-state.ts';
 
 /** Numbers of records. */
 export interface SharePartitionStatus {
@@ -51,25 +51,19 @@ export interface SharePartitionStatus {
   readonly dead: number;
 }
 
-/** The number of records at the start of the window that can change however large the stored state is, so that the window always moves on. */
-const FRONT_RECORDS = 1_024;
-
-/** While this many records are available, further ones are inspected only within a part of `maxIndexBytes`. The rest is for records that wait. */
-const LOOK_AHEAD = { records: 50_000, part: 1 / 8 };
-
 export class SharePartition {
   readonly jobs: JobStates;
   /** Empty unless the caller fills it. */
   readonly backlog: BacklogIndex;
   readonly cancelledLocks: CancelledLocks;
+  readonly window: RecordWindow;
   #settings: SharePartitionSettings;
   readonly #states: RecordStates;
   readonly #locks = new AcquisitionLocks();
   readonly #changed: ChangedRecords;
   readonly #dead = new DeadLetters();
   readonly #outcomes = new JobOutcomes(() => this.#settings.isQueue === true);
-  /** Cancelled records that the window has not reached, in ascending order. Extending it to them would bypass all limits on reading ahead. */
-  readonly #cancelled: OffsetRange[] = [];
+  readonly #skipped: SkippedRecords;
   /** Records before this offset were deleted from the log. */
   #deletedTo = 0;
   #deletedCount = 0;
@@ -82,13 +76,14 @@ export class SharePartition {
     this.#settings = settings;
     this.#states = new RecordStates(state.startOffset);
     const errors = new LastErrors(this.#states);
-    this.jobs = new JobStates(this.#states, this.#locks, errors, this.#cancelled);
-    this.backlog = new BacklogIndex(this.#states, this.#cancelled);
+    const cancelled: OffsetRange[] = [];
+    this.jobs = new JobStates(this.#states, this.#locks, errors, cancelled);
+    this.backlog = new BacklogIndex(this.#states, cancelled);
     this.cancelledLocks = new CancelledLocks(this.#states, this.#locks);
     this.#policies = new RecordPolicies(this.#states, () => this.#settings);
     this.#inspection = new RecordInspection(this.#states, this.#policies, settings.inspection !== undefined);
     this.#changed = new ChangedRecords(this.#states, this.#locks, this.#inspection);
-    this.#transitions = new RecordTransitions({
+    const parts = {
       states: this.#states,
       locks: this.#locks,
       cancelledLocks: this.cancelledLocks,
@@ -99,10 +94,14 @@ export class SharePartition {
       inspection: this.#inspection,
       policies: this.#policies,
       settings: () => this.#settings,
-    });
+    };
+    const transitions = (this.#transitions = new RecordTransitions(parts));
+    const window = (this.window = new RecordWindow(parts));
+    const { jobs, backlog } = this;
+    this.#skipped = new SkippedRecords({ ...parts, transitions, window, cancelled, jobs, backlog });
     for (const batch of allStateBatches(state))
       if (!hasNoHistory(batch)) this.#transitions.restore(batch, time);
-    this.#advance();
+    this.window.advance();
   }
 
   get settings(): SharePartitionSettings {
@@ -168,17 +167,6 @@ export class SharePartition {
     );
   }
 
-  /** Where to read the next records to deliver. Undefined while a limit is reached. */
-  get nextOffset(): number | undefined {
-    const states = this.#states;
-    if (states.total(ACQUIRED) >= this.#settings.maxLocks || this.#lockableCount <= 0) return undefined;
-    const { endOffset } = this.#inspection;
-    // The order of the offsets closes the gaps that urgent records have left.
-    const { firstAvailable = Infinity } = this.#isStateFull ? states : this.#inspection;
-    if (firstAvailable < endOffset) return firstAvailable < this.#changeableTo ? firstAvailable : undefined;
-    return endOffset === Infinity ? this.#nextUnread : this.inspectFrom;
-  }
-
   /** False if all records before this offset were read and none is available. Unlike `nextOffset`, it does not evaluate the limits. */
   hasWorkBefore(endOffset: number): boolean {
     return this.#states.total(AVAILABLE) > 0 || this.hasUninspectedBefore(endOffset);
@@ -189,83 +177,14 @@ export class SharePartition {
     return Math.min(this.#inspection.endOffset, this.#states.end) < endOffset;
   }
 
-  /** The first record to inspect. Undefined if the group does not need that, or while a limit is reached. */
-  get inspectFrom(): number | undefined {
-    const { start, end } = this.#states;
-    const { endOffset } = this.#inspection;
-    if (endOffset === Infinity) return undefined;
-    if (endOffset >= end) return this.#nextUnread;
-    return endOffset < this.#changeableTo ? Math.max(endOffset, start) : undefined;
-  }
-
-  /** Whether to inspect records only so that they expire in time. That may use a quarter of each limit. */
-  get canInspectAhead(): boolean {
-    return !this.#usesBatchPart(1 / 4) && !this.#usesIndexPart(1 / 4);
-  }
-
   /** Orders the partitions of a group with priorities: the highest has the record to deliver first. Undefined if no record is known to be available. */
   urgency({ timestampMs }: ShardTime): number | undefined {
     return this.#inspection.urgency(timestampMs);
   }
 
-  /** True at a limit on unfinished records. No further records are read then. */
-  get isFull(): boolean {
-    const { maxIndexBytes, maxStateBytes } = this.#settings;
-    return (
-      this.#isStateFull || this.#inspection.sizeBytes >= maxIndexBytes || this.#stateBytes >= maxStateBytes
-    );
-  }
-
   /** About the memory in use. */
   get sizeBytes(): number {
-    return this.#stateBytes + this.#inspection.sizeBytes + this.backlog.sizeBytes;
-  }
-
-  get #stateBytes(): number {
-    return this.#states.sizeBytes + this.#locks.sizeBytes + this.#dead.sizeBytes;
-  }
-
-  get #nextUnread(): number | undefined {
-    const inspection = this.#inspection;
-    // Otherwise, reading ahead would fill the state, and so switch priorities off.
-    const keepsPriorities =
-      inspection.hasPriorities && this.#states.total(AVAILABLE) > 0 && this.#usesBatchPart(1 / 2);
-    return keepsPriorities || this.isFull || this.#usesIndexPart(1) ? undefined : this.#states.end;
-  }
-
-  /** Whether the indexes take this part of the memory that they may use for looking ahead. */
-  #usesIndexPart(part: number): boolean {
-    const isFarAhead = this.#states.total(AVAILABLE) >= LOOK_AHEAD.records;
-    return (
-      this.#inspection.sizeBytes >= part * (isFarAhead ? LOOK_AHEAD.part : 1) * this.#settings.maxIndexBytes
-    );
-  }
-
-  /** Whether the stored state has this part of `maxStoredBatches`. A batch has at least one record, so those of a short window are not counted. */
-  #usesBatchPart(part: number): boolean {
-    const limit = part * this.#settings.maxStoredBatches;
-    return this.#states.length >= limit && this.#inspection.countBatches() >= limit;
-  }
-
-  get #isStateFull(): boolean {
-    return this.#usesBatchPart(1);
-  }
-
-  /**
-   * Records from this offset on are not inspected, delivered or archived as expired. Each of these changes can divide a batch of the stored state,
-   * and a state that does not fit into a record would stop the partition for ever.
-   */
-  get #changeableTo(): number {
-    return this.#usesBatchPart(4 / 3) ? this.#states.start + FRONT_RECORDS : Infinity;
-  }
-
-  /** Acknowledgements cannot be rejected for their size, and can make a batch of the stored state out of each locked record. */
-  get #lockableCount(): number {
-    const { maxStoredBatches } = this.#settings;
-    const { length } = this.#states;
-    const batches = length < maxStoredBatches / 4 ? length : this.#inspection.countBatches();
-    const freeBatches = Math.floor((4 * maxStoredBatches) / 3) - batches;
-    return Math.max(FRONT_RECORDS, freeBatches) - this.#states.total(ACQUIRED);
+    return this.window.stateBytes + this.#inspection.sizeBytes + this.backlog.sizeBytes;
   }
 
   /**
@@ -275,16 +194,16 @@ export class SharePartition {
   inspected(found: InspectedRecords, time: ShardTime): boolean {
     if (found.inspection !== this.#settings.inspection) return false;
     const [{ knownTo }, { end: readTo }] = [this.#policies, this.#states];
-    this.#finishCancelled(found.endOffset);
+    this.#skipped.finishCancelled(found.endOffset);
     for (const { firstOffset, lastOffset } of found.skipped) {
       this.#states.extendTo(firstOffset);
-      this.#finishAbsent(firstOffset, lastOffset);
+      this.#skipped.finishAbsent(firstOffset, lastOffset);
     }
     this.#states.extendTo(found.endOffset);
     this.#inspection.add(found, time);
     if (found.withPolicies !== undefined) this.#transitions.archiveRejected(found.withPolicies);
     if (knownTo < readTo) this.#transitions.archiveExhausted(knownTo, Math.min(readTo, found.endOffset) - 1);
-    this.#advance();
+    this.window.advance();
     return true;
   }
 
@@ -322,12 +241,12 @@ export class SharePartition {
   acquire(member: string, read: ReadRecords, time: ShardTime): readonly AcquiredRange[] {
     const { lockMs, maxLocks } = this.#settings;
     this.#expire(time.nowMs);
-    const usable = recordsBefore(Math.min(this.#inspection.endOffset, this.#changeableTo), read);
-    this.#finishCancelled(usable.endOffset);
+    const usable = recordsBefore(Math.min(this.#inspection.endOffset, this.window.changeableTo), read);
+    this.#skipped.finishCancelled(usable.endOffset);
     let hold: AcquisitionLock | undefined;
     const acquired = acquireRecords(
       this.#states,
-      { policies: this.#policies, maxLocks, maxRecords: this.#lockableCount },
+      { policies: this.#policies, maxLocks, maxRecords: this.window.lockableCount },
       usable,
       {
         lock: (run) => {
@@ -336,9 +255,9 @@ export class SharePartition {
           this.#policies.locked(run, time.nowMs);
         },
         exhausted: (run) => this.#transitions.deadLetter(run, 'deliveries exhausted'),
-        absent: (first, last) => this.#finishAbsent(first, last),
+        absent: (first, last) => this.#skipped.finishAbsent(first, last),
       },
-      this.#isStateFull ? undefined : this.#inspection.isWanted,
+      this.window.isStateFull ? undefined : this.#inspection.isWanted,
     );
     const [only] = acquired;
     const isSingle =
@@ -349,7 +268,7 @@ export class SharePartition {
         this.#states.runAt(only!.firstOffset, only!.lastOffset),
         mayBeLate({}, this.#settings),
       );
-    this.#advance();
+    this.window.advance();
     return acquired;
   }
 
@@ -391,7 +310,7 @@ export class SharePartition {
     let renewed: AcquisitionLock | undefined;
     const renewedLock = (): AcquisitionLock => (renewed ??= this.#locks.lock(member, deadlineMs));
     for (const acknowledgement of sorted) this.#transitions.acknowledge(acknowledgement, time, renewedLock);
-    this.#advance();
+    this.window.advance();
     return undefined;
   }
 
@@ -408,7 +327,7 @@ export class SharePartition {
   /** The transaction of a pinned record has ended. */
   unpin(offset: number, isCommitted: boolean): void {
     if (this.isPinned(offset)) this.#transitions.unpin(this.#states.runAt(offset, offset), isCommitted);
-    this.#advance();
+    this.window.advance();
   }
 
   /** Call this after loading, for the events that the stored state may not reflect. See `RecordTransitions.replay`. */
@@ -417,7 +336,7 @@ export class SharePartition {
     if (offset < this.#states.start) return false;
     this.#states.extendTo(offset + 1);
     const isApplied = this.#transitions.replay(this.#states.runAt(offset, offset), event, isOpen, time);
-    this.#advance();
+    this.window.advance();
     return isApplied;
   }
 
@@ -432,13 +351,13 @@ export class SharePartition {
         if (isHeld(run) && !this.#transitions.isPinned(run)) this.#transitions.release(run);
       });
     }
-    this.#advance();
+    this.window.advance();
   }
 
   /** The member has gone. Others can get its records at once. */
   memberGone(member: string, departure: MemberLeaveReason): void {
     for (const hold of this.#locks.ofMember(member)) this.#transitions.endHold(hold, departure);
-    this.#advance();
+    this.window.advance();
   }
 
   /** Ends attempts that take too long, expired locks and delays, and archives expired records. */
@@ -450,7 +369,7 @@ export class SharePartition {
       this.#transitions.endHold(hold, 'lost');
     }
     this.#expire(nowMs);
-    this.#advance();
+    this.window.advance();
   }
 
   /** Records before this offset were deleted from the log. */
@@ -464,7 +383,7 @@ export class SharePartition {
     });
     // A new group that starts at the beginning of the log has the offset 0, also if the first records were deleted long ago.
     if (this.#states.end > 0) this.#deletedCount += Math.max(0, logStartOffset - this.#states.end);
-    this.#advance();
+    this.window.advance();
     this.#states.skipTo(logStartOffset);
   }
 
@@ -474,7 +393,7 @@ export class SharePartition {
     const before = this.#states.total(DEAD);
     this.#states.eachRun(
       0,
-      Math.min(endOffset, this.#inspection.endOffset, this.#changeableTo) - 1,
+      Math.min(endOffset, this.#inspection.endOffset, this.window.changeableTo) - 1,
       (run) => {
         if (isInBacklog(run.state)) this.#transitions.deadLetter(run, 'overflow');
       },
@@ -497,110 +416,32 @@ export class SharePartition {
     this.#markDead(firstOffset, lastOffset, (run) => this.#dead.drop(run));
   }
 
-  /**
-   * Finishes records without a delivery. Locked records are finished when their locks end. `takeChanges` has records only once they are read, so the caller
-   * repeats this call after loading the state.
-   */
+  /** See `SkippedRecords.cancel`. */
   cancel(firstOffset: number, lastOffset: number): void {
-    const ranges = this.#cancelled;
-    if (lastOffset < firstOffset || includesOffset(ranges, firstOffset)) return;
-    const at = ranges.findLastIndex((range) => range.firstOffset < firstOffset) + 1;
-    ranges.splice(at, 0, { firstOffset, lastOffset });
-    this.backlog.skipped(firstOffset, lastOffset);
-    this.#finishCancelled(this.#states.end);
-    this.#advance();
+    this.#skipped.cancel(firstOffset, lastOffset);
   }
 
-  /** Finishes the records that a seek passes over. Pending dead letters are still written. POLICY_VIOLATION if the state would grow too much. */
+  /** See `SkippedRecords.skip`. */
   skip(seek: ShareSeek): Failure | undefined {
-    const { offset, skipFrom = 0, keepsLocked, deadLetter = false } = seek;
-    const states = this.#states;
-    const invalid = deadLetter
-      ? (checkDeadLetterSkip(states, seek, this.#settings.hasDeadLetters) ?? this.checkKnown(skipFrom))
-      : undefined;
-    if (invalid !== undefined) return invalid;
-    if (skipFrom > states.start) {
-      const error = this.checkCancellation() ?? checkSkipDistance(states, skipFrom);
-      if (error !== undefined) return error;
-      states.extendTo(skipFrom);
-    }
-    if (!keepsLocked) this.#transitions.endCancelled(skipFrom, offset - 1);
-    this.#states.eachRun(skipFrom, offset - 1, (run) => {
-      if (isTerminal(run.state) || (keepsLocked && run.state === ACQUIRED) || this.#transitions.isPinned(run))
-        return;
-      if (deadLetter)
-        this.#transitions.deadLetter(
-          run,
-          'rejected',
-          this.jobs.describe(run.first)?.lastError ?? 'an operator has skipped it',
-        );
-      else {
-        if (this.checkKnown(run.first) === undefined) this.#drained(run);
-        this.#transitions.finish(run, ACKNOWLEDGED);
-      }
-    });
-    this.#drained({ first: states.end, last: offset - 1, count: 0 });
-    this.#finishAbsent(states.end, offset - 1);
-    this.#finishCancelled(states.end);
-    this.#advance();
-    return undefined;
+    return this.#skipped.skip(seek);
+  }
+
+  /** Whether the record will not be delivered again. */
+  isFinished(offset: number): boolean {
+    return this.#skipped.isFinished(offset);
+  }
+
+  /** See `RecordWindow.checkKnown`. */
+  checkKnown(offset: number): Failure | undefined {
+    return this.window.checkKnown(offset);
   }
 
   locked(firstOffset: number, endOffset: number): readonly LockedRange[] {
     return lockedRanges(this.#states, this.#locks, firstOffset, endOffset);
   }
 
-  /** POLICY_VIOLATION if `cancel` must not divide the stored state any further. */
-  checkCancellation(): Failure | undefined {
-    if (!this.#isStateFull) return undefined;
-    return failure(
-      'POLICY_VIOLATION',
-      `the group stores ${this.#settings.maxStoredBatches} ranges of records for this partition, which is the limit: let its workers finish some first`,
-    );
-  }
-
-  /** OFFSET_NOT_AVAILABLE if the record looks available, but may be finished. See `needsPriorities`. */
-  checkKnown(offset: number): Failure | undefined {
-    if (offset < this.#states.start || !this.#inspection.joined.includes(offset)) return undefined;
-    return failure('OFFSET_NOT_AVAILABLE', `the leader has not loaded the state of record ${offset} yet`);
-  }
-
-  /** Whether the record will not be delivered again. */
-  isFinished(offset: number): boolean {
-    const { start, end } = this.#states;
-    if (offset >= end) return includesOffset(this.#cancelled, offset);
-    return offset < start || isTerminal(this.#states.stateAt(offset)) || this.cancelledLocks.has(offset);
-  }
-
   describe(offset: number): RecordDescription {
     return describeRecord(this.#states, this.#locks, offset);
-  }
-
-  /** Returns the given offsets whose records are finished, in ascending order and without duplicates. */
-  finishedOf(offsets: readonly number[]): readonly number[] {
-    const { start, end } = this.#states;
-    return [...new Set(offsets)]
-      .sort((one, other) => one - other)
-      .filter((at) => at < start || (at < end && isFinished(this.#states.runAt(at, at).state)));
-  }
-
-  /**
-   * Whether the caller may store these records as available again. POLICY_VIOLATION if the stored state would become too large. The retriable
-   * OFFSET_NOT_AVAILABLE if a record is neither finished nor certain to be delivered.
-   */
-  checkRedelivery(offsets: readonly number[]): Failure | undefined {
-    const states = this.#states;
-    const inspection = this.#inspection;
-    for (const offset of offsets) {
-      if (offset < states.start || offset >= states.end) continue;
-      if (states.stateAt(offset) === DEAD) {
-        return failure('OFFSET_NOT_AVAILABLE', `the dead letter of record ${offset} is not stored yet`);
-      }
-      const unknown = this.checkKnown(offset);
-      if (unknown !== undefined) return unknown;
-    }
-    const finished = this.finishedOf(offsets);
-    return checkRedeliverySize(finished, inspection.countBatches(), this.#stateBytes, this.#settings);
   }
 
   /** The finished records, as in a change of the stored state. */
@@ -620,57 +461,10 @@ export class SharePartition {
     return this.#outcomes.take();
   }
 
-  /** Cancelled jobs have their final event already. */
-  #drained({ first, last, count }: Pick<StateRun, 'count' | 'first' | 'last'>): void {
-    let from = first;
-    for (const { firstOffset, lastOffset } of [
-      ...this.#cancelled,
-      { firstOffset: Infinity, lastOffset: Infinity },
-    ]) {
-      const to = Math.min(last, firstOffset - 1);
-      if (from <= to)
-        this.#outcomes.add({ first: from, last: to, count }, { type: 'cancelled', reason: 'drained' });
-      from = Math.max(from, lastOffset + 1);
-      if (from > last) return;
-    }
-  }
-
-  /** Moves the start to the first unfinished record. */
-  #advance(): void {
-    const states = this.#states;
-    const inspection = this.#inspection;
-    states.advance();
-    inspection.advance();
-    if (states.total(ARCHIVED) === 0) return;
-    const { maxIndexBytes, maxStateBytes } = this.#settings;
-    const isSmall = 16 * inspection.sizeBytes < maxIndexBytes && 16 * states.sizeBytes < maxStateBytes;
-    // How records were finished is only of interest to operators. It must not fill the state behind an unfinished record.
-    if (isSmall && !this.#usesBatchPart(1 / 4)) return;
-    states.mergeFinished((run) => {
-      inspection.changed(run, ACKNOWLEDGED);
-      this.#changed.add(run);
-    });
-  }
-
-  /** Call this before the window is extended to `endOffset`. */
-  #finishCancelled(endOffset: number): void {
-    let count = 0;
-    for (const { firstOffset, lastOffset } of this.#cancelled) {
-      if (firstOffset > Math.max(endOffset, this.#states.end)) break;
-      count += 1;
-      this.#states.extendTo(lastOffset + 1);
-      this.#states.eachRun(firstOffset, lastOffset, (run) => {
-        if (run.state === ACQUIRED) this.cancelledLocks.add(run);
-        else if (!isTerminal(run.state)) this.#transitions.finish(run, ACKNOWLEDGED);
-      });
-    }
-    if (count > 0) this.#cancelled.splice(0, count);
-  }
-
   #expire(nowMs: number): void {
     this.#inspection.expire(
       nowMs,
-      () => this.#changeableTo,
+      () => this.window.changeableTo,
       (run) => this.#transitions.deadLetter(run, 'expired'),
     );
   }
@@ -681,22 +475,6 @@ export class SharePartition {
       visit(run);
       this.#transitions.finish(run, ARCHIVED);
     });
-    this.#advance();
-  }
-
-  /** There is nothing to deliver at these offsets, for example because of compaction or a filter. */
-  #finishAbsent(first: number, last: number): void {
-    this.#states.eachRun(first, last, (run) => {
-      if (run.state === AVAILABLE || run.state === WAITING) this.#transitions.finish(run, ACKNOWLEDGED);
-    });
-    const states = this.#states;
-    const { end } = states;
-    if (last < end) return;
-    this.#advance();
-    if (states.start === end) states.skipTo(last + 1);
-    else {
-      states.appendAcknowledged(last + 1);
-      this.#changed.add({ first: end, last });
-    }
+    this.window.advance();
   }
 }

@@ -49,7 +49,7 @@ export class Fixture {
     member: string,
     { maxRecords = 500, isExact = false, batches = 1, reportsStarts = false, hasOthers = false } = {},
   ): string {
-    const firstOffset = this.partition.nextOffset;
+    const firstOffset = this.partition.window.nextOffset;
     if (firstOffset === undefined) return 'limit';
     const size = this.#batchSize;
     const first = Math.floor(firstOffset / size) * size;

@@ -137,7 +137,7 @@ export class ShareModel {
 
   #fetch(member: string): void {
     const partition = this.#partition;
-    const firstOffset = partition.nextOffset;
+    const firstOffset = partition.window.nextOffset;
     const locked = this.#count('locked');
     if (firstOffset === undefined) {
       expect(locked).least(this.#settings.maxLocks);
@@ -180,7 +180,7 @@ export class ShareModel {
   /** Inspects what was read, if the group needs that, and sometimes only a part of it. */
   #inspect(readTo: number): void {
     const { inspection } = this.#settings;
-    const from = this.#partition.inspectFrom;
+    const from = this.#partition.window.inspectFrom;
     if (inspection === undefined || from === undefined || from >= readTo) return;
     const endOffset = this.#prng.below(4) === 0 ? from + 1 + this.#prng.below(readTo - from) : readTo;
     const inspected = this.#rules.inspect(from, endOffset, (at) => this.#isPresent(at));

@@ -43,7 +43,7 @@ class Backlog {
   /** A member gets up to 50 records and acknowledges them. Returns their offsets. */
   work(type: AcknowledgeType = 'accept'): readonly number[] {
     this.#inspect();
-    const firstOffset = this.#partition.nextOffset;
+    const firstOffset = this.#partition.window.nextOffset;
     if (firstOffset === undefined || firstOffset >= this.#size) return [];
     const endOffset = Math.min(this.#size, firstOffset + READ);
     const batches = [{ firstOffset, lastOffset: endOffset - 1 }];
@@ -74,9 +74,9 @@ class Backlog {
 
   #inspect(): void {
     for (
-      let from = this.#partition.inspectFrom;
+      let from = this.#partition.window.inspectFrom;
       from !== undefined && from < this.#size;
-      from = this.#partition.inspectFrom
+      from = this.#partition.window.inspectFrom
     ) {
       const endOffset = Math.min(this.#size, from + READ);
       const [offsets, levels, absent]: [number[], number[], OffsetRange[]] = [[], [], []];

@@ -15,17 +15,17 @@ describe('the inspection of records', () => {
       expect(partition.inspected({ inspection: 'order', endOffset, skipped: [], keyed }, time)).equal(true);
     };
     inspect(1_024);
-    expect(partition.inspectFrom).equal(1_024);
+    expect(partition.window.inspectFrom).equal(1_024);
     inspect(2_048);
-    expect(partition.inspectFrom).equal(undefined);
+    expect(partition.window.inspectFrom).equal(undefined);
     for (let at = 0; at < 1_024; at++) {
-      expect(partition.nextOffset).equal(at);
+      expect(partition.window.nextOffset).equal(at);
       const read = { firstOffset: at, endOffset: 2_048, batches: [{ firstOffset: 0, lastOffset: 2_047 }] };
       const acquired = partition.acquire('a', { ...read, maxRecords: 500, isExact: false }, time);
       expect(acquired).deep.equal([{ firstOffset: at, lastOffset: at, deliveryCount: 1 }]);
       partition.acknowledge('a', [{ firstOffset: at, lastOffset: at, types: ['accept'] }], time);
     }
-    expect(partition.inspectFrom).equal(2_048);
+    expect(partition.window.inspectFrom).equal(2_048);
   });
 
   it('keeps the order of a key when an earlier record is delivered again', () => {
@@ -60,6 +60,6 @@ describe('the inspection of records', () => {
     const partition = new SharePartition(NEW, { ...settings, inspection: 'before' }, time);
     partition.settings = { ...settings, inspection: 'after' };
     expect(partition.inspected({ inspection: 'before', endOffset: 5, skipped: [] }, time)).equal(false);
-    expect(partition.inspectFrom).equal(0);
+    expect(partition.window.inspectFrom).equal(0);
   });
 });

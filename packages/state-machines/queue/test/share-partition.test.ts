@@ -208,7 +208,7 @@ describe('a share partition', () => {
     expect(fixture.partition.startOffset).equal(5);
     expect(fixture.say('a', 'accept', 0, 9)).equal('ok');
     fixture.partition.logStartMoved(1_000_000);
-    expect(fixture.partition.nextOffset).equal(1_000_000);
+    expect(fixture.partition.window.nextOffset).equal(1_000_000);
     expect(fixture.partition.deletedCount).equal(1_000_000 - 5);
   });
 

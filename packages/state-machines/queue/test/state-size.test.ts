@@ -38,7 +38,11 @@ class Backlog {
   /** Works until there is nothing to deliver. */
   work(resultOf: (offset: number) => AcknowledgeType = () => 'accept', batchSize = 100): void {
     const { partition } = this;
-    for (let at = partition.nextOffset; at !== undefined && at < RECORDS; at = partition.nextOffset) {
+    for (
+      let at = partition.window.nextOffset;
+      at !== undefined && at < RECORDS;
+      at = partition.window.nextOffset
+    ) {
       const endOffset = Math.min(RECORDS, at + batchSize);
       const batches = [{ firstOffset: at, lastOffset: endOffset - 1 }];
       const read = { firstOffset: at, endOffset, batches, maxRecords: 100, isExact: false };

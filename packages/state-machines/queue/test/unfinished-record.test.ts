@@ -32,7 +32,11 @@ class Backlog {
 
   work(logEnd: number, resultOf: (offset: number) => AcknowledgeType): void {
     const partition = this.#partition;
-    for (let at = partition.nextOffset; at !== undefined && at < logEnd; at = partition.nextOffset) {
+    for (
+      let at = partition.window.nextOffset;
+      at !== undefined && at < logEnd;
+      at = partition.window.nextOffset
+    ) {
       const endOffset = Math.min(logEnd, at + READ);
       this.#inspect(endOffset);
       const batches = [{ firstOffset: at, lastOffset: endOffset - 1 }];
@@ -76,7 +80,7 @@ class Backlog {
   }
 
   #inspect(endOffset: number): void {
-    const from = this.#partition.inspectFrom ?? Infinity;
+    const from = this.#partition.window.inspectFrom ?? Infinity;
     if (from >= endOffset) return;
     this.inspectedCount += endOffset - from;
     const found = this.#rules!(between(from, endOffset));

@@ -71,7 +71,7 @@ const mistakes: readonly Omit<Mutant, 'expected'>[] = [
   },
   {
     name: 'a member gets locks without their records',
-    file: 'delivery/dist/share-partition/share-partition-leader.js',
+    file: 'delivery/dist/share-partition/deliveries.js',
     find: 'acquiredBatchBytes(batches, acquired)',
     replace: 'acquiredBatchBytes(batches.slice(1), acquired)',
     clients: 'queue',

@@ -13,15 +13,15 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'an acknowledgement of a queue is confirmed before it is stored',
     file: 'delivery/dist/share-partition/share-partition-leader.js',
-    find: 'const unstored = await this.#store.stored(lingers, releases);',
-    replace: 'void this.#store.stored(); const unstored = undefined;',
+    find: 'const unstored = await state.store.stored({ mayLinger: lingers, mayDefer: !releases });',
+    replace: 'void state.store.stored(); const unstored = undefined;',
     expected: ['finished-record-delivered'],
   },
   {
     name: 'records are sent before their delivery is stored',
-    file: 'delivery/dist/share-partition/share-partition-leader.js',
-    find: 'const failed = await this.#store.stored(false, false);',
-    replace: 'void this.#store.stored(); const failed = undefined;',
+    file: 'delivery/dist/share-partition/deliveries.js',
+    find: 'const failed = await this.#state.store.stored({ mayDefer: true });',
+    replace: 'void this.#state.store.stored(); const failed = undefined;',
     expected: ['delivery-not-counted', 'record-locked-twice'],
   },
   {

@@ -108,7 +108,7 @@ export class PartitionBacklog {
   /** Turns records that are older than `position` into dead letters. Resolves with their number. */
   async overflow(position: BacklogPosition): Promise<number> {
     const endOffset = this.#indexer?.records.backlog.endBefore(position, this.key);
-    return endOffset === undefined ? 0 : this.#loaded!.leader.overflow(endOffset);
+    return endOffset === undefined ? 0 : this.#loaded!.leader.controls.overflow(endOffset);
   }
 
   close(): void {
@@ -172,7 +172,7 @@ export class PartitionBacklog {
     if (states.isEmpty) return (await subscribe({ groupId, topicId })) ?? NO_STATE;
     const leader = sharePartitions.find(groupId, { topic, topicId, partition: index });
     if (isFailure(leader)) return leader;
-    const observed = await leader.observe(clock.monotonicMs() + STATE_CHECK_MS);
+    const observed = await leader.controls.observe(clock.monotonicMs() + STATE_CHECK_MS);
     if (this.#sleeper.isClosed) return undefined;
     if (isFailure(observed)) {
       if (observed.error !== NO_STATE.error) return observed;
@@ -181,7 +181,7 @@ export class PartitionBacklog {
     }
     this.#checkedAtMs = clock.monotonicMs();
     // Keeps the state in memory, and frees the space of expired records.
-    leader.activate().catch(this.#options.onFatal);
+    leader.background.activate().catch(this.#options.onFatal);
     if (this.#loaded?.indexer.records === observed.records) return undefined;
     this.#unload();
     const indexer = new BacklogIndexer({

@@ -67,7 +67,7 @@ export class OriginCalls {
     });
   }
 
-  /** See `SharePartitionLeader.confirmArchived`. A topic or a group that was deleted writes no more dead letters. */
+  /** See `ShareControls.confirmArchived`. A topic or a group that was deleted writes no more dead letters. */
   async confirmArchived(
     groupId: string,
     source: DeadLetterSource,

@@ -1,22 +1,24 @@
 // Accepts a job in the transaction of its worker.
 
-import { failure, isFailure, type Failure, type ShardTime } from '@tidemark/core';
-import type { Acknowledgement, JobTransaction, SharePartition } from '@tidemark/queue';
-import type { ShareStateStore } from '../share-partition/share-state-store.ts';
+import { failure, isFailure, type Failure } from '@tidemark/core';
+import type { Acknowledgement, JobTransaction } from '@tidemark/queue';
+import type { LeaderState } from '../share-partition/leader-state.ts';
 
-export type Completion = Acknowledgement & { readonly transaction: JobTransaction };
+type Completion = Acknowledgement & { readonly transaction: JobTransaction };
 
 const NO_QUEUE = failure('INVALID_REQUEST', 'only the jobs of a queue can be completed in a transaction');
 
-/** See `SharePartitionLeader.complete`. `onChange` is called after the records have changed. */
+/**
+ * Resolves when the transaction of `accept` may be committed. It can be repeated. Errors: those of `SharePartition.acknowledge`, those of a
+ * transactional write, and the retriable CONCURRENT_TRANSACTIONS while another transaction has the job. The state must be loaded.
+ */
 export async function completeInTransaction(
-  store: Pick<ShareStateStore, 'admit' | 'journal' | 'stored' | 'withoutRevoked'>,
-  records: SharePartition,
+  state: LeaderState,
   member: string,
   accept: Completion,
-  time: ShardTime,
-  onChange: () => void,
 ): Promise<Failure | undefined> {
+  const { store, time } = state;
+  const records = state.records!;
   const { journal } = store;
   if (journal === undefined || records.settings.isQueue !== true) return NO_QUEUE;
   const { firstOffset: offset, transaction } = accept;
@@ -27,7 +29,7 @@ export async function completeInTransaction(
     if (failed !== undefined) return failed;
     // The acknowledgement has no error, but pins nothing, if the job was cancelled or deleted, or a seek has revoked its lock.
     pin = pin === undefined && records.isPinned(offset) ? journal.pinned(offset, transaction) : undefined;
-    onChange();
+    state.changed();
   }
   const unstored = await store.stored();
   if (pin === undefined)

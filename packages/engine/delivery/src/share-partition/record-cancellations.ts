@@ -68,7 +68,7 @@ export class RecordCancellations {
     const { state, member } = records.describe(offset);
     const isLocked = state === 'acquired';
     if (isLocked && keepsLocked) return 'active';
-    const refused = records.isPinned(offset) ? PINNED : records.checkCancellation();
+    const refused = records.isPinned(offset) ? PINNED : records.window.checkCancellation();
     if (refused !== undefined) return refused;
     // The member's result can arrive during the write, and must not complete the record then.
     if (isLocked) records.cancel(offset, offset);

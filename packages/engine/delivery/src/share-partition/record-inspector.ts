@@ -39,7 +39,7 @@ export class RecordInspector {
     { firstOffset: readFrom, endOffset, batches }: LogRead,
     meter?: ScanMeter,
   ): Promise<number> {
-    const begin = records.inspectFrom;
+    const begin = records.window.inspectFrom;
     // If the settings of the group have changed since the read began, earlier records have to be inspected first.
     if (begin === undefined || begin < readFrom || begin >= endOffset) return 0;
     const { clock, codecs } = this.#options;
@@ -105,4 +105,4 @@ class InspectionStep {
   }
 }
 
-const isAtLimit = ({ inspectFrom }: SharePartition): boolean => inspectFrom === undefined;
+const isAtLimit = ({ window }: SharePartition): boolean => window.inspectFrom === undefined;

@@ -84,7 +84,7 @@ export class ShareFetchPath {
 
   async #fetch(request: ShareFetchRequest, wait: Wait): Promise<ShareFetchResult> {
     const { partitions, maxWaitMs, minBytes = 1 } = request;
-    const minWaitMs = partitions[0]?.needsGrants === true ? PERMIT_WAIT_MS : 0;
+    const minWaitMs = partitions[0]?.deliveries.needsGrants === true ? PERMIT_WAIT_MS : 0;
     const endMs = this.#clock.monotonicMs() + Math.max(maxWaitMs, minWaitMs);
     if (minBytes > 1 && maxWaitMs > 0) {
       await this.#accumulate(request, minBytes, endMs, wait);
@@ -157,7 +157,7 @@ export class ShareFetchPath {
       maxRecords -= countRecords(result.acquired);
     }
     const response = (await Promise.all(results)).map((result, at) =>
-      isFailure(result) ? result : partitions[at]!.send(member, result, acquireOptions),
+      isFailure(result) ? result : partitions[at]!.deliveries.send(member, result, acquireOptions),
     );
     // The first batch may be larger than the reserved size. The budget is then overdrawn.
     this.#responses.release(taken - shareFetchSizeBytes(response));
@@ -171,7 +171,7 @@ export class ShareFetchPath {
     delivery: AcquiredBatches,
     { meter }: AcquireOptions,
   ): Promise<AcquiredBatches | Failure> {
-    const confirming = partition.confirm(member, delivery);
+    const confirming = partition.deliveries.confirm(member, delivery);
     const { isFiltered } = partition;
     if (!isFiltered && !isMostlyForeign(delivery)) return confirming;
     // A filter is charged for the bytes that it removes.

@@ -191,7 +191,7 @@ export class SharePartitions implements LeadershipListener {
     return this.#fetches.fetch(request);
   }
 
-  /** See `SharePartitionLeader.acknowledge`, or `complete` for an acknowledgement with a transaction, which must be the only one. */
+  /** See `SharePartitionLeader.acknowledge`. */
   async acknowledge(
     groupId: string,
     member: string,
@@ -200,13 +200,10 @@ export class SharePartitions implements LeadershipListener {
     mayLinger = false,
   ): Promise<Failure | undefined> {
     const leader = this.find(groupId, address);
-    if (isFailure(leader)) return leader;
-    const transaction = acknowledgements[0]?.transaction;
-    if (transaction !== undefined) return leader.complete(member, { ...acknowledgements[0]!, transaction });
-    return leader.acknowledge(member, acknowledgements, mayLinger);
+    return isFailure(leader) ? leader : leader.acknowledge(member, acknowledgements, mayLinger);
   }
 
-  /** See `SharePartitionLeader.checkpoint`. A group that does not consume the partition needs no event. */
+  /** See `ShareControls.checkpoint`. A group that does not consume the partition needs no event. */
   async checkpoint(
     groupId: string,
     address: PartitionAddress,
@@ -214,11 +211,11 @@ export class SharePartitions implements LeadershipListener {
     offset: number,
   ): Promise<number | Failure> {
     const leader = this.#findExisting(groupId, address);
-    const stored = isFailure(leader) ? leader : await leader.checkpoint(eventLogId, offset);
+    const stored = isFailure(leader) ? leader : await leader.controls.checkpoint(eventLogId, offset);
     return isFailure(stored) && stored.error === 'RESOURCE_NOT_FOUND' ? offset : stored;
   }
 
-  /** See `SharePartitionLeader.redeliver`. */
+  /** See `ShareControls.redeliver`. */
   async redeliver(
     groupId: string,
     address: PartitionAddress,
@@ -227,37 +224,37 @@ export class SharePartitions implements LeadershipListener {
     const leader = this.#findExisting(groupId, address);
     if (isFailure(leader)) return leader;
     const first = offsets.reduce((least, offset) => Math.min(least, offset), Infinity);
-    return this.retention.during(leader.partition, groupId, first, () => leader.redeliver(offsets));
+    return this.retention.during(leader.partition, groupId, first, () => leader.controls.redeliver(offsets));
   }
 
-  /** See `SharePartitionLeader.endDelays`. */
+  /** See `ShareControls.endDelays`. */
   async endDelays(
     groupId: string,
     address: PartitionAddress,
     offsets: readonly number[],
   ): Promise<Failure | undefined> {
     const leader = this.#findExisting(groupId, address);
-    return isFailure(leader) ? leader : leader.endDelays(offsets);
+    return isFailure(leader) ? leader : leader.controls.endDelays(offsets);
   }
 
-  /** See `SharePartitionLeader.undeliverable`. */
+  /** See `ShareControls.undeliverable`. */
   async undeliverable(
     groupId: string,
     address: PartitionAddress,
     offsets: readonly number[],
   ): Promise<ReadonlyMap<number, Failure> | Failure> {
     const leader = this.#findExisting(groupId, address);
-    return isFailure(leader) ? leader : leader.undeliverable(offsets);
+    return isFailure(leader) ? leader : leader.controls.undeliverable(offsets);
   }
 
-  /** See `SharePartitionLeader.confirmArchived`. */
+  /** See `ShareControls.confirmArchived`. */
   async confirmArchived(
     groupId: string,
     address: PartitionAddress,
     offsets: readonly number[],
   ): Promise<ReadonlyMap<number, Failure> | Failure> {
     const leader = this.#findExisting(groupId, address);
-    return isFailure(leader) ? leader : leader.confirmArchived(offsets);
+    return isFailure(leader) ? leader : leader.controls.confirmArchived(offsets);
   }
 
   /** See `ShareStateStore.seek`. RESOURCE_NOT_FOUND if the group does not consume the partition. */
@@ -265,17 +262,17 @@ export class SharePartitions implements LeadershipListener {
     const leader = this.#findExisting(groupId, address);
     if (isFailure(leader)) return leader;
     const failed = await this.retention.during(leader.partition, groupId, seek.offset, () =>
-      leader.seek(seek),
+      leader.controls.seek(seek),
     );
     // The state in memory was outdated. The client's retry loads the current one.
     return failed?.error === 'FENCED_STATE_EPOCH' ? failure('LEADER_NOT_AVAILABLE', failed.message) : failed;
   }
 
-  /** See `SharePartitionLeader.activate`. Does not wait, but returns an error until the state is loaded. */
+  /** See `BackgroundInspection`. Does not wait, but returns an error until the state is loaded. */
   activate({ groupId, topicId, partition }: SharePartitionId): Failure | undefined {
     const leader = this.find(groupId, { topic: undefined, topicId, partition });
     if (isFailure(leader)) return leader;
-    leader.activate().catch(this.#options.onFatal);
+    leader.background.activate().catch(this.#options.onFatal);
     return leader.status === undefined ? LOADING : undefined;
   }
 
@@ -286,17 +283,17 @@ export class SharePartitions implements LeadershipListener {
     offset: number,
   ): Promise<DescribedRecord | Failure> {
     const leader = this.#findExisting(groupId, address);
-    return isFailure(leader) ? leader : leader.describe(offset);
+    return isFailure(leader) ? leader : leader.controls.describe(offset);
   }
 
-  /** See `SharePartitionLeader.observe`. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  /** See `ShareControls.observe`. RESOURCE_NOT_FOUND if the group does not consume the partition. */
   async observe(
     groupId: string,
     address: PartitionAddress,
     deadlineMs: number,
   ): Promise<ObservedRecords | Failure> {
     const leader = this.#findExisting(groupId, address);
-    return isFailure(leader) ? leader : leader.observe(deadlineMs);
+    return isFailure(leader) ? leader : leader.controls.observe(deadlineMs);
   }
 
   /** The share partitions whose state is in memory. */
@@ -310,18 +307,18 @@ export class SharePartitions implements LeadershipListener {
 
   /** Call this before you report a job as finished or unknown, because the client then expects its final event. */
   async stored(groupId: string, partition: Partition): Promise<Failure | undefined> {
-    const failed = await this.#led.get(partition)?.groups.get(groupId)?.stored();
+    const failed = await this.#led.get(partition)?.groups.get(groupId)?.controls.stored();
     return failed ? failure('LEADER_NOT_AVAILABLE', failed.message) : partition.checkLeader(undefined);
   }
 
   /** Which jobs of a queue are finished: none, if its group does not consume the partition yet. */
   async progress(partition: Partition): Promise<RecordProgress | Failure> {
     const leader = this.#queueOf(partition);
-    const progress = isFailure(leader) ? leader : await leader.progress();
+    const progress = isFailure(leader) ? leader : await leader.controls.progress();
     return isFailure(progress) && progress.error === 'RESOURCE_NOT_FOUND' ? NOT_STARTED : progress;
   }
 
-  /** Cancels a job of a queue, also if its group does not consume the partition yet. See `SharePartitionLeader.cancel`. */
+  /** Cancels a job of a queue, also if its group does not consume the partition yet. See `ShareControls.cancel`. */
   async cancel(
     partition: Partition,
     offset: number,
@@ -329,7 +326,7 @@ export class SharePartitions implements LeadershipListener {
     keepsLocked = false,
   ): Promise<CancelOutcome | Failure> {
     const leader = this.#queueOf(partition);
-    const outcome = isFailure(leader) ? leader : await leader.cancel(offset, store, keepsLocked);
+    const outcome = isFailure(leader) ? leader : await leader.controls.cancel(offset, store, keepsLocked);
     if (!isFailure(outcome) || outcome.error !== 'RESOURCE_NOT_FOUND') return outcome;
     // Only a leader that is created from now on waits for `store`.
     if (this.#led.get(partition)?.groups.has(partition.topic) === true) return outcome;

@@ -122,8 +122,8 @@ export class ShareRecordReader {
   async inspectInBackground(records: SharePartition): Promise<void> {
     const isNeeded = (): boolean => {
       const { rules } = this.#options.settings();
-      if (rules?.isBound === true && records.inspectFrom === records.startOffset) return true;
-      return rules?.expiration !== undefined && records.canInspectAhead;
+      if (rules?.isBound === true && records.window.inspectFrom === records.startOffset) return true;
+      return rules?.expiration !== undefined && records.window.canInspectAhead;
     };
     await this.#inspectWhile(isNeeded, records);
   }
@@ -135,7 +135,7 @@ export class ShareRecordReader {
 
   /** May end earlier, so that members do not wait. */
   async inspectTo(endOffset: number, records: SharePartition): Promise<void> {
-    await this.#inspectWhile(() => (records.inspectFrom ?? Infinity) < endOffset, records);
+    await this.#inspectWhile(() => (records.window.inspectFrom ?? Infinity) < endOffset, records);
   }
 
   #track(offset: number, outcome: FetchOutcome): FetchOutcome {
@@ -158,14 +158,14 @@ export class ShareRecordReader {
     let endMs: number | undefined;
     while (isNeeded() && records.hasUninspectedBefore(this.endOffset)) {
       const nowMs = clock.monotonicMs();
-      const offset = records.inspectFrom;
+      const offset = records.window.inspectFrom;
       if (nowMs >= (endMs ??= nowMs + LOOK_AHEAD_MS) || !this.canRead(offset)) break;
       const outcome = await this.tryRead(offset, maxBytes);
       records.logStartMoved(partition.log.logStartOffset);
       if (outcome.failure !== undefined || outcome.download !== undefined) return undefined;
       read = { firstOffset: offset, endOffset: outcome.nextOffset, batches: deliverableBatches(outcome) };
       await this.inspect(records, read, meter);
-      if (records.inspectFrom === offset) break;
+      if (records.window.inspectFrom === offset) break;
     }
     return read;
   }

@@ -52,6 +52,13 @@ export interface ShareStateStoreOptions extends Pick<
   readonly end: (why: Failure) => void;
 }
 
+export interface StoreOptions {
+  /** The write begins with that of another caller, or after `LINGER_MS`. */
+  readonly mayLinger?: boolean;
+  /** For completed jobs of a queue, it is enough that they are in its event log. */
+  readonly mayDefer?: boolean;
+}
+
 interface Waiter {
   readonly respond: (outcome: Failure | undefined) => void;
   /** Monotonic. */
@@ -201,27 +208,24 @@ export class ShareStateStore {
     return this.#closed;
   }
 
-  /**
-   * Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. With `mayLinger`, the write begins
-   * with that of another caller, or after `LINGER_MS`. Without `needsEverything`, completed jobs of a queue may only be in its event log.
-   */
-  stored(mayLinger = false, needsEverything = true): Promise<Failure | undefined> {
+  /** Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. */
+  stored({ mayLinger = false, mayDefer = false }: StoreOptions = {}): Promise<Failure | undefined> {
     if (this.#closed !== undefined) return Promise.resolve(this.#closed);
     const { clock, writeTimeoutMs } = this.#options;
     const deadlineMs = clock.monotonicMs() + writeTimeoutMs;
     this.#timeouts.setAt(deadlineMs);
-    this.#needsEverything ||= needsEverything;
+    this.#needsEverything ||= !mayDefer;
     if (!mayLinger) this.#writeSoon();
     else if (!this.#isDue) this.#linger ??= clock.setTimer(LINGER_MS, () => this.#writeSoon());
     return new Promise((respond) => this.#waiters.push({ respond, deadlineMs }));
   }
 
-  /** Stores finished records as available, after which the state has to be loaded again. See `SharePartition.checkRedelivery` for the errors. */
+  /** Stores finished records as available, after which the state has to be loaded again. See `RecordWindow.checkRedelivery` for the errors. */
   redeliver(offsets: readonly number[]): Promise<Failure | undefined> {
     const records = this.#records!;
-    const error = this.#closed ?? records.checkRedelivery([...this.#redelivered, ...offsets]);
+    const error = this.#closed ?? records.window.checkRedelivery([...this.#redelivered, ...offsets]);
     if (error !== undefined) return Promise.resolve(error);
-    this.#redelivered.push(...records.finishedOf(offsets));
+    this.#redelivered.push(...records.window.finishedOf(offsets));
     return this.stored();
   }
 
@@ -319,7 +323,7 @@ export class ShareStateStore {
       const isSplit =
         journal !== undefined && mayDefer && change !== undefined && this.#deferred.allows(outcomes);
       if (journal !== undefined && !isSplit) change = this.#deferred.whole(change);
-      const redelivered = records.finishedOf(this.#redelivered.splice(0));
+      const redelivered = records.window.finishedOf(this.#redelivered.splice(0));
       if (redelivered.length > 0) {
         change = redeliveryStateChange(change ?? { ...records.completion, batches: [] }, redelivered);
       }

@@ -216,7 +216,7 @@ describe('the pages of a share state', () => {
       /** Returns the bytes that were written. */
       const workTo = (logEnd: number): number => {
         const before = coordinator.writtenBytes;
-        for (let at = partition.nextOffset!; at < logEnd; at = partition.nextOffset!) {
+        for (let at = partition.window.nextOffset!; at < logEnd; at = partition.window.nextOffset!) {
           const offsets = Array.from({ length: size }, (_, index) => at + index);
           const endOffset = at + size;
           const hashes = offsets.map((offset) => (waitsFor === 'key' && offset % 2 === 0 ? 1 : offset + 1));

@@ -113,7 +113,7 @@ function takeBack(
   deliveries: readonly (AcquiredBatches | Failure)[],
 ): void {
   for (const [at, delivery] of deliveries.entries()) {
-    if (!isFailure(delivery)) partitions[at]!.takeBack(memberId, delivery.acquired);
+    if (!isFailure(delivery)) partitions[at]!.deliveries.takeBack(memberId, delivery.acquired);
   }
 }
 
