@@ -37,7 +37,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $value }} partitions have no leader'
-          description: 'They can be neither written nor read. `tidemark partition explain` says who may lead and what that would lose (docs/operations/partitions.md).'
+          description: 'They can be neither written nor read. `tidemark partition explain` says who may lead and what that would lose (docs/operations/troubleshooting.md#a-partition-is-offline).'
       - alert: TidemarkUnderMinIsr
         expr: max(tidemark_under_min_isr_partitions) > 0
         for: 30s

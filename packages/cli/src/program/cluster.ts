@@ -65,7 +65,7 @@ The plan is shown first. Load is the number of bytes written per second, measure
       .addHelpText(
         'after',
         `
-The command fails while the broker is running or holds replicas. Move its replicas first (tidemark reassign), then stop it.
+The command fails while the broker is running or holds replicas. Move its replicas first (tidemark broker drain ID --replicas), then stop it.
 If the node is also a controller, remove its vote separately (tidemark quorum remove-voter).`,
       ),
     async () => (await load()).unregisterBroker,

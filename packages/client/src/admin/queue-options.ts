@@ -24,7 +24,7 @@ export interface RateLimit {
 
 /**
  * Limits the waiting and retrying jobs of a queue, over all partitions. Give `jobs`, `bytes` or both. Transactions and delayed jobs can exceed
- * the limit. See docs/reference/bounded-queues.md.
+ * the limit. See docs/reference/queues.md#bounded-queues.
  */
 export interface MaxBacklog {
   /** From 1 to 5,000,000. */

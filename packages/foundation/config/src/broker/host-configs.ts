@@ -8,7 +8,7 @@ export const hostSpecs = {
   'host.id': string('', {
     own: true,
     derivedDefault: 'empty, or `host-<node.id>` if host.brokers is not 1',
-    doc: 'The name of the machine, if it runs several brokers. Brokers with the same value never hold two replicas of a partition, count as one witness of a failure, and are checked together by `tidemark cluster can-restart`. If empty, the broker counts as a host of its own. Needs metadata.version 2.',
+    doc: 'The name of the machine, if it runs several brokers. Brokers with the same value never hold two replicas of a partition, count as one witness of a failure, and are checked together by `tidemark cluster can-restart`. If empty, the broker counts as a host of its own.',
   }),
   'host.brokers': int(1, {
     max: MAX_HOST_BROKERS,

@@ -16,7 +16,7 @@ export async function brokerObjectStore(
   } catch (cause) {
     throw new StartupError(
       `the object store ${config.get('remote.log.storage.url')} cannot be used: ${(cause as Error).message}`,
-      'correct the remote.log.storage settings or the AWS_ variables (docs/operations/object-stores.md)',
+      'correct the remote.log.storage settings or the AWS_ variables (docs/operations/tiered-storage.md#connect-a-store)',
       { cause },
     );
   }

@@ -1,4 +1,4 @@
-// Runs all examples of docs/guides/queue-concepts.md in order, and compares their standard output with the page.
+// Runs all examples of docs/guides/share-groups.md in order, and compares their standard output with the page.
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { ROOT } from './installed-project.ts';
 const EXAMPLE =
   /^\$ (?<command>.*)\n(?<shown>(?:(?!\$ |```).*\n)*)|^```js\n(?<program>[^]*?)^```\n(?:\n```text\n(?<printed>[^]*?)^```)?/gm;
 
-describe('docs/guides/queue-concepts.md @extended', function () {
+describe('docs/guides/share-groups.md @extended', function () {
   this.timeout(300_000);
   let server: ServerProcess;
 
@@ -21,7 +21,7 @@ describe('docs/guides/queue-concepts.md @extended', function () {
   after(() => server.dispose());
 
   it('has a working example for each concept', async () => {
-    const page = await readFile(join(ROOT, 'docs/guides/queue-concepts.md'), 'utf8');
+    const page = await readFile(join(ROOT, 'docs/guides/share-groups.md'), 'utf8');
     const [table = '', ...sections] = page.split(/^## /m);
     const concepts = [...table.matchAll(/^\| \[(.+?)\]/gm)].map(([, name]) => name);
     expect(sections.map((section) => section.split('\n', 1)[0])).to.deep.equal(concepts);
