@@ -1,3 +1,4 @@
+export { drawPlot } from './gnuplot.ts';
 export { option, parseOptions, type OptionSpec, type OptionValues, type ValueOption } from './options.ts';
 export { descendantsOf, familyOf, familyUsage, signalOwn } from './process-family.ts';
 export { processUsage } from './process-usage.ts';

@@ -1,7 +1,6 @@
 // Compares Tidemark with a warmed-up Kafka, with the same client and loads. Failed loads are reported, and do not change the exit code.
 import { readFileSync, writeFileSync } from 'node:fs';
-import { defineScenario, type RunContext } from '@tidemark/harness';
-import { drawPlot } from '../gnuplot.ts';
+import { defineScenario, drawPlot, type RunContext } from '@tidemark/harness';
 import { compare } from './comparison.ts';
 import { requireLoadProgram } from './load-program.ts';
 import { resolveStreamOptions, STREAM_OPTIONS, type StreamOptions } from './options.ts';
