@@ -4,6 +4,7 @@ import type { DiskStatus } from '@tidemark/node';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import type { ListenerMemoryPools } from '../listeners/listeners.ts';
 import type { Readiness } from '../listeners/readiness.ts';
+import { NodeClock } from '../process/node-clock.ts';
 import { addDiskGauges } from './disk-gauges.ts';
 import { singleSample, type AddGauge } from './gauge.ts';
 import { followerLag } from './partition-metrics.ts';
@@ -37,6 +38,9 @@ export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
   );
   add('tidemark_connections', 'Number of open connections from clients and other nodes.', [], () =>
     singleSample(connections()),
+  );
+  add('tidemark_timers', 'Number of timers that are set, such as those of requests and sessions.', [], () =>
+    context.clock instanceof NodeClock ? singleSample(context.clock.timerCount) : [],
   );
   add(
     'tidemark_request_bytes_arriving',

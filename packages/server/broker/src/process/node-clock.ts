@@ -24,6 +24,11 @@ export class NodeClock implements Clock {
   #timeoutDueMs = Infinity;
   #running = false;
 
+  /** Number of timers that have neither run nor been cancelled. */
+  get timerCount(): number {
+    return this.#heap.length;
+  }
+
   wallMs(): number {
     return Date.now();
   }
