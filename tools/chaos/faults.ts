@@ -25,6 +25,8 @@ export interface FaultContext {
   readonly disk: { readonly node: ClusterNode; readonly small: SmallDisk } | string;
   /** Why no disk can hang. Undefined if they can. */
   readonly cannotHang?: string | undefined;
+  /** A node whose process no fault ends. */
+  readonly spared?: ClusterNode;
 }
 
 export interface Fault {
@@ -59,6 +61,13 @@ type Pick = (context: FaultContext) => Promise<ClusterNode> | ClusterNode;
 const anyNode: Pick = ({ cluster, draw }) => cluster.nodes[draw(cluster.nodes.length)]!;
 const controller: Pick = ({ cluster }) => cluster.leader();
 
+/** `node`, or another one if `node` is spared. */
+function killable({ cluster, spared, draw }: FaultContext, node: ClusterNode): ClusterNode {
+  if (node !== spared) return node;
+  const others = cluster.nodes.filter((other) => other !== spared);
+  return others[draw(others.length)]!;
+}
+
 /** The node's port refuses connections until it is back, also through the links. */
 async function killed(
   { links }: FaultContext,
@@ -76,7 +85,7 @@ function kill(name: string, pick: Pick): Fault {
     name,
     promise: 'progress',
     run: async (context, notify) => {
-      const node = await pick(context);
+      const node = killable(context, await pick(context));
       notify(`node ${node.id}`);
       await killed(context, node, () => pause(context.shortMs));
     },
@@ -125,8 +134,8 @@ function network(name: string, pick: Pick, begin: (links: PeerProxies, id: numbe
 const rollingRestart: Fault = {
   name: 'rolling-restart',
   promise: 'none',
-  run: async ({ cluster, admin, topics }, notify) => {
-    for (const node of cluster.nodes) {
+  run: async ({ cluster, admin, topics, spared }, notify) => {
+    for (const node of cluster.nodes.filter((each) => each !== spared)) {
       notify(`node ${node.id}`);
       const code = await node.server.stop();
       if (code !== 0) throw new Error(`node ${node.id} exited with ${code} on SIGTERM`);
@@ -241,8 +250,8 @@ const membership: Fault = {
   name: 'membership',
   promise: 'progress',
   run: async (context, notify) => {
-    const { admin, cluster, draw } = context;
-    const { voters } = await admin.cluster.describeQuorum();
+    const { admin, cluster, draw, spared } = context;
+    const voters = (await admin.cluster.describeQuorum()).voters.filter((each) => each.nodeId !== spared?.id);
     const voter = voters[draw(voters.length)]!;
     const { nodeId, directoryId } = voter;
     const node = cluster.node(nodeId);
@@ -315,7 +324,7 @@ const replaceDisk: Fault = {
     const inSync = (): Promise<void> => fullIsr(admin, topics, cluster.nodes.length, 60_000);
     // Otherwise the node could have the only copy of some records.
     await inSync();
-    const node = await anyNode(context);
+    const node = killable(context, await anyNode(context));
     const votingDirectory = async (): Promise<string | undefined> =>
       (await admin.cluster.describeQuorum()).voters.find(({ nodeId }) => nodeId === node.id)?.directoryId;
     const lost = await insist(votingDirectory);
