@@ -203,7 +203,7 @@ function chosenFaults(only: readonly string[] | undefined): readonly Fault[] {
   return faults.filter(({ name }) => only?.includes(name) ?? true);
 }
 
-function shuffled<T>(all: readonly T[], draw: (bound: number) => number): T[] {
+export function shuffled<T>(all: readonly T[], draw: (bound: number) => number): T[] {
   const left = [...all];
   return all.map(() => left.splice(draw(left.length), 1)[0]!);
 }

@@ -127,6 +127,11 @@ export class ServerProcess {
     return this.#log;
   }
 
+  /** Returns `log` and empties it, so that it does not grow in a long run. */
+  takeLog(): readonly LogLine[] {
+    return this.#log.splice(0);
+  }
+
   /** Resolves when the server is ready for clients. If it exits earlier, rejects with the end of its log. `command` selects another build. */
   async start(command = this.#options.command): Promise<void> {
     const {

@@ -1,5 +1,12 @@
 // Runs the series of series.ts. All of them take about ten minutes, 11 GB of disk space and 5,000 file descriptors.
-import { defineScenario, drawPlot, option, progress, type OptionValues, type Verdict } from '@tidemark/harness';
+import {
+  defineScenario,
+  drawPlot,
+  option,
+  progress,
+  type OptionValues,
+  type Verdict,
+} from '@tidemark/harness';
 import { plotScript, renderSeries, type Series } from './figures.ts';
 import { connectionSeries, consumerSeries, logSeries, partitionSeries } from './series.ts';
 

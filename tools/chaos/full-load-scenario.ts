@@ -10,10 +10,10 @@ import { Cluster } from '../../test/integration/cluster.ts';
 import { fullIsr } from './in-sync.ts';
 import { profileOf, profileOption } from './profile.ts';
 
-const TOPIC = 'soak';
+const TOPIC = 'load';
 const PARTITIONS = 6;
 const REPLICAS = 3;
-const VALUE = Buffer.alloc(1_000, 'soak');
+const VALUE = Buffer.alloc(1_000, 'load');
 const POLL_INTERVAL_MS = 1_000;
 const REPORT_EVERY_MS = 60_000;
 /** Maximum number of unacknowledged records. */

@@ -1,0 +1,37 @@
+// Plots the samples of a soak test, with one panel for each figure. The second half, in which nothing may grow, is shaded.
+import { FIGURES, seriesNames, type Sample } from './figures.ts';
+
+const COLUMNS = 3;
+const COLORS = ['#0072b2', '#e69f00', '#3cb491', '#cc79a7', '#d55e00', '#56b4e9', '#666666'];
+
+/** A gnuplot script that writes one SVG file. */
+export function soakPlotScript(samples: readonly Sample[], path: string): string {
+  const figures = Object.entries(FIGURES).filter(([figure]) => seriesNames(samples, figure).length > 0);
+  const rows = Math.ceil(figures.length / COLUMNS);
+  return [
+    `set terminal svg size ${480 * COLUMNS},${240 * rows} font "sans-serif,12" noenhanced background "white"`,
+    `set output ${JSON.stringify(path)}`,
+    `set multiplot layout ${rows},${COLUMNS}`,
+    'set border 3; set tics nomirror; set grid ytics; set lmargin 8; set xlabel "minutes" offset 0,0.7',
+    'set key below horizontal samplen 1 font ",10"',
+    `set xrange [0:${samples.at(-1)!.minute}]`,
+    `set object rectangle from ${samples[samples.length >> 1]!.minute},graph 0 to graph 1,1 behind fillcolor "#f2f2f2" fillstyle solid noborder`,
+    ...figures.flatMap(([figure, { title, isLogarithmic }]) => {
+      const names = seriesNames(samples, figure);
+      const lines = names.map(
+        (name, at) => `'-' with lines linecolor "${COLORS[at % COLORS.length]}" title "${name}"`,
+      );
+      return [
+        `set title "${title}" font "sans-serif Bold,12"`,
+        isLogarithmic ? 'set yrange [1:10<*]; set logscale y' : 'unset logscale y; set yrange [0:1<*]',
+        `plot ${lines.join(', ')}`,
+        ...names.flatMap((name) => [
+          ...samples.map(({ minute, values }) => `${minute} ${values[figure]?.[name] ?? 'NaN'}`),
+          'e',
+        ]),
+      ];
+    }),
+    'unset multiplot',
+    '',
+  ].join('\n');
+}
