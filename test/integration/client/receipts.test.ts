@@ -130,6 +130,24 @@ describe('tidemark produce --receipts and tidemark verify @extended', function (
     expect((await verify(path)).document.summary.records).to.include({ ok: 2, lost: 1 });
   });
 
+  it('refuse a compacted topic, whose replaced records would look lost', async () => {
+    await cluster.admin().topics.create({ name: 'prices', configs: { 'cleanup.policy': 'compact' } });
+    const [input, path] = [join(folder, 'prices'), join(folder, 'prices.jsonl')];
+    await writeFile(input, '3\n');
+    const { code, stderr } = await cluster.cli([
+      'produce',
+      'prices',
+      '-k',
+      'tea',
+      '--file',
+      input,
+      '--receipts',
+      path,
+    ]);
+    expect(code, stderr).to.equal(2);
+    expect(stderr).to.contain('cleanup.policy=compact');
+  });
+
   it('report lost, moved and changed records, and exit with 1', async () => {
     const lines = await linesOf();
     const [lost, moved, changed] = [lines[3]!, lines[10]!, lines[20]!];

@@ -11,7 +11,7 @@ import {
   ROUTING_KEY_HEADER,
   type RecordHeader,
 } from '@tidemark/record';
-import { clientOptions, deliveryLimits, requireTopic } from '../../cluster-access.ts';
+import { clientOptions, deliveryLimits, requireTopic, withAdmin } from '../../cluster-access.ts';
 import { parseKeyValue, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure, type ExitCode } from '../../exit.ts';
 import { compileInputFormat, INPUT_FORMAT_HELP, type ParsedRecord } from '../../format/input-format.ts';
@@ -277,6 +277,19 @@ function summary(production: Production, startedMs: number): string {
   return `Produced ${formatCount(recordsAcknowledged)} ${noun}, ${formatBytes(production.bytes)} in ${formatMs(ms)} (${rate}/s)${failed}.\n`;
 }
 
+/** `verify` cannot tell a record that compaction has removed from a lost one. A user who may not describe the settings is not stopped. */
+async function requireUncompacted({ cluster }: CommandContext, name: string): Promise<void> {
+  const [described] = await withAdmin(cluster, (admin) =>
+    admin.configs.describeMany([{ type: 'topic', name }], ['cleanup.policy']),
+  );
+  const policy = described!.entries[0]?.value ?? '';
+  if (policy.includes('compact'))
+    throw usageFailure(
+      `--receipts does not support ${name}, which has cleanup.policy=${policy}: compacted records would be reported as lost`,
+      'leave out --receipts, or use a topic with cleanup.policy=delete',
+    );
+}
+
 export async function produce(
   context: CommandContext,
   [topic]: readonly string[],
@@ -304,6 +317,7 @@ export async function produce(
       'leave out --receipts, and see waiting records with `tidemark schedule list`',
     );
   await requireTopic(context.cluster, topic!);
+  if (options.receipts !== undefined) await requireUncompacted(context, topic!);
   const startedMs = performance.now();
   const file =
     options.receipts === undefined
