@@ -1,6 +1,6 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
 .DEFAULT_GOAL := help
-.PHONY: help build generate verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo pack publish clean
+.PHONY: help build generate docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo pack publish clean
 # The steps of `verify` and `test`, which run in parallel.
 .PHONY: check-format check-build check-lint check-types run-tests
 BIN := node_modules/.bin
@@ -38,6 +38,9 @@ generate: node_modules/.package-lock.json ## Regenerate files from the protos, t
 	$(TSC) -b --stopBuildOnErrors packages/foundation/config
 	node packages/foundation/config/generate-config-docs.js
 	node --import=tsx packages/server/kafka/test/differential/generate-docs.ts
+
+docs: build ## Write the API reference of the client to dist/api
+	$(BIN)/typedoc --options tools/build/typedoc.json
 
 verify: node_modules/.package-lock.json ## Check formatting, generated files, types and lint
 	@$(MAKE) --no-print-directory -j2 check-format check-build check-lint check-types

@@ -105,6 +105,7 @@ export class NamespaceCalls {
   readonly current: string | undefined;
   readonly #any: AnyBroker;
 
+  /** @internal */
   constructor(any: AnyBroker, current: string | undefined) {
     this.#any = any;
     this.current = current;
