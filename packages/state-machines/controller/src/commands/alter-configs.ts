@@ -33,6 +33,7 @@ import { topicsOf } from '../partitions/partition-reconciliation.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { alteredQueue, configChange, type ConfigChange } from '../queues/queue-changes.ts';
 import { queueRecords, withQueueTopicSettings } from '../queues/queue-parts.ts';
+import { withQueueTiering } from '../queues/queue-tiering.ts';
 import { checkTiering, tieringRecords } from '../tiering/tiering-rules.ts';
 import { UnroutableTopicChanges } from '../unroutable-topics.ts';
 import { defineCommand, commandResult, type CommandContext } from './command.ts';
@@ -149,7 +150,10 @@ function alterTiering(
   overrides: Overrides,
 ): readonly MetadataRecord[] | Failure {
   const { id } = context.image.topicByName(name)!;
-  return checkTiering(context, name, overrides) ?? tieringRecords(context, id, name, overrides);
+  return (
+    checkTiering(context, name, overrides) ??
+    withQueueTiering(context, name, tieringRecords(context, id, name, overrides))
+  );
 }
 
 /** Applies the rules for dead-letter topics to the valid `changes` of a resource, whose effects are `records`. */

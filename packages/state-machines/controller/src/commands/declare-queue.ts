@@ -10,6 +10,7 @@ import {
   fixedGroupSettings,
   lacksRetentionGroup,
   queueTopicSettings,
+  REMOTE_STORAGE_CONFIG,
   RETENTION_GROUPS_CONFIG,
   retentionGroupsOf,
   topicConfigOf,
@@ -33,6 +34,7 @@ import { originalReplicas } from '../partitions/reassignment.ts';
 import { alteredQueue, configChange, declaredQueue } from '../queues/queue-changes.ts';
 import { eventLogSettings, queueRecords } from '../queues/queue-parts.ts';
 import type { QueueImage } from '../queues/queue-table.ts';
+import { hasTieredJobs, queueTieringRecords } from '../queues/queue-tiering.ts';
 import { commandResult, defineCommand, type CommandContext } from './command.ts';
 import { createTopics, generateTopicId } from './create-topics.ts';
 
@@ -120,6 +122,7 @@ function newParts(
   return [
     ...created,
     ...adopted.flatMap((each) => adoptionRecords(name, each)),
+    ...(hasTieredJobs(image, name) ? queueTieringRecords(context, name) : []),
     ...groupRemovals(image, name),
   ];
 }
@@ -198,6 +201,7 @@ function missingTopics(
     configs: new Map([
       ...queueTopicSettings(name, role),
       ...(role === 'job-events' ? eventLogSettings(image, queue) : []),
+      ...(hasTieredJobs(image, name) ? [[REMOTE_STORAGE_CONFIG, 'true'] as const] : []),
     ]),
   });
   const topics = [

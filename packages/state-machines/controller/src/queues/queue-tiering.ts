@@ -1,0 +1,46 @@
+// A queue whose jobs are tiered also has its dead letters and its event log in the object store. A restore would otherwise bring back
+// unfinished jobs, but lose the dead ones, all results and the parents of flows.
+
+import { REMOTE_STORAGE_CONFIG } from '@tidemark/config';
+import { deadLetterTopicName, failure, jobEventsTopicName, type Failure } from '@tidemark/core';
+import type { CommandContext } from '../commands/command.ts';
+import type { MetadataImage } from '../image/metadata-image.ts';
+import type { MetadataRecord } from '../metadata-record.ts';
+import { newRemoteTopicRecord } from '../tiering/tiering-rules.ts';
+
+export const hasTieredJobs = (image: MetadataImage, queue: string): boolean => {
+  const jobs = image.topicByName(queue);
+  return jobs !== undefined && image.remoteTopic(jobs.id) !== undefined;
+};
+
+/** Switches tiered storage on for those other topics of a queue that exist. */
+export function queueTieringRecords(context: CommandContext, queue: string): readonly MetadataRecord[] {
+  const { image } = context;
+  return [deadLetterTopicName(queue), jobEventsTopicName(queue)].flatMap((name): MetadataRecord[] => {
+    const topicId = image.topicByName(name)?.id;
+    if (topicId === undefined || image.remoteTopic(topicId) !== undefined) return [];
+    return [
+      { type: 'topicConfig', topicId, name: REMOTE_STORAGE_CONFIG, value: 'true' },
+      newRemoteTopicRecord(context, topicId, name),
+    ];
+  });
+}
+
+/** `records` switch tiered storage on or off for `topic`, or are empty. Adds what that means for its queue, or returns INVALID_CONFIG. */
+export function withQueueTiering(
+  context: CommandContext,
+  topic: string,
+  records: readonly MetadataRecord[],
+): readonly MetadataRecord[] | Failure {
+  const owner = context.image.queueOwning(topic);
+  if (owner === undefined || records.length === 0) return records;
+  const { name } = owner.queue;
+  const isSwitchedOn = records.some(({ type }) => type === 'remoteTopic');
+  if (owner.role === 'jobs')
+    return isSwitchedOn ? [...records, ...queueTieringRecords(context, name)] : records;
+  if (isSwitchedOn || !hasTieredJobs(context.image, name)) return records;
+  return failure(
+    'INVALID_CONFIG',
+    `${topic} stays tiered as long as the jobs of the queue ${name} are. Switch off ${REMOTE_STORAGE_CONFIG} for ${name} first.`,
+  );
+}
