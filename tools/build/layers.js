@@ -98,6 +98,24 @@ export const layers = {
     ],
     libraries: [],
   },
+  backup: {
+    kind: 'ports',
+    imports: [
+      'core',
+      'config',
+      'codec',
+      'record',
+      'controller',
+      'group',
+      'schedule',
+      'async',
+      'quorum',
+      'replica',
+      'tiering',
+      'coordinators',
+    ],
+    libraries: [],
+  },
   node: {
     kind: 'ports',
     imports: [
@@ -116,6 +134,7 @@ export const layers = {
       'tiering',
       'coordinators',
       'delivery',
+      'backup',
     ],
     libraries: [],
   },
@@ -278,7 +297,7 @@ export const layers = {
 const groups = {
   foundation: ['core', 'config', 'codec', 'record', 'filter', 'messages', 'async', 'compression'],
   'state-machines': ['raft', 'controller', 'replication', 'group', 'transaction', 'queue', 'schedule'],
-  engine: ['log', 'quorum', 'replica', 'tiering', 'coordinators', 'delivery', 'node', 'api'],
+  engine: ['log', 'quorum', 'replica', 'tiering', 'coordinators', 'delivery', 'backup', 'node', 'api'],
   server: ['broker', 'net', 'grpc', 'kafka', 'gateway', 'object-store'],
   management: ['operations', 'console', 'console-ui', 'launcher'],
 };

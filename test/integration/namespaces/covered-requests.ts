@@ -29,7 +29,7 @@ export const grpcCoverage: Coverage = {
     ShareGroupHeartbeatStream ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
     AddFlow AddParents GetChildren
     AddJobs CancelJob DiscardJobs FindJob GetJobCounts ListQueueJobs ProcessJobs ResendJobs RunJobNow WaitForJob WatchJobs JobEventStream
-    AlterQueue DeclareQueue DeleteQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreTopic WatchMetadata`),
+    AlterQueue DeclareQueue DeleteQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreCluster RestoreTopic WatchMetadata`),
   neverDenied: {
     // The name of the queue is checked as that of its group.
     AlterQueue: 'topic',

@@ -18,6 +18,7 @@ import {
   type ConnectionList,
   type ListConnectionsOptions,
 } from './client-connections.ts';
+import type { ClusterRestoreOptions, RestoredCluster } from './restore-types.ts';
 import { partitionOutcome, type PartitionOutcome } from './partition-outcome.ts';
 import type {
   ClusterHealth,
@@ -36,6 +37,7 @@ import type {
   AdminReadOptions,
   VoterReference,
 } from './quorum-types.ts';
+import { Restores } from './restores.ts';
 import type {
   ActivityDescription,
   ActivityOptions,
@@ -76,6 +78,16 @@ export class ClusterCalls {
   /** @internal */
   constructor(context: AdminContext) {
     this.#context = context;
+  }
+
+  /**
+   * Restores a backup from the object store into this cluster, and waits until it is complete. It can be repeated after any error.
+   * Throws POLICY_VIOLATION if the cluster has topics, INVALID_REQUEST if there are several possible backups, INVALID_CONFIG without the
+   * `remote.backup.secret` of the source, and KAFKA_STORAGE_ERROR if the backup cannot be read.
+   */
+  restore(options: ClusterRestoreOptions): Promise<RestoredCluster> {
+    const { any, settings } = this.#context;
+    return new Restores(any, settings.requestTimeoutMs).restoreCluster(options);
   }
 
   /**

@@ -58,7 +58,13 @@ export type {
 export type { NewQueueOptions, QueueChanges, QueueDescription } from './queue-options.ts';
 export type { RecordCount, RecordsToCount } from './record-counts.ts';
 export type { FoundRecord } from './record-search.ts';
-export type { DoubtfulFolder, RestoredPartition, RestoredTopic, RestoreOptions } from './restores.ts';
+export type {
+  BackedUpTopic,
+  BackupContents,
+  ClusterRestoreOptions,
+  RestoredCluster,
+} from './restore-types.ts';
+export type { DoubtfulFolder, RestoredPartition, RestoredTopic, RestoreOptions } from './restore-types.ts';
 export type {
   NewRecurringRecord,
   RecurringRecord,

@@ -32,13 +32,8 @@ import { partitionStatuses, type PartitionStatus } from './partition-status.ts';
 import { countRecordsOf, type RecordCount, type RecordsToCount } from './record-counts.ts';
 import { searchRecordsOf, type FoundRecords, type RecordSearchOptions } from './record-search.ts';
 import { describeReplicasOf } from './replica-descriptions.ts';
-import {
-  TopicRestores,
-  type DoubtfulObjects,
-  type RestoredTopic,
-  type RestoreOptions,
-  type StoredTopics,
-} from './restores.ts';
+import type { DoubtfulObjects, RestoredTopic, RestoreOptions, StoredTopics } from './restore-types.ts';
+import { Restores } from './restores.ts';
 
 /** Backoff before another broker is queried for more recent metadata. */
 const LAGGING_PAUSE_MS = 20;
@@ -53,13 +48,13 @@ const LAGGING_PAUSE_MS = 20;
 export class TopicCalls {
   readonly #context: AdminContext;
   readonly #configs: ConfigCalls;
-  readonly #restores: TopicRestores;
+  readonly #restores: Restores;
 
   /** @internal */
   constructor(context: AdminContext, configs: ConfigCalls) {
     this.#context = context;
     this.#configs = configs;
-    this.#restores = new TopicRestores(context.any, context.settings.requestTimeoutMs);
+    this.#restores = new Restores(context.any, context.settings.requestTimeoutMs);
   }
 
   /** Lists all topics, including internal topics. Rejects with REQUEST_TIMED_OUT if no broker reaches `minMetadataOffset` in time. */

@@ -140,13 +140,14 @@ export function createReplicaManager(
 }
 
 export function createFeatureContext(
-  { buffers, clock, codecs, failure, log, objectStore, prng }: NodePorts,
+  { backupCipher, buffers, clock, codecs, failure, log, objectStore, prng }: NodePorts,
   { config, lifecycle: { requestTimeoutMs } }: NodeSettings,
   { self, metadata, replicas, epoch }: Pick<BrokerParts, 'epoch' | 'metadata' | 'replicas' | 'self'>,
 ): FeatureContext {
   const calls = { self, clock, requests: metadata.peerRequests, image: () => metadata.image };
   const readBarrier = () => metadata.readBarrier(requestTimeoutMs);
   return {
+    backupCipher,
     buffers,
     clock,
     codecs,

@@ -4,6 +4,7 @@ import type { Listener } from '@tidemark/config';
 import type { GroupCoordinator } from '@tidemark/coordinators';
 import type {
   BufferPool,
+  Cipher,
   Clock,
   Disk,
   KeyValueStore,
@@ -35,6 +36,8 @@ export interface NodePorts {
   readonly batchWorker?: BatchWorker | undefined;
   /** The bucket for tiered storage. The node closes it. Undefined unless `remote.log.storage.system.enable` is set. */
   readonly objectStore?: ObjectStore | undefined;
+  /** Encrypts the credentials in backups. Without it, they are left out. */
+  readonly backupCipher?: Cipher | undefined;
   /** Opens the metadata store. Called while the log directory is locked. */
   readonly openStore: () => Promise<KeyValueStore>;
   /** Opens the network between the nodes and starts to accept messages from them. */

@@ -27,9 +27,10 @@ export {
   leaderOf,
   RETRIABLE_AT_COORDINATOR,
 } from './calls/broker-calls.ts';
-export { fetchedBatches, readPartition } from './fetch/partition-read.ts';
+export { readPartition } from './fetch/partition-read.ts';
 export {
   deliverableBatches,
+  fetchedBatches,
   type ReadBatch,
   type LogRead,
   acquiredBatchBytes,

@@ -114,7 +114,12 @@ export class Partition implements WatchablePartition {
     this.index = image.partition;
     this.#image = image;
     this.localLog = log;
-    this.log = new UnifiedLog(log, { tier: context.remoteTier, isLeader: () => this.isToLead });
+    this.log = new UnifiedLog(log, {
+      tier: context.remoteTier,
+      codecs: options.codecs,
+      restored: context.image().restoredPartition(topic.id, image.partition),
+      isLeader: () => this.isToLead,
+    });
     this.#readRemoteLog();
     this.#settings = settings;
     this.#keptHighWatermark = savedHighWatermark ?? log.logStartOffset;
@@ -524,7 +529,7 @@ export class Partition implements WatchablePartition {
       if (this.#image.leaderEpoch === leaderEpoch && this.#role === undefined) this.#change();
     };
     this.#keptHighWatermark = 0 as Offset;
-    this.localLog.truncateFullyAndStartAt(this.log.remoteEndOffset).then(resume, (cause: unknown) => {
+    this.localLog.truncateFullyAndStartAt(this.log.minEndOffset).then(resume, (cause: unknown) => {
       if (isCausedByFullDisk(cause)) clock.setTimer(settings.backoffMs, resume);
       else onError(cause, `continuing the remote log of ${this.log.name}`);
     });

@@ -2,7 +2,7 @@
 // Contract: a record that is on the disk is read from there, and one read never spans both tiers. A reader never passes
 // records that are in neither tier.
 
-import type { RemoteLogState, RemotePartition } from '@tidemark/controller';
+import type { RemoteLogState, RemotePartition, RestoredPartition } from '@tidemark/controller';
 import { failure, TidemarkError, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
 import {
   LeaderEpochCache,
@@ -13,7 +13,9 @@ import {
   type ReadResult,
   type TimestampedOffset,
 } from '@tidemark/log';
+import type { Codecs } from '@tidemark/record';
 import type { PendingRead, RemoteTier } from './remote-tier.ts';
+import { withoutRolledBack } from './restored-tail.ts';
 
 export interface UnifiedReadOptions extends ReadOptions {
   /** Return a `PendingRead` instead of waiting for the object store. */
@@ -22,6 +24,9 @@ export interface UnifiedReadOptions extends ReadOptions {
 
 export interface UnifiedLogHost {
   readonly tier: () => RemoteTier;
+  readonly codecs: Codecs;
+  /** From the metadata. It never changes. */
+  readonly restored: RestoredPartition | undefined;
   /** A leader knows all commits to the remote log. The metadata of a follower can be behind. */
   readonly isLeader: () => boolean;
 }
@@ -81,6 +86,18 @@ export class UnifiedLog {
   /** The first offset that is not uploaded. */
   get remoteEndOffset(): Offset {
     return Math.max(this.remote?.state.endOffset ?? 0, this.logStartOffset) as Offset;
+  }
+
+  /** Where the local log continues after it has lost records. */
+  get minEndOffset(): Offset {
+    return Math.max(this.remoteEndOffset, this.#host.restored?.minEndOffset ?? 0) as Offset;
+  }
+
+  /** The first offset from `offset` on at which restored records can have schedules that were not in the backup. Undefined if there is none. */
+  restoredSchedulesFrom(offset: number): Offset | undefined {
+    const from = Math.max(offset, this.logStartOffset);
+    const tail = this.#host.restored?.tails.find(({ scheduledEndOffset }) => from < scheduledEndOffset);
+    return tail && (Math.max(from, tail.fromOffset) as Offset);
   }
 
   get hasRemoteRecords(): boolean {
@@ -172,13 +189,13 @@ export class UnifiedLog {
   }
 
   /**
-   * Whether the local log ends below the remote one, or has other records at its end. Only a log that an unclean election has chosen can
+   * Whether the local log ends below `minEndOffset`, or has other records at the end of the remote one. Only a log that an unclean election has chosen can
    * have other records. A leader must then discard its log, so that no offset gets a second record.
    */
   conflictsWithRemote(isUncleanlyElected: boolean): boolean {
+    if (this.#local.nextOffset < this.minEndOffset) return true;
     if (this.remote === undefined) return false;
     const { endOffset, epochs } = this.remote.state;
-    if (this.#local.nextOffset < endOffset) return true;
     if (!isUncleanlyElected || epochs.length === 0 || this.#local.logStartOffset >= endOffset) return false;
     return this.#local.epochAt((endOffset - 1) as Offset) !== epochs.at(-1)!.epoch;
   }
@@ -196,18 +213,22 @@ export class UnifiedLog {
         this.#isBelowLocal(offset) ? this.#read(offset, options, readLocal) : read,
       );
     }
-    if (offset < this.remoteEndOffset) {
-      const tier = this.#host.tier();
-      return options.mayDefer === true
-        ? tier.tryRead(this.remote!, offset, options)
-        : tier.read(this.remote!, offset, options);
-    }
+    if (offset < this.remoteEndOffset) return this.#readRemote(offset, options);
     if (this.#host.isLeader())
       return this.#host.tier().failRead(this.name, offset, this.#gapFailure(), options.mayDefer === true);
     return failure(
       'NOT_LEADER_OR_FOLLOWER',
       `this broker does not know yet that offset ${offset} of ${this.name} was uploaded`,
     );
+  }
+
+  #readRemote(offset: Offset, options: UnifiedReadOptions): Reading<never> {
+    const { tier, restored, codecs } = this.#host;
+    const visible = (read: CommittedResult | PendingRead): CommittedResult | PendingRead =>
+      read.ok && restored !== undefined ? withoutRolledBack(read, offset, restored.tails, codecs) : read;
+    return options.mayDefer === true
+      ? visible(tier().tryRead(this.remote!, offset, options))
+      : tier().read(this.remote!, offset, options).then(visible);
   }
 
   #gapFailure(): Failure {

@@ -207,6 +207,11 @@ export class RemoteLogManager implements LeadershipListener {
     };
   }
 
+  /** Uploads the records below `endOffset` without waiting for `remote.upload.interval.ms`. The partition must be led by this broker. */
+  uploadBelow(partition: Partition, endOffset: number): void {
+    this.#ledLog(partition)?.writer.uploadBelow(endOffset);
+  }
+
   /** Of all tiered partitions that this broker leads. */
   *uploadStatuses(): Iterable<readonly [Partition, UploadStatus]> {
     for (const partition of this.#led.keys()) {

@@ -5,7 +5,7 @@ import { isFailure, type BrokerId } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, callPeer, type CallContext } from '@tidemark/replica';
 
-const ACTIVITIES = ['upload', 'read', 'deletion', 'ownership', 'inventory'] as const;
+const ACTIVITIES = ['upload', 'read', 'deletion', 'ownership', 'inventory', 'backup', 'credentials'] as const;
 
 export interface TieringProblem {
   readonly activity: (typeof ACTIVITIES)[number];
@@ -60,7 +60,6 @@ export async function collectTieringProblems(
   { self, requests, image }: Omit<CallContext, 'clock'>,
   own: Iterable<TieringProblem>,
 ): Promise<readonly TieringReport[]> {
-  if (!image().usesObjectStore) return [];
   const others = image()
     .brokers()
     .filter(({ id, fenced }) => id !== self && !fenced);

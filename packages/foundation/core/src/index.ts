@@ -19,6 +19,7 @@ export * from './namespace-names.ts';
 export * from './queue-names.ts';
 export * from './shared-capacity.ts';
 export * from './suggested-commands.ts';
+export * from './ports/cipher.ts';
 export * from './ports/clock.ts';
 export * from './ports/deadline-timer.ts';
 export * from './ports/disk.ts';

@@ -4,7 +4,16 @@
 // retains a tombstone gives the batch a delete horizon: attribute bit 6 is set, and the base timestamp holds the horizon (KIP-534).
 
 import { NO_LIMIT } from '@tidemark/config';
-import { decodeUtf8, failure, type Failure, writeInt16, writeInt32, writeInt64 } from '@tidemark/core';
+import {
+  decodeUtf8,
+  failure,
+  type Failure,
+  type ProducerEpoch,
+  type ProducerId,
+  writeInt16,
+  writeInt32,
+  writeInt64,
+} from '@tidemark/core';
 import {
   BATCH_HEADER_BYTES,
   BATCH_OVERHEAD_BYTES,
@@ -14,6 +23,7 @@ import {
   DELETE_HORIZON_BIT,
   LOG_APPEND_TIME_BIT,
   readBatchHeader,
+  rewriteProducerState,
   type BatchHeader,
 } from './batch-header.ts';
 import { compressionFromCode, type Codecs } from './compression-type.ts';
@@ -189,6 +199,14 @@ export function toEmptyBatch(batch: Uint8Array): Uint8Array {
     maxTimestamp,
     recordCount: 0,
   });
+}
+
+/** An ordinary batch with the same offsets, but without records and without a producer. Every consumer moves past it. */
+export function toBlankBatch(batch: Uint8Array): Uint8Array {
+  const fields = { attributes: 0, baseTimestamp: -1, maxTimestamp: -1, recordCount: 0 };
+  const blank = withHeader(batch, new Uint8Array(0), fields);
+  rewriteProducerState(blank, 0, -1 as ProducerId, -1 as ProducerEpoch, -1);
+  return blank;
 }
 
 /**

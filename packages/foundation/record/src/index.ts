@@ -34,6 +34,7 @@ export {
   batchHasDeleteHorizon,
   compactBatch,
   sliceBatch,
+  toBlankBatch,
   toEmptyBatch,
   forEachRecord,
   inflateBatch,

@@ -217,6 +217,7 @@ export const cases: Readonly<Record<string, Case>> = {
   'AdminService/DescribeLogDirs': ofCluster(adminService.DescribeLogDirs, 'describe'),
   'AdminService/ListStoredTopics': ofCluster(adminService.ListStoredTopics, 'alter'),
   'AdminService/ResolveDoubtfulObjects': ofCluster(adminService.ResolveDoubtfulObjects, 'alter'),
+  'AdminService/RestoreCluster': ofCluster(adminService.RestoreCluster, 'alter'),
   'AdminService/RestoreTopic': ofCluster(adminService.RestoreTopic, 'alter'),
   'AdminService/UnregisterBroker': ofCluster(adminService.UnregisterBroker, 'alter', { brokerId: 77 }),
   'AdminService/UpgradeMetadataVersion': ofCluster(adminService.UpgradeMetadataVersion, 'alter', {

@@ -120,3 +120,14 @@ export {
 } from './tiering/remote-tables.ts';
 export { clusterFolderOf } from './tiering/tiering-rules.ts';
 export { checkNotOwned } from './commands/restore-topic.ts';
+export { checkEmpty, imageEntriesCodec } from './commands/restore-cluster.ts';
+export { backedUpImage } from './backups/backed-up-records.ts';
+export {
+  HISTORY_FOLDER_PREFIX,
+  historyOf,
+  openTransactionCodec,
+  type Backup,
+  type OpenTransaction,
+  type RestoredPartition,
+  type RestoredTail,
+} from './backups/backup-tables.ts';

@@ -97,6 +97,7 @@ export class PartitionLeader {
   #deletedBefore: Offset;
   #eligible: readonly BrokerId[] = [];
   #isIsolated = false;
+  #isFrozen = false;
 
   constructor(options: PartitionLeaderOptions) {
     const { self, view, brokers, epochStartOffset, acknowledgeableEndOffset, highWatermark, nowMs } = options;
@@ -285,6 +286,12 @@ export class PartitionLeader {
     return this.#output(nowMs);
   }
 
+  /** While the high watermark is frozen, records are appended and replicated, but not committed. */
+  setFrozen(isFrozen: boolean, nowMs: number): LeaderOutput {
+    this.#isFrozen = isFrozen;
+    return this.#advance(nowMs) ? MOVED : NOTHING;
+  }
+
   /** Why records cannot be appended with these acks (rules 6 and 10); undefined if they can. */
   checkAppend(acks: 'all' | 'leader' | 'none'): Failure | undefined {
     if (this.#isIsolated) {
@@ -414,7 +421,7 @@ export class PartitionLeader {
 
   /** Rule 4; Kafka's maybeIncrementLeaderHW. */
   #advance(nowMs: number): boolean {
-    if (this.#isIsolated || !this.#hasEnough()) return false;
+    if (this.#isIsolated || this.#isFrozen || !this.#hasEnough()) return false;
     let end: number = this.#acknowledgeable;
     for (const follower of this.#followers) {
       const { acknowledgedOffset, id } = follower;

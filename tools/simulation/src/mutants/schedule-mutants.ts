@@ -23,8 +23,9 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'a new leader forgets the scheduled records of its predecessor',
     file: 'coordinators/dist/schedule/partition-schedule-forwarder.js',
-    find: 'this.#from ??= await this.#accepted();',
-    replace: 'this.#from ??= partition.leaderEpoch > 0 ? partition.highWatermark : await this.#accepted();',
+    find: 'await this.#resume();',
+    replace:
+      'if (partition.leaderEpoch > 0) this.#from = partition.highWatermark; else await this.#resume();',
     expected: ['liveness'],
   },
   {

@@ -144,8 +144,8 @@ const mistakes: readonly Mutant[] = [
   {
     name: 'tiering 7: a leader keeps a log that is too short',
     file: UNIFIED_LOG,
-    find: 'if (this.#local.nextOffset < endOffset)\n            return true;',
-    replace: 'if (this.#local.nextOffset < endOffset) return false;',
+    find: 'if (this.#local.nextOffset < this.minEndOffset)\n            return true;',
+    replace: 'if (this.#local.nextOffset < this.minEndOffset) return false;',
     expected: ['inconsistent-offsets', 'duplicate', 'poll-skip', 'removed-record-kept'],
   },
   {

@@ -10,6 +10,12 @@ import { SimWorld } from '../../src/cluster/nodes/sim-world.ts';
 import { scenarioForSeed } from '../../src/cluster/run-seed.ts';
 
 const SEED = 1;
+const STORE = {
+  sizes: { objectBytes: 100_000, blockBytes: 1_000, extentsPerPage: 4, cacheBytes: 1_000_000 },
+  faultPauseMs: Infinity,
+  swapPauseMs: undefined,
+  topics: [],
+};
 
 export interface FixtureOptions {
   /** Brokers run retention twice per second. They ignore `retention.ms`. */
@@ -18,6 +24,12 @@ export interface FixtureOptions {
   readonly hasOutages?: boolean;
   /** Each broker is in its own rack; see `rackOfNode`. */
   readonly hasRacks?: boolean;
+  /** The cluster has a bucket. */
+  readonly hasStore?: boolean;
+  /** `remote.backup.secret` */
+  readonly backupSecret?: string | undefined;
+  /** A cluster whose run has ended. This one has its bucket and its ID, but empty disks. */
+  readonly predecessor?: ClientFixture;
 }
 
 export class ClientFixture {
@@ -27,7 +39,9 @@ export class ClientFixture {
   readonly main: ClientProcess;
   readonly admin: Admin;
 
-  private constructor({ hasCleanup = false, hasOutages = false, hasRacks = false }: FixtureOptions) {
+  private constructor(options: FixtureOptions) {
+    const { hasCleanup = false, hasOutages = false, hasRacks = false, backupSecret } = options;
+    const predecessor = options.predecessor && options.predecessor.#world;
     const { commands, records, groups } = scenarioForSeed(SEED).loads;
     const variant = clusterVariantOf(SEED, { commands, records, groups });
     const factory = nodeFactoryFor({
@@ -35,8 +49,16 @@ export class ClientFixture {
       hasCleanup,
       hasOutages,
       hasRacks,
+      backupSecret,
+      tiering: options.hasStore === true || predecessor !== undefined ? STORE : undefined,
     });
-    this.#world = new SimWorld({ seed: SEED, voters: 3, observers: 0, factory });
+    this.#world = new SimWorld({
+      seed: SEED + ((predecessor?.clock.wallMs() ?? 0) % 1_000_000),
+      voters: 3,
+      observers: 0,
+      factory,
+      predecessor,
+    });
     this.network = new ClientNetwork(this.#world, this.#world.prng.fork('client network'));
     this.main = this.process('main');
     this.admin = new Admin(this.main.options);
@@ -56,6 +78,10 @@ export class ClientFixture {
 
   get nowMs(): number {
     return this.#world.clock.monotonicMs();
+  }
+
+  get store(): SimWorld['objectStore'] {
+    return this.#world.objectStore;
   }
 
   get hosts(): readonly SimHost[] {

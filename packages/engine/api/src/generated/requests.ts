@@ -75,6 +75,7 @@ export { removeVoter } from '../requests/quorum/remove-voter.ts';
 export { transferLeadership } from '../requests/quorum/transfer-leadership.ts';
 export { listStoredTopics } from '../requests/restore/list-stored-topics.ts';
 export { resolveDoubtfulObjects } from '../requests/restore/resolve-doubtful-objects.ts';
+export { restoreCluster } from '../requests/restore/restore-cluster.ts';
 export { restoreTopic } from '../requests/restore/restore-topic.ts';
 export { cancelRecurringRecords } from '../requests/schedule/cancel-recurring-records.ts';
 export { cancelScheduledRecords } from '../requests/schedule/cancel-scheduled-records.ts';

@@ -37,6 +37,11 @@ export interface CoordinatorStatus {
   readonly uncommittedBytes: number;
 }
 
+const RESTORING = failure(
+  'COORDINATOR_LOAD_IN_PROGRESS',
+  'the cluster is being restored: try again, or run "tidemark restore" again if it was interrupted',
+);
+
 export class Coordinator<
   T extends ShardTypes,
   P extends CoordinatedPartition<T> = CoordinatedPartition<T>,
@@ -59,6 +64,8 @@ export class Coordinator<
 
   began(partition: Partition, leading: LeadingReplica): void {
     if (partition.topic !== this.#config.topic || this.#isClosed) return;
+    // A restore is filling the partition, and ends with a new leader epoch.
+    if (this.#config.image().clusterRestore?.isRunning === true) return;
     const served = this.#config.open({ ...this.#config, partition, leading, waiting: this.#waiting });
     this.#led.set(partition.index, { leading, served });
     served.begin();
@@ -93,6 +100,7 @@ export class Coordinator<
     const index = coordinatorPartitionFor(key, topic.partitions.length);
     const led = this.#led.get(index);
     if (led !== undefined) return led.served;
+    if (image().clusterRestore?.isRunning === true) return RESTORING;
     const { leader } = topic.partitions[index]!;
     if (leader === self && !this.#isClosed) {
       const message = `this broker is taking over ${name}-${index}: try again`;

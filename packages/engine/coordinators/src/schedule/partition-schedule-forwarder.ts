@@ -91,7 +91,9 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     const endMs = this.#options.clock.monotonicMs() + timeoutMs;
     const isAccepted = (): boolean => {
       const { log, lastStableOffset } = this.#partition;
-      const next = log.producers.scheduledFrom(Math.max(this.acceptedEnd, log.localLogStartOffset) as Offset);
+      const next =
+        log.restoredSchedulesFrom(this.acceptedEnd) ??
+        log.producers.scheduledFrom(Math.max(this.acceptedEnd, log.localLogStartOffset) as Offset);
       // The control record of an open transaction can be below the last stable offset.
       return next === undefined || endOffset <= Math.max(next, Math.min(this.#undecided, lastStableOffset));
     };
@@ -126,7 +128,7 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     partition.watch(this);
     try {
       while (!this.#sleeper.isClosed) {
-        this.#from ??= await this.#accepted();
+        if (this.#from === undefined) await this.#resume();
         this.#appends.forgetBelow(this.#from ?? (0 as Offset));
         const next = this.#from === undefined ? undefined : partition.log.producers.scheduledFrom(this.#from);
         if (next === undefined) {
@@ -154,15 +156,21 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     this.#from = log.localLogStartOffset;
   }
 
-  /** The offset after the last accepted record. Undefined if the leadership has ended. */
-  async #accepted(): Promise<Offset | undefined> {
+  /** Continues after the last accepted record, up to the start of the local log. Only a restore leaves records to send before that. */
+  async #resume(): Promise<void> {
     const response = await this.#accept([]);
-    if (response === undefined) return undefined;
+    if (response === undefined) return;
     const { log } = this.#partition;
     const { leaderEpoch, offset } = response.accepted;
     // After an unclean election, records of a later epoch can have lower offsets than the last accepted one.
     const epochEnd = log.endOffsetForEpoch(leaderEpoch)?.endOffset ?? 0;
-    return Math.max(log.localLogStartOffset, Math.min(offset + 1, epochEnd)) as Offset;
+    this.#from = Math.min(offset + 1, epochEnd) as Offset;
+    for (;;) {
+      const restored = log.restoredSchedulesFrom(this.#from);
+      if (restored === undefined || this.#sleeper.isClosed) break;
+      await this.#forward(restored);
+    }
+    this.#from = Math.max(log.localLogStartOffset, this.#from) as Offset;
   }
 
   /** Sends the records of the control batches from `from` on. */

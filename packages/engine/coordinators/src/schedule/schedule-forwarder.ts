@@ -27,7 +27,8 @@ export class ScheduleForwarder implements LeadershipListener, ScheduleLimit, Ret
 
   began(partition: Partition): void {
     const { logStartOffset, logEndOffset } = partition.localLog;
-    if (this.neededFrom(partition, logStartOffset) === Infinity) return;
+    const isRestored = partition.log.restoredSchedulesFrom(0) !== undefined;
+    if (!isRestored && this.neededFrom(partition, logStartOffset) === Infinity) return;
     this.#open(partition)?.wake({ baseOffset: logStartOffset, endOffset: logEndOffset }, -Infinity);
   }
 

@@ -3,6 +3,7 @@
 import type { Failure, Offset, ProducerId } from '@tidemark/core';
 import type { AppendBatch } from '../append/appender.ts';
 import type { LogState } from '../log-state.ts';
+import type { TransactionStart } from '../transaction/pending-transactions.ts';
 import type { ProducerEntry } from './producer-sequences.ts';
 import { encodeProducerSnapshot } from './producer-snapshot.ts';
 import { SCHEDULED_PRODUCER_ID, type ProducerMarker } from './producer-state.ts';
@@ -38,6 +39,11 @@ export class LogProducers {
     const { producers, logStartOffset, nextOffset } = this.#state;
     const snapshot = producers.sequencesAt(logStartOffset, MAX_PRODUCERS_AT_START, nextOffset);
     return snapshot.entries.length === 0 ? undefined : encodeProducerSnapshot(snapshot);
+  }
+
+  /** The transactions with a record below the high watermark, but no marker there. Undefined while over 1,000 markers are not committed. */
+  openAt(highWatermark: Offset): readonly TransactionStart[] | undefined {
+    return this.#state.producers.openAt(highWatermark);
   }
 
   get(producerId: ProducerId): ProducerEntry | undefined {

@@ -4,7 +4,11 @@
 // Producers with an open transaction are never forgotten. Their number has the same limit, above which new transactions are rejected.
 
 import { failure, type Failure } from '@tidemark/core';
-import { PendingTransactions, type EndedTransaction } from '../transaction/pending-transactions.ts';
+import {
+  PendingTransactions,
+  type EndedTransaction,
+  type TransactionStart,
+} from '../transaction/pending-transactions.ts';
 import { ForgottenProducers } from './forgotten-producers.ts';
 import {
   SEQUENCE_ACCEPTED,
@@ -86,6 +90,11 @@ export class ProducerState {
   /** The first offset of a transaction that is open or whose marker is not below the high watermark; Infinity if there is none. */
   firstUnstableOffset(highWatermark: number): number {
     return this.#transactions.firstUnstableOffset(highWatermark);
+  }
+
+  /** See `PendingTransactions.openAt`. */
+  openAt(highWatermark: number): readonly TransactionStart[] | undefined {
+    return this.#transactions.openAt(highWatermark);
   }
 
   /** Checks a batch before the leader appends it. */

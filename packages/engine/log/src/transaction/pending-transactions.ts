@@ -8,6 +8,8 @@ import type { AbortedTransaction } from './aborted-transaction.ts';
 /** A committed or aborted transaction, with the same fields as in the index of aborted ones. */
 export type EndedTransaction = AbortedTransaction;
 
+export type TransactionStart = Pick<EndedTransaction, 'firstOffset' | 'producerId'>;
+
 /** The state of a producer before an append at `offset` began or ended its transaction. */
 interface Change {
   readonly offset: number;
@@ -19,11 +21,13 @@ interface Change {
 
 /** Above this number, the two oldest ended transactions are merged. The last stable offset then waits for the later marker. */
 const MAX_ENDED = 1000;
+/** The producer ID of merged transactions. */
+const SEVERAL = -1;
 
 export class PendingTransactions {
   readonly #open = new Map<number, ProducerEntry>();
   /** In the order of their markers. */
-  #ended: Pick<EndedTransaction, 'firstOffset' | 'lastOffset'>[] = [];
+  #ended: Omit<EndedTransaction, 'lastStableOffset'>[] = [];
   #changes: Change[] = [];
 
   /** Producers with an open transaction, oldest transaction first. */
@@ -47,6 +51,16 @@ export class PendingTransactions {
     return first;
   }
 
+  /** The transactions with a record below the high watermark, but no marker there. Undefined if some of them were merged. */
+  openAt(highWatermark: number): readonly TransactionStart[] | undefined {
+    const open = [
+      ...this.#ended.filter(({ lastOffset }) => lastOffset >= highWatermark),
+      ...[...this.#open.values()].map((each) => ({ ...each, firstOffset: each.currentTxnFirstOffset })),
+    ].filter(({ firstOffset }) => firstOffset < highWatermark);
+    if (open.some(({ producerId }) => producerId === SEVERAL)) return undefined;
+    return open.map(({ producerId, firstOffset }) => ({ producerId, firstOffset }));
+  }
+
   /** Batches below `writtenOffset` are written and cannot be reverted. */
   begin(entry: ProducerEntry, offset: number, writtenOffset: number): void {
     this.#remember(entry, offset, writtenOffset);
@@ -68,7 +82,7 @@ export class PendingTransactions {
     entry.coordinatorEpoch = Math.max(entry.coordinatorEpoch, coordinatorEpoch);
     entry.currentTxnFirstOffset = -1;
     if (!this.#open.delete(producerId)) return undefined;
-    this.#ended.push({ firstOffset, lastOffset: offset });
+    this.#ended.push({ producerId, firstOffset, lastOffset: offset });
     if (this.#ended.length > MAX_ENDED) this.#mergeOldest();
     const lastStableOffset = Math.min(this.firstOpenOffset, offset + 1);
     return { producerId, firstOffset, lastOffset: offset, lastStableOffset };
@@ -121,6 +135,6 @@ export class PendingTransactions {
   #mergeOldest(): void {
     const [first, second] = this.#ended.splice(0, 2);
     const firstOffset = Math.min(first!.firstOffset, second!.firstOffset);
-    this.#ended.unshift({ firstOffset, lastOffset: second!.lastOffset });
+    this.#ended.unshift({ producerId: SEVERAL, firstOffset, lastOffset: second!.lastOffset });
   }
 }

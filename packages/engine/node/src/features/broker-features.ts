@@ -3,6 +3,7 @@
 import type { BrokerConfig } from '@tidemark/config';
 import { defaultCoordinatorLimits } from '@tidemark/coordinators';
 import { tieredStorageSettings } from '@tidemark/tiering';
+import { openBackups, type BackupServices } from './backups.ts';
 import type { Feature, FeatureContext } from './feature.ts';
 import { groupFeatureSettings, openGroups, type GroupServices } from './groups.ts';
 import { openJobs, type JobServices } from './jobs.ts';
@@ -18,6 +19,7 @@ export type FeatureServices = GroupServices &
   ShareServices &
   ScheduleServices &
   TieredStorageServices &
+  BackupServices &
   JobServices;
 
 export type FeatureSettings = Readonly<ReturnType<typeof featureSettings>>;
@@ -44,6 +46,13 @@ export function openFeatures(context: FeatureContext, settings: FeatureSettings)
   const schedules = openSchedules(context, settings.schedules);
   const namespaces = openNamespaces(context, groups.services, transactions.services, schedules.services);
   const jobs = openJobs(context, settings.shares, shares.services, schedules.services);
+  const backups = openBackups(
+    context,
+    settings.tiering,
+    tiering.services,
+    transactions.services,
+    schedules.services,
+  );
   return {
     services: {
       ...groups.services,
@@ -53,10 +62,11 @@ export function openFeatures(context: FeatureContext, settings: FeatureSettings)
       ...schedules.services,
       ...jobs.services,
       ...tiering.services,
+      ...backups.services,
     },
     close: async () => {
-      // Members can wait for a rebalance longer than the grace period, so their requests end first.
-      for (const feature of [groups, tiering, jobs, transactions, shares, schedules, namespaces])
+      // Members can wait for a rebalance longer than the grace period, so their requests end before anything waits.
+      for (const feature of [backups, groups, tiering, jobs, transactions, shares, schedules, namespaces])
         await feature.close();
     },
   };

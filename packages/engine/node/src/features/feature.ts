@@ -7,7 +7,7 @@ import type { NodePorts } from '../node-ports.ts';
 
 export interface FeatureContext extends Pick<
   NodePorts,
-  'buffers' | 'clock' | 'codecs' | 'log' | 'objectStore' | 'prng'
+  'backupCipher' | 'buffers' | 'clock' | 'codecs' | 'log' | 'objectStore' | 'prng'
 > {
   readonly config: BrokerConfig;
   readonly metadata: MetadataNode;

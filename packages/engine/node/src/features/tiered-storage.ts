@@ -2,12 +2,7 @@
 import { brokerConfigWith } from '@tidemark/config';
 import { brokerConfigsChanged, type MetadataImage } from '@tidemark/controller';
 import { BufferPool, type ObjectStore, ObjectStoreError } from '@tidemark/core';
-import {
-  RemoteLogManager,
-  RestoreManager,
-  serveTieringProblems,
-  type TieredStorageSettings,
-} from '@tidemark/tiering';
+import { RemoteLogManager, RestoreManager, type TieredStorageSettings } from '@tidemark/tiering';
 import type { Feature, FeatureContext } from './feature.ts';
 
 export interface TieredStorageServices {
@@ -55,7 +50,6 @@ export function openTieredStorage(
   });
   replicas.useRemoteTier(remoteLogs.tier);
   replicas.followLeaderships(remoteLogs);
-  serveTieringProblems(calls, () => remoteLogs.problems());
   const follow = (image: MetadataImage, previous?: MetadataImage): void => {
     if (image.usesObjectStore) remoteLogs.start();
     if (previous !== undefined && !brokerConfigsChanged(image, previous)) return;

@@ -8,13 +8,8 @@ import type { Partition } from '../partition.ts';
 import type { FetchOutcome, ReaderFilter } from '../requests.ts';
 import type { GroupSelectors } from '../routing/group-selectors.ts';
 import type { BatchTrimmer, RecordSelector } from './batch-trimmer.ts';
-import {
-  fetchedBatches,
-  fetchFailure,
-  hasOnlyEmptyBatches,
-  readPartition,
-  type ReadRange,
-} from './partition-read.ts';
+import { fetchFailure, hasOnlyEmptyBatches, readPartition, type ReadRange } from './partition-read.ts';
+import { fetchedBatches } from './read-batches.ts';
 import { deliverableBatches } from './read-batches.ts';
 import { checkServingReplica } from './serving-replica.ts';
 

@@ -12,11 +12,12 @@ import {
   TidemarkError,
 } from '@tidemark/core';
 import type { AbortedTransaction, CommittedResult, ReadResult } from '@tidemark/log';
-import { batchRecordCount, batchSizeBytes } from '@tidemark/record';
+import { batchRecordCount } from '@tidemark/record';
 import { checkReadable } from '../access-mode.ts';
 import type { Partition } from '../partition.ts';
 import type { PendingRead } from '../remote-tier.ts';
 import type { FetchOutcome, PartitionAddress } from '../requests.ts';
+import { fetchedBatches } from './read-batches.ts';
 import { checkSameEpoch, checkServingReplica, type ReadPosition } from './serving-replica.ts';
 
 const NO_PARTS: readonly Uint8Array[] = [];
@@ -190,16 +191,6 @@ export function keepsFetchPriority(
 function storageFailure(cause: unknown): Failure {
   if (cause instanceof TidemarkError) return failure(cause.error, cause.message);
   throw cause;
-}
-
-export function* fetchedBatches({ parts }: Pick<FetchOutcome, 'parts'>): Iterable<Uint8Array> {
-  for (const part of parts) {
-    for (let at = 0; at < part.length;) {
-      const end = at + batchSizeBytes(part, at);
-      yield part.subarray(at, end);
-      at = end;
-    }
-  }
 }
 
 /**

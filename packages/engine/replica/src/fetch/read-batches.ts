@@ -29,6 +29,16 @@ export interface LogRead {
   readonly batches: readonly ReadBatch[];
 }
 
+export function* fetchedBatches({ parts }: Pick<FetchOutcome, 'parts'>): Iterable<Uint8Array> {
+  for (const part of parts) {
+    for (let at = 0; at < part.length;) {
+      const end = at + batchSizeBytes(part, at);
+      yield part.subarray(at, end);
+      at = end;
+    }
+  }
+}
+
 /** Without the batches of aborted transactions, and without control batches other than the transaction markers that are requested. */
 export function deliverableBatches(
   { parts, aborted }: FetchOutcome,

@@ -2,7 +2,8 @@
 
 import { failure, isFailure, type Failure, type Offset } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
-import { fetchedBatches, readPartition } from '../fetch/partition-read.ts';
+import { readPartition } from '../fetch/partition-read.ts';
+import { fetchedBatches } from '../fetch/read-batches.ts';
 import type { SuccessfulAppend, Partition } from '../partition.ts';
 import { readJobsInBatch, type JobTransaction } from './job-batches.ts';
 

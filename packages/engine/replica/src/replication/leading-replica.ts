@@ -187,6 +187,12 @@ export class LeadingReplica implements IsrProposer, Tickable {
     this.#act(() => this.#machine.metadataChanged(image, this.#context.brokers, settings, nowMs));
   }
 
+  /** Stops or resumes the high watermark. A backup does that on all brokers, to see all partitions at one moment. */
+  setFrozen(isFrozen: boolean): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    this.#act(() => this.#machine.setFrozen(isFrozen, nowMs));
+  }
+
   onAlterPartitionResponse(proposal: IsrProposal, outcome: ProposalOutcome): void {
     const nowMs = this.#context.clock.monotonicMs();
     this.#act(() => this.#machine.onAlterPartitionResponse(proposal, outcome, nowMs));

@@ -20,7 +20,7 @@ import type { TopicId } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
 import { partitionSetCodec } from '@tidemark/replica';
 
-const FORMAT = 2;
+const FORMAT = 3;
 const CRC_BYTES = 4;
 
 const unsigned = integer<number>(Number.MAX_SAFE_INTEGER);
@@ -101,6 +101,8 @@ export const manifestCodec = struct({
   endOffset: unsigned,
   epochs: listOf(struct({ epoch: unsigned, startOffset: unsigned })),
   transactions: transactionSummary,
+  /** The offset after the last batch of scheduled records; 0 if there is none. */
+  scheduledEndOffset: unsigned,
   /** The first one is a segment. */
   extents: listOf(extent),
 });

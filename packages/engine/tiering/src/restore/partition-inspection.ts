@@ -14,6 +14,7 @@ export interface InspectedPartition {
   readonly state: RemoteLogState;
   readonly report: PartitionReport;
   readonly transactions?: TransactionSummary;
+  readonly scheduledEndOffset?: number;
 }
 
 const WITHOUT_MANIFEST: Omit<PartitionReport, 'partition'> = {
@@ -65,6 +66,7 @@ export async function inspectPartition(
     leaderEpoch: (manifest.leaderEpoch + 1) as LeaderEpoch,
     state,
     transactions: manifest.transactions,
+    scheduledEndOffset: manifest.scheduledEndOffset,
     report: {
       partition,
       startOffset,

@@ -1,7 +1,15 @@
 // What the operator's commands on the bucket share. Functions reject with TidemarkError.
 
 import type { MetadataImage } from '@tidemark/controller';
-import { isFailure, TidemarkError, type Clock, type Failure, type Prng } from '@tidemark/core';
+import {
+  failure,
+  isFailure,
+  ObjectStoreError,
+  TidemarkError,
+  type Clock,
+  type Failure,
+  type Prng,
+} from '@tidemark/core';
 import type { MetadataNode } from '@tidemark/quorum';
 import type { BucketScanner } from './bucket-scanner.ts';
 
@@ -23,4 +31,12 @@ export async function currentImage({ metadata }: RestoreContext): Promise<Metada
 export function orThrow<T>(result: T | Failure): T {
   if (isFailure(result)) throw TidemarkError.from(result);
   return result;
+}
+
+/** Rethrows anything but TidemarkError and ObjectStoreError. */
+export function toFailure(cause: unknown): Failure {
+  if (cause instanceof TidemarkError) return failure(cause.error, cause.detail);
+  if (cause instanceof ObjectStoreError)
+    return failure('KAFKA_STORAGE_ERROR', `The bucket cannot be read or changed: ${cause.message}`);
+  throw cause;
 }

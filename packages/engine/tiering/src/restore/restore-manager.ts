@@ -1,12 +1,10 @@
 // The operator's commands on the bucket, on one broker: restores, and the review of doubtful objects.
 
-import { clusterFolderOf } from '@tidemark/controller';
+import { clusterFolderOf, HISTORY_FOLDER_PREFIX, historyOf } from '@tidemark/controller';
 import {
   failure,
   isInternalTopic,
   isTopicName,
-  ObjectStoreError,
-  TidemarkError,
   type Clock,
   type Failure,
   type ObjectStore,
@@ -17,7 +15,7 @@ import { folderNames, listFolderNames } from '../store-listing.ts';
 import { BucketScanner } from './bucket-scanner.ts';
 import { resolveDoubtfulObjects } from './doubtful-objects.ts';
 import { RepeatedRequests } from './repeated-requests.ts';
-import type { RestoreContext } from './restore-context.ts';
+import { toFailure, type RestoreContext } from './restore-context.ts';
 import type { DoubtfulReport, DoubtfulRequest, RestoreReport, RestoreRequest } from './restore-types.ts';
 import { TopicRestore } from './topic-restore.ts';
 
@@ -29,12 +27,12 @@ export interface StoredTopicPage {
 }
 
 export class RestoreManager {
-  readonly #context: RestoreContext;
+  readonly context: RestoreContext;
   readonly #restores: RepeatedRequests<RestoreReport>;
   readonly #reviews: RepeatedRequests<DoubtfulReport>;
 
   constructor(clock: Clock, prng: Prng, store: ObjectStore, metadata: RestoreContext['metadata']) {
-    this.#context = { clock, prng, metadata, scanner: new BucketScanner(store) };
+    this.context = { clock, prng, metadata, scanner: new BucketScanner(store) };
     this.#restores = new RepeatedRequests(clock, 'restores');
     this.#reviews = new RepeatedRequests(clock, 'searches for doubtful objects');
   }
@@ -52,7 +50,7 @@ export class RestoreManager {
   ): Promise<RestoreReport | Failure | undefined> {
     return (
       this.#validate(request) ??
-      this.#restores.run(id, waitMs, () => new TopicRestore(this.#context, request).run().catch(toFailure))
+      this.#restores.run(id, waitMs, () => new TopicRestore(this.context, request).run().catch(toFailure))
     );
   }
 
@@ -64,7 +62,7 @@ export class RestoreManager {
   ): Promise<DoubtfulReport | Failure | undefined> {
     if (!isTopicName(request.storedTopic)) return failure('INVALID_TOPIC_EXCEPTION');
     return this.#reviews.run(id, waitMs, () =>
-      resolveDoubtfulObjects(this.#context, request).catch(toFailure),
+      resolveDoubtfulObjects(this.context, request).catch(toFailure),
     );
   }
 
@@ -76,12 +74,12 @@ export class RestoreManager {
   }
 
   async #listTopics(cluster: string, token: string): Promise<StoredTopicPage | Failure> {
-    const { store } = this.#context.scanner;
+    const { store } = this.context.scanner;
     const all = (await listFolderNames(store, '')).filter(isClusterFolder);
     if (all.length === 0)
       return failure(
         'RESOURCE_NOT_FOUND',
-        'The bucket has no topics. Check that remote.log.storage.url is the same as in the source cluster.',
+        'The bucket has no topics and no backups. Check that remote.log.storage.url is the same as in the source cluster.',
       );
     const sources =
       cluster === ''
@@ -106,10 +104,12 @@ export class RestoreManager {
     const {
       scanner,
       metadata: { image },
-    } = this.#context;
+    } = this.context;
     const own = clusterFolderOf(image.clusterId);
     if (clusters.length === 1) return clusters;
     const hasPredecessor = (await listFolderNames(scanner.store, `${own}/`)).some((name) => {
+      if (name.startsWith(HISTORY_FOLDER_PREFIX))
+        return !image.backups().some(({ prefix }) => historyOf(prefix) === `${own}/${name}/`);
       const topic = image.topicByName(name);
       const remote = topic && image.remoteTopic(topic.id);
       if (remote !== undefined) return remote.source?.prefixes[0]!.startsWith(`${own}/`) === true;
@@ -117,11 +117,4 @@ export class RestoreManager {
     });
     return clusters.filter((each) => each !== own || hasPredecessor);
   }
-}
-
-function toFailure(cause: unknown): Failure {
-  if (cause instanceof TidemarkError) return failure(cause.error, cause.detail);
-  if (cause instanceof ObjectStoreError)
-    return failure('KAFKA_STORAGE_ERROR', `The bucket cannot be read or changed: ${cause.message}`);
-  throw cause;
 }

@@ -23,7 +23,7 @@ import {
 import { firstValidManifest, listManifests } from '../read/stored-manifests.ts';
 import { listSizes } from '../store-listing.ts';
 import { ManifestDraft } from '../write/manifest-draft.ts';
-import { SegmentBuilder, type UploadedSegment } from '../write/segment-builder.ts';
+import { scheduledEndOffsetOf, SegmentBuilder, type UploadedSegment } from '../write/segment-builder.ts';
 import { TransactionTracker } from '../write/transaction-summary.ts';
 import type { BucketScanner, Generation } from './bucket-scanner.ts';
 
@@ -77,6 +77,7 @@ export async function finishUploads(
       content.startOffset,
       (topicId) => names.get(topicId),
     ),
+    scheduledEndOffset: scheduledEndOffsetOf(previous, uploaded),
     partition,
     version,
     leaderEpoch,

@@ -21,7 +21,7 @@ import { MissingObjects, type MissingObject } from './missing-objects.ts';
 import { ObjectCollector } from './object-collector.ts';
 import { ObjectUploader } from './object-uploader.ts';
 import { Ownership } from './ownership.ts';
-import type { UploadedSegment } from './segment-builder.ts';
+import { scheduledEndOffsetOf, type UploadedSegment } from './segment-builder.ts';
 import { describeTopic, isSameDescription } from './topic-description.ts';
 import { TransactionTracker } from './transaction-summary.ts';
 import { UploadLag } from './upload-lag.ts';
@@ -54,8 +54,8 @@ export class RemoteLogWriter {
   readonly #partition: Partition;
   readonly #uploader: ObjectUploader;
   readonly #lag = new UploadLag();
-  /** Records below it have waited for an unknown time. */
-  readonly #inheritedEnd: Offset;
+  /** Records below it are uploaded without delay: an earlier leader has left them, or a backup waits for them. */
+  #dueEnd: number;
   #checked: Checked | undefined;
   /** For the next version. A failed round leaves them to the next one. */
   #uploaded: UploadedSegment[] = [];
@@ -72,7 +72,7 @@ export class RemoteLogWriter {
     this.#context = context;
     this.#partition = partition;
     this.#uploader = new ObjectUploader(leadership);
-    this.#inheritedEnd = partition.leading!.epochStartOffset;
+    this.#dueEnd = partition.leading!.epochStartOffset;
     this.ownership = new Ownership(leadership);
     this.missing = new MissingObjects(leadership);
     this.collector = new ObjectCollector(leadership, this.ownership, this.missing);
@@ -83,6 +83,11 @@ export class RemoteLogWriter {
   observeLagMs(): number {
     const { log, lastStableOffset } = this.#partition;
     return this.#lag.observe(log.remoteEndOffset, lastStableOffset, this.#context.clock.monotonicMs());
+  }
+
+  /** Makes the records below `endOffset` due. */
+  uploadBelow(endOffset: number): void {
+    this.#dueEnd = Math.max(this.#dueEnd, endOffset);
   }
 
   isDue(nowMs: number): boolean {
@@ -176,7 +181,7 @@ export class RemoteLogWriter {
     const { localLog, lastStableOffset } = this.#partition;
     const from = this.#uploadedEnd;
     if (isCopyDisabled || Math.max(from, localLog.logStartOffset) >= lastStableOffset) return false;
-    if (this.#hasFullObject || localLog.sizeFrom(from).includesClosedSegment || from < this.#inheritedEnd)
+    if (this.#hasFullObject || localLog.sizeFrom(from).includesClosedSegment || from < this.#dueEnd)
       return true;
     return this.#uploaded.length === 0 && this.observeLagMs() >= uploadIntervalMs;
   }
@@ -217,6 +222,7 @@ export class RemoteLogWriter {
         partition.log.logStartOffset,
         (topicId) => image().topicById(topicId)?.name,
       ),
+      scheduledEndOffset: scheduledEndOffsetOf(committed, this.#uploaded),
       partition: partition.index,
       version: this.#state.version + 1,
       leaderEpoch: this.#leadership.leaderEpoch,

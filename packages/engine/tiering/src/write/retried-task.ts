@@ -4,6 +4,8 @@ import { Backoff, jitterFrom, type Semaphore } from '@tidemark/async';
 import { ObjectStoreError, TidemarkError } from '@tidemark/core';
 import type { WriterContext } from './writer-context.ts';
 
+type TaskContext = Pick<WriterContext, 'clock' | 'prng' | 'settings'>;
+
 export interface RetriedTaskOptions {
   /** Shared with other tasks. */
   readonly slots: Semaphore;
@@ -19,7 +21,7 @@ const MAX_BACKOFF_INTERVALS = 15;
 const TOLERATED_FAILURES = 2;
 
 export class RetriedTask {
-  readonly #context: WriterContext;
+  readonly #context: TaskContext;
   readonly #options: RetriedTaskOptions;
   readonly #backoff: Backoff;
   /** Monotonic. Infinity during a run. */
@@ -28,7 +30,7 @@ export class RetriedTask {
   /** The error of the last run. */
   error: Error | undefined;
 
-  constructor(context: WriterContext, options: RetriedTaskOptions) {
+  constructor(context: TaskContext, options: RetriedTaskOptions) {
     const { taskIntervalMs } = context.settings;
     this.#context = context;
     this.#options = options;

@@ -5,22 +5,40 @@ import { invariant, joinBytes } from '@tidemark/core';
 import type { CommittedBatches } from '@tidemark/log';
 import {
   batchBaseOffset,
+  batchIsControl,
   batchLastOffset,
   batchLeaderEpoch,
   batchMaxTimestamp,
   batchRecordCount,
   batchSizeBytes,
   crc32cOfParts,
+  isScheduledBatch,
+  readBatchHeader,
 } from '@tidemark/record';
 import { joinRanges } from '../format/extents.ts';
-import { encodeObject, indexCodec, type Block, type Extent } from '../format/object-formats.ts';
+import {
+  encodeObject,
+  indexCodec,
+  type Block,
+  type Extent,
+  type Manifest,
+} from '../format/object-formats.ts';
 import { TransactionTracker } from './transaction-summary.ts';
 
 export interface UploadedSegment {
   readonly extent: Extent;
   readonly epochs: RemoteLogState['epochs'];
   readonly transactions: TransactionTracker;
+  /** See `Manifest`. */
+  readonly scheduledEndOffset: number;
 }
+
+/** For a manifest that adds `uploaded` to `previous`. */
+export const scheduledEndOffsetOf = (
+  previous: Manifest | undefined,
+  uploaded: readonly UploadedSegment[],
+): number =>
+  uploaded.reduce((end, each) => Math.max(end, each.scheduledEndOffset), previous?.scheduledEndOffset ?? 0);
 
 /** The tail cache returns a part for each append. Beyond this number, a copy is cheaper than their writes. */
 const MAX_PARTS = 64;
@@ -33,6 +51,7 @@ export class SegmentBuilder {
   readonly #epochs: RemoteLogState['epochs'][number][] = [];
   readonly #transactions = new TransactionTracker();
   #hasUntimed = false;
+  #scheduledEndOffset = 0;
   endOffset: number;
   sizeBytes = 0;
 
@@ -57,6 +76,8 @@ export class SegmentBuilder {
           this.#epochs.push({ epoch, startOffset: batchBaseOffset(part, at) });
         if (batchRecordCount(part, at) === 0) continue;
         this.#transactions.addBatch(part, at, aborted);
+        if (batchIsControl(part, at) && isScheduledBatch(readBatchHeader(part, at)))
+          this.#scheduledEndOffset = lastOffset + 1;
         const timestampMs = Math.min(batchMaxTimestamp(part, at), MAX_TIMESTAMP_MS);
         this.#hasUntimed ||= timestampMs < 0;
         maxTimestampMs = Math.max(maxTimestampMs, timestampMs);
@@ -87,7 +108,12 @@ export class SegmentBuilder {
     const extent = { ...range, key, level: 0, indexBytes: index.length, newestMs };
     return {
       parts: [...this.#parts, index],
-      segment: { extent, epochs: this.#epochs, transactions: this.#transactions },
+      segment: {
+        extent,
+        epochs: this.#epochs,
+        transactions: this.#transactions,
+        scheduledEndOffset: this.#scheduledEndOffset,
+      },
     };
   }
 }

@@ -6,7 +6,7 @@ import type { Partition } from '@tidemark/replica';
 import { encodeObject, topicDescriptionCodec, type TopicDescription } from '../format/object-formats.ts';
 
 /** True for settings that name the brokers of one cluster during a reassignment. */
-const isTransient = (name: string): boolean => name.endsWith('.replication.throttled.replicas');
+export const isTransient = (name: string): boolean => name.endsWith('.replication.throttled.replicas');
 const limitText = (limit: number): string => String(limit === NO_LIMIT ? -1 : limit);
 
 /** The partition must be tiered in `image`. */

@@ -21,6 +21,15 @@ export const objectStoreSpecs = {
     ),
     doc: 'The object store for tiered storage: `s3://bucket/prefix` with an optional prefix, or `file:///path` for a folder that all brokers share. It must be the same store on all brokers.',
   }),
+  'remote.backup.secret': password('', {
+    own: true,
+    check: emptyOr(
+      [/^.{16,}$/s],
+      'is shorter than 16 characters',
+      'Use the output of `openssl rand -base64 32`.',
+    ),
+    doc: 'Encrypts the password hashes of users in the backups of the cluster. It must be the same on all brokers, and a restore needs it. If empty, backups have no users.',
+  }),
   'remote.log.storage.request.timeout.ms': int(30_000, {
     own: true,
     min: 1,

@@ -29,7 +29,7 @@ export const tieringSpecs = {
     unit: 'ms',
     dynamic: true,
     topicOverride: 'remote.upload.interval.ms',
-    doc: 'How long records of a tiered topic wait for a full object before they are uploaded. A restore from the bucket lacks the records of this time. A shorter time causes more requests to the store.',
+    doc: 'How long records of a tiered topic wait for a full object before they are uploaded. The value of the brokers is also the time between two backups of the cluster. A restore lacks the changes of this time. A shorter time causes more requests to the store.',
   }),
   'remote.log.object.bytes': int(32 * MIB, {
     own: true,

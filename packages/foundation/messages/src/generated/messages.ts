@@ -449,6 +449,46 @@ export interface AwaitedChildOutput {
   'lastError': (string);
 }
 
+export interface BackedUpTopic {
+  'topic'?: (string);
+  'queue'?: (string);
+  'hasRecords'?: (boolean);
+  'lostOffsets'?: (number);
+  'partitions'?: (RestoredPartition)[];
+}
+
+export interface BackedUpTopicOutput {
+  'topic': (string);
+  'queue': (string);
+  'hasRecords': (boolean);
+  'lostOffsets': (number);
+  'partitions': (RestoredPartitionOutput)[];
+}
+
+export interface BackupContents {
+  'users'?: (number);
+  'acls'?: (number);
+  'quotas'?: (number);
+  'namespaces'?: (number);
+  'bindings'?: (number);
+  'queues'?: (number);
+  'groupOffsets'?: (number);
+  'scheduledRecords'?: (number);
+  'recurringRecords'?: (number);
+}
+
+export interface BackupContentsOutput {
+  'users': (number);
+  'acls': (number);
+  'quotas': (number);
+  'namespaces': (number);
+  'bindings': (number);
+  'queues': (number);
+  'groupOffsets': (number);
+  'scheduledRecords': (number);
+  'recurringRecords': (number);
+}
+
 export interface Binding {
   'type'?: (string);
   'expression'?: (string);
@@ -5448,6 +5488,50 @@ export interface ResolveDoubtfulObjectsResponseOutput {
   'isRunning': (boolean);
   'folders': (DoubtfulFolderOutput)[];
   'isTruncated': (boolean);
+}
+
+export interface RestoreClusterRequest {
+  'requestId'?: (string);
+  'sourceCluster'?: (string);
+  'backup'?: (string);
+  'replicationFactor'?: (number);
+  'configs'?: ({[key: string]: string});
+  'allowIncomplete'?: (boolean);
+  'finishUploads'?: (boolean);
+  'validateOnly'?: (boolean);
+  'maxWaitMs'?: (number);
+}
+
+export interface RestoreClusterRequestOutput {
+  'requestId': (string);
+  'sourceCluster': (string);
+  'backup': (string);
+  'replicationFactor': (number);
+  'configs': ({[key: string]: string});
+  'allowIncomplete': (boolean);
+  'finishUploads': (boolean);
+  'validateOnly': (boolean);
+  'maxWaitMs': (number);
+}
+
+export interface RestoreClusterResponse {
+  'error'?: (ErrorDetail | null);
+  'result'?: (string);
+  'backup'?: (string);
+  'takenMs'?: (number);
+  'contents'?: (BackupContents | null);
+  'topics'?: (BackedUpTopic)[];
+  'warnings'?: (string)[];
+}
+
+export interface RestoreClusterResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'result': (string);
+  'backup': (string);
+  'takenMs': (number);
+  'contents': (BackupContentsOutput | null);
+  'topics': (BackedUpTopicOutput)[];
+  'warnings': (string)[];
 }
 
 export interface RestoreTopicRequest {

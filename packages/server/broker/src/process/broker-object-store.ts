@@ -1,8 +1,16 @@
 // The object store of a broker. Nodes without one do not load its code.
 
 import { nodeRole, type BrokerConfig } from '@tidemark/config';
+import type { Cipher } from '@tidemark/core';
 import { StartupError } from '@tidemark/node';
 import { MeteredObjectStore } from '../metrics/metered-object-store.ts';
+import { secretCipher } from '../security/secret-cipher.ts';
+
+/** Undefined without `remote.backup.secret`. */
+export function backupCipherOf(config: BrokerConfig): Cipher | undefined {
+  const secret = config.get('remote.backup.secret');
+  return secret === '' ? undefined : secretCipher(secret);
+}
 
 /** Sends no request, so a broker also starts while its store is down. The store holds no resources until its first call. */
 export async function brokerObjectStore(

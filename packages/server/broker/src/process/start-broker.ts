@@ -34,7 +34,7 @@ import { openPeerNetwork, peerIdentifier } from '../network/peer-network.ts';
 import { RequestServer } from '../request-server.ts';
 import { openTokenVerifier } from '../security/token-verifier.ts';
 import { registeredTracer, Tracing } from '../tracing.ts';
-import { brokerObjectStore } from './broker-object-store.ts';
+import { backupCipherOf, brokerObjectStore } from './broker-object-store.ts';
 import { FailureSignal } from './failure-signal.ts';
 import { maxLogDescriptors, processLimits } from './file-descriptors.ts';
 import { createLogger } from './logger.ts';
@@ -254,13 +254,14 @@ function clientServer(
   };
 }
 
-function storagePorts({ diskAt, storeAt }: BrokerOptions, folder: string, metrics: StorageMetrics) {
+function storagePorts({ config, diskAt, storeAt }: BrokerOptions, folder: string, metrics: StorageMetrics) {
   const storePath = join(folder, METADATA_STORE_NAME);
   return {
     disk: diskAt?.(folder) ?? new NodeDisk(folder, (durationMs) => metrics.fsync.observe(durationMs)),
     directory: folder,
     maxOpenFiles: maxLogDescriptors(processLimits()),
     openStore: () => storeAt?.(storePath) ?? LevelDbStore.open(storePath),
+    backupCipher: backupCipherOf(config),
   };
 }
 

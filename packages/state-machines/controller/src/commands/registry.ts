@@ -36,3 +36,5 @@ export { addBindings, endBindings, pruneBindings, removeBindings } from './alter
 export { deleteGroupBindings } from './alter-bindings.ts';
 export { alterRemoteLogs, forgetRetiredPrefix, type RemoteLogChange } from './alter-remote-logs.ts';
 export { detachRemoteTopic, restoreTopic, takeOverSource } from './restore-topic.ts';
+export { beginBackup, completeBackup, forgetBackup } from './alter-backups.ts';
+export { finishRestore, restoreCluster, type RestoredTopic } from './restore-cluster.ts';

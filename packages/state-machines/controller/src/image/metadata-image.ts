@@ -14,6 +14,14 @@ import {
   type QueueTopicRole,
 } from '@tidemark/core';
 import { EMPTY_ACCESS_IMAGE, type AccessImage } from '../access.ts';
+import {
+  backupTable,
+  clusterRestoreTable,
+  restoredPartitionTable,
+  type Backup,
+  type ClusterRestore,
+  type RestoredPartition,
+} from '../backups/backup-tables.ts';
 import { bindingTable, boundTopicsByGroup, type TopicBindings } from '../bindings/binding-table.ts';
 import type { Endpoint } from '../field-codecs.ts';
 import { formatLevels, type VersionedFormat } from '../metadata-version.ts';
@@ -314,7 +322,27 @@ export class MetadataImage {
 
   /** Whether the cluster may have objects in the store. */
   get usesObjectStore(): boolean {
-    return remoteTopicTable.of(this.parts).size + retiredPrefixTable.of(this.parts).size > 0;
+    return [remoteTopicTable, retiredPrefixTable, backupTable].some((table) => table.of(this.parts).size > 0);
+  }
+
+  /** The backups that this cluster has begun and not deleted, oldest first. */
+  backups(): readonly Backup[] {
+    return [...backupTable.of(this.parts).values()].sort((one, other) => one.startedMs - other.startedMs);
+  }
+
+  /** The backup that a restore would use. */
+  get latestBackup(): Backup | undefined {
+    return this.backups().findLast(({ isComplete }) => isComplete);
+  }
+
+  /** Undefined unless the cluster was restored from a backup. */
+  get clusterRestore(): ClusterRestore | undefined {
+    return clusterRestoreTable.of(this.parts).get('');
+  }
+
+  /** Undefined unless the partition was restored with its cluster. */
+  restoredPartition(topicId: TopicId, partition: number): RestoredPartition | undefined {
+    return restoredPartitionTable.of(this.parts).get(remoteLogKey(topicId, partition));
   }
 
   /** The IDs of groups with overrides, except those of queues. */

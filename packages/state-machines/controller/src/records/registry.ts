@@ -20,3 +20,4 @@ export {
   removeRetiredPrefix,
   retiredPrefix,
 } from './remote-log.ts';
+export { backup, clusterRestore, removeBackup, restoredPartition } from './backup.ts';

@@ -2,11 +2,13 @@
 
 import { nullable, text, topicName, uuid, optional, ownerCodec } from '@tidemark/codec';
 import type { ProducerId, TopicId } from '@tidemark/core';
+import { restoredPartitionTable } from '../backups/backup-tables.ts';
 import { bindingTable } from '../bindings/binding-table.ts';
 import { int64 } from '../field-codecs.ts';
 import { deletedTopicTable } from '../image/deleted-topics.ts';
 import { missedDeletionKey, missedDeletionTable } from '../image/missed-deletions.ts';
 import { unroutableTargetTable } from '../image/unroutable-targets.ts';
+import { remoteLogKey } from '../tiering/remote-tables.ts';
 import { changedValues, defineRecord } from './record.ts';
 
 const key = { topicId: uuid<TopicId>() };
@@ -51,6 +53,10 @@ export const removeTopic = defineRecord({
     if (missedDeletionTable.of(draft.parts).size > 0) {
       for (const { partition } of draft.partitions(topicId))
         missedDeletionTable.delete(draft.parts, missedDeletionKey(topicId, partition));
+    }
+    if (restoredPartitionTable.of(draft.parts).size > 0) {
+      for (const { partition } of draft.partitions(topicId))
+        restoredPartitionTable.delete(draft.parts, remoteLogKey(topicId, partition));
     }
     draft.removeTopic(topicId);
     for (const table of [unroutableTargetTable, bindingTable])

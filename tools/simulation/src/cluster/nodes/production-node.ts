@@ -22,6 +22,7 @@ import type { Workloads } from '../loads/workloads.ts';
 import { scenarioForSeed } from '../run-seed.ts';
 import { ProductionImageView, VALUE_CONFIG } from './production-image.ts';
 import { clusterVariantOf, type ClusterVariant } from './production-variant.ts';
+import { simCipher } from '../../ports/sim-cipher.ts';
 import { pooledNetwork } from './sim-buffers.ts';
 import {
   type ImageView,
@@ -63,7 +64,8 @@ function open(env: NodeEnv, variant: ClusterVariant): Promise<SimulatedNode> {
       batchWorker: new SimBatchWorker(clock, self.nodeId % 2 === 0 ? 256 : DEFAULT_INLINE_BYTES),
       directory: `node-${self.nodeId}`,
       buffers: env.buffers,
-      objectStore: env.objectStore,
+      objectStore: variant.tiering && env.objectStore,
+      backupCipher: variant.backupSecret === undefined ? undefined : simCipher(variant.backupSecret),
       maxOpenFiles: variant.maxOpenFiles,
       openStore: () => Promise.resolve(store),
       openNetwork: () => pooledNetwork(network, env.buffers),

@@ -51,6 +51,8 @@ export interface ClusterVariant {
   readonly later: ScheduleLoadOptions | undefined;
   /** Undefined: the nodes have no object store. */
   readonly tiering: TieringLoadOptions | undefined;
+  /** `remote.backup.secret` */
+  readonly backupSecret?: string | undefined;
   /** Topic settings by their overrides as JSON. */
   readonly settings: Map<string, TopicSettings>;
   /** The configuration of each node. */

@@ -27,6 +27,8 @@ export interface SimWorldOptions {
   readonly timing?: ClusterTiming;
   /** Number of recent events in a violation report. Default: 200. */
   readonly keptEvents?: number;
+  /** A lost cluster. This one has its bucket, and continues its wall clock. */
+  readonly predecessor?: SimWorld | undefined;
 }
 
 /** Short, so that a second can contain many elections. */
@@ -58,10 +60,14 @@ export class SimWorld {
     timing,
     keptEvents = 200,
     hasRacks = false,
+    predecessor,
   }: SimWorldOptions) {
     this.hasRacks = hasRacks;
     this.prng = new SimPrng(seed);
-    this.clock = new SimClock({ trace: new Trace(keptEvents) });
+    this.clock = new SimClock({
+      trace: new Trace(keptEvents),
+      ...(predecessor && { wallMs: predecessor.clock.wallMs() }),
+    });
     this.network = new SimNetwork({
       clock: this.clock,
       prng: this.prng.fork('network'),
@@ -73,6 +79,7 @@ export class SimWorld {
       clock: this.clock,
       prng: new SimPrng(seed).fork('object store'),
       timeoutMs: STORE_TIMEOUT_MS,
+      ...(predecessor && { bucket: predecessor.objectStore.bucket }),
       onViolation: (what) => this.violations.report('object-key-reused', what),
     });
     const ids = Array.from({ length: voters + observers }, (_, at) => (at + 1) as NodeId);

@@ -26,7 +26,10 @@ export type HealthProblem =
   | 'failed-remote-reads'
   | 'failed-remote-deletions'
   | 'doubtful-objects'
-  | 'missing-objects';
+  | 'missing-objects'
+  | 'overdue-backup'
+  | 'users-not-backed-up'
+  | 'unfinished-restore';
 
 export interface HealthReason {
   readonly severity: 'warning' | 'critical';
@@ -66,6 +69,7 @@ export function healthReasons(inputs: HealthInputs): readonly HealthReason[] {
     ...hostReasons(inputs),
     ...partitionReasons(inputs),
     ...tieringReasons(inputs),
+    ...restoreReasons(inputs),
   ];
   const rank = ({ what, severity }: HealthReason): number =>
     (CAUSES.has(what) ? 0 : 2) + (severity === 'critical' ? 0 : 1);
@@ -289,6 +293,19 @@ const TIERING_REASONS = [
       'check the object store, the settings remote.log.storage.* and the upload quota; until then, records stay on the disks and can fill them',
   },
   {
+    activity: 'backup',
+    what: 'overdue-backup',
+    summary: () => 'the backup of the cluster is overdue',
+    remedy:
+      'a backup needs the object store, a leader for every partition, and the end of older transactions; until then, a restore uses the previous one',
+  },
+  {
+    activity: 'credentials',
+    what: 'users-not-backed-up',
+    summary: () => 'backups leave out the passwords of users',
+    remedy: 'set remote.backup.secret on all brokers, and keep a copy of it outside of the cluster',
+  },
+  {
     activity: 'read',
     what: 'failed-remote-reads',
     summary: () => 'reads from the object store have failed in the last minute',
@@ -322,6 +339,19 @@ function tieringReasons({ tiering = [] }: HealthInputs): HealthReason[] {
       command: activity === 'ownership' ? 'tidemark objects list-doubtful' : describe,
     };
   });
+}
+
+function restoreReasons({ image: { clusterRestore } }: HealthInputs): HealthReason[] {
+  if (clusterRestore?.isRunning !== true) return [];
+  return [
+    {
+      severity: 'critical',
+      what: 'unfinished-restore',
+      detail: `groups, transactions, queues and schedules wait for the restore of ${clusterRestore.prefix}`,
+      remedy: 'if the restore was interrupted, run it again',
+      command: `tidemark restore --from-cluster=${clusterRestore.prefix.split('/')[0]}`,
+    },
+  ];
 }
 
 function brokerReasons({ image }: HealthInputs): HealthReason[] {

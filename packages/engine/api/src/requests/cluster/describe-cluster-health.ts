@@ -48,14 +48,16 @@ export const describeClusterHealth = defineRequest({
   },
 });
 
-async function tieringReports({ metadata, remoteLogs }: QuorumContext): Promise<readonly TieringReport[]> {
+async function tieringReports({
+  config,
+  metadata,
+  storeProblems,
+}: QuorumContext): Promise<readonly TieringReport[]> {
   const requests = metadata.peerRequests;
-  if (requests === undefined) return [];
+  const hasStore = metadata.image.usesObjectStore || config.get('remote.log.storage.url') !== '';
+  if (requests === undefined || !hasStore) return [];
   const self = metadata.self.nodeId as number as BrokerId;
-  return collectTieringProblems(
-    { self, requests, image: () => metadata.image },
-    remoteLogs?.problems() ?? [],
-  );
+  return collectTieringProblems({ self, requests, image: () => metadata.image }, storeProblems?.() ?? []);
 }
 
 function mayRespond(context: QuorumContext, { allowStale }: { readonly allowStale: boolean }): boolean {

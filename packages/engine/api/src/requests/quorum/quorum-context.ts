@@ -38,5 +38,5 @@ export interface QuorumContext {
   readonly metadata: ClusterMetadataNode;
   readonly disk?: Pick<DiskStatus, 'hangingNodes'> | undefined;
   /** Only on brokers. */
-  readonly remoteLogs?: BrokerServices['remoteLogs'];
+  readonly storeProblems?: BrokerServices['storeProblems'];
 }

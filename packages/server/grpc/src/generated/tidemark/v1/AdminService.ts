@@ -48,6 +48,8 @@ import type { ReassignPartitionsRequest as _tidemark_v1_ReassignPartitionsReques
 import type { ReassignPartitionsResponse as _tidemark_v1_ReassignPartitionsResponse, ReassignPartitionsResponseOutput as _tidemark_v1_ReassignPartitionsResponseOutput } from '@tidemark/messages';
 import type { ResolveDoubtfulObjectsRequest as _tidemark_v1_ResolveDoubtfulObjectsRequest, ResolveDoubtfulObjectsRequestOutput as _tidemark_v1_ResolveDoubtfulObjectsRequestOutput } from '@tidemark/messages';
 import type { ResolveDoubtfulObjectsResponse as _tidemark_v1_ResolveDoubtfulObjectsResponse, ResolveDoubtfulObjectsResponseOutput as _tidemark_v1_ResolveDoubtfulObjectsResponseOutput } from '@tidemark/messages';
+import type { RestoreClusterRequest as _tidemark_v1_RestoreClusterRequest, RestoreClusterRequestOutput as _tidemark_v1_RestoreClusterRequestOutput } from '@tidemark/messages';
+import type { RestoreClusterResponse as _tidemark_v1_RestoreClusterResponse, RestoreClusterResponseOutput as _tidemark_v1_RestoreClusterResponseOutput } from '@tidemark/messages';
 import type { RestoreTopicRequest as _tidemark_v1_RestoreTopicRequest, RestoreTopicRequestOutput as _tidemark_v1_RestoreTopicRequestOutput } from '@tidemark/messages';
 import type { RestoreTopicResponse as _tidemark_v1_RestoreTopicResponse, RestoreTopicResponseOutput as _tidemark_v1_RestoreTopicResponseOutput } from '@tidemark/messages';
 import type { UnregisterBrokerRequest as _tidemark_v1_UnregisterBrokerRequest, UnregisterBrokerRequestOutput as _tidemark_v1_UnregisterBrokerRequestOutput } from '@tidemark/messages';
@@ -102,6 +104,8 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
   
   ResolveDoubtfulObjects: grpc.handleUnaryCall<_tidemark_v1_ResolveDoubtfulObjectsRequestOutput, _tidemark_v1_ResolveDoubtfulObjectsResponse>;
   
+  RestoreCluster: grpc.handleUnaryCall<_tidemark_v1_RestoreClusterRequestOutput, _tidemark_v1_RestoreClusterResponse>;
+  
   RestoreTopic: grpc.handleUnaryCall<_tidemark_v1_RestoreTopicRequestOutput, _tidemark_v1_RestoreTopicResponse>;
   
   UnregisterBroker: grpc.handleUnaryCall<_tidemark_v1_UnregisterBrokerRequestOutput, _tidemark_v1_UnregisterBrokerResponse>;
@@ -134,6 +138,7 @@ export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   ListTopicNames: MethodDefinition<_tidemark_v1_ListTopicNamesRequest, _tidemark_v1_ListTopicNamesResponse, _tidemark_v1_ListTopicNamesRequestOutput, _tidemark_v1_ListTopicNamesResponseOutput>
   ReassignPartitions: MethodDefinition<_tidemark_v1_ReassignPartitionsRequest, _tidemark_v1_ReassignPartitionsResponse, _tidemark_v1_ReassignPartitionsRequestOutput, _tidemark_v1_ReassignPartitionsResponseOutput>
   ResolveDoubtfulObjects: MethodDefinition<_tidemark_v1_ResolveDoubtfulObjectsRequest, _tidemark_v1_ResolveDoubtfulObjectsResponse, _tidemark_v1_ResolveDoubtfulObjectsRequestOutput, _tidemark_v1_ResolveDoubtfulObjectsResponseOutput>
+  RestoreCluster: MethodDefinition<_tidemark_v1_RestoreClusterRequest, _tidemark_v1_RestoreClusterResponse, _tidemark_v1_RestoreClusterRequestOutput, _tidemark_v1_RestoreClusterResponseOutput>
   RestoreTopic: MethodDefinition<_tidemark_v1_RestoreTopicRequest, _tidemark_v1_RestoreTopicResponse, _tidemark_v1_RestoreTopicRequestOutput, _tidemark_v1_RestoreTopicResponseOutput>
   UnregisterBroker: MethodDefinition<_tidemark_v1_UnregisterBrokerRequest, _tidemark_v1_UnregisterBrokerResponse, _tidemark_v1_UnregisterBrokerRequestOutput, _tidemark_v1_UnregisterBrokerResponseOutput>
   UpgradeMetadataVersion: MethodDefinition<_tidemark_v1_UpgradeMetadataVersionRequest, _tidemark_v1_UpgradeMetadataVersionResponse, _tidemark_v1_UpgradeMetadataVersionRequestOutput, _tidemark_v1_UpgradeMetadataVersionResponseOutput>

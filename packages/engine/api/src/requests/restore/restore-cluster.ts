@@ -1,0 +1,26 @@
+// AdminService.RestoreCluster. It creates users and ACLs, so it needs the same permission as a change of those.
+
+import { isFailure } from '@tidemark/core';
+import {
+  failureDetail,
+  type RestoreClusterRequestOutput,
+  type RestoreClusterResponse,
+} from '@tidemark/messages';
+import { onCluster } from '../../access/access-rule.ts';
+import { isBrokerContext, type NodeContext } from '../../node-context.ts';
+import { defineRequest } from '../../request.ts';
+import { limitWait, NOT_A_BROKER } from './restore-topic.ts';
+
+export const restoreCluster = defineRequest({
+  name: 'RestoreCluster',
+  allow: onCluster('alter'),
+  async handle(
+    context: NodeContext,
+    { requestId, maxWaitMs, ...request }: RestoreClusterRequestOutput,
+  ): Promise<RestoreClusterResponse> {
+    const outcome = isBrokerContext(context)
+      ? await context.backups.restore(requestId, request, limitWait(maxWaitMs))
+      : NOT_A_BROKER;
+    return isFailure(outcome) ? { error: failureDetail(outcome) } : (outcome ?? { result: 'running' });
+  },
+});

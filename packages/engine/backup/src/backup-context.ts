@@ -1,0 +1,33 @@
+// What backups and restores use of their broker.
+
+import type { Sleeper } from '@tidemark/async';
+import type { BrokerConfig } from '@tidemark/config';
+import type { ScheduleCoordinator, ScheduleForwarder, TransactionCoordinator } from '@tidemark/coordinators';
+import type { Cipher } from '@tidemark/core';
+import type { Codecs } from '@tidemark/record';
+import type { CallContext, ReplicaManager } from '@tidemark/replica';
+import type { RemoteLogManager, RestoreContext, TieredStorageSettings } from '@tidemark/tiering';
+
+export interface BackupOptions extends RestoreContext {
+  readonly calls: CallContext;
+  readonly codecs: Codecs;
+  /** Without the settings that were changed at run time. */
+  readonly config: BrokerConfig;
+  readonly settings: TieredStorageSettings;
+  /** Undefined without `remote.backup.secret`. */
+  readonly cipher: Cipher | undefined;
+  /** The current time between two backups. */
+  readonly intervalMs: () => number;
+  readonly replicas: Pick<ReplicaManager, 'findPartition' | 'floors' | 'followLeaderships'>;
+  readonly remoteLogs: Pick<RemoteLogManager, 'uploadBelow' | 'uploadQuota'>;
+  readonly transactions: Pick<TransactionCoordinator, 'list'>;
+  readonly scheduleCoordinator: Pick<ScheduleCoordinator, 'producerIds'>;
+  readonly scheduleForwarder: Pick<ScheduleForwarder, 'neededFrom'>;
+  readonly onError: (cause: unknown, doing: string) => void;
+  readonly onFatal: (cause: unknown) => void;
+}
+
+export interface BackupContext extends BackupOptions {
+  /** Closed when the broker stops. */
+  readonly sleeper: Sleeper;
+}

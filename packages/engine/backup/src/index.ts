@@ -1,0 +1,2 @@
+export { BackupManager } from './backup-manager.ts';
+export type * from './restore/restore-types.ts';

@@ -1,0 +1,212 @@
+// One restore of a whole cluster: check the backup, restore the metadata in one step, fill the internal topics, and start the coordinators.
+// Contract: nothing is changed before all checks have passed. After that, the same request continues an interrupted restore.
+
+import { MalformedRecord } from '@tidemark/codec';
+import {
+  activeBindings,
+  checkEmpty,
+  imageEntriesCodec,
+  imageFromEntries,
+  originalReplicas,
+  type ControllerCommand,
+  type MetadataImage,
+} from '@tidemark/controller';
+import { isInternalTopic, TidemarkError, type KeyValueEntry } from '@tidemark/core';
+import { CONTROLLER_TIMEOUT_MS, currentImage, decodeObject, orThrow } from '@tidemark/tiering';
+import type { BackupContext } from '../backup-context.ts';
+import { STATE_TOPICS, type BackupManifest } from '../backup-format.ts';
+import type { BackupContents, ClusterRestoreReport, ClusterRestoreRequest } from './restore-types.ts';
+import { RestoredStates } from './restored-states.ts';
+import { TopicPlanner, type TopicPlan } from './restored-topics.ts';
+import type { StateWriter } from './state-writer.ts';
+import { backupId, chooseBackup, readBackup, type StoredBackup } from './stored-backups.ts';
+
+const CONCURRENT_TOPICS = 8;
+const MAX_NAMES = 20;
+
+/** Rejects with ObjectStoreError or TidemarkError. */
+export async function restoreCluster(
+  context: BackupContext,
+  writer: StateWriter,
+  request: ClusterRestoreRequest,
+): Promise<ClusterRestoreReport> {
+  const {
+    clock,
+    scanner: { store },
+  } = context;
+  const image = await currentImage(context);
+  const earlier = image.clusterRestore;
+  if (earlier !== undefined && isRequested(earlier.prefix, request)) {
+    const report = {
+      backup: backupId(earlier.prefix),
+      takenMs: Number.parseInt(backupId(earlier.prefix), 10),
+      topics: [],
+      warnings: [],
+    };
+    if (!earlier.isRunning) return { ...report, result: 'already-restored' };
+    const backup = await readBackup(store, earlier.prefix);
+    if (backup === undefined)
+      throw new TidemarkError(
+        'RESOURCE_NOT_FOUND',
+        `${earlier.prefix} was deleted before its restore was finished. Start again with empty disks.`,
+      );
+    if (!request.validateOnly) await restoreStates(context, writer, backup);
+    return {
+      ...report,
+      result: 'restored',
+      warnings: ['An earlier command had begun this restore, and its options apply.'],
+    };
+  }
+
+  const backup = await chooseBackup(store, image, request.sourceCluster, request.backup);
+  if (backup === undefined) return { result: 'no-backup', backup: '', takenMs: -1, topics: [], warnings: [] };
+  const { prefix, manifest } = backup;
+  orThrow(checkEmpty(image));
+  const source = orThrow(imageFromEntries(manifest.entries));
+  const stateCounts = await new RestoredStates(backup, source, clock.wallMs()).verify(store);
+  const credentials = await decryptCredentials(context, manifest, request);
+  const planner = new TopicPlanner(context, request, manifest, source);
+  const plans = await planTopics(planner, source);
+  const topics = plans.map(({ report }) => report).filter(({ topic }) => !isInternalTopic(topic));
+  const report = {
+    backup: backupId(prefix),
+    takenMs: manifest.takenMs,
+    contents: {
+      ...definitionCounts(source),
+      ...stateCounts,
+      users: credentials.length === 0 ? 0 : manifest.users.length,
+    },
+    topics,
+    warnings: [
+      ...clusterWarnings(image, source, manifest, request, planner.hosts, credentials),
+      ...topicWarnings(plans),
+    ],
+  };
+  const isDamaged = topics.some(({ partitions }) => partitions.some(({ damage }) => damage !== ''));
+  if (isDamaged && !request.allowIncomplete) return { ...report, result: 'incomplete' };
+
+  const { validateOnly } = request;
+  const { entries } = manifest;
+  await submit(context, {
+    type: 'restoreCluster',
+    prefix,
+    entries,
+    credentials,
+    topics: plans.map(({ topic }) => topic),
+    validateOnly,
+  });
+  if (!validateOnly) await restoreStates(context, writer, backup);
+  return { ...report, result: 'restored' };
+}
+
+const isRequested = (prefix: string, { sourceCluster, backup }: ClusterRestoreRequest): boolean =>
+  prefix.startsWith(`${sourceCluster}/`) && (backup === '' || backup === backupId(prefix));
+
+async function planTopics(planner: TopicPlanner, source: MetadataImage): Promise<readonly TopicPlan[]> {
+  const topics = [...source.topics()]
+    .filter(({ name }) => !isInternalTopic(name) || STATE_TOPICS.includes(name))
+    .sort((one, other) => (one.name < other.name ? -1 : 1));
+  const plans: TopicPlan[] = [];
+  for (let at = 0; at < topics.length; at += CONCURRENT_TOPICS)
+    plans.push(
+      ...(await Promise.all(topics.slice(at, at + CONCURRENT_TOPICS).map((topic) => planner.plan(topic)))),
+    );
+  return plans;
+}
+
+async function restoreStates(
+  context: BackupContext,
+  writer: StateWriter,
+  backup: StoredBackup,
+): Promise<void> {
+  const source = orThrow(imageFromEntries(backup.manifest.entries));
+  const states = new RestoredStates(backup, source, context.clock.wallMs());
+  for await (const batch of states.batches(context.scanner.store)) await writer.write(batch);
+  await submit(context, { type: 'finishRestore' });
+}
+
+async function submit({ metadata }: BackupContext, command: ControllerCommand): Promise<void> {
+  orThrow(await metadata.submit(command, CONTROLLER_TIMEOUT_MS));
+  // The change is committed, even if the metadata of this broker is late.
+  await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
+}
+
+async function decryptCredentials(
+  { cipher }: BackupContext,
+  { credentials }: BackupManifest,
+  { allowIncomplete }: ClusterRestoreRequest,
+): Promise<readonly KeyValueEntry[]> {
+  const decrypted = credentials && (await cipher?.decrypt(credentials));
+  try {
+    if (decrypted !== undefined) return decodeObject(imageEntriesCodec, decrypted);
+  } catch (cause) {
+    throw cause instanceof MalformedRecord
+      ? new TidemarkError('CORRUPT_MESSAGE', `The list of credentials ${cause.message}.`)
+      : cause;
+  }
+  if (credentials === undefined || allowIncomplete) return [];
+  const message = `The passwords in the backup are encrypted, and remote.backup.secret is ${cipher === undefined ? 'not set' : 'another one'}. Restart the brokers with the secret of the source, or add --allow-incomplete to restore without users.`;
+  throw new TidemarkError('INVALID_CONFIG', message);
+}
+
+function definitionCounts(
+  source: MetadataImage,
+): Pick<BackupContents, 'acls' | 'bindings' | 'namespaces' | 'queues' | 'quotas'> {
+  const { acls, quotas, namespaces } = source.access;
+  const bindings = [...source.topics()].flatMap(({ id }) =>
+    [...(source.bindings(id)?.values() ?? [])].flatMap(activeBindings),
+  );
+  return {
+    acls: acls.size,
+    quotas: quotas.size,
+    namespaces: namespaces.size,
+    bindings: bindings.length,
+    queues: [...source.queues()].length,
+  };
+}
+
+function clusterWarnings(
+  image: MetadataImage,
+  source: MetadataImage,
+  { users }: BackupManifest,
+  { replicationFactor }: ClusterRestoreRequest,
+  hosts: number,
+  credentials: readonly KeyValueEntry[],
+): readonly string[] {
+  const warnings: string[] = [];
+  const existing = new Set([...image.access.scram.values()].map(({ user }) => user));
+  const [kept, missing] = [
+    users.filter((user) => existing.has(user)),
+    users.filter((user) => !existing.has(user)),
+  ];
+  if (kept.length > 0)
+    warnings.push(`These users exist here, and keep their current passwords: ${namesText(kept)}.`);
+  if (missing.length > 0 && credentials.length === 0)
+    warnings.push(
+      `These users are not restored, because that needs remote.backup.secret in both clusters: ${namesText(missing)}. Create them again. Their ACLs and quotas are restored.`,
+    );
+  const needed = [...source.topics()].reduce(
+    (most, { partitions }) => Math.max(most, originalReplicas(partitions[0]!).length),
+    0,
+  );
+  if (replicationFactor === 0 && hosts < needed)
+    warnings.push(
+      `The replication factor is at most ${hosts} instead of ${needed}, because this cluster has no more active hosts.`,
+    );
+  const configured = source.brokers().filter(({ id }) => source.brokerConfigs(id).size > 0);
+  if (configured.length > 0)
+    warnings.push(
+      `The settings of single brokers are not restored. The source had some for ${configured.map(({ id }) => id).join(', ')}.`,
+    );
+  return warnings;
+}
+
+function topicWarnings(plans: readonly TopicPlan[]): readonly string[] {
+  const later = plans.filter(({ hasLaterCommits }) => hasLaterCommits).map(({ report }) => report.topic);
+  const rollback = `Transactions that were committed after the backup are rolled back in ${namesText(later)}. Applications repeat them from the restored offsets. To see their records, run "tidemark restore TOPIC --as NAME" before a take-over.`;
+  return [...(later.length > 0 ? [rollback] : []), ...plans.flatMap(({ warnings }) => warnings)];
+}
+
+const namesText = (names: readonly string[]): string =>
+  names.slice(0, MAX_NAMES).join(', ') +
+  (names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : '');

@@ -1,0 +1,126 @@
+// The records that a restore writes to the internal topics. Contract: the same backup gives the same batches, so an interrupted restore can continue.
+
+import type { MetadataImage } from '@tidemark/controller';
+import {
+  jobEventsTopicName,
+  OFFSETS_TOPIC,
+  SCHEDULES_TOPIC,
+  type ObjectStore,
+  type PartitionIndex,
+  type TopicId,
+} from '@tidemark/core';
+import { decodeGroupRecord, encodeGroupRecord, RestoredGroups } from '@tidemark/group';
+import { BatchBuilder, HELD_DUE_MS } from '@tidemark/record';
+import { decodeScheduleRecord } from '@tidemark/schedule';
+import { orThrow } from '@tidemark/tiering';
+import type { StateChunk, StateRecord } from '../backup-format.ts';
+import type { BackupContents } from './restore-types.ts';
+import { stateChunks, type StoredBackup } from './stored-backups.ts';
+
+export interface StateBatch {
+  readonly topicId: TopicId;
+  readonly partition: PartitionIndex;
+  /** The number of records before it. */
+  readonly baseOffset: number;
+  readonly bytes: Uint8Array;
+}
+
+/** Small, because the delivery of a scheduled record reads its whole batch. A larger record is alone in its batch. */
+const BATCH_BYTES = 64 * 1024;
+
+export class RestoredStates {
+  readonly #counts = { groupOffsets: 0, scheduledRecords: 0, recurringRecords: 0 };
+  readonly #backup: StoredBackup;
+  readonly #source: MetadataImage;
+  readonly #nowMs: number;
+
+  /** `source` is the image of the backup. */
+  constructor(backup: StoredBackup, source: MetadataImage, nowMs: number) {
+    this.#backup = backup;
+    this.#source = source;
+    this.#nowMs = Math.floor(nowMs);
+  }
+
+  /** Reads and decodes all objects, and rejects like `batches`. In a large state, records that later ones replace are counted, too. */
+  async verify(
+    store: ObjectStore,
+  ): Promise<Pick<BackupContents, 'groupOffsets' | 'recurringRecords' | 'scheduledRecords'>> {
+    const batches = this.batches(store);
+    while ((await batches.next()).done !== true) continue;
+    return this.#counts;
+  }
+
+  /** Rejects with ObjectStoreError or TidemarkError. */
+  async *batches(store: ObjectStore): AsyncGenerator<StateBatch> {
+    let current: PartitionBatches | undefined;
+    let groups: RestoredGroups | undefined;
+    const finish = () => current?.add((groups?.finish() ?? []).map(encodeGroupRecord)) ?? [];
+    for await (const chunk of stateChunks(store, this.#backup)) {
+      const { name } = this.#source.topicById(chunk.topicId)!;
+      if (current?.topicId !== chunk.topicId || current.partition !== chunk.partition) {
+        yield* finish();
+        current = new PartitionBatches(chunk, this.#nowMs);
+        const committing = new Set(this.#backup.manifest.committingProducerIds);
+        groups = name === OFFSETS_TOPIC ? new RestoredGroups(committing, this.#nowMs) : undefined;
+      }
+      if (groups !== undefined) yield* current.add(this.#groupRecords(chunk, groups));
+      else yield* current.add(name === SCHEDULES_TOPIC ? this.#scheduleRecords(chunk) : chunk.records);
+    }
+    yield* finish();
+  }
+
+  #groupRecords({ records }: StateChunk, groups: RestoredGroups): readonly StateRecord[] {
+    return records.flatMap(({ key, value }) => {
+      const record = groups.restore(orThrow(decodeGroupRecord(key, value)).record);
+      if (record?.type === 'offset' && value !== null) this.#counts.groupOffsets++;
+      return record === undefined ? [] : [encodeGroupRecord(record)];
+    });
+  }
+
+  #scheduleRecords({ records }: StateChunk): readonly StateRecord[] {
+    return records.filter(({ key, value }) => {
+      const { record } = orThrow(decodeScheduleRecord(key, value));
+      if (record.type === 'recurring') this.#counts.recurringRecords++;
+      if (record.type !== 'waiting') return true;
+      if (record.dueMs === HELD_DUE_MS && !this.#hasEventLog(record.destination.topicId)) return false;
+      this.#counts.scheduledRecords++;
+      return true;
+    });
+  }
+
+  /** Only the event log of its queue can release the parent of a flow. */
+  #hasEventLog(topicId: TopicId): boolean {
+    const jobs = this.#source.topicById(topicId);
+    const events = jobs && this.#source.topicByName(jobEventsTopicName(jobs.name));
+    return events !== undefined && this.#source.remoteTopic(events.id) !== undefined;
+  }
+}
+
+class PartitionBatches {
+  readonly topicId: TopicId;
+  readonly partition: PartitionIndex;
+  readonly #nowMs: number;
+  #nextOffset = 0;
+
+  constructor({ topicId, partition }: StateChunk, nowMs: number) {
+    this.topicId = topicId;
+    this.partition = partition;
+    this.#nowMs = nowMs;
+  }
+
+  *add(records: readonly StateRecord[]): Iterable<StateBatch> {
+    const sizeOf = ({ key, value }: StateRecord): number => key.length + (value?.length ?? 0);
+    for (let at = 0; at < records.length;) {
+      const builder = new BatchBuilder({ capacityBytes: 1_024 });
+      do builder.append(this.#nowMs, records[at]!.key, records[at]!.value);
+      while (++at < records.length && builder.sizeBytes + sizeOf(records[at]!) <= BATCH_BYTES);
+      yield {
+        topicId: this.topicId,
+        partition: this.partition,
+        baseOffset: this.#nextOffset,
+        bytes: builder.build(),
+      };
+      this.#nextOffset += builder.recordCount;
+    }
+  }
+}

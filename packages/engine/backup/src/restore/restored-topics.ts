@@ -1,0 +1,264 @@
+// Decides how each topic of a backup is restored. Contract: no partition ends below its cut. One whose records up to there are not in the bucket
+// starts empty at the cut, as if retention had deleted them.
+
+import {
+  brokerConfigWith,
+  checkTopicOverrides,
+  describeProblems,
+  NO_LIMIT,
+  REMOTE_STORAGE_CONFIG,
+  topicConfigOf,
+} from '@tidemark/config';
+import {
+  borrowedPrefixesOf,
+  EMPTY_REMOTE_LOG,
+  originalReplicas,
+  ownedPrefixesOf,
+  type MetadataImage,
+  type RemoteTopic,
+  type RestoredTail,
+  type RestoredTopic,
+  type TopicImage,
+} from '@tidemark/controller';
+import { hostCount, isInternalTopic, partitionName, TidemarkError } from '@tidemark/core';
+import {
+  finishUploads,
+  generationId,
+  inspectPartition,
+  isTransient,
+  listPartitions,
+  type Generation,
+  type InspectedPartition,
+  type PartitionReport,
+} from '@tidemark/tiering';
+import type { BackupContext } from '../backup-context.ts';
+import type { BackupManifest, StoredPartition } from '../backup-format.ts';
+import type { BackedUpTopicReport, ClusterRestoreRequest } from './restore-types.ts';
+
+export interface TopicPlan {
+  readonly topic: RestoredTopic;
+  readonly report: BackedUpTopicReport;
+  readonly warnings: readonly string[];
+  /** Whether the bucket has commits of transactions from after the backup. */
+  readonly hasLaterCommits: boolean;
+}
+
+type PartitionPlan = RestoredTopic['partitions'][number];
+type Cut = Omit<StoredPartition, 'leaderEpoch' | 'partition' | 'topicId'>;
+
+/** Of a partition that was added after the backup. */
+const EMPTY_CUT: Cut = { startOffset: 0, highWatermark: 0, open: [], unscheduledOffset: 0, isUploaded: true };
+
+export class TopicPlanner {
+  /** The number of hosts that can have replicas. */
+  readonly hosts: number;
+  readonly #context: BackupContext;
+  readonly #request: ClusterRestoreRequest;
+  readonly #manifest: BackupManifest;
+  readonly #source: MetadataImage;
+  readonly #cuts: ReadonlyMap<string, Cut>;
+
+  /** `source` is the image of the backup. */
+  constructor(
+    context: BackupContext,
+    request: ClusterRestoreRequest,
+    manifest: BackupManifest,
+    source: MetadataImage,
+  ) {
+    const { image } = context.metadata;
+    this.hosts = Math.max(1, hostCount(image.brokers().filter(({ id }) => image.isActive(id))));
+    this.#context = context;
+    this.#request = request;
+    this.#manifest = manifest;
+    this.#source = source;
+    this.#cuts = new Map(
+      manifest.partitions.map((each) => [partitionName(each.topicId, each.partition), each]),
+    );
+  }
+
+  /** Rejects with ObjectStoreError or TidemarkError. */
+  async plan(topic: TopicImage): Promise<TopicPlan> {
+    const remote = this.#source.remoteTopic(topic.id);
+    if (remote !== undefined) return this.#planTiered(topic, remote);
+    // The records of an internal topic are written again, from offset 0 on.
+    const cuts = topic.partitions.map(({ partition }) =>
+      isInternalTopic(topic.name) ? EMPTY_CUT : this.#cutOf(topic, partition),
+    );
+    return {
+      topic: { ...this.#placed(topic), configs: lastingConfigs(topic), partitions: cuts.map(emptyAt) },
+      report: {
+        ...this.#named(topic),
+        hasRecords: false,
+        lostOffsets: sum(cuts.map(offsetCount)),
+        partitions: [],
+      },
+      warnings: [],
+      hasLaterCommits: false,
+    };
+  }
+
+  async #planTiered(topic: TopicImage, remote: RemoteTopic): Promise<TopicPlan> {
+    const { clock, scanner } = this.#context;
+    const { takenMs } = this.#manifest;
+    const { generation, others } = await this.#generations(remote);
+    const { configs, retentionMs } = this.#settings(topic, generation);
+    const count = Math.max(topic.partitions.length, generation?.partitionCount ?? 0);
+    const inspected = await scanner.mapPartitions(
+      Array.from({ length: count }, (_, partition) => partition),
+      (partition) => inspectPartition(scanner.store, remote.prefix, partition, clock.wallMs() - retentionMs),
+    );
+    const planned = inspected.map((each) => this.#planPartition(topic, each));
+    const lostOffsets = sum(planned.map((each) => each.lostOffsets));
+    const source = {
+      prefixes: generation?.topic.prefixes ?? ownedPrefixesOf(remote),
+      borrowedPrefixes: generation?.topic.borrowedPrefixes ?? borrowedPrefixesOf(remote),
+      fingerprint: generation?.fingerprint ?? 0,
+    };
+    const beside = (prefix: string): string =>
+      `tidemark restore ${topic.name} --generation=${generationId(prefix)} --as NAME`;
+    const warnings = others
+      .filter(
+        ({ writtenMs, topic: { borrowedPrefixes } }) =>
+          writtenMs > takenMs || borrowedPrefixes.includes(remote.prefix),
+      )
+      .map(
+        ({ prefix }) =>
+          `The bucket also has a later topic with the name ${topic.name}. To restore it beside this one, run "${beside(prefix)}".`,
+      );
+    if (lostOffsets > 0 && generation !== undefined)
+      warnings.push(
+        `Partitions of ${topic.name} start empty, because their uploads end before the backup. To get the uploaded records, run "${beside(remote.prefix)}".`,
+      );
+    return {
+      topic: { ...this.#placed(topic), configs, source, partitions: planned.map(({ plan }) => plan) },
+      report: {
+        ...this.#named(topic),
+        hasRecords: true,
+        lostOffsets,
+        partitions: planned.map(({ report }) => report),
+      },
+      warnings,
+      hasLaterCommits: inspected.some(({ transactions }) => (transactions?.latestMs ?? -1) > takenMs),
+    };
+  }
+
+  /** The generation of the topic, which is undefined if it has no valid manifest, and the others with its name. */
+  async #generations({ prefix }: RemoteTopic): Promise<{
+    readonly generation: Generation | undefined;
+    readonly others: readonly Generation[];
+  }> {
+    const { prng, scanner } = this.#context;
+    const [cluster, name] = prefix.split('/');
+    const all = await scanner.generations(await scanner.prefixes(cluster!, name!));
+    const generation = all.find((each) => each.prefix === prefix);
+    const others = all.filter((each) => each !== generation);
+    if (generation === undefined || !this.#request.finishUploads || this.#request.validateOnly)
+      return { generation, others };
+    await scanner.mapPartitions(await listPartitions(scanner.store, prefix), (partition) =>
+      finishUploads(scanner, prng, generation, partition),
+    );
+    return { generation: (await scanner.generations([prefix]))[0], others };
+  }
+
+  #planPartition(
+    topic: TopicImage,
+    { state, report, scheduledEndOffset = 0 }: InspectedPartition,
+  ): { readonly plan: PartitionPlan; readonly report: PartitionReport; readonly lostOffsets: number } {
+    const cut = this.#cutOf(topic, report.partition);
+    const { highWatermark } = cut;
+    if (state.manifest === undefined || state.endOffset < highWatermark) {
+      const [range, lostOffsets] = [
+        { startOffset: highWatermark, endOffset: highWatermark },
+        offsetCount(cut),
+      ];
+      const damage =
+        report.damage ||
+        `its uploads end at offset ${state.endOffset}, but reached ${highWatermark} at the backup`;
+      return {
+        plan: { remoteLog: { ...EMPTY_REMOTE_LOG, ...range, version: state.version } },
+        report: {
+          ...report,
+          ...range,
+          sizeBytes: 0,
+          damage: cut.isUploaded && lostOffsets > 0 ? damage : '',
+        },
+        lostOffsets,
+      };
+    }
+    const earlier = this.#source.restoredPartition(topic.id, report.partition)?.tails ?? [];
+    const tails = [...earlier, this.#tailOf(topic, cut, state.endOffset, scheduledEndOffset)].filter(
+      ({ fromOffset, endOffset }) => Math.max(fromOffset, state.startOffset) < endOffset,
+    );
+    const restored = tails.length === 0 ? undefined : { minEndOffset: 0, tails };
+    return { plan: { remoteLog: state, restored }, report, lostOffsets: 0 };
+  }
+
+  #tailOf({ name }: TopicImage, cut: Cut, endOffset: number, scheduledEndOffset: number): RestoredTail {
+    const { committingProducerIds, scheduleProducerIds } = this.#manifest;
+    const undecided = cut.open.filter(({ producerId }) => !committingProducerIds.includes(producerId));
+    const fromOffset = Math.min(cut.unscheduledOffset, ...undecided.map(({ firstOffset }) => firstOffset));
+    return {
+      fromOffset,
+      cutOffset: cut.highWatermark,
+      endOffset,
+      undecided,
+      scheduleProducerIds: cut.highWatermark < endOffset ? scheduleProducerIds : [],
+      isProgress: (this.#source.queueOwning(name)?.role ?? 'jobs') !== 'jobs',
+      scheduledEndOffset: fromOffset < scheduledEndOffset ? scheduledEndOffset : 0,
+    };
+  }
+
+  /** The defaults of this cluster must not delete what the source would have kept. */
+  #settings(
+    topic: TopicImage,
+    generation: Generation | undefined,
+  ): { readonly configs: ReadonlyMap<string, string>; readonly retentionMs: number } {
+    const { config, metadata } = this.#context;
+    const clusterWide = new Map([...this.#source.brokerConfigs(''), ...metadata.image.brokerConfigs('')]);
+    const defaults = brokerConfigWith(config, clusterWide, new Map());
+    const configs = lastingConfigs(topic);
+    const inherited = topicConfigOf(defaults, configs);
+    if (inherited.get('cleanup.policy').includes('compact')) configs.set('cleanup.policy', 'delete');
+    for (const name of ['retention.ms', 'retention.bytes'] as const) {
+      const former = generation?.topic.retention.get(name);
+      if (former !== undefined && inherited.get(name) < (former === '-1' ? NO_LIMIT : Number(former)))
+        configs.set(name, former);
+    }
+    // The retention of dead letters and events follows from their queue.
+    if (this.#source.queueOwning(topic.name) === undefined)
+      for (const [name, value] of Object.entries(this.#request.configs)) configs.set(name, value);
+    const problems = checkTopicOverrides(configs);
+    if (problems.length > 0) throw new TidemarkError('INVALID_CONFIG', describeProblems(problems));
+    const applied = topicConfigOf(defaults, configs);
+    if (!applied.get(REMOTE_STORAGE_CONFIG) || applied.get('cleanup.policy').includes('compact'))
+      throw new TidemarkError(
+        'INVALID_CONFIG',
+        `A restore cannot switch off tiered storage or compact ${topic.name}. Leave out that setting.`,
+      );
+    return { configs, retentionMs: applied.get('retention.ms') };
+  }
+
+  #cutOf({ id }: TopicImage, partition: number): Cut {
+    return this.#cuts.get(partitionName(id, partition)) ?? EMPTY_CUT;
+  }
+
+  #placed({ id, partitions }: TopicImage): Pick<RestoredTopic, 'replicationFactor' | 'topicId'> {
+    const replicationFactor =
+      this.#request.replicationFactor || Math.min(originalReplicas(partitions[0]!).length, this.hosts);
+    return { topicId: id, replicationFactor };
+  }
+
+  #named({ name }: TopicImage): Pick<BackedUpTopicReport, 'queue' | 'topic'> {
+    return { topic: name, queue: this.#source.queueOwning(name)?.queue.name ?? '' };
+  }
+}
+
+const lastingConfigs = ({ configs }: TopicImage): Map<string, string> =>
+  new Map([...configs].filter(([name]) => !isTransient(name)));
+
+const emptyAt = ({ highWatermark }: Cut): PartitionPlan =>
+  highWatermark === 0 ? {} : { restored: { minEndOffset: highWatermark, tails: [] } };
+
+const offsetCount = ({ startOffset, highWatermark }: Cut): number => Math.max(0, highWatermark - startOffset);
+
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);

@@ -1,0 +1,114 @@
+// Finds and reads the backups of other histories in the bucket. Functions reject with ObjectStoreError or TidemarkError.
+
+import { MalformedRecord, type FieldCodec } from '@tidemark/codec';
+import { HISTORY_FOLDER_PREFIX, historyOf, type MetadataImage } from '@tidemark/controller';
+import { TidemarkError, type ObjectStore } from '@tidemark/core';
+import { decodeObject, isNotFound, listFolderNames, listSizes } from '@tidemark/tiering';
+import {
+  backupManifestCodec,
+  MANIFEST_NAME,
+  stateObjectCodec,
+  type BackupManifest,
+  type StateChunk,
+} from '../backup-format.ts';
+
+export interface StoredBackup {
+  readonly prefix: string;
+  readonly manifest: BackupManifest;
+}
+
+/** Above the size of any object of a backup. */
+const MAX_OBJECT_BYTES = 128 * 1024 * 1024;
+
+/** The last folder of the prefix, by which operators select a backup. */
+export const backupId = (prefix: string): string => prefix.split('/').at(-2)!;
+
+/** The backup with this ID, or without one the only latest backup of `cluster`. Undefined if the bucket has none. */
+export async function chooseBackup(
+  store: ObjectStore,
+  image: MetadataImage,
+  cluster: string,
+  id: string,
+): Promise<StoredBackup | undefined> {
+  const own = image.backups().map(({ prefix }) => historyOf(prefix));
+  const found: StoredBackup[] = [];
+  for (const name of await listFolderNames(store, `${cluster}/`)) {
+    const history = `${cluster}/${name}/`;
+    if (!name.startsWith(HISTORY_FOLDER_PREFIX) || own.includes(history)) continue;
+    const latest = await latestBackup(store, history, id);
+    if (latest !== undefined) found.push(latest);
+  }
+  if (id !== '' && found.length === 0)
+    throw new TidemarkError(
+      'RESOURCE_NOT_FOUND',
+      `Cluster ${cluster} has no complete backup ${id.slice(0, 64)}. Leave out --backup to use the latest one.`,
+    );
+  // A restored cluster continues the history of its parent, unless that has gone on, too.
+  const current = found.filter(({ prefix }) => !found.some(({ manifest }) => manifest.parent === prefix));
+  if (current.length <= 1) return current[0];
+  const listed = current.map(
+    ({ prefix, manifest }) => `${backupId(prefix)} of ${new Date(manifest.takenMs).toISOString()}`,
+  );
+  const message = `Several clusters with the ID ${cluster} have stored backups, for example in a drill: ${listed.join(', ')}. Compare them with --dry-run, and select one with --backup.`;
+  throw new TidemarkError('INVALID_REQUEST', message);
+}
+
+/** A damaged backup is an error, because an older one loses more. */
+async function latestBackup(
+  store: ObjectStore,
+  history: string,
+  id: string,
+): Promise<StoredBackup | undefined> {
+  const names = (await listFolderNames(store, history)).filter((name) => id === '' || name === id).reverse();
+  for (const name of names) {
+    const backup = await readBackup(store, `${history}${name}/`);
+    if (backup !== undefined) return backup;
+  }
+  return undefined;
+}
+
+/** Undefined if the backup has no manifest. */
+export async function readBackup(store: ObjectStore, prefix: string): Promise<StoredBackup | undefined> {
+  const sizeBytes = (await listSizes(store, prefix)).get(prefix + MANIFEST_NAME);
+  if (sizeBytes === undefined) return undefined;
+  return {
+    prefix,
+    manifest: await readObject(store, backupManifestCodec, prefix, { name: MANIFEST_NAME, sizeBytes }),
+  };
+}
+
+/** Keeps one object in memory. */
+export async function* stateChunks(
+  store: ObjectStore,
+  { prefix, manifest }: StoredBackup,
+): AsyncGenerator<StateChunk> {
+  for (const state of manifest.states) yield* await readObject(store, stateObjectCodec, prefix, state);
+}
+
+async function readObject<T>(
+  store: ObjectStore,
+  codec: FieldCodec<T>,
+  prefix: string,
+  { name, sizeBytes }: BackupManifest['states'][number],
+): Promise<T> {
+  try {
+    if (sizeBytes === 0 || sizeBytes > MAX_OBJECT_BYTES) throw new MalformedRecord(`has ${sizeBytes} bytes`);
+    const { buffer, byteOffset } = await store.get(prefix + name, 0, sizeBytes);
+    // A plain array, whose slices are copies.
+    return decodeObject(codec, new Uint8Array(buffer, byteOffset, sizeBytes));
+  } catch (cause) {
+    if (!(cause instanceof MalformedRecord) && !isNotFound(cause)) throw cause;
+    const older = (await listFolderNames(store, historyOf(prefix)))
+      .filter((each) => each < backupId(prefix))
+      .at(-1);
+    const remedy =
+      older === undefined
+        ? 'restore only records with --topics-only'
+        : `use the previous one with --backup=${older}`;
+    const problem = cause instanceof MalformedRecord ? cause.message : 'is missing';
+    throw new TidemarkError(
+      'KAFKA_STORAGE_ERROR',
+      `${prefix}${name} ${problem}. Put the object back, or ${remedy}.`,
+    );
+  }
+}

@@ -1,0 +1,44 @@
+// Compacts consecutive records of an internal topic in memory, as the log cleaner does on the disk.
+
+import type { StateRecord } from '../backup-format.ts';
+
+/** What a record takes in memory, apart from its key and value. */
+const OVERHEAD_BYTES = 256;
+
+export const memoryOf = ({ key, value }: StateRecord): number =>
+  OVERHEAD_BYTES + 2 * key.length + (value?.length ?? 0);
+
+export class LatestRecords {
+  /** An estimate of the memory in use. */
+  sizeBytes = 0;
+  readonly #records = new Map<string, StateRecord>();
+  #isFirst: boolean;
+
+  /** `isFirst`: no record comes before these, so their tombstones are not needed. */
+  constructor(isFirst: boolean) {
+    this.#isFirst = isFirst;
+  }
+
+  /** Copies the record. */
+  add({ key, value }: StateRecord): void {
+    let name = '';
+    for (const byte of key) name += String.fromCharCode(byte);
+    const replaced = this.#records.get(name);
+    if (replaced !== undefined) this.sizeBytes -= memoryOf(replaced);
+    // Otherwise, the record would stay at the place of the earlier one.
+    this.#records.delete(name);
+    if (value === null && this.#isFirst) return;
+    const record = { key: replaced?.key ?? new Uint8Array(key), value: value && new Uint8Array(value) };
+    this.#records.set(name, record);
+    this.sizeBytes += memoryOf(record);
+  }
+
+  /** Returns the last record of each key, in order, and starts again. */
+  take(): readonly StateRecord[] {
+    const records = [...this.#records.values()];
+    this.#records.clear();
+    this.sizeBytes = 0;
+    this.#isFirst &&= records.length === 0;
+    return records;
+  }
+}

@@ -1,0 +1,124 @@
+// Takes one backup: a cut, the internal topics below it, the uploads of the tiered ones, and then the manifest.
+// Contract: a backup that has its manifest is complete. The controller knows the prefix before it has an object.
+
+import { backedUpImage, imageEntriesCodec } from '@tidemark/controller';
+import { TidemarkError } from '@tidemark/core';
+import { CONTROLLER_TIMEOUT_MS, encodeObject, orThrow, padded } from '@tidemark/tiering';
+import type { BackupContext } from '../backup-context.ts';
+import {
+  backupManifestCodec,
+  MANIFEST_NAME,
+  STATE_TOPICS,
+  stateObjectCodec,
+  type BackupManifest,
+  type StateChunk,
+} from '../backup-format.ts';
+import type { ClusterCut, ClusterCuts } from './cluster-cut.ts';
+import type { CutUploads } from './cut-uploads.ts';
+import { LatestRecords, memoryOf } from './latest-records.ts';
+import type { StateReader } from './state-reader.ts';
+
+export interface BackupSources {
+  readonly cuts: ClusterCuts;
+  readonly states: StateReader;
+  readonly uploads: CutUploads;
+}
+
+/** A restore writes the metadata as one batch, which must fit into a message between nodes. */
+const MAX_METADATA_BYTES = 48 * 1024 * 1024;
+/** A state object is written when its records take this much memory. */
+const MAX_STATE_BYTES = 8 * 1024 * 1024;
+
+/** Rejects with ObjectStoreError or TidemarkError. */
+export async function takeBackup(
+  context: BackupContext,
+  { cuts, states, uploads }: BackupSources,
+): Promise<void> {
+  const { metadata, scanner } = context;
+  // In an outage, no traffic is paused for a backup that cannot be stored.
+  await scanner.store.list('');
+  const cut = await cuts.take();
+  const definitions = await definitionsOf(context, cut);
+  const { prefix } = orThrow(await metadata.submit({ type: 'beginBackup' }, CONTROLLER_TIMEOUT_MS));
+  const stored = await storeStates(context, states, cut, prefix);
+  const uploaded = await uploads.upload(cut);
+  const manifest: BackupManifest = {
+    ...definitions,
+    takenMs: cut.takenMs,
+    parent: cut.image.clusterRestore?.prefix ?? '',
+    partitions: cut.partitions.map((each) => ({ ...each, isUploaded: uploaded.has(each) })),
+    committingProducerIds: cut.committingProducerIds,
+    scheduleProducerIds: cut.scheduleProducerIds,
+    states: stored,
+  };
+  // The folder of a backup that another broker has replaced may be deleted already.
+  orThrow(await metadata.readBarrier(CONTROLLER_TIMEOUT_MS));
+  if (metadata.image.backups().at(-1)?.prefix !== prefix)
+    throw new TidemarkError('INVALID_UPDATE_VERSION', 'Another broker has begun a later backup.');
+  await put(context, prefix + MANIFEST_NAME, encodeObject(backupManifestCodec, manifest));
+  orThrow(await metadata.submit({ type: 'completeBackup', prefix }, CONTROLLER_TIMEOUT_MS));
+  await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
+}
+
+async function definitionsOf(
+  { cipher }: BackupContext,
+  { image }: ClusterCut,
+): Promise<Pick<BackupManifest, 'credentials' | 'entries' | 'users'>> {
+  const { entries, credentials } = backedUpImage(image);
+  const sizeBytes = [...entries, ...credentials].reduce(
+    (sum, { key, value }) => sum + key.length + value.length,
+    0,
+  );
+  if (sizeBytes > MAX_METADATA_BYTES) {
+    const message = `The metadata has ${sizeBytes} bytes, and a restore can load only ${MAX_METADATA_BYTES}. Delete bindings or topics.`;
+    throw new TidemarkError('MESSAGE_TOO_LARGE', message);
+  }
+  const users = usersOf(image);
+  const encrypting =
+    users.length === 0 ? undefined : cipher?.encrypt(encodeObject(imageEntriesCodec, credentials));
+  return { entries, users, credentials: await encrypting };
+}
+
+/** The users that have a password. */
+export const usersOf = ({ access }: ClusterCut['image']): readonly string[] =>
+  [...new Set([...access.scram.values()].map(({ user }) => user))].filter((user) => user !== '');
+
+async function storeStates(
+  context: BackupContext,
+  reader: StateReader,
+  cut: ClusterCut,
+  prefix: string,
+): Promise<BackupManifest['states']> {
+  const maxBytes = Math.min(MAX_STATE_BYTES, context.settings.objectBytes);
+  const stored: BackupManifest['states'][number][] = [];
+  let [chunks, chunkBytes] = [[] as StateChunk[], 0];
+  const store = async (): Promise<void> => {
+    const [name, bytes] = [`state-${padded(stored.length)}`, encodeObject(stateObjectCodec, chunks)];
+    [chunks, chunkBytes] = [[], 0];
+    await put(context, prefix + name, bytes);
+    stored.push({ name, sizeBytes: bytes.length });
+  };
+  for (const partition of cut.partitions) {
+    if (!STATE_TOPICS.includes(cut.image.topicById(partition.topicId)!.name)) continue;
+    const latest = new LatestRecords(true);
+    const endChunk = async (): Promise<void> => {
+      const records = latest.take();
+      if (records.length > 0)
+        chunks.push({ topicId: partition.topicId, partition: partition.partition, records });
+      for (const record of records) chunkBytes += memoryOf(record);
+      if (chunkBytes >= maxBytes) await store();
+    };
+    for await (const records of reader.read(cut, partition)) {
+      for (const record of records) latest.add(record);
+      if (latest.sizeBytes >= maxBytes) await endChunk();
+    }
+    await endChunk();
+  }
+  if (chunks.length > 0) await store();
+  return stored;
+}
+
+async function put({ remoteLogs, scanner }: BackupContext, key: string, bytes: Uint8Array): Promise<void> {
+  await remoteLogs.uploadQuota.acquire(bytes.length);
+  await scanner.store.put(key, [bytes]);
+}

@@ -1,0 +1,48 @@
+// Backups of the whole cluster in the object store, and their restore.
+
+import { BackupManager } from '@tidemark/backup';
+import { brokerConfigWith } from '@tidemark/config';
+import { serveTieringProblems, type TieredStorageSettings, type TieringProblem } from '@tidemark/tiering';
+import type { Feature, FeatureContext } from './feature.ts';
+import type { ScheduleServices } from './schedules.ts';
+import type { TieredStorageServices } from './tiered-storage.ts';
+import type { TransactionServices } from './transactions.ts';
+
+export interface BackupServices {
+  readonly backups: BackupManager;
+  /** What keeps this broker from using the object store, for uploads and for backups. */
+  readonly storeProblems: () => readonly TieringProblem[];
+}
+
+export function openBackups(
+  context: FeatureContext,
+  settings: TieredStorageSettings,
+  { remoteLogs, restores }: TieredStorageServices,
+  { transactions }: TransactionServices,
+  { scheduleCoordinator, scheduleForwarder }: ScheduleServices,
+): Feature<BackupServices> {
+  const { calls, codecs, config, metadata, onError, replicas } = context;
+  const backups = new BackupManager({
+    ...restores.context,
+    calls,
+    codecs,
+    config,
+    settings,
+    replicas,
+    remoteLogs,
+    transactions,
+    scheduleCoordinator,
+    scheduleForwarder,
+    onError,
+    cipher: context.backupCipher,
+    intervalMs: () =>
+      brokerConfigWith(config, metadata.image.brokerConfigs(''), new Map()).get(
+        'log.remote.upload.interval.ms',
+      ),
+    onFatal: context.fatalIn('a backup'),
+  });
+  if (context.objectStore !== undefined) backups.start();
+  const storeProblems = () => [...remoteLogs.problems(), ...backups.problems()];
+  serveTieringProblems(calls, storeProblems);
+  return { services: { backups, storeProblems }, close: () => backups.close() };
+}

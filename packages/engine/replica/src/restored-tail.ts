@@ -1,0 +1,55 @@
+// A restore takes offsets and states from the moment of a backup, and records as far as they were uploaded. Some of the later records follow from
+// work that the restored cluster does again. Readers get blank batches in their place. The objects stay unchanged.
+
+import type { RestoredTail } from '@tidemark/controller';
+import { isFailure, totalByteLength } from '@tidemark/core';
+import type { ReadBatches } from '@tidemark/log';
+import {
+  batchEndTxnMarker,
+  isScheduledBatch,
+  readBatchHeader,
+  toBlankBatch,
+  type Codecs,
+} from '@tidemark/record';
+import { readStagedRecords } from '@tidemark/schedule';
+import { fetchedBatches } from './fetch/read-batches.ts';
+
+/** `read` began at `offset`. Returns it unchanged if nothing in it is rolled back. */
+export function withoutRolledBack<R extends ReadBatches>(
+  read: R,
+  offset: number,
+  tails: readonly RestoredTail[],
+  codecs: Codecs,
+): R {
+  const touched = tails.filter(
+    ({ fromOffset, endOffset }) => fromOffset < read.nextOffset && offset < endOffset,
+  );
+  if (touched.length === 0) return read;
+  const batches = [...fetchedBatches(read)];
+  const parts = batches.map((batch) =>
+    touched.some((tail) => isRolledBack(batch, tail, codecs)) ? toBlankBatch(batch) : batch,
+  );
+  if (parts.every((part, at) => part === batches[at])) return read;
+  return { ...read, parts, sizeBytes: totalByteLength(parts) };
+}
+
+function isRolledBack(batch: Uint8Array, tail: RestoredTail, codecs: Codecs): boolean {
+  const header = readBatchHeader(batch);
+  const { baseOffset, producerId } = header;
+  if (baseOffset >= tail.endOffset || batchEndTxnMarker(batch) !== undefined) return false;
+  if (header.isTransactional) return isUndecided(tail, producerId, baseOffset);
+  const isLater = baseOffset >= tail.cutOffset;
+  if (isLater && (tail.isProgress || tail.scheduleProducerIds.includes(producerId))) return true;
+  if (!header.isControl) return false;
+  // The other control batches close dead letters.
+  if (!isScheduledBatch(header)) return isLater;
+  // The scheduled records of a mixed batch are in front of it, and outside of its transaction.
+  const staged = readStagedRecords(batch, codecs);
+  const [first] = isFailure(staged) ? [] : staged;
+  return first?.transactionOf !== undefined && isUndecided(tail, first.transactionOf, first.offset);
+}
+
+/** Whether the transaction with a record at `offset` was not committed at the moment of the backup. */
+const isUndecided = ({ cutOffset, undecided }: RestoredTail, producerId: number, offset: number): boolean =>
+  offset >= cutOffset ||
+  undecided.some((each) => each.producerId === producerId && each.firstOffset <= offset);

@@ -1,0 +1,72 @@
+// What the cluster knows about its backups in the object store, and about the backup from which it was restored.
+
+import { flag, listOf, struct, text, type CodecValue, type FieldsOf } from '@tidemark/codec';
+import type { PartitionIndex, TopicId } from '@tidemark/core';
+import { int64 } from '../field-codecs.ts';
+import { ImageTable } from '../image/image-table.ts';
+import { remoteLogKey } from '../tiering/remote-tables.ts';
+
+export const backupFields = {
+  /** When it began, in ms since the Unix epoch. Above that of every earlier backup. */
+  startedMs: int64<number>(),
+  /** Whether the bucket has all that a restore needs. */
+  isComplete: flag,
+};
+/** A backup that this cluster has begun and not deleted. `prefix` is `CLUSTER/backups=HISTORY/TIME-RANDOM/`. */
+export type Backup = FieldsOf<typeof backupFields> & { readonly prefix: string };
+
+export const backupTable = new ImageTable<Backup>('backups', ({ prefix }) => prefix);
+
+/** The folder with all backups of one history. A cluster that starts without metadata begins a new history, even if it has the same ID. */
+export const historyOf = (prefix: string): string => `${prefix.split('/', 2).join('/')}/`;
+
+/** No topic has such a name. */
+export const HISTORY_FOLDER_PREFIX = 'backups=';
+
+export const clusterRestoreFields = {
+  /** Of the backup. */
+  prefix: text,
+  /** The internal topics are still being filled, so no coordinator may load them. */
+  isRunning: flag,
+};
+export type ClusterRestore = FieldsOf<typeof clusterRestoreFields>;
+
+/** Has at most one entry, with an empty key. */
+export const clusterRestoreTable = new ImageTable<ClusterRestore>('clusterRestore', () => '');
+
+const offset = int64<number>();
+
+/** A transaction by the offset of its first record in one partition. */
+export const openTransactionCodec = struct({ producerId: int64<number>(), firstOffset: offset });
+export type OpenTransaction = CodecValue<typeof openTransactionCodec>;
+
+const restoredTailCodec = struct({
+  /** Nothing below this offset is affected. */
+  fromOffset: offset,
+  /** The high watermark at the moment of the backup. */
+  cutOffset: offset,
+  /** The end of the uploads, where the restored cluster has continued. */
+  endOffset: offset,
+  /** The transactions that had records below the cut, but were not committed at that moment. */
+  undecided: listOf(openTransactionCodec),
+  /** The producers with which brokers delivered scheduled records. */
+  scheduleProducerIds: listOf(int64<number>()),
+  /** The log says what became of jobs, so it must not be newer than their states. */
+  isProgress: flag,
+  /** From `fromOffset` up to this offset, there can be scheduled records that `__schedules` lacked. */
+  scheduledEndOffset: offset,
+});
+/** The last records of a restored partition, which can be newer than the backup. See `restored-tail.ts` in `replica`. */
+export type RestoredTail = CodecValue<typeof restoredTailCodec>;
+
+export const restoredPartitionFields = {
+  /** The log does not end below this offset, even if its records were lost. So no stored position points beyond its end. */
+  minEndOffset: offset,
+  /** One for each restore that the records have been through, oldest first. */
+  tails: listOf(restoredTailCodec),
+};
+export type RestoredPartition = FieldsOf<typeof restoredPartitionFields>;
+
+export const restoredPartitionTable = new ImageTable<
+  RestoredPartition & { readonly topicId: TopicId; readonly partition: PartitionIndex }
+>('restoredPartitions', ({ topicId, partition }) => remoteLogKey(topicId, partition));

@@ -1,0 +1,182 @@
+// Restores the metadata of a backup in one step, with the IDs of its topics, so that stored offsets and states need no translation.
+// Contract: coordinators load nothing between `restoreCluster` and `finishRestore`, while a broker fills the internal topics. Both can be repeated.
+
+import { flag, listOf, optional, struct, text, uuid, type CodecValue } from '@tidemark/codec';
+import {
+  failure,
+  isFailure,
+  isInternalTopic,
+  type Failure,
+  type LeaderEpoch,
+  type PartitionIndex,
+  type ProducerId,
+  type TopicId,
+} from '@tidemark/core';
+import { restoredRecords } from '../backups/backed-up-records.ts';
+import { restoredPartitionFields } from '../backups/backup-tables.ts';
+import { copiedBytes, NO_LEADER, signedVarint, textMap } from '../field-codecs.ts';
+import { decodeFailure } from '../frame.ts';
+import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
+import { imageFromEntries } from '../image/stored-image.ts';
+import { NEWER_VERSION_MESSAGE, type MetadataRecord } from '../metadata-record.ts';
+import { automaticPlacement, partitionRecord } from '../partitions/replica-assignment.ts';
+import { remoteLogStateCodec, restoreSourceCodec } from '../tiering/remote-tables.ts';
+import { newRemoteTopicRecord } from '../tiering/tiering-rules.ts';
+import { commandResult, defineCommand, type CommandContext } from './command.ts';
+import { checkNotOwned } from './restore-topic.ts';
+
+/** The lost cluster has used further leader epochs and producer IDs after its backup, and clients may still know them. */
+const EPOCH_GAP = 100_000;
+const PRODUCER_ID_GAP = 1e10;
+
+export const imageEntriesCodec = listOf(struct({ key: copiedBytes, value: copiedBytes }));
+
+const restoredTopicCodec = struct({
+  /** Of a topic in the backup. */
+  topicId: uuid<TopicId>(),
+  replicationFactor: signedVarint,
+  configs: textMap,
+  /** Only for a tiered topic, whose partitions then have `remoteLog`. */
+  source: optional(restoreSourceCodec),
+  partitions: listOf(
+    struct({ remoteLog: optional(remoteLogStateCodec), restored: optional(struct(restoredPartitionFields)) }),
+  ),
+});
+export type RestoredTopic = CodecValue<typeof restoredTopicCodec>;
+
+/** Errors: POLICY_VIOLATION unless the cluster is empty, UNSUPPORTED_VERSION, CORRUPT_MESSAGE and INVALID_REPLICATION_FACTOR. */
+export const restoreCluster = defineCommand({
+  type: 'restoreCluster',
+  code: 103,
+  fields: {
+    /** Of the backup. */
+    prefix: text,
+    /** The two parts of `backedUpImage`. */
+    entries: imageEntriesCodec,
+    credentials: imageEntriesCodec,
+    topics: listOf(restoredTopicCodec),
+    validateOnly: flag,
+  },
+  response: {},
+  handle: ({ prefix, entries, credentials, topics, validateOnly }, context) => {
+    const { image } = context;
+    if (image.clusterRestore?.prefix === prefix) return commandResult({});
+    const source = checkEmpty(image) ?? imageFromEntries(entries);
+    if (isFailure(source)) return source;
+    const definitions = checkVersion(image, source) ?? definitionRecords(image, [...entries, ...credentials]);
+    if (isFailure(definitions)) return definitions;
+    const created: (readonly MetadataRecord[])[] = [];
+    for (const topic of topics) {
+      const records = topicRecords(context, source.topicById(topic.topicId)!, topic);
+      if (isFailure(records)) return records;
+      created.push(records);
+    }
+    if (validateOnly) return commandResult({});
+    const nextProducerId = Math.max(source.nextProducerId, image.nextProducerId) + PRODUCER_ID_GAP;
+    return commandResult({}, [
+      { type: 'clusterRestore', prefix, isRunning: true },
+      { type: 'producerIds', nextProducerId: nextProducerId as ProducerId },
+      ...clusterConfigRecords(image, source),
+      ...created.flat(),
+      ...definitions,
+    ]);
+  },
+});
+
+/** A new leader epoch makes the coordinators load the internal topics. */
+export const finishRestore = defineCommand({
+  type: 'finishRestore',
+  code: 104,
+  fields: {},
+  response: {},
+  handle: (_, { image }) => {
+    if (image.clusterRestore?.isRunning !== true) return commandResult({});
+    const newEpochs = [...image.topics()]
+      .filter(({ name }) => isInternalTopic(name))
+      .flatMap(({ id: topicId, partitions }) =>
+        partitions
+          .filter(({ leader }) => leader !== NO_LEADER)
+          .map(({ partition, leader }) => ({ type: 'partitionChange', topicId, partition, leader }) as const),
+      );
+    return commandResult({}, [
+      { type: 'clusterRestore', ...image.clusterRestore, isRunning: false },
+      ...newEpochs,
+    ]);
+  },
+});
+
+/** Returns POLICY_VIOLATION if a restore could replace anything that the cluster needs. */
+export function checkEmpty(image: MetadataImage): Failure | undefined {
+  if (image.clusterRestore !== undefined) {
+    const message = `This cluster was restored from ${image.clusterRestore.prefix}. To restore another backup, start a cluster with empty disks.`;
+    return failure('POLICY_VIOLATION', message);
+  }
+  const names = [...image.topics()].map(({ name }) => name).filter((name) => !isInternalTopic(name));
+  if (names.length === 0) return undefined;
+  const listed =
+    names.sort().slice(0, 5).join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '');
+  const message = `Only a cluster without topics and queues can be restored, but this one has ${listed}. Stop the applications that create them and delete them, or restore only records with --topics-only.`;
+  return failure('POLICY_VIOLATION', message);
+}
+
+function checkVersion(image: MetadataImage, source: MetadataImage): Failure | undefined {
+  if (source.metadataVersion <= image.metadataVersion) return undefined;
+  const message = `The backup has metadata.version ${source.metadataVersion}, but this cluster only ${image.metadataVersion}. Upgrade it first.`;
+  return failure('UNSUPPORTED_VERSION', message);
+}
+
+/** Users that exist keep their passwords, because the operator is logged in with one. */
+function definitionRecords(
+  image: MetadataImage,
+  entries: CodecValue<typeof imageEntriesCodec>,
+): readonly MetadataRecord[] | Failure {
+  const users = new Set([...image.access.scram.values()].map(({ user }) => user));
+  try {
+    return restoredRecords(entries).flatMap((record): readonly MetadataRecord[] => {
+      if (record.type === 'scramCredential' || record.type === 'previousScramCredential')
+        return users.has(record.user) ? [] : [record];
+      if (record.type !== 'queue') return [record];
+      // The group of a queue has no settings of its own.
+      const names = [...image.groupOverrides(record.name).keys()];
+      return [
+        ...names.map((name) => ({ type: 'groupConfig', groupId: record.name, name, value: null }) as const),
+        record,
+      ];
+    });
+  } catch (error) {
+    return decodeFailure(error, 'backup', NEWER_VERSION_MESSAGE);
+  }
+}
+
+/** The settings of single brokers are left out, and so are those that the operator has already set here. */
+const clusterConfigRecords = (image: MetadataImage, source: MetadataImage): readonly MetadataRecord[] =>
+  [...source.brokerConfigs('')]
+    .filter(([name]) => !image.brokerConfigs('').has(name))
+    .map(([name, value]) => ({ type: 'brokerConfig', brokerId: null, name, value }));
+
+function topicRecords(
+  context: CommandContext,
+  { id: topicId, name, partitions: former }: TopicImage,
+  { replicationFactor, configs, source, partitions }: RestoredTopic,
+): readonly MetadataRecord[] | Failure {
+  const { image } = context;
+  const placement =
+    (source && checkNotOwned(image, [...source.prefixes, ...source.borrowedPrefixes])) ??
+    automaticPlacement(context, partitions.length, replicationFactor);
+  if (!placement.ok) return placement;
+  // An internal topic of an empty cluster refers to no topic.
+  const unused = image.topicByName(name);
+  const records: MetadataRecord[] = unused === undefined ? [] : [{ type: 'removeTopic', topicId: unused.id }];
+  records.push({ type: 'topic', topicId, name });
+  for (const [key, value] of configs) records.push({ type: 'topicConfig', topicId, name: key, value });
+  if (source !== undefined) records.push(newRemoteTopicRecord(context, topicId, name, source));
+  for (const [index, { remoteLog: state, restored }] of partitions.entries()) {
+    const partition = index as PartitionIndex;
+    const usedEpoch = Math.max(former[index]?.leaderEpoch ?? 0, state?.epochs.at(-1)?.epoch ?? 0);
+    const leaderEpoch = (usedEpoch + EPOCH_GAP) as LeaderEpoch;
+    records.push({ ...partitionRecord(image, topicId, index, placement.replicas[index]!), leaderEpoch });
+    if (state !== undefined) records.push({ type: 'remoteLog', topicId, partition, state });
+    if (restored !== undefined) records.push({ type: 'restoredPartition', topicId, partition, ...restored });
+  }
+  return records;
+}
