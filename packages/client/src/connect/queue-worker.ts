@@ -233,7 +233,6 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
         await this.#clients.completeJob(writes, (producer) => job.acceptIn(producer));
         job.committed();
       } else if (isRemote && result !== undefined) await job.accept();
-      else if (request !== undefined) void job.accept();
       else job.acceptInBackground();
     } catch (error) {
       attempt.end();

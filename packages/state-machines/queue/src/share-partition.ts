@@ -456,6 +456,10 @@ export class SharePartition {
     return this.#changed.take(time);
   }
 
+  get hasOutcomes(): boolean {
+    return !this.#outcomes.isEmpty;
+  }
+
   /** What has to be in the event log of a queue before the result of `takeChanges` is stored. Call both in the same turn. */
   takeOutcomes(): readonly JobOutcome[] {
     return this.#outcomes.take();

@@ -33,6 +33,13 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     expected: ['job-ended-twice', 'ended-job-started', 'job-effect-wrong'],
   },
   {
+    name: 'job events: the state forgets completions whose events were written first',
+    file: 'delivery/dist/job-events/deferred-completions.js',
+    find: 'this.#last = all;',
+    replace: 'this.#last = { ...all, batches: [] };',
+    expected: ['job-ended-twice', 'ended-job-started', 'job-effect-wrong'],
+  },
+  {
     name: 'job events: the lock of a pinned job expires',
     file: 'queue/dist/acquisition-locks.js',
     find: 'if (!isPinned)',

@@ -1,7 +1,7 @@
-// Lets the state of a busy queue be stored at the same time as its events, so that a delivery waits for one commit and not for two.
+// The changes of a queue's state that are left for its next write. If there is none, the next leader replays their events.
 //
-// Contract: such a write leaves out the jobs that were just completed, because the state must not get ahead of their events. They are part of the next
-// write. If there is none, the next leader replays the events.
+// So a completion needs no write of the state, and a delivery waits for one commit and not for two: the state can be stored at the same time as the
+// events if it leaves out the jobs that were just completed.
 
 import { mergeBatches, type JobOutcome, type ShareStateChange, type StateBatch } from '@tidemark/queue';
 
@@ -27,6 +27,14 @@ export class DeferredCompletions {
     this.#isStored = false;
     const others = change.batches.filter((batch) => !hasFinished(batch));
     return { startOffset, completeCount, batches: mergeBatches(batches, others, startOffset) };
+  }
+
+  /** Keeps all of `change` for the next write, which must not begin before its events are committed. */
+  hold(change: ShareStateChange | undefined): void {
+    const all = this.whole(change);
+    if (all === undefined) return;
+    this.#last = all;
+    this.#isStored = false;
   }
 
   /** Returns `change` with all that was left out. */

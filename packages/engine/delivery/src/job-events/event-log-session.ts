@@ -29,7 +29,7 @@ export interface EventBatch {
 }
 
 const RETRY = { ...EVENT_LOG_RETRY, isRetriable: (error: Failure) => error !== EVENT_LOG_DELETED };
-const CLOSED = failure('NOT_LEADER_OR_FOLLOWER', 'this broker does not serve the jobs any more');
+export const SESSION_CLOSED = failure('NOT_LEADER_OR_FOLLOWER', 'this broker does not serve the jobs any more');
 
 export class EventLogSession {
   /** All events of the source are before this offset, except those of a running `append`. */
@@ -55,7 +55,7 @@ export class EventLogSession {
     }
     this.#session = opened.session;
     this.endOffset = opened.endOffset;
-    return sleeper.isClosed ? CLOSED : undefined;
+    return sleeper.isClosed ? SESSION_CLOSED : undefined;
   }
 
   /** At most one of the batches is not a completion. Returns for each completion its offset in the log, or why its transaction has rejected it. */
@@ -64,7 +64,7 @@ export class EventLogSession {
     const results = new Map<EventBatch, number | Failure>();
     let backoff: Backoff | undefined;
     for (let left = batches; left.length > 0; left = left.filter((batch) => !results.has(batch))) {
-      if (sleeper.isClosed) return CLOSED;
+      if (sleeper.isClosed) return SESSION_CLOSED;
       const response = await logs.call(topicId, 'append', {
         writer: { source, session: this.#session },
         batches: left.map(({ events, completion }) => ({
@@ -102,6 +102,6 @@ export class EventLogSession {
       const transaction = page.events[0]?.transaction;
       if (transaction?.isOpen !== true) return transaction?.producerId === producerId;
     }
-    return CLOSED;
+    return SESSION_CLOSED;
   }
 }

@@ -28,7 +28,7 @@ import {
   type EventSource,
   type ReplayedEvent,
 } from './event-log-messages.ts';
-import { EventLogSession, type EventBatch } from './event-log-session.ts';
+import { EventLogSession, SESSION_CLOSED, type EventBatch } from './event-log-session.ts';
 import type { EventLogs } from './event-logs.ts';
 import { identifyJob } from './job-identity.ts';
 import { eventsOfOutcome } from './outcome-events.ts';
@@ -168,7 +168,7 @@ export class JobJournal {
       const failed = this.#eventBytes < APPEND_BYTES ? undefined : await this.#append();
       if (failed !== undefined) return failed;
     }
-    return undefined;
+    return this.#options.sleeper.isClosed ? SESSION_CLOSED : undefined;
   }
 
   #jobOf(offset: number, record: RecordCursor | undefined): RunningJob {

@@ -30,6 +30,8 @@ import type { ShareGroupSettings } from './share-settings.ts';
 import { RELOADING } from './share-state-store.ts';
 import { stallLogger, type StallLogger } from './stall-logger.ts';
 
+const isAccept = ({ types }: Acknowledgement): boolean => types.length === 1 && types[0] === 'accept';
+
 export class SharePartitionLeader implements PartitionWatcher {
   readonly deliveries: Deliveries;
   readonly controls: ShareControls;
@@ -181,7 +183,7 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   /**
    * Resolves when the acknowledgements are stored. See `SharePartition.acknowledge` for the errors. If they contain a release, only
-   * REQUEST_TIMED_OUT leaves the outcome unknown. With `mayLinger`, the last results of idle workers wait a moment for the next delivery.
+   * REQUEST_TIMED_OUT leaves the outcome unknown. With `mayLinger`, the response to the last results of idle workers waits a moment for the next delivery.
    * An acknowledgement with a transaction must be the only one: see `completeInTransaction`.
    */
   async acknowledge(
@@ -200,6 +202,8 @@ export class SharePartitionLeader implements PartitionWatcher {
     const transaction = acknowledgements[0]?.transaction;
     if (transaction !== undefined)
       return completeInTransaction(state, member, { ...acknowledgements[0]!, transaction });
+    // The end of a cancelled job has no event here.
+    const onlyCompletes = state.records!.cancelledLocks.isEmpty && acknowledgements.every(isAccept);
     const valid = state.store.withoutRevoked(member, acknowledgements);
     const failed =
       state.store.admit(valid) ??
@@ -208,6 +212,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (failed !== undefined) return failed;
     this.#throttle.acknowledged(acknowledgements);
     this.sendCancellations(member);
+    if (onlyCompletes) return state.store.completionsStored(mayLinger);
     const lingers = mayLinger && state.records!.status.locked === 0;
     const releases = acknowledgements.some(({ types }) => types.includes('release'));
     const unstored = await state.store.stored({ mayLinger: lingers, mayDefer: !releases });

@@ -4,7 +4,6 @@
 
 import type { Sleeper } from '@tidemark/async';
 import {
-  DeadlineTimer,
   failure,
   isFailure,
   type Failure,
@@ -27,6 +26,7 @@ import { JobJournal } from '../job-events/job-journal.ts';
 import type { JobSelection } from '../scan/job-selection.ts';
 import { applyStateChange, redeliveryStateChange, stateChangeOnLoad } from './loaded-state.ts';
 import type { SharePartitionLeaderOptions } from './share-leader-types.ts';
+import { StoreWaiters, TOO_LATE } from './store-waiters.ts';
 
 export interface ShareStateStoreOptions extends Pick<
   SharePartitionLeaderOptions,
@@ -59,21 +59,11 @@ export interface StoreOptions {
   readonly mayDefer?: boolean;
 }
 
-interface Waiter {
-  readonly respond: (outcome: Failure | undefined) => void;
-  /** Monotonic. */
-  readonly deadlineMs: number;
-}
-
 /** How long changes that no client waits for can wait for the next write, in ms. */
 const LINGER_MS = 10;
 
 /** Kafka's clients repeat a request after this error. */
 export const RELOADING = failure('NOT_LEADER_OR_FOLLOWER', 'the state of the share group is loaded again');
-const TOO_LATE = failure(
-  'REQUEST_TIMED_OUT',
-  'the state of the share group could not be read or stored within share.coordinator.write.timeout.ms',
-);
 
 /** While this many bytes of results and reports wait for the event log, further ones are rejected. */
 const MAX_UNWRITTEN_BYTES = 32 * 1024 * 1024;
@@ -88,15 +78,11 @@ export class ShareStateStore {
   #records: SharePartition | undefined;
   /** Without batches: writes need only the epochs. */
   #state: ShareSnapshot | undefined;
-  /** Responses that wait until the state is stored, the oldest first. */
-  readonly #waiters: Waiter[] = [];
-  readonly #timeouts: DeadlineTimer;
+  readonly #waiters: StoreWaiters;
   #linger: Timer | undefined;
-  /** Another write is to begin as soon as possible. */
-  #isDue = false;
+  /** What the next write, which is to begin as soon as possible, has to store. The state comes with its events. */
+  #due: 'state' | 'events' | undefined;
   #isWriting = false;
-  /** The number of waiters whose changes are being written. */
-  #writtenCount = 0;
   /** Offsets of finished records that are to be delivered again. */
   readonly #redelivered: number[] = [];
   /** The records from this offset on are to be delivered as if they were new. */
@@ -114,7 +100,7 @@ export class ShareStateStore {
 
   constructor(options: ShareStateStoreOptions) {
     this.#options = options;
-    this.#timeouts = new DeadlineTimer(options.clock, () => this.#failLateWaiters());
+    this.#waiters = new StoreWaiters(options.clock, options.writeTimeoutMs);
     const topicId = options.eventLogs.logOf(options.id.groupId);
     this.eventLogId = topicId;
     this.journal =
@@ -123,7 +109,7 @@ export class ShareStateStore {
   }
 
   get isStoring(): boolean {
-    return this.#waiters.length > 0;
+    return !this.#waiters.isEmpty;
   }
 
   /** Call this once. */
@@ -191,7 +177,7 @@ export class ShareStateStore {
     }
     if (bytes > 0 && this.#unwrittenBytes >= MAX_UNWRITTEN_BYTES) return BEHIND;
     this.#unwrittenBytes += bytes;
-    if (this.#unwrittenBytes >= MAX_UNWRITTEN_BYTES) this.#writeSoon();
+    if (this.#unwrittenBytes >= MAX_UNWRITTEN_BYTES) this.#writeSoon('events');
     return undefined;
   }
 
@@ -211,13 +197,23 @@ export class ShareStateStore {
   /** Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. */
   stored({ mayLinger = false, mayDefer = false }: StoreOptions = {}): Promise<Failure | undefined> {
     if (this.#closed !== undefined) return Promise.resolve(this.#closed);
-    const { clock, writeTimeoutMs } = this.#options;
-    const deadlineMs = clock.monotonicMs() + writeTimeoutMs;
-    this.#timeouts.setAt(deadlineMs);
     this.#needsEverything ||= !mayDefer;
-    if (!mayLinger) this.#writeSoon();
-    else if (!this.#isDue) this.#linger ??= clock.setTimer(LINGER_MS, () => this.#writeSoon());
-    return new Promise((respond) => this.#waiters.push({ respond, deadlineMs }));
+    if (mayLinger) this.#writeLater();
+    else this.#writeSoon('state');
+    return this.#waiters.add('state');
+  }
+
+  /**
+   * Like `stored`, for a caller that has only completed jobs. They need only their events, so the state waits for the next delivery, or for
+   * `LINGER_MS`. After the last running job, the caller waits for it too, so that the offsets of an idle queue are exact.
+   */
+  completionsStored(mayLinger: boolean): Promise<Failure | undefined> {
+    const records = this.#records!;
+    const isIdle = records.status.locked === 0;
+    if (this.#closed !== undefined || this.journal === undefined || !records.hasOutcomes || (isIdle && !mayLinger))
+      return this.stored({ mayLinger: mayLinger && isIdle, mayDefer: true });
+    this.#writeSoon('events');
+    return this.#waiters.add(isIdle ? 'both' : 'events');
   }
 
   /** Stores finished records as available, after which the state has to be loaded again. See `RecordWindow.checkRedelivery` for the errors. */
@@ -270,11 +266,9 @@ export class ShareStateStore {
 
   close(why: Failure): void {
     this.#closed = why;
-    this.#isDue = false;
+    this.#due = undefined;
     this.#linger?.cancel();
-    // The outcome of a write in progress is still of use.
-    for (const { respond } of this.#waiters.splice(this.#writtenCount)) respond(why);
-    if (this.#waiters.length === 0) this.#timeouts.cancel();
+    this.#waiters.close(why);
   }
 
   #revoke(locked: ReturnType<SharePartition['locked']>): void {
@@ -282,31 +276,34 @@ export class ShareStateStore {
     revoked.add(locked, clock.monotonicMs() + settings().lockMs);
   }
 
-  #writeSoon(): void {
+  #writeLater(): void {
+    if (this.#due !== 'state' && this.#closed === undefined)
+      this.#linger ??= this.#options.clock.setTimer(LINGER_MS, () => this.#writeSoon('state'));
+  }
+
+  #writeSoon(what: 'state' | 'events'): void {
     const { clock, onFatal } = this.#options;
-    this.#linger?.cancel();
-    this.#linger = undefined;
-    this.#isDue = true;
+    if (what === 'state') {
+      this.#linger?.cancel();
+      this.#linger = undefined;
+    }
+    if (this.#due !== 'state') this.#due = what;
     if (this.#isWriting) return;
     this.#isWriting = true;
     // At the end of the event loop's turn, so that the acknowledgements and the delivery of a request are written together.
     clock.setTimer(0, () => void this.#store().catch(onFatal));
   }
 
-  #failLateWaiters(): void {
-    const nowMs = this.#options.clock.monotonicMs();
-    for (const { respond, deadlineMs } of this.#waiters) {
-      if (deadlineMs <= nowMs) respond(TOO_LATE);
-      else this.#timeouts.setAt(deadlineMs);
-    }
-  }
-
   /** Writes changes one after the other. Changes that arrive during a write are written together. */
   async #store(): Promise<void> {
     const { id, states, sleeper, time, end } = this.#options;
     const { journal } = this;
-    while (this.#isDue) {
+    while (this.#due !== undefined) {
       const records = this.#records!;
+      if (this.#due === 'events' && journal !== undefined) {
+        await this.#writeEvents(journal);
+        continue;
+      }
       // The next leader replays from the event of a pinned job on, and would so finish again what is to be delivered again.
       if (this.#movesBack && journal !== undefined && journal.pinnedFrom < Infinity) {
         const failed = await journal.write(records.takeOutcomes());
@@ -314,7 +311,7 @@ export class ShareStateStore {
         else end(RELOADING);
         continue;
       }
-      this.#isDue = false;
+      this.#due = undefined;
       const outcomes = records.takeOutcomes();
       // The last results of a queue are stored at once, so that its offsets are exact when it is idle.
       const mayDefer = !this.#needsEverything && outcomes.length > 0 && records.status.locked > 0;
@@ -337,19 +334,30 @@ export class ShareStateStore {
         );
       }
       this.#rewindOffset = Infinity;
-      this.#writtenCount = this.#waiters.length;
+      this.#waiters.begin();
       const failed = await (journal === undefined
         ? change && states.write(id, this.#state!, change, sleeper)
         : isSplit
           ? this.#writeBesideEvents(journal, outcomes, change!)
           : this.#writeWithEvents(journal, outcomes, change));
       if (failed !== undefined) end(failed);
-      for (const { respond } of this.#waiters.splice(0, this.#writtenCount)) respond(failed && this.#closed);
-      this.#writtenCount = 0;
+      this.#waiters.finish(failed === undefined ? 'state' : this.#closed!);
       if (redelivered.length > 0 || rewinds) end(RELOADING);
     }
     this.#isWriting = false;
-    if (this.#closed !== undefined) this.#timeouts.cancel();
+  }
+
+  async #writeEvents(journal: JobJournal): Promise<void> {
+    const records = this.#records!;
+    const outcomes = records.takeOutcomes();
+    this.#deferred.hold(records.takeChanges(this.#options.time()));
+    this.#due = undefined;
+    this.#unwrittenBytes = 0;
+    this.#waiters.begin();
+    const failed = await journal.write(outcomes);
+    if (failed !== undefined) this.#options.end(RELOADING);
+    this.#waiters.finish(failed === undefined ? 'events' : this.#closed!);
+    this.#writeLater();
   }
 
   /** Must be called in the turn in which `change` was taken. */
@@ -382,7 +390,7 @@ export class ShareStateStore {
     outcomes: readonly JobOutcome[],
     change: ShareStateChange,
   ): Promise<Failure | undefined> {
-    const { clock, id, states, sleeper } = this.#options;
+    const { id, states, sleeper } = this.#options;
     const eventOffset = Math.min(journal.endOffset, journal.pinnedFrom);
     this.#unwrittenBytes = 0;
     const [unwritten, failed] = await Promise.all([
@@ -391,8 +399,7 @@ export class ShareStateStore {
     ]);
     if (failed !== undefined || unwritten !== undefined) return failed ?? RELOADING;
     this.#eventOffset = eventOffset;
-    if (!this.#isDue && this.#closed === undefined)
-      this.#linger ??= clock.setTimer(LINGER_MS, () => this.#writeSoon());
+    this.#writeLater();
     return undefined;
   }
 

@@ -46,6 +46,10 @@ export class JobOutcomes {
     this.#isEnabled = isEnabled;
   }
 
+  get isEmpty(): boolean {
+    return this.#outcomes.length === 0;
+  }
+
   add(
     { first, last, count }: { readonly first: number; readonly last: number; readonly count: number },
     detail: JobOutcomeDetail,
