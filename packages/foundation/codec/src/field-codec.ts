@@ -63,6 +63,11 @@ export class FieldWriter {
     return this.#bytes.slice(0, this.#size);
   }
 
+  /** A view of the bytes that were written from position `from` on. Later writes do not change it. */
+  since(from: number): Uint8Array {
+    return this.#bytes.subarray(from, this.#size);
+  }
+
   /** Like `finish`, but does not copy large contents. The writer must not be used afterwards. */
   handOver(): Uint8Array {
     // A view would move the contents to a separate buffer.

@@ -114,3 +114,4 @@ export { MAX_INVALID_RECORDS } from './batch-records-rules.ts';
 export { correctTimestamps } from './timestamp-correction.ts';
 export * from './job-options.ts';
 export * from './flow-headers.ts';
+export { utf8Bytes, writeUtf8 } from './utf8-writer.ts';

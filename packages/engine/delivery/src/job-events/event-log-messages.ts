@@ -13,15 +13,9 @@ import {
   type CodecValue,
   type FieldCodec,
 } from '@tidemark/codec';
-import {
-  encodeUtf8,
-  type LeaderEpoch,
-  type PartitionIndex,
-  type TimestampMs,
-  type TopicId,
-} from '@tidemark/core';
+import { type LeaderEpoch, type PartitionIndex, type TimestampMs, type TopicId } from '@tidemark/core';
 import { jobEventCodec, type JobTransaction } from '@tidemark/queue';
-import { BatchBuilder, type RecordHeader } from '@tidemark/record';
+import { BatchBuilder, writeUtf8, type RecordHeader } from '@tidemark/record';
 
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
 const epoch = integer<LeaderEpoch>(2 ** 31 - 1);
@@ -114,8 +108,14 @@ export function buildEventBatch(
   transaction?: JobTransaction,
 ): Uint8Array {
   let capacityBytes = 64;
-  for (const event of events) capacityBytes += encodedEventBytes(event);
+  let keyBytes = 0;
+  for (const event of events) {
+    capacityBytes += encodedEventBytes(event);
+    keyBytes = Math.max(keyBytes, 3 * event.id.length);
+  }
+  const key = new Uint8Array(keyBytes);
   const builder = new BatchBuilder({ capacityBytes });
-  for (const { id, value, headers } of events) builder.append(nowMs, encodeUtf8(id), value, headers ?? []);
+  for (const { id, value, headers } of events)
+    builder.append(nowMs, key.subarray(0, writeUtf8(key, 0, id)), value, headers);
   return builder.build(transaction && { ...transaction, isTransactional: true });
 }

@@ -29,7 +29,10 @@ export interface EventBatch {
 }
 
 const RETRY = { ...EVENT_LOG_RETRY, isRetriable: (error: Failure) => error !== EVENT_LOG_DELETED };
-export const SESSION_CLOSED = failure('NOT_LEADER_OR_FOLLOWER', 'this broker does not serve the jobs any more');
+export const SESSION_CLOSED = failure(
+  'NOT_LEADER_OR_FOLLOWER',
+  'this broker does not serve the jobs any more',
+);
 
 export class EventLogSession {
   /** All events of the source are before this offset, except those of a running `append`. */

@@ -4,6 +4,7 @@
 // and gets no second one. A job that is completed in a transaction stays pinned until the event log has the marker. One `write` runs at a time.
 
 import { deferred, type Deferred, type Sleeper } from '@tidemark/async';
+import { FieldWriter } from '@tidemark/codec';
 import {
   failure,
   isFailure,
@@ -60,6 +61,8 @@ export interface Pin extends Pick<JobTransaction, 'producerEpoch' | 'producerId'
 
 /** An append has this size, and one more event. */
 const APPEND_BYTES = 512 * 1024;
+/** Enough for the events of most writes. */
+const WRITER_BYTES = 512;
 const DELETED = failure('INVALID_RECORD_STATE', 'the job was deleted from its topic');
 
 export class JobJournal {
@@ -72,6 +75,8 @@ export class JobJournal {
   /** The events that wait for the next append. */
   #events: (EncodedEvent & Pick<EventBatch, 'completion'>)[] = [];
   #eventBytes = 0;
+  /** Has their values. */
+  #writer: FieldWriter | undefined;
 
   constructor(options: JobJournalOptions) {
     const { topicId, index, leaderEpoch } = options.partition;
@@ -182,7 +187,7 @@ export class JobJournal {
     for (const event of eventsOfOutcome(outcome, offset, job, this.#source, time)) {
       const encoded = {
         id: job.identity.id,
-        value: encodeJobEvent(event),
+        value: encodeJobEvent(event, (this.#writer ??= new FieldWriter(WRITER_BYTES))),
         headers: isFinalJobEvent(event.type) ? job.identity.flow : undefined,
         completion: transaction && { offset, transaction },
       };
@@ -195,6 +200,7 @@ export class JobJournal {
     const all = this.#events;
     this.#events = [];
     this.#eventBytes = 0;
+    this.#writer = undefined;
     for (let at = 0; at < all.length;) {
       const events: EncodedEvent[] = [];
       const completions: EventBatch[] = [];

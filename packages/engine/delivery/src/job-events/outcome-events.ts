@@ -17,6 +17,27 @@ export function eventsOfOutcome(
   { nowMs, timestampMs: timeMs }: ShardTime,
 ): readonly JobEvent[] {
   const { name, addedMs } = job.identity;
+  if (detail.type === 'completed') {
+    const { worker, startedMs } = attemptOf(job, detail);
+    const result = detail.result ?? NO_RESULT;
+    // Without a spread, which would cost as much as encoding the event.
+    return [
+      {
+        type: 'completed',
+        topicId,
+        partition,
+        offset,
+        leaderEpoch,
+        timeMs,
+        addedMs,
+        name,
+        attempt,
+        worker,
+        startedMs,
+        result,
+      },
+    ];
+  }
   const common = { topicId, partition, offset, leaderEpoch, timeMs, addedMs, name, attempt };
   if (detail.type === 'cancelled') return [{ type: 'cancelled', reason: detail.reason, ...common }];
   if (detail.type === 'dead')
@@ -29,13 +50,16 @@ export function eventsOfOutcome(
       events.push({ type: 'progress', progress, ...common });
     return events;
   }
-  // A late result can come from a worker that had the job before its last delivery.
-  const delivery = job.delivery?.member === detail.member ? job.delivery : undefined;
-  const worker = detail.worker ?? delivery?.worker ?? detail.member;
-  const startedMs = delivery?.startedMs;
-  if (detail.type === 'completed')
-    return [{ type: 'completed', worker, startedMs, result: detail.result ?? NO_RESULT, ...common }];
   const { error = '', stack = '', delayMs } = detail;
   const retryAtMs = delayMs === undefined ? undefined : timeMs + delayMs;
-  return [{ type: 'failed', worker, startedMs, error, stack, retryAtMs, ...common }];
+  return [{ type: 'failed', ...attemptOf(job, detail), error, stack, retryAtMs, ...common }];
+}
+
+function attemptOf(
+  job: RunningJob,
+  { member, worker }: { readonly member: string; readonly worker?: string | undefined },
+) {
+  // A late result can come from a worker that had the job before its last delivery.
+  const delivery = job.delivery?.member === member ? job.delivery : undefined;
+  return { worker: worker ?? delivery?.worker ?? member, startedMs: delivery?.startedMs };
 }

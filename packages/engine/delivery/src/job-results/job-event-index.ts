@@ -97,7 +97,7 @@ export class JobEventIndex {
     const { partition } = this.source;
     const { leaderEpoch } = partition;
     const range = { selection: COMMITTED_RECORDS, from, to };
-    const scanned = await scanRecords(this.source, range, {}, (records) => {
+    const scanned = await scanRecords(this.source, range, { reusesBuffers: true }, (records) => {
       for (const record of records.jobs()) {
         this.#add(index, record);
         advance(record.offset + 1);

@@ -4,7 +4,15 @@
 // retention has deleted, also during the scan. It pauses between reads, so that it takes at most half of the event loop's time.
 
 import { withTimeout } from '@tidemark/async';
-import { failure, invariant, isFailure, type Clock, type Failure, type Offset } from '@tidemark/core';
+import {
+  BufferLease,
+  failure,
+  invariant,
+  isFailure,
+  type Clock,
+  type Failure,
+  type Offset,
+} from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import { CpuThrottle, readPartition, type Partition } from '@tidemark/replica';
 import { stableBatches, unstableBatches, type JobSelection } from './job-selection.ts';
@@ -34,6 +42,8 @@ export interface ScanBudget {
   readonly waitsForStore?: 'always' | 'until-deadline' | 'never';
   /** For a caller that runs several scans, or that needs shorter pauses. */
   readonly throttle?: CpuThrottle;
+  /** The visitor keeps no view of the records, so a long scan can reuse its buffers. */
+  readonly reusesBuffers?: boolean;
 }
 
 export interface ScanResult {
@@ -74,12 +84,15 @@ export async function scanRecords(
     const isStable = selection.isCommitted && offset < partition.lastStableOffset;
     const readableEnd = isStable ? partition.lastStableOffset : partition.highWatermark;
     throttle.begin();
+    // A lease that an error leaves behind goes to the garbage collector.
+    const lease = budget.reusesBuffers === true ? new BufferLease() : undefined;
     const read = await readPartition(partition, {
       offset: offset as Offset,
       currentLeaderEpoch: undefined,
       isolationLevel: isStable ? 'read_committed' : 'read_uncommitted',
       maxBytes: Math.min(next === undefined ? READ_BYTES : SPARSE_READ_BYTES, maxBytes - readBytes),
       atLeastOne: true,
+      lease,
       mayDefer: waitsForStore === 'until-deadline',
     });
     if (read.failure?.error === 'OFFSET_OUT_OF_RANGE') {
@@ -103,6 +116,7 @@ export async function scanRecords(
     const range = { firstOffset: offset, endOffset, isFinal };
     const records = new ScannedRecords(codecs, selection, read, { ...selected, ...range });
     const step = visit(records);
+    lease?.release();
     if (isFailure(step)) return step;
     if (records.failure !== undefined) return records.failure;
     offset = endOffset;

@@ -3,14 +3,7 @@
 // Contract: every call settles. In a queue, the stored state never gets ahead of the event log. After a failed write, or when the state was replaced, `end` is called, and the owner must call `close`.
 
 import type { Sleeper } from '@tidemark/async';
-import {
-  failure,
-  isFailure,
-  type Failure,
-  type ShardTime,
-  type Timer,
-  type TopicId,
-} from '@tidemark/core';
+import { failure, isFailure, type Failure, type ShardTime, type Timer, type TopicId } from '@tidemark/core';
 import {
   rewindStateChange,
   SharePartition,
@@ -210,7 +203,12 @@ export class ShareStateStore {
   completionsStored(mayLinger: boolean): Promise<Failure | undefined> {
     const records = this.#records!;
     const isIdle = records.status.locked === 0;
-    if (this.#closed !== undefined || this.journal === undefined || !records.hasOutcomes || (isIdle && !mayLinger))
+    if (
+      this.#closed !== undefined ||
+      this.journal === undefined ||
+      !records.hasOutcomes ||
+      (isIdle && !mayLinger)
+    )
       return this.stored({ mayLinger: mayLinger && isIdle, mayDefer: true });
     this.#writeSoon('events');
     return this.#waiters.add(isIdle ? 'both' : 'events');

@@ -85,4 +85,5 @@ export class StoreWaiters {
   }
 }
 
-const respond = (waiter: Waiter, error: Failure | undefined): void => waiter.respond(waiter.isSafe ? undefined : error);
+const respond = (waiter: Waiter, error: Failure | undefined): void =>
+  waiter.respond(waiter.isSafe ? undefined : error);

@@ -130,10 +130,11 @@ export const jobEventCodec: FieldCodec<JobEvent> = {
   },
 };
 
-export function encodeJobEvent(event: JobEvent): Uint8Array {
-  const writer = new FieldWriter();
+/** Several events can share a `writer`, because a buffer for each costs more than the encoding. */
+export function encodeJobEvent(event: JobEvent, writer = new FieldWriter(128)): Uint8Array {
+  const from = writer.sizeBytes;
   jobEventCodec.write(writer, event);
-  return writer.handOver();
+  return writer.since(from);
 }
 
 /** The bytes in the event are views of `value`. Errors: CORRUPT_MESSAGE. */

@@ -1,9 +1,9 @@
 // What an acknowledgement adds to the event log of a queue: a result, a stack, progress, log lines, and the transaction that completes the job.
 
-import { decodeUtf8Strict, encodeUtf8, failure, type Failure } from '@tidemark/core';
+import { decodeUtf8Strict, failure, type Failure } from '@tidemark/core';
 import type { ShareAcknowledgementOutput, ShareAcknowledgeRequestOutput } from '@tidemark/messages';
 import type { Acknowledgement, JobTransaction } from '@tidemark/queue';
-import { JOB_LIMITS } from '@tidemark/record';
+import { JOB_LIMITS, utf8Bytes } from '@tidemark/record';
 import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { producePermission } from '../log/produce-permission.ts';
@@ -41,10 +41,8 @@ export function jobContentOf(wire: ShareAcknowledgementOutput): JobContent | Fai
       : 'a result, stack, progress or log line needs an acknowledgement of a single record') ??
     jsonProblem('result', result, JOB_LIMITS.resultBytes) ??
     jsonProblem('progress', progress, JOB_LIMITS.progressBytes) ??
-    sizeProblem('stack', stack === '' ? 0 : encodeUtf8(stack).length, JOB_LIMITS.stackBytes) ??
-    logs
-      .map((line) => sizeProblem('log line', encodeUtf8(line).length, JOB_LIMITS.logLineBytes))
-      .find(Boolean);
+    sizeProblem('stack', utf8Bytes(stack), JOB_LIMITS.stackBytes) ??
+    logs.map((line) => sizeProblem('log line', utf8Bytes(line), JOB_LIMITS.logLineBytes)).find(Boolean);
   if (problem !== undefined) return failure('INVALID_REQUEST', `record ${firstOffset}: ${problem}`);
   return {
     result: result.length === 0 ? undefined : result,

@@ -1,6 +1,6 @@
 // A member of a share group says what became of the records that it has received (KIP-932).
 
-import { encodeUtf8, failure, isFailure, type Failure } from '@tidemark/core';
+import { failure, isFailure, type Failure } from '@tidemark/core';
 import {
   failureDetail,
   type ShareAcknowledgementOutput,
@@ -9,6 +9,7 @@ import {
   type ShareAcknowledgeTypeOutput,
 } from '@tidemark/messages';
 import type { Acknowledgement, AcknowledgeType } from '@tidemark/queue';
+import { utf8Bytes } from '@tidemark/record';
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
@@ -96,7 +97,7 @@ function acknowledgementsOf(
       const limits = `a retry delay is 0 to ${MAX_RETRY_DELAY_MS} ms`;
       return failure('INVALID_REQUEST', `retry_delay_ms is ${retryDelayMs}; ${limits}`);
     }
-    if (reason.length > MAX_REASON_BYTES || encodeUtf8(reason).length > MAX_REASON_BYTES) {
+    if (reason.length > MAX_REASON_BYTES || utf8Bytes(reason) > MAX_REASON_BYTES) {
       return failure('INVALID_REQUEST', `the reason is longer than ${MAX_REASON_BYTES} bytes`);
     }
     const content = jobContentOf(wire);
@@ -110,7 +111,10 @@ function acknowledgementsOf(
       reason: reason || undefined,
       worker,
       transaction,
-      ...content,
+      result: content?.result,
+      stack: content?.stack,
+      progress: content?.progress,
+      logs: content?.logs,
     });
   }
   return acknowledgements;
