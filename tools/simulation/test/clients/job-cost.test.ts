@@ -6,6 +6,7 @@ import type { ShareStreamResponseOutput } from '@tidemark/messages';
 import { ClientFixture } from './client-fixture.ts';
 
 const JOBS = 200;
+const REQUESTS = 50;
 
 class Costs {
   /** On the streams of producers and workers. */
@@ -81,6 +82,16 @@ describe('the cost of a job', () => {
       const { sent, received, writes, syncs } = costs;
       expect(Math.max(sent, received) / JOBS).to.be.within(2, 2.1);
       expect(Math.max(writes, syncs) / JOBS / 3).to.be.within(2, 3.1);
+    }));
+
+  it('is three writes on each broker for a request, too, because the state waits for the next lock', () =>
+    ClientFixture.run(async (fixture) => {
+      const costs = new Costs(fixture);
+      costs.queue.process(({ data }) => data);
+      await costs.queue.request(0);
+      costs.reset();
+      for (let at = 0; at < REQUESTS; at++) await costs.queue.request(at);
+      expect(costs.writes / REQUESTS / 3).to.be.within(2.9, 3.2);
     }));
 
   it('is no write, and one fetch in 30 s, while a worker is idle @extended', () =>
