@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
+import { Admin } from '@tidemark/client/admin';
 import { until } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
@@ -46,6 +47,7 @@ describe('tidemark restore', () => {
     const report = await run(target, 'restore');
     expect(report)
       .to.match(/orders +0 +0 +2 /)
+      .and.include('has no backup')
       .and.include('Not restored:');
     await run(target, 'produce orders', 'c\n');
     expect(await run(target, 'consume orders --from start -e -f %o%v')).to.equal('0a1b2c');
@@ -55,6 +57,81 @@ describe('tidemark restore', () => {
     const takeOver = /tidemark (.* --take-over)/.exec(report)![1]!;
     expect(await target.cli(takeOver.split(' ')), 'without confirmation').to.include({ code: 2 });
     expect(await run(target, `${takeOver} --yes`)).to.include('taken-over');
+  });
+
+  async function setBackupInterval(ms: number): Promise<void> {
+    const admin = new Admin({ brokers: [source.address] });
+    const changes = { 'log.remote.upload.interval.ms': String(ms) };
+    await admin.configs
+      .alter({ resource: { type: 'broker', name: '' }, changes })
+      .finally(() => admin.close());
+  }
+
+  const dryRun = async (...args: string[]) =>
+    (await target.cli(['restore', ...args, '--dry-run', '-o', 'json'])).stdout;
+
+  it('brings back the whole cluster, and the topics that were created after its backup @extended', async () => {
+    const tiered = '-c remote.storage.enable=true -c remote.upload.interval.ms=100';
+    await run(source, `topic create orders -p 1 ${tiered}`);
+    for (const name of ['clicks', 'audit']) await run(source, `topic create ${name} -p 1`);
+    for (const name of ['mails', 'sms']) await run(source, `queue create ${name}`);
+    await run(source, 'topic alter mails --set remote.storage.enable=true');
+    for (const name of ['orders', 'clicks']) await run(source, `produce ${name}`, 'a\nb\n');
+    await run(source, `topic create gone -p 1 ${tiered}`);
+    await run(source, 'produce gone', 'x\n');
+    await until(async () => (await dryRun('gone')).includes('"endOffset": 1'));
+    await run(source, 'topic delete gone -y');
+    await setBackupInterval(1_000);
+    await until(async () => (await dryRun()).includes('"takenMs"'));
+    const backup = /"backup": "(.*)"/.exec(await dryRun())![1]!;
+    await setBackupInterval(3_600_000);
+    await run(source, `topic create later -p 1 ${tiered} -c share.retention.groups=later`);
+    await run(source, `topic alter audit ${tiered.replaceAll('-c', '--set')}`);
+    for (const name of ['later', 'audit']) {
+      await run(source, `produce ${name}`, 'c\n');
+      await until(async () => (await dryRun(name, '--allow-repeated-jobs')).includes('"endOffset": 1'));
+    }
+    await source.stop();
+
+    expect(await run(target, `restore --backup ${backup} --dry-run`)).to.include(
+      `Would restore backup ${backup}`,
+    );
+    const report = await run(target, `restore --backup ${backup}`);
+    expect(report)
+      .to.match(/definitions +\S+Z +\d+.*3 topics, 2 queues/)
+      .and.match(/topic orders +\S+Z +\d/)
+      .and.match(/queue mails +\S+Z +\d/)
+      .and.include('  topics: audit, clicks\n  queues: sms\n')
+      .and.include('their objects are not restored: gone')
+      .and.match(/later +restored/)
+      .and.match(/audit +exists/)
+      .and.not.include('Not restored:');
+    expect(await run(target, 'consume orders --from start -e -f %v')).to.equal('ab');
+    expect(await run(target, 'consume later --from start -e -f %v')).to.equal('c');
+    expect(await run(target, 'restore')).to.include('already restored from backup');
+    const takeOver = /tidemark (.* --take-over)/.exec(report)![1]!;
+    expect(await run(target, `${takeOver} --yes`)).to.include('were taken over: 5.');
+  });
+
+  it('restores only topics into a cluster that has some, and no event log without its queue @extended', async () => {
+    await run(source, 'queue create mails');
+    await run(source, 'topic alter mails --set remote.storage.enable=true');
+    await setBackupInterval(1_000);
+    await until(async () => (await dryRun()).includes('"takenMs"'));
+    await source.stop();
+    await run(target, 'topic create other');
+
+    const refused = await target.cli(['restore']);
+    expect(refused.stderr).to.include('--topics-only');
+    expect(refused.code).not.to.equal(0);
+    expect(await run(target, 'restore --dry-run'))
+      .to.include('but this one has other.')
+      .and.match(/mails +restored \(dry run\)/);
+    const report = await run(target, 'restore --topics-only');
+    expect(report)
+      .to.match(/mails-job-events +skipped/)
+      .and.include('--topics-only --take-over');
+    await run(target, 'queue create mails');
   });
 
   it('deletes records only after it has named them @extended', async () => {

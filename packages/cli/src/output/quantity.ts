@@ -35,6 +35,18 @@ export function formatMs(ms: number): string {
   return `${Math.floor(seconds / 60)}m ${String(seconds % 60).padStart(2, '0')}s`;
 }
 
+/** Formats a time in ms with its two largest units, as `45s`, `2m 05s`, `3h 20m` or `2d 04h`. */
+export function formatAge(ms: number): string {
+  const seconds = Math.floor(ms / 1_000);
+  const [minutes, hours] = [Math.floor(seconds / 60), Math.floor(seconds / 3_600)];
+  const padded = (value: number): string => String(value).padStart(2, '0');
+  if (minutes === 0) return `${seconds}s`;
+  if (hours === 0) return `${minutes}m ${padded(seconds % 60)}s`;
+  return hours < 24
+    ? `${hours}h ${padded(minutes % 60)}m`
+    : `${Math.floor(hours / 24)}d ${padded(hours % 24)}h`;
+}
+
 function requireKnownUnit(text: string, what: string, unit: 'ms' | 'bytes'): void {
   const similar = suggestQuantity(text, unit);
   if (similar !== undefined) throw usageFailure(`${what}: unknown unit in "${text}"; use e.g. ${similar}`);

@@ -12,10 +12,16 @@ export function declareRestoreCommand(host: ProgramHost, program: Command): void
   setLazyAction(
     host,
     withClusterOptions(program.command('restore'))
-      .description('Restore tiered topics from the object store')
-      .argument('[topic...]', 'names in the bucket (default: all)')
+      .description('Restore a cluster, or tiered topics, from the object store')
+      .argument('[topic...]', 'restore only these topics (default: the whole cluster)')
       .option('--dry-run', 'check the bucket and report, without changing anything')
       .option('--from-cluster <id>', 'the source cluster, if the bucket has several')
+      .option('--backup <id>', 'the backup of the cluster (default: the latest)')
+      .addOption(
+        new Option('--topics-only', 'restore all tiered topics, but not the backup of the cluster').conflicts(
+          'backup',
+        ),
+      )
       .option('--generation <id>', 'one of several topics that had the same name (default: the latest)')
       .option('--as <name>', 'restore one topic under another name')
       .option(
@@ -28,8 +34,14 @@ export function declareRestoreCommand(host: ProgramHost, program: Command): void
         'override a topic setting, e.g. retention.ms=-1; repeat for more',
         collectRepeatedOption,
       )
-      .option('--allow-incomplete', 'also restore topics with missing or damaged objects')
-      .option('--allow-repeated-jobs', 'also restore queues, whose finished jobs can run again')
+      .option(
+        '--allow-incomplete',
+        'go on despite missing or damaged objects, or passwords that cannot be decrypted',
+      )
+      .option(
+        '--allow-repeated-jobs',
+        'also restore queues without a backup, whose finished jobs can run again',
+      )
       .option(
         '--finish-uploads',
         "add the last segments of a stopped source, which have no manifest; writes to the source's folder",
@@ -46,6 +58,7 @@ export function declareRestoreCommand(host: ProgramHost, program: Command): void
           'after a start from older volumes: separate outdated topics from their newer objects',
         ).conflicts([
           'fromCluster',
+          'backup',
           'generation',
           'as',
           'replicationFactor',
@@ -61,14 +74,18 @@ export function declareRestoreCommand(host: ProgramHost, program: Command): void
       .addHelpText(
         'after',
         `
-The brokers read the bucket in remote.log.storage.url. A restore copies no records,
-skips existing topics, and can be repeated. Without --take-over and
+The brokers read the bucket in remote.log.storage.url. A cluster without topics gets
+the definitions, users, offsets, schedules and job states of the latest backup, and
+the uploaded records. Keep applications away until the command has ended.
+
+A restore copies no records, and can be repeated. Without --take-over and
 --finish-uploads, it is safe while the source is running.
 
 Examples:
   tidemark restore --dry-run
-  tidemark restore orders --as orders-drill
-  tidemark restore --take-over`,
+  tidemark restore --finish-uploads
+  tidemark restore --take-over
+  tidemark restore orders --as orders-drill`,
       ),
     async () => (await import('../commands/topic/restore.ts')).restore,
   );

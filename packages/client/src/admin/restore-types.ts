@@ -169,6 +169,8 @@ export interface RestoredCluster {
   readonly contents: BackupContents | undefined;
   /** Sorted by name. */
   readonly topics: readonly BackedUpTopic[];
+  /** Names in the bucket whose objects were all waiting for their deletion at the backup. They are not restored. */
+  readonly deletedTopics: readonly string[];
   /** Messages for the operator, each with its next step. */
   readonly warnings: readonly string[];
 }

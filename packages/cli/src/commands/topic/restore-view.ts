@@ -2,17 +2,23 @@
 import type { RestoredPartition, RestoredTopic } from '@tidemark/client/admin';
 import { formatBytes } from '../../output/quantity.ts';
 import { renderDocument, renderTable, type Column, type OutputFormat } from '../../output/report.ts';
+import { clusterSections, lines, shortened, timeText, type ClusterReport } from './restored-cluster-view.ts';
 
 export interface RestoreRow extends Omit<RestoredTopic, 'result'> {
   readonly topic: string;
   readonly storedTopic: string;
-  readonly result: RestoredTopic['result'] | 'failed' | 'not-found';
+  readonly result: RestoredTopic['result'] | 'failed' | 'not-found' | 'skipped';
   readonly error?: string;
 }
 
 interface RestoreOutcome {
   readonly sourceCluster: string;
   readonly dryRun: boolean;
+  /** Undefined if the command has dealt only with single topics. */
+  readonly cluster: ClusterReport | undefined;
+  /** Why it has, although it named none. */
+  readonly note: string | undefined;
+  /** The topics that were restored or taken over one by one. */
   readonly topics: readonly RestoreRow[];
 }
 
@@ -20,6 +26,7 @@ interface Invocation {
   /** Whether the command named topics. */
   readonly isSelection: boolean;
   readonly detach: boolean;
+  readonly takeOver: boolean;
 }
 
 const NOT_RESTORED = [
@@ -28,12 +35,6 @@ const NOT_RESTORED = [
   'schedules, delayed jobs, and the states and IDs of jobs',
   'users, ACLs, quotas and namespaces',
 ];
-
-const timeText = (ms: number): string => {
-  const time = new Date(ms);
-  return ms < 0 || Number.isNaN(time.getTime()) ? '-' : time.toISOString().replace(/\.\d+/, '');
-};
-const lines = (texts: readonly string[]): string => texts.map((text) => `${text}\n`).join('');
 
 const topicColumns = (dryRun: boolean): readonly Column<RestoreRow>[] => [
   { header: 'topic', cell: ({ topic }) => topic },
@@ -54,22 +55,44 @@ const partitionColumns: readonly Column<RestoredPartition & { readonly topic: st
 ];
 
 export function renderRestore(format: OutputFormat, outcome: RestoreOutcome, invocation: Invocation): string {
-  const { topics, dryRun } = outcome;
-  const partitions = topics.flatMap((row) => row.partitions.map((each) => ({ ...each, topic: row.topic })));
-  const isRestored = topics.some(({ result }) => result === 'restored');
-  return renderDocument(format, { ...outcome, notRestored: NOT_RESTORED }, () => [
-    partitions.length > 0 ? renderTable(partitions, partitionColumns) : '',
-    renderTable(topics, topicColumns(dryRun)),
-    lines(
-      topics.flatMap((row) =>
-        [...notesOf(row, invocation), ...awaitedNotes(row, topics)].map(
-          (note) => `${row.topic}: ${note.replaceAll('\n', '\n  ')}`,
+  const { cluster, note, topics, dryRun } = outcome;
+  const isRestored = cluster === undefined && topics.some(({ result }) => result === 'restored');
+  const document = { ...outcome, notRestored: cluster === undefined ? NOT_RESTORED : [] };
+  return renderDocument(format, document, (wide) => {
+    // After the restore of a cluster, most of its topics have nothing to add.
+    const isRoutine = ({ result, warnings }: RestoreRow): boolean =>
+      cluster !== undefined &&
+      !wide &&
+      warnings.length === 0 &&
+      (result === 'already-restored' || result === 'taken-over');
+    const rows = topics.filter((row) => !isRoutine(row));
+    const takenOver = topics.filter((row) => isRoutine(row) && row.result === 'taken-over').length;
+    const partitions = rows.flatMap((row) => row.partitions.map((each) => ({ ...each, topic: row.topic })));
+    const showsAll = wide || cluster === undefined;
+    return [
+      note === undefined ? '' : lines([note]),
+      ...(cluster === undefined ? [] : clusterSections(cluster, outcome, wide)),
+      cluster !== undefined && rows.length > 0
+        ? lines([
+            'Single topics. Those that are newer than the backup keep all their transactions, so repeated work can write to them twice:',
+          ])
+        : '',
+      shortened(partitions, showsAll, (shown) => renderTable(shown, partitionColumns)),
+      shortened(rows, showsAll, (shown) => renderTable(shown, topicColumns(dryRun))),
+      lines(
+        rows.flatMap((row) =>
+          [...notesOf(row, invocation), ...awaitedNotes(row, topics)].map(
+            (text) => `${row.topic}: ${text.replaceAll('\n', '\n  ')}`,
+          ),
         ),
       ),
-    ),
-    isRestored ? lines(['Not restored:', ...NOT_RESTORED.map((each) => `  ${each}`)]) : '',
-    lines(dryRun ? ['Dry run: nothing was changed.'] : nextSteps(outcome, invocation)),
-  ]);
+      takenOver > 0
+        ? lines([`Topics whose objects ${dryRun ? 'can be' : 'were'} taken over: ${takenOver}.`])
+        : '',
+      isRestored ? lines(['Not restored:', ...NOT_RESTORED.map((each) => `  ${each}`)]) : '',
+      lines(dryRun ? ['Dry run: nothing was changed.'] : nextSteps(outcome, invocation)),
+    ];
+  });
 }
 
 function notesOf(
@@ -86,7 +109,7 @@ function notesOf(
     notes.push(
       detach
         ? 'Unchanged, because it is not outdated.'
-        : 'Not restored, because a topic has this name. Choose another name with --as.',
+        : 'Not restored, because a topic has this name. To restore it beside that one, name it and add --as NAME.',
     );
   return [...notes, ...warnings];
 }
@@ -101,8 +124,8 @@ function awaitedNotes({ awaitedTopics }: RestoreRow, rows: readonly RestoreRow[]
 }
 
 function nextSteps(
-  { sourceCluster, topics }: RestoreOutcome,
-  { isSelection }: Invocation,
+  { sourceCluster, cluster, topics }: RestoreOutcome,
+  { isSelection, takeOver }: Invocation,
 ): readonly string[] {
   const command = `tidemark restore --from-cluster=${sourceCluster}`;
   if (topics.some(({ result }) => result === 'detached')) {
@@ -119,10 +142,15 @@ function nextSteps(
     ({ result, ownsObjects, topic, storedTopic }) =>
       !ownsObjects && topic === storedTopic && (result === 'restored' || result === 'already-restored'),
   );
-  if (borrowing.length === 0) return [];
-  const names = borrowing.map(({ topic }) => topic);
+  if (borrowing.length === 0 && !(cluster?.result === 'restored' && cluster.records.length > 0 && !takeOver))
+    return [];
+  const selection = isSelection
+    ? borrowing.map(({ topic }) => topic)
+    : cluster === undefined
+      ? ['--topics-only']
+      : [];
   return [
     "This cluster reads the source's objects, but never deletes them. If the source will never run again:",
-    `  ${[command, ...(isSelection ? names : []), '--take-over'].join(' ')}`,
+    `  ${[command, ...selection, '--take-over'].join(' ')}`,
   ];
 }

@@ -1,21 +1,30 @@
-// Implements `tidemark restore`. A topic that fails does not stop the others.
-import type { Admin, RestoreOptions } from '@tidemark/client/admin';
-import { TidemarkError } from '@tidemark/core';
+// Implements `tidemark restore`: first the backup of the cluster, then the stored topics that it lacks. A topic that fails does not stop the others.
+import type { Admin, ClusterRestoreOptions, RestoredCluster, RestoreOptions } from '@tidemark/client/admin';
+import { parseQueueTopicName, TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { parseKeyValues, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure, type ExitCode } from '../../exit.ts';
 import { confirm } from '../confirmation.ts';
 import { renderRestore, type RestoreRow } from './restore-view.ts';
+import { clusterReport } from './restored-cluster-view.ts';
 
 export interface RestoreCommandOptions extends Omit<
   RestoreOptions,
   'acceptedLosses' | 'configs' | 'sourceCluster' | 'validateOnly'
 > {
   readonly fromCluster?: string;
+  readonly backup?: string;
+  readonly topicsOnly?: boolean;
   readonly topicConfig?: readonly string[];
   readonly acceptLoss?: readonly string[];
   readonly dryRun?: boolean;
   readonly yes?: boolean;
+}
+
+/** Has `cluster` if a backup was used, and else a `note` if one was looked for. */
+interface ClusterStep {
+  readonly cluster?: RestoredCluster;
+  readonly note?: string;
 }
 
 const CONCURRENT_TOPICS = 4;
@@ -29,6 +38,9 @@ export async function restore(
   if ((options.as ?? options.generation) !== undefined && names.length !== 1)
     throw usageFailure('--as and --generation need exactly one topic');
   if (options.acceptLoss !== undefined && !takeOver) throw usageFailure('--accept-loss needs --take-over');
+  const isSelection = names.length > 0;
+  if (options.backup !== undefined && isSelection)
+    throw usageFailure('--backup restores the whole cluster, so it takes no topics');
   const configs = parseKeyValues(options.topicConfig ?? []);
   return withAdmin(context.cluster, async (admin) => {
     const { sourceCluster, topics: stored } = await admin.topics.listStored(
@@ -45,7 +57,6 @@ export async function restore(
         'Detach outdated topics from their objects? They keep their records, and upload below a new prefix.',
       );
 
-    const wanted = names.length > 0 ? [...new Set(names)] : stored;
     const request = {
       ...options,
       sourceCluster,
@@ -53,16 +64,26 @@ export async function restore(
       acceptedLosses: options.acceptLoss,
       validateOnly: dryRun,
     };
+    const { cluster, note }: ClusterStep =
+      isSelection || detach || options.topicsOnly === true ? {} : await restoreCluster(admin, request);
+    const wanted = isSelection ? [...new Set(names)] : remainingTopics(stored, cluster, takeOver && !dryRun);
+    const skipped = isSelection || detach ? new Set<string>() : await missingEventLogs(admin, stored);
+    // The jobs of a queue that the backup lacks are all later than the backup, and such work is always repeated.
+    const allowRepeatedJobs = cluster?.contents !== undefined || options.allowRepeatedJobs;
     const rows: RestoreRow[] = [];
     for (let at = 0; at < wanted.length && !context.interruption.signal.aborted; at += CONCURRENT_TOPICS) {
       const batch = wanted.slice(at, at + CONCURRENT_TOPICS);
-      rows.push(...(await Promise.all(batch.map((name) => restoreOne(admin, name, request)))));
+      const restoring = batch.map(async (name) =>
+        skipped.has(name)
+          ? unchanged(name, name, 'skipped', EVENT_LOG_NOTE)
+          : restoreOne(admin, name, { ...request, allowRepeatedJobs }),
+      );
+      rows.push(...(await Promise.all(restoring)));
     }
-    const isSelection = names.length > 0;
     const report = renderRestore(
       context.output ?? 'table',
-      { sourceCluster, dryRun, topics: rows },
-      { isSelection, detach },
+      { sourceCluster, dryRun, cluster: cluster && clusterReport(cluster, Date.now()), note, topics: rows },
+      { isSelection, detach, takeOver },
     );
     await writeWithBackpressure(context.io.stdout, report);
     if (rows.length < wanted.length)
@@ -70,8 +91,11 @@ export async function restore(
         hint: 'run the command again',
       });
     const results = new Set(rows.map(({ result }) => result));
-    if (results.has('failed') || results.has('incomplete') || (results.has('exists') && !detach))
+    if (results.has('failed') || results.has('incomplete') || cluster?.result === 'incomplete')
       return exitCodes.failure;
+    // A name is taken if its topic was tiered only after the backup, or is a new one of the restored cluster.
+    if (cluster !== undefined) return exitCodes.ok;
+    if (results.has('exists') && !detach) return exitCodes.failure;
     // The folder of a deleted topic can remain in the bucket.
     const isMissing = isSelection
       ? results.has('not-found')
@@ -80,22 +104,76 @@ export async function restore(
   });
 }
 
-async function restoreOne(admin: Admin, storedTopic: string, options: RestoreOptions): Promise<RestoreRow> {
-  const names = { topic: options.as ?? storedTopic, storedTopic };
+async function restoreCluster(admin: Admin, options: ClusterRestoreOptions): Promise<ClusterStep> {
   try {
-    return { ...names, ...(await admin.topics.restore(storedTopic, options)) };
+    const cluster = await admin.cluster.restore(options);
+    if (cluster.result !== 'no-backup') return { cluster };
+    return {
+      note: `The bucket has no backup of cluster ${options.sourceCluster} that this cluster can restore, so only tiered topics are restored.`,
+    };
+  } catch (error) {
+    if (
+      options.validateOnly !== true ||
+      !(error instanceof TidemarkError) ||
+      error.error !== 'POLICY_VIOLATION'
+    )
+      throw error;
+    return { note: `${error.message}\nThis report is that of --topics-only.` };
+  }
+}
+
+/** The stored topics that the step for the cluster has left to do. */
+function remainingTopics(
+  stored: readonly string[],
+  cluster: RestoredCluster | undefined,
+  takesOver: boolean,
+): readonly string[] {
+  // Any topic would keep the next attempt from restoring the cluster.
+  if (cluster?.result === 'incomplete') return [];
+  if (cluster === undefined) return stored;
+  const restored = cluster.topics.filter(({ hasRecords }) => hasRecords && !takesOver);
+  const done = new Set([...restored.map(({ topic }) => topic), ...cluster.deletedTopics]);
+  return stored.filter((name) => !done.has(name));
+}
+
+const EVENT_LOG_NOTE =
+  'The event log of a queue is restored only with a backup that has the queue. To read it, name it and add --as NAME.';
+
+/** As plain topics, these would keep their queues from being created. */
+async function missingEventLogs(admin: Admin, stored: readonly string[]): Promise<ReadonlySet<string>> {
+  const [existing, all] = [new Set(await admin.topics.listNames()), new Set(stored)];
+  return new Set(
+    stored.filter((name) => {
+      const { queue, role } = parseQueueTopicName(name);
+      return role === 'job-events' && all.has(queue) && !existing.has(name);
+    }),
+  );
+}
+
+async function restoreOne(admin: Admin, storedTopic: string, options: RestoreOptions): Promise<RestoreRow> {
+  const topic = options.as ?? storedTopic;
+  try {
+    return { topic, storedTopic, ...(await admin.topics.restore(storedTopic, options)) };
   } catch (error) {
     if (!(error instanceof TidemarkError)) throw error;
     const result = error.error === 'RESOURCE_NOT_FOUND' ? 'not-found' : 'failed';
-    return {
-      ...names,
-      result,
-      error: error.message,
-      prefix: '',
-      ownsObjects: false,
-      warnings: [],
-      awaitedTopics: [],
-      partitions: [],
-    };
+    return unchanged(topic, storedTopic, result, error.message);
   }
 }
+
+const unchanged = (
+  topic: string,
+  storedTopic: string,
+  result: RestoreRow['result'],
+  error: string,
+): RestoreRow => ({
+  topic,
+  storedTopic,
+  result,
+  error,
+  prefix: '',
+  ownsObjects: false,
+  warnings: [],
+  awaitedTopics: [],
+  partitions: [],
+});

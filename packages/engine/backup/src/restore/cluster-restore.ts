@@ -37,14 +37,18 @@ export async function restoreCluster(
   const image = await currentImage(context);
   const earlier = image.clusterRestore;
   if (earlier !== undefined && isRequested(earlier.prefix, request)) {
+    const backup = await readBackup(store, earlier.prefix);
     const report = {
       backup: backupId(earlier.prefix),
       takenMs: Number.parseInt(backupId(earlier.prefix), 10),
       topics: [],
+      deletedTopics:
+        backup === undefined
+          ? []
+          : await deletedTopics(context, request, orThrow(imageFromEntries(backup.manifest.entries))),
       warnings: [],
     };
     if (!earlier.isRunning) return { ...report, result: 'already-restored' };
-    const backup = await readBackup(store, earlier.prefix);
     if (backup === undefined)
       throw new TidemarkError(
         'RESOURCE_NOT_FOUND',
@@ -58,8 +62,15 @@ export async function restoreCluster(
     };
   }
 
-  const backup = await chooseBackup(store, image, request.sourceCluster, request.backup);
-  if (backup === undefined) return { result: 'no-backup', backup: '', takenMs: -1, topics: [], warnings: [] };
+  const backup = await chooseBackup(store, image, request.sourceCluster, request.backup).catch(
+    (cause: unknown) => {
+      // A cluster with topics cannot use any backup, so advice on choosing one would mislead.
+      orThrow(checkEmpty(image));
+      throw cause;
+    },
+  );
+  if (backup === undefined)
+    return { result: 'no-backup', backup: '', takenMs: -1, topics: [], deletedTopics: [], warnings: [] };
   const { prefix, manifest } = backup;
   orThrow(checkEmpty(image));
   const source = orThrow(imageFromEntries(manifest.entries));
@@ -77,6 +88,7 @@ export async function restoreCluster(
       users: credentials.length === 0 ? 0 : manifest.users.length,
     },
     topics,
+    deletedTopics: await deletedTopics(context, request, source),
     warnings: [
       ...clusterWarnings(image, source, manifest, request, planner.hosts, credentials),
       ...topicWarnings(plans),
@@ -101,6 +113,21 @@ export async function restoreCluster(
 
 const isRequested = (prefix: string, { sourceCluster, backup }: ClusterRestoreRequest): boolean =>
   prefix.startsWith(`${sourceCluster}/`) && (backup === '' || backup === backupId(prefix));
+
+/** A name that was used again after the deletion has another prefix, too. */
+async function deletedTopics(
+  { scanner }: BackupContext,
+  { sourceCluster }: ClusterRestoreRequest,
+  source: MetadataImage,
+): Promise<string[]> {
+  const retired = new Set(source.retiredPrefixes());
+  const deleted: string[] = [];
+  for (const name of new Set([...retired].map((prefix) => prefix.split('/')[1]!))) {
+    const prefixes = await scanner.prefixes(sourceCluster, name);
+    if (prefixes.length > 0 && prefixes.every((prefix) => retired.has(prefix))) deleted.push(name);
+  }
+  return deleted.sort();
+}
 
 async function planTopics(planner: TopicPlanner, source: MetadataImage): Promise<readonly TopicPlan[]> {
   const topics = [...source.topics()]

@@ -38,5 +38,6 @@ export interface ClusterRestoreReport {
   readonly takenMs: number;
   readonly contents?: BackupContents;
   readonly topics: BackedUpTopicReport[];
+  readonly deletedTopics: string[];
   readonly warnings: string[];
 }

@@ -88,7 +88,7 @@ export class RestoreManager {
     if (sources.length !== 1)
       return failure(
         'INVALID_REQUEST',
-        `The bucket has topics of these clusters: ${all.join(', ')}. Select one with --from-cluster.`,
+        `The bucket has topics or backups of these clusters: ${all.join(', ')}. Select one with --from-cluster.`,
       );
     const folder = `${sources[0]}/`;
     const page = await store.list(folder, token || undefined);

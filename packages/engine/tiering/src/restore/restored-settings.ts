@@ -25,7 +25,7 @@ export interface RestoredSettings {
   readonly warnings: readonly string[];
 }
 
-/** Bindings are not restored, so these settings would reject or move every new record. */
+/** A single topic is restored without bindings, so these settings would reject or move every new record. */
 const ROUTING_CONFIGS = [UNROUTABLE_POLICY_CONFIG, UNROUTABLE_TOPIC_CONFIG];
 
 export function restoredSettings(
@@ -42,7 +42,7 @@ export function restoredSettings(
   const configs = new Map([['cleanup.policy', 'delete'], ...source.configs, ...source.retention]);
   for (const name of ROUTING_CONFIGS.filter((each) => configs.has(each))) {
     warnings.push(
-      `${name} is left out, because bindings are not restored. Create them, then run "tidemark topic alter ${topic} --set ${name}=${configs.get(name)}".`,
+      `${name} is left out, because bindings are not restored with a single topic. Create them, then run "tidemark topic alter ${topic} --set ${name}=${configs.get(name)}".`,
     );
     configs.delete(name);
   }
@@ -54,12 +54,12 @@ export function restoredSettings(
   if (queues.length > 0) {
     configs.set(RETENTION_GROUPS_CONFIG, groups.join());
     warnings.push(
-      `The progress of ${groups.join(', ')} (${RETENTION_GROUPS_CONFIG}) is not restored, so finished jobs can run again, and retention waits for them. Set the offsets of these groups before you start workers.`,
+      `The progress of ${groups.join(', ')} (${RETENTION_GROUPS_CONFIG}) is not restored with a single topic, so finished jobs can run again, and retention waits for them. Set the offsets of these groups before you start workers.`,
     );
   }
   if (queues.includes(topic))
     warnings.push(
-      `If ${source.name} was a queue, its options are not restored. Run "tidemark queue create ${topic}" before you start workers.`,
+      `If ${source.name} was a queue, its options and its event log are not restored. Run "tidemark queue create ${topic}" before you start workers.`,
     );
   for (const [name, value] of Object.entries(request.configs)) configs.set(name, value);
   const problems = checkTopicOverrides(configs);

@@ -197,7 +197,7 @@ export class TopicRestore {
     if (queues.length === 0 || this.#request.allowRepeatedJobs) return;
     const count = reports.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0);
     if (count === 0) return;
-    const message = `The bucket does not have the progress of ${queues.join(', ')}, so workers can run up to ${count} finished jobs again. Stop them, add --allow-repeated-jobs, and set the offsets of these groups before you start them.`;
+    const message = `The progress of ${queues.join(', ')} is restored only with a backup of the whole cluster that has this topic, so workers can run up to ${count} finished jobs again. To accept that, stop them, add --allow-repeated-jobs, and set the offsets of these groups before you start them.`;
     throw new TidemarkError('POLICY_VIOLATION', message);
   }
 

@@ -5522,6 +5522,7 @@ export interface RestoreClusterResponse {
   'contents'?: (BackupContents | null);
   'topics'?: (BackedUpTopic)[];
   'warnings'?: (string)[];
+  'deletedTopics'?: (string)[];
 }
 
 export interface RestoreClusterResponseOutput {
@@ -5532,6 +5533,7 @@ export interface RestoreClusterResponseOutput {
   'contents': (BackupContentsOutput | null);
   'topics': (BackedUpTopicOutput)[];
   'warnings': (string)[];
+  'deletedTopics': (string)[];
 }
 
 export interface RestoreTopicRequest {
