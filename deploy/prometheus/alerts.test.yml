@@ -117,6 +117,32 @@ tests:
             exp_annotations:
               summary: 'a finds missing objects in the store'
               description: 'Readers cannot continue. `tidemark cluster health` names the object (docs/operations/tiered-storage.md).'
+  # Broker a takes no backup. Broker b, of another cluster, has a long interval, and c misses a single backup.
+  - interval: 1m
+    input_series:
+      - series: 'tidemark_backup_age_seconds{instance="a"}'
+        values: '0+60x20'
+      - series: 'tidemark_backup_interval_seconds{instance="a"}'
+        values: '300x20'
+      - series: 'tidemark_backup_age_seconds{instance="b"}'
+        values: '0+60x20'
+      - series: 'tidemark_backup_interval_seconds{instance="b"}'
+        values: '3600x20'
+      - series: 'tidemark_backup_age_seconds{instance="c"}'
+        values: '0+60x10 0+60x9'
+      - series: 'tidemark_backup_interval_seconds{instance="c"}'
+        values: '300x20'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: TidemarkBackupOverdue
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: TidemarkBackupOverdue
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: 'the cluster has had no backup for 20m 0s'
+              description: 'A loss of all disks now loses the offsets, job states, transactions and definitions of this time. `tidemark cluster health` has the cause (docs/operations/restore.md).'
   # The certificate of one listener has six days left at the first evaluation, and is renewed after twenty minutes.
   - interval: 1m
     input_series:

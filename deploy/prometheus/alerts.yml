@@ -197,6 +197,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has {{ $value }} partitions with overdue uploads'
           description: 'Records stay on the disks and can fill them. `tidemark cluster health` has the cause.'
+      - alert: TidemarkBackupOverdue
+        expr: tidemark_backup_age_seconds > 2 * tidemark_backup_interval_seconds + 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'the cluster has had no backup for {{ $value | humanizeDuration }}'
+          description: 'A loss of all disks now loses the offsets, job states, transactions and definitions of this time. `tidemark cluster health` has the cause (docs/operations/restore.md).'
       - alert: TidemarkRemoteObjectsLost
         expr: rate(tidemark_remote_read_errors_total{reason=~"missing|damaged"}[2m]) > 0
         for: 3m

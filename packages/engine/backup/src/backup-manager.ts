@@ -91,6 +91,16 @@ export class BackupManager {
     );
   }
 
+  /** Only on the broker that takes the backups. Before the first one, the age is the time for which this broker has waited for it. */
+  get status(): { readonly ageMs: number; readonly intervalMs: number } | undefined {
+    if (this.#sinceMs === undefined) return undefined;
+    const { clock, intervalMs, metadata } = this.#context;
+    const latest = metadata.image.latestBackup;
+    const ageMs =
+      latest === undefined ? clock.monotonicMs() - this.#sinceMs : clock.wallMs() - latest.startedMs;
+    return { ageMs: Math.max(0, ageMs), intervalMs: intervalMs() };
+  }
+
   *problems(): Iterable<TieringProblem> {
     if (this.#sinceMs === undefined) return;
     const { cipher, metadata } = this.#context;

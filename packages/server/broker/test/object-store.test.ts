@@ -2,7 +2,9 @@
 import { rmSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
+import { Producer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
+import { until } from '../../../../test/eventually.ts';
 import { MeteredObjectStore } from '../src/metrics/metered-object-store.ts';
 import { PrometheusWriter } from '../src/metrics/prometheus-writer.ts';
 import { brokerObjectStore } from '../src/process/broker-object-store.ts';
@@ -13,6 +15,7 @@ const UNREACHABLE = {
   'remote.log.storage.s3.endpoint': 'http://127.0.0.1:1',
   'remote.log.storage.s3.access.key.id': 'key-id',
   'remote.log.storage.s3.secret.access.key': 'hunter2',
+  'remote.backup.secret': 'hunter2 is too short alone',
 };
 const open = (settings: Readonly<Record<string, string>>) => brokerObjectStore(testConfig('/data', settings));
 
@@ -32,6 +35,7 @@ describe('the object store of a broker', () => {
     expect(() => open({ 'remote.log.storage.s3.secret.access.key': 'hunter2' })).to.throw(
       /^(?!.*hunter2).*Set both/,
     );
+    expect(() => open({ 'remote.backup.secret': 'hunter2' })).to.throw(/^(?!.*hunter2).*shorter than 16/s);
     for (const url of [
       'bucket',
       'https://store/bucket',
@@ -42,6 +46,35 @@ describe('the object store of a broker', () => {
       expect(() => open({ 'remote.log.storage.url': url }), url).to.throw('Use s3://bucket');
     const failed = open({ ...UNREACHABLE, 'remote.log.storage.s3.ssl.truststore.location': '/missing.pem' });
     expect(await failed.catch(String)).to.match(/^StartupError.*missing\.pem/);
+  });
+
+  it('shows what a loss would cost, also before the first backup', async () => {
+    const folder = temporaryFolder();
+    const broker = await TestBroker.start({
+      'remote.log.storage.url': pathToFileURL(folder).href,
+      'remote.log.manager.task.interval.ms': '10',
+    });
+    const brokers = [`127.0.0.1:${broker.port}`];
+    const [admin, producer] = [new Admin({ brokers }), new Producer({ brokers })];
+    const sample = async (name: string): Promise<number> => {
+      const page = await fetch(`http://${broker.broker.addresses['HTTP']}/metrics`);
+      return Number(new RegExp(`^tidemark_${name} (.*)`, 'm').exec(await page.text())?.[1]);
+    };
+    try {
+      expect(await sample('backup_age_seconds'), 'without topics').to.be.NaN;
+      await admin.topics.create({ name: 'orders', configs: { 'remote.storage.enable': 'true' } });
+      await admin.topics.create({ name: 'clicks' });
+      await producer.send({ topic: 'orders', value: 'a' });
+      expect(await sample('untiered_bytes')).to.equal(0);
+      await producer.send({ topic: 'clicks', value: 'a' });
+      expect(await sample('untiered_bytes')).to.be.above(0);
+      await until(async () => (await sample('backup_age_seconds')) > 0);
+      expect(await sample('backup_interval_seconds')).to.equal(300);
+    } finally {
+      await Promise.all([producer.close(), admin.close()]);
+      await broker.stop();
+      rmSync(folder, { recursive: true });
+    }
   });
 
   it('does not delay the start while it is down, and hides its secret', async () => {

@@ -1,6 +1,7 @@
-// Metrics of tiered storage. Each broker reports the partitions that it leads, so that sums over all nodes are correct.
+// Metrics of tiered storage and backups. Each broker reports the partitions that it leads, so that sums over all nodes are correct.
 
 import { isBrokerContext, type NodeContext } from '@tidemark/api';
+import { isInternalTopic } from '@tidemark/core';
 import type { PrometheusWriter } from './prometheus-writer.ts';
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
@@ -15,7 +16,7 @@ export function writeTieringMetrics(page: PrometheusWriter, context: NodeContext
     metadata.isActive ? metadata.image.retiredTopics().length : undefined,
   );
   if (!isBrokerContext(context)) return;
-  const { remoteLogs } = context;
+  const { backups, remoteLogs, replicas } = context;
   const led = [...remoteLogs.uploadStatuses()];
   gauge(
     'tidemark_remote_size_bytes',
@@ -31,6 +32,28 @@ export function writeTieringMetrics(page: PrometheusWriter, context: NodeContext
     'tidemark_remote_upload_lag_seconds',
     'For how long the oldest record has waited for its upload by this broker.',
     led.reduce((longest, [, { lagMs }]) => Math.max(longest, lagMs), 0) / 1_000,
+  );
+  const { status } = backups;
+  gauge(
+    'tidemark_backup_age_seconds',
+    'Age of the latest backup of the cluster, or the time spent without a first one. Only the broker that takes backups reports it.',
+    status && Math.round(status.ageMs) / 1_000,
+  );
+  gauge(
+    'tidemark_backup_interval_seconds',
+    'The intended time between two backups. Only the broker that takes backups reports it.',
+    status && status.intervalMs / 1_000,
+  );
+  const untiered = replicas
+    .describeReplicas()
+    .filter(
+      ({ isLeader, topic, topicId }) =>
+        isLeader && !isInternalTopic(topic) && metadata.image.remoteTopic(topicId) === undefined,
+    );
+  gauge(
+    'tidemark_untiered_bytes',
+    'Size of the led partitions that no restore from a bucket brings back, because they are not tiered. Without internal topics.',
+    sum(untiered.map(({ sizeBytes }) => sizeBytes)),
   );
   gauge(
     'tidemark_remote_upload_overdue_partitions',
