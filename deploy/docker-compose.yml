@@ -11,7 +11,7 @@
 #
 #   --profile watch    Prometheus on 127.0.0.1:9090, Grafana on 127.0.0.1:3000
 #   --profile scale    a fourth node, which is only a broker
-#   --profile tiered   an S3 store (SeaweedFS), which topics with tiered storage need
+#   --profile tiered   an S3 store (SeaweedFS) for tiered topics and backups; first put STORE_URL=s3://tidemark into deploy/.env
 #
 # Ports are bound to 127.0.0.1, because anyone who can connect can administer the cluster. Set up TLS, authentication and ACLs before you
 # open them to others. docs/operations/security.md explains this for containers.
@@ -49,8 +49,10 @@ x-settings: &settings
   TIDEMARK_RECORD_STREAMS_MAX_BYTES: 16777216
   TIDEMARK_LOG_CLEANER_DEDUPE_BUFFER_SIZE: 16777216
   TIDEMARK_REPLICA_FETCH_WINDOW_BYTES: 8388608
-  # The store of the profile `tiered`. The nodes also run without it.
-  TIDEMARK_REMOTE_LOG_STORAGE_URL: s3://tidemark
+  # The store of the profile `tiered`. With a URL, the brokers back up the cluster there, and warn if they cannot.
+  TIDEMARK_REMOTE_LOG_STORAGE_URL: ${STORE_URL:-}
+  # Encrypts the passwords of users in these backups. At least 16 characters.
+  TIDEMARK_REMOTE_BACKUP_SECRET: ${BACKUP_SECRET:-}
   TIDEMARK_REMOTE_LOG_STORAGE_S3_ENDPOINT: http://store:8333
   TIDEMARK_REMOTE_LOG_STORAGE_S3_ACCESS_KEY_ID: &store-key tidemark
   TIDEMARK_REMOTE_LOG_STORAGE_S3_SECRET_ACCESS_KEY: &store-secret ${STORE_SECRET:-only-for-trials}

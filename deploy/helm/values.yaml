@@ -116,6 +116,8 @@ tieredStorage:
   region: ''
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Not needed if the service account has a role.
   credentialsSecret: ''
+  # A Secret whose key `secret` encrypts the passwords in backups (remote.backup.secret). Keep a copy outside of the cluster.
+  backupSecret: ''
 
 serviceAccount:
   # For example eks.amazonaws.com/role-arn.

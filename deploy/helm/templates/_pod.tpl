@@ -129,6 +129,9 @@ spec:
         - { name: {{ . }}, valueFrom: { secretKeyRef: { name: {{ quote $.Values.tieredStorage.credentialsSecret }}, key: {{ . }} } } }
         {{- end }}
         {{- end }}
+        {{- if and (eq $pool.component "broker") $.Values.tieredStorage.backupSecret }}
+        - { name: TIDEMARK_REMOTE_BACKUP_SECRET, valueFrom: { secretKeyRef: { name: {{ quote $.Values.tieredStorage.backupSecret }}, key: secret } } }
+        {{- end }}
         {{- with $.Values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
       volumeMounts:
         - { name: data, mountPath: /var/lib/tidemark }

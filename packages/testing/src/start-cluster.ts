@@ -107,6 +107,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
       settings: {
         ...testSettings,
         'remote.log.storage.url': pathToFileURL(join(guard.folder, 'objects')).href,
+        'remote.backup.secret': 'only-for-development',
         ...settings,
       },
       // A single broker gets no list of voters, so that it has the defaults of a standalone node.

@@ -24,6 +24,7 @@ const ALL_OPTIONS = {
     endpoint: 'https://store:9000',
     region: 'west',
     credentialsSecret: 's3',
+    backupSecret: 'backups',
   },
   podAnnotations: { team: 'shop' },
   extraEnv: [{ name: 'TIDEMARK_NUM_PARTITIONS', value: '3' }],
@@ -98,6 +99,14 @@ describe('the Helm chart @extended', () => {
     expect(configOf(full.release, 2).get('advertised.listeners')).to.include.members(
       ports.map(({ name, nodePort }) => `${name.toUpperCase()}_EXTERNAL://broker-2.example.com:${nodePort}`),
     );
+  });
+
+  it('gives only brokers the secret of the backups, from a Secret', () => {
+    const podOf = (name: string): string => JSON.stringify(full.find('StatefulSet', name).spec.template);
+    expect(podOf('tidemark')).to.include(
+      '{"name":"TIDEMARK_REMOTE_BACKUP_SECRET","valueFrom":{"secretKeyRef":{"name":"backups","key":"secret"}}}',
+    );
+    expect(podOf('tidemark-controller')).not.to.include('BACKUP_SECRET');
   });
 
   it('restarts no pod for more brokers or other definitions', () => {

@@ -27,6 +27,8 @@ export const devSettings = (data: string): Readonly<Record<string, string>> => (
   // As in Kafka. Many examples for Kafka clients rely on it.
   'auto.create.topics.enable': 'true',
   'remote.log.storage.url': pathToFileURL(join(data, 'objects')).href,
+  // The store is beside the data, which has the same password hashes, so a real secret would protect nothing.
+  'remote.backup.secret': 'only-for-development',
 });
 
 /** The default port of Kafka, which Kafka clients try first. */
