@@ -78,6 +78,59 @@ describe('queues', () => {
   const setting = (name: string) => cluster.image.groupConfigs('mails').get(name);
   const limit = () => `${setting('share.rate.limit.max')}/${setting('share.rate.limit.window.ms')}`;
 
+  describe('with tiered storage', () => {
+    const TIER = 'remote.storage.enable';
+    const tiered = () =>
+      topicNames().filter(
+        (name) => cluster.image.remoteTopic(cluster.image.topicByName(name)!.id) !== undefined,
+      );
+    const switchOff = (name: string): string => {
+      configure('topic', name, 'remote.log.delete.on.disable', 'true');
+      return configure('topic', name, TIER, 'false');
+    };
+
+    beforeEach(() => {
+      cluster = TestCluster.withBrokers(3, { file: 'remote.log.storage.url=s3://bucket' });
+    });
+
+    it('tiers the dead letters and the event log with the jobs, but not the other way round', () => {
+      declare();
+      expect(configure('topic', 'mails-dead', TIER, 'true')).to.equal('ok');
+      expect(tiered()).to.deep.equal(['mails-dead']);
+      const prefixOfDead = () =>
+        cluster.image.remoteTopic(cluster.image.topicByName('mails-dead')!.id)!.prefix;
+      const prefix = prefixOfDead();
+      expect(configure('topic', 'mails', TIER, 'true')).to.equal('ok');
+      expect(tiered()).to.deep.equal(topicNames());
+      expect(cluster.image.topicConfigs('mails-job-events').get(TIER)).to.equal('true');
+      expect(prefixOfDead()).to.equal(prefix);
+    });
+
+    it('tiers the new and the existing topics of a queue that takes over a tiered topic', () => {
+      createTopic('mails', { [TIER]: 'true' });
+      createTopic('mails-dead');
+      expect(declare()).to.equal('ok');
+      expect(tiered()).to.deep.equal(['mails', 'mails-dead', 'mails-job-events']);
+    });
+
+    it('keeps the other topics tiered as long as the jobs are', () => {
+      declare();
+      configure('topic', 'mails', TIER, 'true');
+      expect(switchOff('mails-dead')).to.match(/INVALID_CONFIG: mails-dead stays tiered/);
+      expect(switchOff('mails')).to.equal('ok');
+      expect(tiered()).to.deep.equal(['mails-dead', 'mails-job-events']);
+      expect(switchOff('mails-dead')).to.equal('ok');
+      expect(tiered()).to.deep.equal(['mails-job-events']);
+    });
+
+    it('never tiers a compacted topic', () => {
+      createTopic('mails', { [TIER]: 'true' });
+      createTopic('mails-dead', { 'cleanup.policy': 'compact' });
+      expect(declare()).to.match(/mails-dead.*compact/);
+      expect(tiered()).to.deep.equal(['mails']);
+    });
+  });
+
   describe('a declaration', () => {
     it('creates everything with one command, and nothing when it is repeated', () => {
       expect(declare({ partitionCount: 3, changes: rate(5) })).to.equal('ok');
