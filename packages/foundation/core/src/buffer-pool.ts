@@ -142,6 +142,11 @@ export class BufferPool {
   };
 }
 
+/** The memory that the bytes keep in use, which is what limits count. Small ones share a slab, so only their own size counts. */
+export function occupiedBytesOf({ buffer, length }: Pick<Uint8Array, 'buffer' | 'length'>): number {
+  return buffer.byteLength === SLAB_BYTES && length < SLAB_BYTES / 2 ? length : buffer.byteLength;
+}
+
 /** Undefined for bytes that only the garbage collector frees. */
 function pooledBufferOf({ buffer }: Uint8Array): PooledBuffer | undefined {
   if (!(buffer instanceof PooledBuffer) || (buffer.references === 0 && !buffer.isReusable)) return undefined;

@@ -5,6 +5,7 @@ import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { WireReader } from '@tidemark/codec';
 import { BufferPool } from '@tidemark/core';
 import { ReceiveMemory } from '@tidemark/net';
+import { until } from '../../../../test/eventually.ts';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import { apiVersions, describeGroups, produce, syncGroup } from '../src/generated/apis.ts';
 import { handlers } from '../src/requests/index.ts';
@@ -111,7 +112,15 @@ describe('the memory of waiting Kafka requests', () => {
     expect(await usedBy(encoded(describeGroups, 5, { groups }))).to.be.within(8, 10);
   });
 
-  it('does not include bytes around the batches, which no limit counts', async () => {
+  it('is the whole buffer of the message while its batches are written', async () => {
+    const { receive, responded } = connect();
+    receive(framed(Buffer.concat([produceOf('x'.repeat(20_000)).subarray(4), Buffer.alloc(40_000)])));
+    expect(context.replicas.requestBudget.usedBytes).to.be.within(60_000, 120_000);
+    expect(errorCodeOf(await responded)).to.equal(0);
+    await until(() => context.replicas.requestBudget.usedBytes === 0);
+  });
+
+  it('does not include the bytes around small batches, which are copied', async () => {
     const { received, receive, responded } = connect();
     receive(framed(Buffer.concat([produceOf('small').subarray(4), Buffer.alloc(60_000)])));
     expect(context.replicas.requestBudget.usedBytes).to.be.within(1, 100);

@@ -1,7 +1,7 @@
 // Assembles one message from the chunks of a connection, in a pooled buffer. Contract: the buffer grows with the received data, so a peer cannot
 // claim memory by announcing a length.
 
-import { releaseBytes, SLAB_BYTES, unpoolBytes, type BufferPool } from '@tidemark/core';
+import { occupiedBytesOf, releaseBytes, unpoolBytes, type BufferPool } from '@tidemark/core';
 
 /** A buffer has up to this multiple of the received bytes, so that a typical message is not moved. Above the size, it only doubles. */
 const FAST_GROWTH = 64;
@@ -9,12 +9,6 @@ const MAX_FAST_GROWTH_BYTES = 4 * 1024 * 1024;
 /** A shorter rest is read together with the next messages and copied, which saves a system call. */
 const MIN_DIRECT_BYTES = 16 * 1024;
 const NO_BYTES = new Uint8Array(0);
-
-/** The memory that bytes from a pool occupy. Small ones share a slab, so only their own size counts. */
-export function occupiedBytesOf(bytes: Uint8Array): number {
-  const { byteLength } = bytes.buffer;
-  return byteLength === SLAB_BYTES && bytes.length < SLAB_BYTES / 2 ? bytes.length : byteLength;
-}
 
 export const LENGTH_PREFIX_BYTES = 4;
 

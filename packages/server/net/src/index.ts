@@ -10,7 +10,7 @@ export {
   normalizeIpAddress,
   type DynamicConnectionLimits,
 } from './connection-acceptor.ts';
-export { FrameAssembler, LENGTH_PREFIX_BYTES, LengthPrefix, occupiedBytesOf } from './frame-assembler.ts';
+export { FrameAssembler, LENGTH_PREFIX_BYTES, LengthPrefix } from './frame-assembler.ts';
 export { identifyPeer } from './peer/identify-peer.ts';
 export { TcpNetwork, type PeerQueueStats, type TcpNetworkOptions } from './peer/tcp-network.ts';
 export { ReceiveMemory, type ReceiveAllocation } from './receive-memory.ts';

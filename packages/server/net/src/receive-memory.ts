@@ -66,12 +66,16 @@ export class ReceiveMemory {
     return this.#abandoned;
   }
 
-  /** Adds or, if negative, releases memory. Above the limit, ends the largest calls, which can include this one. */
-  change(call: ReceiveAllocation, bytes: number): void {
-    if (bytes === 0) return;
+  /** Sets the memory that the call holds now, in bytes. If that exceeds the limit, ends the largest calls, which can include this one. */
+  hold(call: ReceiveAllocation, bytes: number): void {
+    const addedBytes = bytes - (this.#calls.of.get(call) ?? 0);
+    if (addedBytes === 0) return;
     this.#addressOf.set(call.connection, call.address);
-    this.#add(call, bytes);
-    while (bytes > 0 && this.#usedBytes > this.#limitBytes) {
+    this.#usedBytes += addedBytes;
+    this.#calls.add(call, addedBytes);
+    this.#connections.add(call.connection, addedBytes);
+    this.#addresses.add(call.address, addedBytes);
+    while (addedBytes > 0 && this.#usedBytes > this.#limitBytes) {
       const address = this.#addresses.largest(ALL);
       const connection = this.#connections.largest((each) => this.#addressOf.get(each) === address);
       const largest = this.#calls.largest((each) => each.connection === connection);
@@ -84,14 +88,6 @@ export class ReceiveMemory {
 
   /** Releases all memory of the call. */
   end(call: ReceiveAllocation): void {
-    const held = this.#calls.of.get(call);
-    if (held !== undefined) this.#add(call, -held);
-  }
-
-  #add(call: ReceiveAllocation, bytes: number): void {
-    this.#usedBytes += bytes;
-    this.#calls.add(call, bytes);
-    this.#connections.add(call.connection, bytes);
-    this.#addresses.add(call.address, bytes);
+    this.hold(call, 0);
   }
 }

@@ -26,7 +26,7 @@ function collect(): Collected {
         retainBytes(payload);
         collected.messages.push(payload);
       },
-      onHeld: (bytes) => (collected.heldBytes += bytes),
+      onHeld: (bytes) => (collected.heldBytes = bytes),
       onTooLong: (bytes) => collected.tooLong.push(bytes),
     }),
   };

@@ -75,8 +75,6 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   #keptBytes = 0;
   /** Size of the single message that grpc-js holds until the end of the request stream. */
   #unendedBytes = 0;
-  /** What this call has taken from the listener's memory. */
-  #heldBytes = 0;
   #isDone = false;
 
   constructor(call: BaseCall, options: RequestReaderOptions) {
@@ -228,9 +226,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   #count(): void {
     if (this.#isDone) return;
     const bytes = this.#assembler.occupiedBytes + this.#queuedBytes + this.#keptBytes + this.#unendedBytes;
-    const change = bytes - this.#heldBytes;
-    this.#heldBytes = bytes;
-    this.#options.memory.change(this, change);
+    this.#options.memory.hold(this, bytes);
   }
 
   #setStreamPaused(isPaused: boolean): void {

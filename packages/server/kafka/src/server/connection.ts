@@ -115,8 +115,6 @@ export class Connection implements ReceiveAllocation {
   #isPaused = false;
   #isDraining = false;
   #isClosed = false;
-  /** What this connection has taken from `received`. */
-  #heldBytes = 0;
   /** Memory of the decoded request that is being handled. */
   #decodedBytes = 0;
   /** On the monotonic clock. */
@@ -172,8 +170,6 @@ export class Connection implements ReceiveAllocation {
 
   /** The memory for requests is full, and this connection uses the most. */
   abandon(): void {
-    // `received` has already released the memory of this connection.
-    this.#heldBytes = 0;
     this.#options.onMalformed(
       'the node has no memory for more incoming requests, and this client uses the most',
     );
@@ -239,9 +235,7 @@ export class Connection implements ReceiveAllocation {
   /** Counts what has been received and has no response yet. */
   #hold(): void {
     const bytes = this.#isClosed ? 0 : this.#frames.heldBytes + this.#decodedBytes;
-    const change = bytes - this.#heldBytes;
-    this.#heldBytes = bytes;
-    this.#options.received.change(this, change);
+    this.#options.received.hold(this, bytes);
   }
 
   #takeNext(): void {

@@ -1,8 +1,8 @@
 // Splits the received bytes of a connection into messages. Each starts with its length in 32 bits.
 
 import { ProtocolError } from '@tidemark/codec';
-import { BufferPool, releaseBytes } from '@tidemark/core';
-import { FrameAssembler, LengthPrefix, occupiedBytesOf } from '@tidemark/net';
+import { BufferPool, occupiedBytesOf, releaseBytes } from '@tidemark/core';
+import { FrameAssembler, LengthPrefix } from '@tidemark/net';
 
 /** Estimated memory of a chunk besides its bytes. Counts for clients that send a large message in tiny packets. */
 const CHUNK_OVERHEAD_BYTES = 256;

@@ -14,7 +14,7 @@ export interface FrameReaderOptions {
   readonly maxBytes: number;
   readonly memory: Pick<ReceiveMemory, 'buffers' | 'limitBytes'>;
   readonly onMessage: (payload: Buffer) => void;
-  /** Called with the bytes that are allocated for an incomplete message, and with the negative sum when it is complete. */
+  /** Called with the memory of the incomplete message, in bytes, and with 0 when it is complete. */
   readonly onHeld: (bytes: number) => void;
   /** A message is too long. Nothing is read afterwards. */
   readonly onTooLong: (bytes: number) => void;
@@ -65,9 +65,8 @@ export class FrameReader {
 
   /** Returns how many bytes of the chunk belong to the message. */
   #fill(message: FrameAssembler, chunk: Buffer, at: number): number {
-    const heldBytes = message.occupiedBytes;
     const count = message.add(chunk, at);
-    this.#options.onHeld((message.isComplete ? 0 : message.occupiedBytes) - heldBytes);
+    this.#options.onHeld(message.isComplete ? 0 : message.occupiedBytes);
     if (message.isComplete) {
       this.#message = undefined;
       const payload = message.finish();

@@ -146,7 +146,7 @@ export class IncomingConnection implements ReceiveAllocation {
       maxBytes: maxMessageBytes,
       memory: received,
       onMessage: (payload) => onMessage(from, payload),
-      onHeld: (bytes) => received.change(this, bytes),
+      onHeld: (bytes) => received.hold(this, bytes),
       onTooLong: (bytes) =>
         this.#refuse(`node ${from} sent a message of ${bytes} bytes, and the limit is ${maxMessageBytes}`),
     });

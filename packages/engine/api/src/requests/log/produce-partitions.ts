@@ -1,7 +1,15 @@
 // Validates and appends produce requests for both the unary call and the stream. Requests reach the replica manager synchronously, so that a
 // stream's requests are appended in the order in which they arrive.
 
-import { BufferLease, encodeUtf8, failure, type Failure, isFailure, isSparseView } from '@tidemark/core';
+import {
+  BufferLease,
+  encodeUtf8,
+  failure,
+  type Failure,
+  isFailure,
+  isSparseView,
+  occupiedBytesOf,
+} from '@tidemark/core';
 import {
   failureDetail,
   MalformedRequest,
@@ -195,8 +203,8 @@ function endWith(
 }
 
 /**
- * Keeps the records of a borrowed request valid until the lease is released. Only their `sizeBytes` count against the limits, so they are replaced by
- * copies if their message is mostly padding.
+ * Keeps the records of a borrowed request valid until the lease is released. They have `sizeBytes`, and are replaced by copies if their
+ * message is mostly padding.
  */
 export function retainRecords({ partitions }: ProduceRequestOutput, sizeBytes: number): BufferLease {
   const lease = new BufferLease();
@@ -219,7 +227,7 @@ export function retainRecords({ partitions }: ProduceRequestOutput, sizeBytes: n
 /** Estimated overhead of one plain record and of each of its headers, in bytes. */
 const OBJECT_BYTES = 64;
 
-/** Size of the request's records including headers, in bytes. Counts against the memory for requests in flight. */
+/** Size of the request's records including headers, in bytes. */
 export function recordBytes(request: ProduceRequestOutput): number {
   let bytes = 0;
   for (const partition of request.partitions) {
@@ -227,6 +235,23 @@ export function recordBytes(request: ProduceRequestOutput): number {
     for (const { key, value, headers } of partition.records) {
       bytes += OBJECT_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
       for (const header of headers) bytes += OBJECT_BYTES + header.key.length + (header.value?.length ?? 0);
+    }
+  }
+  return bytes;
+}
+
+/** What the request counts against the memory limits: as while it arrived, the whole buffer that its records of `sizeBytes` keep in use. */
+export function requestMemoryBytes(request: ProduceRequestOutput, sizeBytes = recordBytes(request)): number {
+  let bytes = sizeBytes;
+  const count = (view: Uint8Array | null | undefined): void => {
+    if (view) bytes = Math.max(bytes, occupiedBytesOf(view));
+  };
+  for (const { batches, records } of request.partitions) {
+    count(batches);
+    for (const { key, value, headers } of records) {
+      count(key);
+      count(value);
+      for (const header of headers) count(header.value);
     }
   }
   return bytes;

@@ -2,7 +2,7 @@
 // out of order. Reading pauses while too many requests of the stream are in flight, the node is out of request memory, or the client is
 // over a quota. The transport's flow control then slows the producer down.
 
-import { type BufferLease, TidemarkError } from '@tidemark/core';
+import { TidemarkError } from '@tidemark/core';
 import {
   MalformedRequest,
   THROTTLE_CORRELATION_ID,
@@ -13,7 +13,13 @@ import { defineStream, type MessageStream, type StreamHandler } from '../../mess
 import type { BrokerContext } from '../../node-context.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
-import { recordBytes, retainRecords, startProduce, type ProduceArrival } from './produce-partitions.ts';
+import {
+  recordBytes,
+  requestMemoryBytes,
+  retainRecords,
+  startProduce,
+  type ProduceArrival,
+} from './produce-partitions.ts';
 import { producePermission, type ProducePermission } from './produce-permission.ts';
 
 /**
@@ -99,16 +105,21 @@ class ProduceStream implements StreamHandler {
     const traceParent = message.traceparent || this.#stream.traceParent;
     const arrival = { bytes, receivedMs, traceParent, traffic: this.#traffic, quota: this.#quota };
     const lease = retainRecords(request, bytes);
+    const memoryBytes = requestMemoryBytes(request, bytes);
     const budget = this.#context.replicas.requestBudget;
+    const release = (): void => {
+      lease.release();
+      budget.release(memoryBytes);
+    };
     this.#inFlight += 1;
     this.#inFlightBytes += bytes;
-    if (budget.tryAcquire(bytes)) {
-      this.#run(message.correlationId, request, arrival, lease);
+    if (budget.tryAcquire(memoryBytes)) {
+      this.#run(message.correlationId, request, arrival, release);
     } else {
       this.#waiting = true;
-      void budget.acquire(bytes).then((taken) => {
+      void budget.acquire(memoryBytes).then((taken) => {
         this.#waiting = false;
-        if (taken) this.#run(message.correlationId, request, arrival, lease);
+        if (taken) this.#run(message.correlationId, request, arrival, release);
         else {
           lease.release();
           this.#inFlight -= 1;
@@ -130,18 +141,14 @@ class ProduceStream implements StreamHandler {
     correlationId: number,
     request: NonNullable<ProduceStreamRequestOutput['request']>,
     arrival: ProduceArrival,
-    lease: BufferLease,
+    release: () => void,
   ): void {
     const { bytes } = arrival;
-    const { clock, metrics, replicas } = this.#context;
+    const { clock, metrics } = this.#context;
     const startedMs = clock.monotonicMs();
     const rpc = metrics.rpc('ProduceStream');
     rpc.requestBytes += bytes;
     this.#quota.use('producer_byte_rate', bytes);
-    const release = (): void => {
-      lease.release();
-      replicas.requestBudget.release(bytes);
-    };
     const done = (): void => {
       this.#inFlight -= 1;
       this.#inFlightBytes -= bytes;

@@ -5,13 +5,13 @@ import type { ProduceRequestOutput, ProduceResponseData } from '@tidemark/messag
 import { checkedByHandler } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { recordBytes, startProduce } from './produce-partitions.ts';
+import { recordBytes, requestMemoryBytes, startProduce } from './produce-partitions.ts';
 import { producePermission } from './produce-permission.ts';
 
 export const produce = defineRequest({
   name: 'Produce',
   allow: checkedByHandler,
-  recordBytes,
+  recordBytes: requestMemoryBytes,
   async handle(
     context: BrokerContext,
     request: ProduceRequestOutput,
@@ -20,12 +20,13 @@ export const produce = defineRequest({
     const { caller, traceParent } = call;
     const receivedMs = context.clock.monotonicMs();
     const bytes = recordBytes(request);
+    const memoryBytes = requestMemoryBytes(request, bytes);
     const quota = context.quotas.of(caller);
     if (quota.waitMs('producer_byte_rate') > 0) {
-      await context.quotas.readyHeld(quota, 'producer_byte_rate', bytes, () => call.isClosed);
+      await context.quotas.readyHeld(quota, 'producer_byte_rate', memoryBytes, () => call.isClosed);
     }
     const budget = context.replicas.requestBudget;
-    if (!(await budget.acquire(bytes))) {
+    if (!(await budget.acquire(memoryBytes))) {
       throw new TidemarkError(
         'THROTTLING_QUOTA_EXCEEDED',
         'too many requests are waiting for memory: try again later',
@@ -41,7 +42,7 @@ export const produce = defineRequest({
       return { results, throttleMs: quota.use('producer_byte_rate', bytes) };
     } finally {
       // A request that timed out may still be in the write queue. Its memory is released when the log no longer needs the bytes.
-      void (released ?? Promise.resolve()).then(() => budget.release(bytes));
+      void (released ?? Promise.resolve()).then(() => budget.release(memoryBytes));
     }
   },
 });
