@@ -2,7 +2,7 @@
 
 import type { Sleeper } from '@tidemark/async';
 import type { BrokerConfig } from '@tidemark/config';
-import type { ScheduleCoordinator, ScheduleForwarder, TransactionCoordinator } from '@tidemark/coordinators';
+import type { ScheduleForwarder, TransactionCoordinator } from '@tidemark/coordinators';
 import type { Cipher } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type { CallContext, ReplicaManager } from '@tidemark/replica';
@@ -21,7 +21,6 @@ export interface BackupOptions extends RestoreContext {
   readonly replicas: Pick<ReplicaManager, 'findPartition' | 'floors' | 'followLeaderships'>;
   readonly remoteLogs: Pick<RemoteLogManager, 'uploadBelow' | 'uploadQuota'>;
   readonly transactions: Pick<TransactionCoordinator, 'list'>;
-  readonly scheduleCoordinator: Pick<ScheduleCoordinator, 'producerIds'>;
   readonly scheduleForwarder: Pick<ScheduleForwarder, 'neededFrom'>;
   readonly onError: (cause: unknown, doing: string) => void;
   readonly onFatal: (cause: unknown) => void;

@@ -13,7 +13,7 @@ import {
   uuid,
   type CodecValue,
 } from '@tidemark/codec';
-import { imageEntriesCodec, openTransactionCodec } from '@tidemark/controller';
+import { imageEntriesCodec, internalBatchCodec, openTransactionCodec } from '@tidemark/controller';
 import {
   OFFSETS_TOPIC,
   SCHEDULES_TOPIC,
@@ -38,12 +38,12 @@ export const partitionCutFields = {
   open: listOf(openTransactionCodec),
   /** The first offset of a scheduled record that `__schedules` may have lacked, or the high watermark. */
   unscheduledOffset: unsigned,
+  internalBatches: listOf(internalBatchCodec),
 };
 
 export const producerFields = {
   /** The producers whose commit was decided, but not yet written to all partitions. */
   committingProducerIds: listOf(unsigned),
-  scheduleProducerIds: listOf(unsigned),
 };
 
 /** `isUploaded`: the bucket had all records below the high watermark. */

@@ -14,9 +14,10 @@ import type { BackupContext, BackupOptions } from './backup-context.ts';
 import { restoreCluster } from './restore/cluster-restore.ts';
 import type { ClusterRestoreReport, ClusterRestoreRequest } from './restore/restore-types.ts';
 import { StateWriter } from './restore/state-writer.ts';
+import { BackupRetention } from './take/backup-retention.ts';
 import { ClusterCuts } from './take/cluster-cut.ts';
 import { CutUploads } from './take/cut-uploads.ts';
-import { deleteObsoleteBackups, obsoleteBackups } from './take/obsolete-backups.ts';
+import { ObsoleteBackups } from './take/obsolete-backups.ts';
 import { StateReader } from './take/state-reader.ts';
 import { takeBackup, usersOf, type BackupSources } from './take/take-backup.ts';
 
@@ -39,8 +40,13 @@ export class BackupManager {
     const context = (this.#context = { ...options, sleeper: new Sleeper(options.clock) });
     const { clock, replicas, onError, onFatal } = context;
     const states = new StateReader(context);
-    const cuts = new ClusterCuts(context, (partition) => states.hold(partition));
+    const retention = new BackupRetention(context);
+    const cuts = new ClusterCuts(context, (partition, previousMs) => {
+      states.hold(partition);
+      retention.hold(partition, previousMs);
+    });
     replicas.floors.add(states);
+    replicas.floors.add(retention);
     replicas.followLeaderships(cuts);
     this.#sources = { cuts, states, uploads: new CutUploads(context) };
     this.#writer = new StateWriter(context);
@@ -54,10 +60,11 @@ export class BackupManager {
       },
       onFatal,
     });
+    const obsolete = new ObsoleteBackups(context);
     this.#deletion = new RetriedTask(context, {
       slots: new Semaphore(1),
-      isDue: () => this.#sinceMs !== undefined && obsoleteBackups(context).length > 0,
-      run: () => deleteObsoleteBackups(context),
+      isDue: () => this.#sinceMs !== undefined && obsolete.list().length > 0,
+      run: () => obsolete.delete(),
       onError: (cause) => {
         if (this.#sinceMs !== undefined) onError(cause, 'deleting an old backup');
       },

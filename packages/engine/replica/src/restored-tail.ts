@@ -2,7 +2,7 @@
 // work that the restored cluster does again. Readers get blank batches in their place. The objects stay unchanged.
 
 import type { RestoredTail } from '@tidemark/controller';
-import { isFailure, totalByteLength } from '@tidemark/core';
+import { FIRST_INTERNAL_PRODUCER_ID, isFailure, totalByteLength } from '@tidemark/core';
 import type { ReadBatches } from '@tidemark/log';
 import {
   batchEndTxnMarker,
@@ -39,7 +39,7 @@ function isRolledBack(batch: Uint8Array, tail: RestoredTail, codecs: Codecs): bo
   if (baseOffset >= tail.endOffset || batchEndTxnMarker(batch) !== undefined) return false;
   if (header.isTransactional) return isUndecided(tail, producerId, baseOffset);
   const isLater = baseOffset >= tail.cutOffset;
-  if (isLater && (tail.isProgress || tail.scheduleProducerIds.includes(producerId))) return true;
+  if (isLater && (tail.isProgress || producerId >= FIRST_INTERNAL_PRODUCER_ID)) return true;
   if (!header.isControl) return false;
   // The other control batches close dead letters.
   if (!isScheduledBatch(header)) return isLater;

@@ -2,7 +2,7 @@
 // Contract: a record that is on the disk is read from there, and one read never spans both tiers. A reader never passes
 // records that are in neither tier.
 
-import type { RemoteLogState, RemotePartition, RestoredPartition } from '@tidemark/controller';
+import type { InternalBatch, RemoteLogState, RemotePartition, RestoredPartition } from '@tidemark/controller';
 import { failure, TidemarkError, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
 import {
   LeaderEpochCache,
@@ -98,6 +98,15 @@ export class UnifiedLog {
     const from = Math.max(offset, this.logStartOffset);
     const tail = this.#host.restored?.tails.find(({ scheduledEndOffset }) => from < scheduledEndOffset);
     return tail && (Math.max(from, tail.fromOffset) as Offset);
+  }
+
+  /** Whether the restored records have this batch, which a broker was still writing at the moment of the backup. */
+  hasRestored({ producerId, producerEpoch, baseSequence }: InternalBatch): boolean {
+    const last = this.#host.restored?.internalBatches.find((each) => each.producerId === producerId);
+    if (last === undefined) return false;
+    return producerEpoch === last.producerEpoch
+      ? baseSequence === last.baseSequence
+      : producerEpoch < last.producerEpoch;
   }
 
   get hasRemoteRecords(): boolean {

@@ -58,6 +58,9 @@ export const producerId = (value: number): ProducerId =>
 export const producerEpoch = (value: number): ProducerEpoch =>
   checked(value, MAX_INT16, 'a producer epoch') as ProducerEpoch;
 
+/** Brokers deliver scheduled records and resend dead letters with producer IDs from here on. Those of clients never get this high. */
+export const FIRST_INTERNAL_PRODUCER_ID = 2 ** 52;
+
 /** Kafka's rule for topic names (`org.apache.kafka.common.internals.Topic`). */
 export const TOPIC_NAME_PATTERN = /^[a-zA-Z0-9._-]{1,249}$/;
 

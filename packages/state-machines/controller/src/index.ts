@@ -125,8 +125,10 @@ export { backedUpImage } from './backups/backed-up-records.ts';
 export {
   HISTORY_FOLDER_PREFIX,
   historyOf,
+  internalBatchCodec,
   openTransactionCodec,
   type Backup,
+  type InternalBatch,
   type OpenTransaction,
   type RestoredPartition,
   type RestoredTail,

@@ -123,6 +123,36 @@ describe('the backups of a cluster @extended', () => {
       await cluster.backUp();
     }));
 
+  it('are still deleted after the clocks were a year ahead', () =>
+    BackedUpCluster.run(async (cluster) => {
+      await withOffsets(cluster);
+      for (const jumpMs of [365 * 86_400_000, -365 * 86_400_000]) {
+        for (const host of cluster.fixture.hosts) host.setClock(1, jumpMs);
+        await cluster.backUp();
+      }
+      await cluster.fixture.pause(4_000);
+      expect(cluster.backups).to.have.length(2);
+    }));
+
+  it('get a new history when a copy of the volumes writes to the same one', () =>
+    BackedUpCluster.run(async (cluster) => {
+      await withOffsets(cluster);
+      const { bucket } = cluster.fixture.store;
+      const latest = cluster.backups.at(-1)!;
+      bucket.put(
+        latest.replace(
+          idOf(latest),
+          `${String(Number.parseInt(idOf(latest), 10) + 1).padStart(15, '0')}-copy`,
+        ),
+        bucket.get(latest)!,
+      );
+      const shared = cluster.backups;
+      await cluster.backUp();
+      await cluster.fixture.pause(4_000);
+      expect(cluster.backups).to.include.members(shared);
+      expect(new Set(cluster.backups.map((key) => key.split('/')[1])).size).to.equal(2);
+    }));
+
   it('are kept while the latest one is missing from the bucket', () =>
     BackedUpCluster.run(async (cluster) => {
       await withOffsets(cluster);

@@ -16,7 +16,7 @@ async function send(cluster: BackedUpCluster, topic: string, ...values: string[]
 }
 
 /** Copies `count` records of `orders` to both topics, each in a transaction with its offset. */
-async function bill(cluster: BackedUpCluster, count: number): Promise<void> {
+async function bill(cluster: BackedUpCluster, count: number, beforeCommit?: () => void): Promise<void> {
   const config = {
     'auto.offset.reset': 'earliest',
     'enable.auto.commit': false,
@@ -33,8 +33,9 @@ async function bill(cluster: BackedUpCluster, count: number): Promise<void> {
   for (let done = 0; done < count;) {
     for (const { value } of await consumer.poll({ timeoutMs: 1_000 })) {
       await producer.transaction(async (transaction) => {
-        for (const topic of ['debits', 'credits']) void transaction.send({ topic, value });
+        for (const topic of ['debits', 'credits']) await transaction.send({ topic, value });
         await transaction.sendOffsets(consumer);
+        beforeCommit?.();
       });
       done++;
     }
@@ -154,23 +155,27 @@ describe('a restored cluster @extended', () => {
   });
 
   it('keeps a transaction whose commit was decided, but not written to its partitions', async () => {
+    let backup = '';
     const lost = await BackedUpCluster.run(async (cluster) => {
       await cluster.createTopics(['orders', 'debits', 'credits']);
-      await send(cluster, 'orders', ...Array.from({ length: 40 }, (_, at) => String(at)));
-      await cluster.setInterval(1);
-      await bill(cluster, 40);
+      await send(cluster, 'orders', 'a', 'b');
+      const billing = bill(cluster, 1, () =>
+        ['debits', '__consumer_offsets'].forEach((each) => cluster.freeze(each)),
+      );
+      await cluster.fixture.until(async () =>
+        (await cluster.admin.transactions.list()).transactions.some(({ state }) => state === 'PrepareCommit'),
+      );
+      backup = await cluster.firstBackup();
+      await billing;
     });
-    const ids = lost.backups.map((key) => key.split('/').at(-2)!);
-    expect(ids.length).to.be.above(3);
-    for (const backup of ids.slice(-8)) {
-      await lost.successor(async (cluster) => {
-        cluster.fixture.store.inject({ maxDelayMs: 0 });
-        await cluster.restore({ backup });
-        const offset = (await cluster.admin.groups.listOffsets('billing'))[0]?.offset ?? 0;
-        for (const topic of ['debits', 'credits'])
-          expect(await cluster.fixture.values(topic), backup).to.have.length(offset);
-      });
-    }
+    const { committingProducerIds, partitions } = lost.manifest(backup);
+    expect(committingProducerIds).to.have.length(1);
+    expect(partitions.flatMap(({ open }) => open)).to.have.length(1);
+    await lost.restored(async (cluster) => {
+      await bill(cluster, 1);
+      for (const topic of ['debits', 'credits'])
+        expect(await cluster.fixture.values(topic)).to.deep.equal(['a', 'b']);
+    }, backup);
   });
 
   it('releases the parent of a flow once, after its children have run again', async () => {

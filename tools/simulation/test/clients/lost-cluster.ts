@@ -2,6 +2,12 @@
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
 import type { ClusterRestoreOptions } from '@tidemark/client/admin';
+import type { PartitionIndex } from '@tidemark/core';
+import { decodeObject } from '@tidemark/tiering';
+import {
+  backupManifestCodec,
+  type BackupManifest,
+} from '../../../../packages/engine/backup/src/backup-format.ts';
 import { ClientFixture, type FixtureOptions } from './client-fixture.ts';
 
 /** Records are uploaded at once, and backups are taken only by `backUp`. */
@@ -41,9 +47,9 @@ export class BackedUpCluster {
   }
 
   /** Like `successor`, after a restore. */
-  restored(scenario: (cluster: BackedUpCluster) => Promise<void>): Promise<BackedUpCluster> {
+  restored(scenario: (cluster: BackedUpCluster) => Promise<void>, backup?: string): Promise<BackedUpCluster> {
     return this.successor(async (cluster) => {
-      expect((await cluster.restore()).result).to.equal('restored');
+      expect((await cluster.restore({ backup })).result).to.equal('restored');
       await scenario(cluster);
     });
   }
@@ -51,6 +57,11 @@ export class BackedUpCluster {
   /** The keys of the manifests of all complete backups in the bucket. */
   get backups(): readonly string[] {
     return this.fixture.store.bucket.keys().filter((key) => key.endsWith('/manifest'));
+  }
+
+  manifest(backup: string): BackupManifest {
+    const key = this.backups.find((each) => each.includes(backup))!;
+    return decodeObject(backupManifestCodec, this.fixture.store.bucket.get(key)!);
   }
 
   async setInterval(ms: number): Promise<void> {
@@ -67,6 +78,21 @@ export class BackedUpCluster {
     await this.fixture.until(() => this.backups.filter((key) => !known.has(key)).length > 1);
     await this.setInterval(3_600_000);
     await this.fixture.pause(1_000);
+  }
+
+  /** The topic commits nothing until the cut of the next backup. */
+  freeze(topic: string): void {
+    for (const { node } of this.fixture.hosts)
+      for (const index of [0, 1])
+        node!.replicas!.partition(topic, index as PartitionIndex)?.leading?.setFrozen(true);
+  }
+
+  /** Resolves with the ID of the first backup of the cluster. */
+  async firstBackup(): Promise<string> {
+    await this.setInterval(1);
+    await this.fixture.until(() => this.backups.length > 0);
+    await this.setInterval(3_600_000);
+    return this.backups[0]!.split('/').at(-2)!;
   }
 
   /** Waits until the topics with `TIERED` are uploaded. */

@@ -40,7 +40,7 @@ export async function restoreCluster(
     const backup = await readBackup(store, earlier.prefix);
     const report = {
       backup: backupId(earlier.prefix),
-      takenMs: Number.parseInt(backupId(earlier.prefix), 10),
+      takenMs: backup?.manifest.takenMs ?? Number.parseInt(backupId(earlier.prefix), 10),
       topics: [],
       deletedTopics:
         backup === undefined

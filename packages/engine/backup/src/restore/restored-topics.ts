@@ -47,7 +47,14 @@ type PartitionPlan = RestoredTopic['partitions'][number];
 type Cut = Omit<StoredPartition, 'leaderEpoch' | 'partition' | 'topicId'>;
 
 /** Of a partition that was added after the backup. */
-const EMPTY_CUT: Cut = { startOffset: 0, highWatermark: 0, open: [], unscheduledOffset: 0, isUploaded: true };
+const EMPTY_CUT: Cut = {
+  startOffset: 0,
+  highWatermark: 0,
+  open: [],
+  unscheduledOffset: 0,
+  internalBatches: [],
+  isUploaded: true,
+};
 
 export class TopicPlanner {
   /** The number of hosts that can have replicas. */
@@ -185,16 +192,24 @@ export class TopicPlanner {
         lostOffsets,
       };
     }
-    const earlier = this.#source.restoredPartition(topic.id, report.partition)?.tails ?? [];
-    const tails = [...earlier, this.#tailOf(topic, cut, state.endOffset, scheduledEndOffset)].filter(
-      ({ fromOffset, endOffset }) => Math.max(fromOffset, state.startOffset) < endOffset,
-    );
-    const restored = tails.length === 0 ? undefined : { minEndOffset: 0, tails };
+    const earlier = this.#source.restoredPartition(topic.id, report.partition);
+    const tails = [
+      ...(earlier?.tails ?? []),
+      this.#tailOf(topic, cut, state.endOffset, scheduledEndOffset),
+    ].filter(({ fromOffset, endOffset }) => Math.max(fromOffset, state.startOffset) < endOffset);
+    const internalBatches = [
+      ...(earlier?.internalBatches ?? []).filter(
+        ({ producerId }) => !cut.internalBatches.some((each) => each.producerId === producerId),
+      ),
+      ...cut.internalBatches,
+    ];
+    const restored =
+      tails.length + internalBatches.length === 0 ? undefined : { minEndOffset: 0, tails, internalBatches };
     return { plan: { remoteLog: state, restored }, report, lostOffsets: 0 };
   }
 
   #tailOf({ name }: TopicImage, cut: Cut, endOffset: number, scheduledEndOffset: number): RestoredTail {
-    const { committingProducerIds, scheduleProducerIds } = this.#manifest;
+    const { committingProducerIds } = this.#manifest;
     const undecided = cut.open.filter(({ producerId }) => !committingProducerIds.includes(producerId));
     const fromOffset = Math.min(cut.unscheduledOffset, ...undecided.map(({ firstOffset }) => firstOffset));
     return {
@@ -202,7 +217,6 @@ export class TopicPlanner {
       cutOffset: cut.highWatermark,
       endOffset,
       undecided,
-      scheduleProducerIds: cut.highWatermark < endOffset ? scheduleProducerIds : [],
       isProgress: (this.#source.queueOwning(name)?.role ?? 'jobs') !== 'jobs',
       scheduledEndOffset: fromOffset < scheduledEndOffset ? scheduledEndOffset : 0,
     };
@@ -257,7 +271,7 @@ const lastingConfigs = ({ configs }: TopicImage): Map<string, string> =>
   new Map([...configs].filter(([name]) => !isTransient(name)));
 
 const emptyAt = ({ highWatermark }: Cut): PartitionPlan =>
-  highWatermark === 0 ? {} : { restored: { minEndOffset: highWatermark, tails: [] } };
+  highWatermark === 0 ? {} : { restored: { minEndOffset: highWatermark, tails: [], internalBatches: [] } };
 
 const offsetCount = ({ startOffset, highWatermark }: Cut): number => Math.max(0, highWatermark - startOffset);
 

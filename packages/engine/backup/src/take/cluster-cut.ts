@@ -3,9 +3,10 @@
 // Contract: a broker commits nothing for about three round trips, and at most for `MAX_FREEZE_MS`.
 
 import { listOf, struct, text, type CodecValue } from '@tidemark/codec';
-import type { MetadataImage } from '@tidemark/controller';
+import type { InternalBatch, MetadataImage } from '@tidemark/controller';
 import {
   failure,
+  FIRST_INTERNAL_PRODUCER_ID,
   isFailure,
   partitionName,
   TidemarkError,
@@ -23,7 +24,7 @@ import {
 } from '@tidemark/replica';
 import { orThrow, randomName } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
-import { partitionCutFields, producerFields } from '../backup-format.ts';
+import { partitionCutFields, producerFields, unsigned } from '../backup-format.ts';
 
 const MAX_FREEZE_MS = 500;
 
@@ -38,36 +39,44 @@ export interface ClusterCut extends BrokerCut {
   readonly takenMs: number;
 }
 
-/** An empty ID only checks that the broker responds. */
-const requestCodec = struct({ id: text });
+/** An empty ID only checks that the broker responds. `previousMs` is the start of the previous backup, or 0. */
+const requestCodec = struct({ id: text, previousMs: unsigned });
 type CutRequest = CodecValue<typeof requestCodec>;
+
+interface FrozenLeader {
+  readonly leading: LeadingReplica;
+  /** From the start of the freeze. Later, a broker that has resumed could accept scheduled records that its cut lacks. */
+  readonly unscheduledOffset: number;
+}
 
 interface Freeze {
   readonly id: string;
-  readonly leaders: ReadonlyMap<Partition, LeadingReplica>;
+  readonly leaders: ReadonlyMap<Partition, FrozenLeader>;
   readonly timer: Timer;
 }
+
+/** Called for each led partition when its high watermark is frozen. `previousMs` is the start of the previous backup, or 0. */
+type FreezeListener = (partition: Partition, previousMs: number) => void;
 
 const notReady = (why: string): Failure => failure('OFFSET_NOT_AVAILABLE', why);
 
 export class ClusterCuts implements LeadershipListener {
   readonly #context: BackupContext;
-  readonly #onCut: (partition: Partition) => void;
+  readonly #onFreeze: FreezeListener;
   readonly #led = new Map<Partition, LeadingReplica>();
   readonly #freezes: BrokerCalls<CutRequest, object>;
   readonly #cuts: BrokerCalls<CutRequest, BrokerCut>;
   #freeze: Freeze | undefined;
 
-  /** `onCut` is called for each led partition while its high watermark is that of a cut. */
-  constructor(context: BackupContext, onCut: (partition: Partition) => void) {
+  constructor(context: BackupContext, onFreeze: FreezeListener) {
     this.#context = context;
-    this.#onCut = onCut;
+    this.#onFreeze = onFreeze;
     const call = { timeoutMs: MAX_FREEZE_MS, request: requestCodec };
     this.#freezes = brokerCalls(context.calls, {
       ...call,
       kind: requestKinds.backupFreezes,
       response: () => struct<object>({}),
-      handle: ({ id }) => Promise.resolve(this.#beginFreeze(id)),
+      handle: (request) => Promise.resolve(this.#beginFreeze(request)),
     });
     this.#cuts = brokerCalls(context.calls, {
       ...call,
@@ -80,6 +89,8 @@ export class ClusterCuts implements LeadershipListener {
 
   began(partition: Partition, leading: LeadingReplica): void {
     this.#led.set(partition, leading);
+    // The new partition is not frozen, and could decide transactions.
+    this.#thaw();
   }
 
   ended(partition: Partition): void {
@@ -90,8 +101,13 @@ export class ClusterCuts implements LeadershipListener {
   async take(): Promise<ClusterCut> {
     const { clock, metadata, prng } = this.#context;
     const leaders = leadersOf(metadata.image);
+    const previousMs = metadata.image.backups().at(-1)?.startedMs ?? 0;
     const callAll = <R>(calls: BrokerCalls<CutRequest, R>, id: string) =>
-      Promise.all(leaders.map((leader) => calls.call(leader, { id }).then((result) => from(leader, result))));
+      Promise.all(
+        leaders.map((leader) =>
+          calls.call(leader, { id, previousMs }).then((result) => from(leader, result)),
+        ),
+      );
     // A broker or quorum that does not respond must not stop the others.
     orThrow(await metadata.readBarrier(MAX_FREEZE_MS));
     (await callAll(this.#freezes, '')).forEach(orThrow);
@@ -108,7 +124,6 @@ export class ClusterCuts implements LeadershipListener {
       takenMs,
       partitions: partitionsOf(image, cuts),
       committingProducerIds: cuts.flatMap((each) => each.committingProducerIds),
-      scheduleProducerIds: cuts.flatMap((each) => each.scheduleProducerIds),
     };
   }
 
@@ -116,20 +131,28 @@ export class ClusterCuts implements LeadershipListener {
     this.#thaw();
   }
 
-  #beginFreeze(id: string): object | Failure {
-    const { clock, sleeper } = this.#context;
+  #beginFreeze({ id, previousMs }: CutRequest): object | Failure {
+    const { clock, scheduleForwarder, sleeper } = this.#context;
     if (sleeper.isClosed) return notReady('it is shutting down');
     if (id === '') return {};
     if (this.#freeze !== undefined) return notReady('another broker is taking a backup');
     const timer = clock.setTimer(MAX_FREEZE_MS, () => this.#thaw());
-    this.#freeze = { id, leaders: new Map(this.#led), timer };
-    for (const leading of this.#freeze.leaders.values()) leading.setFrozen(true);
+    const leaders = new Map<Partition, FrozenLeader>();
+    this.#freeze = { id, leaders, timer };
+    for (const [partition, leading] of this.#led) {
+      leading.setFrozen(true);
+      const unscheduledOffset = scheduleForwarder.neededFrom(partition, partition.log.localLogStartOffset);
+      leaders.set(partition, { leading, unscheduledOffset });
+      this.#onFreeze(partition, previousMs);
+    }
     return {};
   }
 
   #endFreeze(id: string): BrokerCut | Failure {
     if (this.#freeze?.id !== id)
-      return notReady(`the brokers and the controller have not all responded within ${MAX_FREEZE_MS} ms`);
+      return notReady(
+        `it leads a new partition, or the brokers and the controller have not all responded within ${MAX_FREEZE_MS} ms`,
+      );
     const cut = this.#describe(this.#freeze.leaders);
     this.#thaw();
     return cut;
@@ -139,23 +162,18 @@ export class ClusterCuts implements LeadershipListener {
     const freeze = this.#freeze;
     this.#freeze = undefined;
     freeze?.timer.cancel();
-    for (const leading of freeze?.leaders.values() ?? []) leading.setFrozen(false);
+    for (const { leading } of freeze?.leaders.values() ?? []) leading.setFrozen(false);
   }
 
   #describe(leaders: Freeze['leaders']): BrokerCut | Failure {
-    const { scheduleCoordinator, scheduleForwarder, transactions } = this.#context;
     const partitions: PartitionCut[] = [];
-    for (const [partition, leading] of leaders) {
+    for (const [partition, { leading, unscheduledOffset }] of leaders) {
       if (leading.isClosed) continue;
       const { topicId, index, log } = partition;
       const { leaderEpoch, highWatermark } = leading;
       const open = log.producers.openAt(highWatermark);
       if (!leading.isHighWatermarkKnown || open === undefined)
         return notReady(`${log.name} has records that its followers have not confirmed`);
-      const unscheduledOffset = Math.min(
-        highWatermark,
-        scheduleForwarder.neededFrom(partition, log.localLogStartOffset),
-      );
       const startOffset = log.logStartOffset;
       partitions.push({
         topicId,
@@ -164,20 +182,27 @@ export class ClusterCuts implements LeadershipListener {
         startOffset,
         highWatermark,
         open,
-        unscheduledOffset,
+        unscheduledOffset: Math.min(highWatermark, unscheduledOffset),
+        internalBatches: lastInternalBatches(partition, highWatermark),
       });
-      this.#onCut(partition);
     }
-    const listed = transactions.list();
-    const scheduleProducerIds = scheduleCoordinator.producerIds.filter((each) => each !== undefined);
-    if (listed.failure !== undefined || scheduleProducerIds.length < scheduleCoordinator.producerIds.length)
-      return notReady('its coordinators are still loading');
+    const listed = this.#context.transactions.list();
+    if (listed.failure !== undefined) return notReady('its transaction coordinator is still loading');
     const committingProducerIds = listed.transactions
       .filter(({ transaction }) => transaction.state === 'PrepareCommit')
       .map(({ transaction }) => transaction.producerId);
-    return { partitions, committingProducerIds, scheduleProducerIds };
+    return { partitions, committingProducerIds };
   }
 }
+
+const lastInternalBatches = ({ log }: Partition, highWatermark: number): readonly InternalBatch[] =>
+  log.producers.all.flatMap(({ producerId, batches }) => {
+    if (producerId < FIRST_INTERNAL_PRODUCER_ID) return [];
+    const last = batches.findLast(({ baseOffset }) => baseOffset < highWatermark);
+    return last === undefined
+      ? []
+      : { producerId, producerEpoch: last.epoch, baseSequence: last.baseSequence };
+  });
 
 const from = <R>(broker: BrokerId, result: R | Failure): R | Failure =>
   isFailure(result) ? failure(result.error, `broker ${broker} is not ready: ${result.message}`) : result;
@@ -194,19 +219,17 @@ function leadersOf(image: MetadataImage): readonly BrokerId[] {
   return [...leaders];
 }
 
-/** Only the leader in `image` counts. A replaced one may still respond, while its successor commits. */
+/** Each partition must be reported by its leader in `image`, and by no other. A replaced coordinator would report transactions that have ended. */
 function partitionsOf(image: MetadataImage, cuts: readonly BrokerCut[]): readonly PartitionCut[] {
-  const keyOf = (topicId: string, partition: number, leaderEpoch: number): string =>
-    `${topicId} ${partition} ${leaderEpoch}`;
-  const reported = new Map(
-    cuts.flatMap(({ partitions }) =>
-      partitions.map((each) => [keyOf(each.topicId, each.partition, each.leaderEpoch), each] as const),
-    ),
-  );
+  const reported = new Map<string, PartitionCut>();
+  for (const cut of cuts.flatMap(({ partitions }) => partitions)) {
+    const key = partitionName(cut.topicId, cut.partition);
+    if (cut.leaderEpoch < (reported.get(key)?.leaderEpoch ?? Infinity)) reported.set(key, cut);
+  }
   return [...image.topics()].flatMap(({ id, name, partitions }) =>
     partitions.map(({ partition, leaderEpoch }) => {
-      const cut = reported.get(keyOf(id, partition, leaderEpoch));
-      if (cut !== undefined) return cut;
+      const cut = reported.get(partitionName(id, partition));
+      if (cut?.leaderEpoch === leaderEpoch) return cut;
       throw new TidemarkError(
         'LEADER_NOT_AVAILABLE',
         `${partitionName(name, partition)} has a new leader, or is not open`,

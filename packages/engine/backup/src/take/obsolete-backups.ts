@@ -10,33 +10,45 @@ import { MANIFEST_NAME } from '../backup-format.ts';
 /** The one before the latest helps if that is damaged. */
 const KEPT_BACKUPS = 2;
 
-export function obsoleteBackups({ clock, metadata, settings }: BackupContext): readonly Backup[] {
-  const all = metadata.image.backups();
-  const complete = all.filter(({ isComplete }) => isComplete);
-  const isOld = (backup: Backup | undefined): boolean =>
-    backup !== undefined && clock.wallMs() - backup.startedMs >= settings.cleanupDelayMs;
-  return [
-    ...complete.slice(0, -KEPT_BACKUPS).filter((_, at) => isOld(complete[at + 1])),
-    ...all.filter(({ isComplete }, at) => !isComplete && isOld(all[at + 1])),
-  ];
-}
+export class ObsoleteBackups {
+  readonly #context: BackupContext;
+  /** When this broker first saw each prefix, by the monotonic clock. A wall clock that was once wrong leaves starts in the future. */
+  #seenMs = new Map<string, number>();
 
-/** Rejects with ObjectStoreError or TidemarkError. */
-export async function deleteObsoleteBackups(context: BackupContext): Promise<void> {
-  const {
-    metadata,
-    scanner: { store },
-  } = context;
-  const [obsolete, latest] = [obsoleteBackups(context), metadata.image.latestBackup];
-  if (latest !== undefined && !(await listSizes(store, latest.prefix)).has(latest.prefix + MANIFEST_NAME)) {
-    const message = `The latest backup, ${latest.prefix}, has disappeared from the bucket, so older ones are kept. Find out what deletes objects.`;
-    throw new TidemarkError('KAFKA_STORAGE_ERROR', message);
+  constructor(context: BackupContext) {
+    this.#context = context;
   }
-  for (const { prefix } of obsolete) {
-    // The manifest goes first, so that a restore does not find one without its states.
-    await store.delete(prefix + MANIFEST_NAME);
-    await deleteObjects(store, [...(await listSizes(store, prefix)).keys()]);
-    orThrow(await metadata.submit({ type: 'forgetBackup', prefix }, CONTROLLER_TIMEOUT_MS));
+
+  list(): readonly Backup[] {
+    const { clock, metadata, settings } = this.#context;
+    const [all, nowMs] = [metadata.image.backups(), clock.monotonicMs()];
+    this.#seenMs = new Map(all.map(({ prefix }) => [prefix, this.#seenMs.get(prefix) ?? nowMs]));
+    const complete = all.filter(({ isComplete }) => isComplete);
+    const isOld = (backup: Backup | undefined): boolean =>
+      backup !== undefined && nowMs - this.#seenMs.get(backup.prefix)! >= settings.cleanupDelayMs;
+    return [
+      ...complete.slice(0, -KEPT_BACKUPS).filter((_, at) => isOld(complete[at + 1])),
+      ...all.filter(({ isComplete }, at) => !isComplete && isOld(all[at + 1])),
+    ];
   }
-  await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
+
+  /** Rejects with ObjectStoreError or TidemarkError. */
+  async delete(): Promise<void> {
+    const {
+      metadata,
+      scanner: { store },
+    } = this.#context;
+    const [obsolete, latest] = [this.list(), metadata.image.latestBackup];
+    if (latest !== undefined && !(await listSizes(store, latest.prefix)).has(latest.prefix + MANIFEST_NAME)) {
+      const message = `The latest backup, ${latest.prefix}, has disappeared from the bucket, so older ones are kept. Find out what deletes objects.`;
+      throw new TidemarkError('KAFKA_STORAGE_ERROR', message);
+    }
+    for (const { prefix } of obsolete) {
+      // The manifest goes first, so that a restore does not find one without its states.
+      await store.delete(prefix + MANIFEST_NAME);
+      await deleteObjects(store, [...(await listSizes(store, prefix)).keys()]);
+      orThrow(await metadata.submit({ type: 'forgetBackup', prefix }, CONTROLLER_TIMEOUT_MS));
+    }
+    await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
+  }
 }

@@ -1,9 +1,9 @@
 // Takes one backup: a cut, the internal topics below it, the uploads of the tiered ones, and then the manifest.
 // Contract: a backup that has its manifest is complete. The controller knows the prefix before it has an object.
 
-import { backedUpImage, imageEntriesCodec } from '@tidemark/controller';
+import { backedUpImage, historyOf, imageEntriesCodec } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
-import { CONTROLLER_TIMEOUT_MS, encodeObject, orThrow, padded } from '@tidemark/tiering';
+import { CONTROLLER_TIMEOUT_MS, encodeObject, listFolderNames, orThrow, padded } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import {
   backupManifestCodec,
@@ -34,12 +34,14 @@ export async function takeBackup(
   context: BackupContext,
   { cuts, states, uploads }: BackupSources,
 ): Promise<void> {
-  const { metadata, scanner } = context;
-  // In an outage, no traffic is paused for a backup that cannot be stored.
-  await scanner.store.list('');
+  const { metadata } = context;
+  // This comes first, so that no traffic is paused during an outage of the store.
+  const newest = await newestFolder(context);
   const cut = await cuts.take();
   const definitions = await definitionsOf(context, cut);
-  const { prefix } = orThrow(await metadata.submit({ type: 'beginBackup' }, CONTROLLER_TIMEOUT_MS));
+  const last = cut.image.backups().at(-1)?.prefix;
+  const isShared = last !== undefined && newest?.startsWith(historyOf(last)) === true && newest > last;
+  const { prefix } = orThrow(await metadata.submit({ type: 'beginBackup', isShared }, CONTROLLER_TIMEOUT_MS));
   const stored = await storeStates(context, states, cut, prefix);
   const uploaded = await uploads.upload(cut);
   const manifest: BackupManifest = {
@@ -48,7 +50,6 @@ export async function takeBackup(
     parent: cut.image.clusterRestore?.prefix ?? '',
     partitions: cut.partitions.map((each) => ({ ...each, isUploaded: uploaded.has(each) })),
     committingProducerIds: cut.committingProducerIds,
-    scheduleProducerIds: cut.scheduleProducerIds,
     states: stored,
   };
   // The folder of a backup that another broker has replaced may be deleted already.
@@ -58,6 +59,18 @@ export async function takeBackup(
   await put(context, prefix + MANIFEST_NAME, encodeObject(backupManifestCodec, manifest));
   orThrow(await metadata.submit({ type: 'completeBackup', prefix }, CONTROLLER_TIMEOUT_MS));
   await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
+}
+
+/** The prefix of the last backup that the bucket has in the history of this cluster. */
+async function newestFolder({ metadata, scanner: { store } }: BackupContext): Promise<string | undefined> {
+  const last = metadata.image.backups().at(-1);
+  if (last === undefined) {
+    await store.list('');
+    return undefined;
+  }
+  const history = historyOf(last.prefix);
+  const name = (await listFolderNames(store, history)).at(-1);
+  return name && `${history}${name}/`;
 }
 
 async function definitionsOf(

@@ -127,11 +127,6 @@ export class ScheduleCoordinator {
     };
   }
 
-  /** The producer IDs with which this broker delivers scheduled records. A partition that is not ready to deliver has undefined. */
-  get producerIds(): readonly (number | undefined)[] {
-    return this.#coordinator.partitions.map(({ shard }) => shard?.producerId);
-  }
-
   /** Number of records that wait in the partitions of this broker. */
   get waitingRecords(): number {
     return this.#shards.reduce((sum, { waitingCount }) => sum + waitingCount, 0);

@@ -19,7 +19,7 @@ export function openBackups(
   settings: TieredStorageSettings,
   { remoteLogs, restores }: TieredStorageServices,
   { transactions }: TransactionServices,
-  { scheduleCoordinator, scheduleForwarder }: ScheduleServices,
+  { scheduleForwarder }: ScheduleServices,
 ): Feature<BackupServices> {
   const { calls, codecs, config, metadata, onError, replicas } = context;
   const backups = new BackupManager({
@@ -31,7 +31,6 @@ export function openBackups(
     replicas,
     remoteLogs,
     transactions,
-    scheduleCoordinator,
     scheduleForwarder,
     onError,
     cipher: context.backupCipher,

@@ -69,7 +69,7 @@ export function openJobs(
     ...options,
     readBarrier,
     producer: internalProducer,
-    newProducerId: () => producerIds.next(),
+    newProducerId: () => producerIds.nextInternal(),
   });
   replicas.followLeaderships(deadLetters);
   replicas.floors.add(new DeadLetterRetention({ image: () => replicas.image, deadLetters }));

@@ -54,7 +54,7 @@ export function openSchedules(
     ...coordinatorContext(context),
     producer: internalProducer,
     onFatal,
-    newProducerId: () => producerIds.next(),
+    newProducerId: () => producerIds.nextInternal(),
     onPaused: ({ error, message: reason }, message) => log.warn({ error, reason }, message),
   });
   scheduleCoordinator.follow(replicas);

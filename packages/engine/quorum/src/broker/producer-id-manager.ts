@@ -1,7 +1,7 @@
 // Allocates producer ids from blocks assigned by the controller. Ids are never reused: a block is committed to the metadata log before its
 // first id is used, and the rest of a block is discarded on restart (as in KIP-730).
 
-import { type Failure, isFailure, type ProducerId } from '@tidemark/core';
+import { type Failure, FIRST_INTERNAL_PRODUCER_ID, isFailure, type ProducerId } from '@tidemark/core';
 
 export interface ProducerIdBlock {
   readonly firstProducerId: number;
@@ -28,6 +28,12 @@ export class ProducerIdManager {
       if (failed !== undefined) return failed;
     }
     return this.#next++ as ProducerId;
+  }
+
+  /** An ID for the broker itself. A restore recognizes its batches as work that the cluster does again. */
+  async nextInternal(): Promise<ProducerId | Failure> {
+    const id = await this.next();
+    return isFailure(id) ? id : ((FIRST_INTERNAL_PRODUCER_ID + id) as ProducerId);
   }
 
   async #refill(): Promise<Failure | undefined> {

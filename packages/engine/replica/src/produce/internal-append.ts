@@ -1,6 +1,6 @@
 // The leader's part of a write of the `InternalProducer`. The access mode and the bindings apply as they do to a Produce request.
 
-import { isFailure, type Failure, type TimestampMs } from '@tidemark/core';
+import { failure, isFailure, type Failure, type TimestampMs } from '@tidemark/core';
 import { readBatchHeader, type Codecs } from '@tidemark/record';
 import { checkWritable } from '../access-mode.ts';
 import type { Partition, SuccessfulAppend } from '../partition.ts';
@@ -22,6 +22,7 @@ export function appendInternal(
   { codecs, nowMs, unroutable, checkForwarding }: InternalAppendOptions,
 ): SuccessfulAppend | Failure {
   const batch = { at: 0, ...readBatchHeader(bytes) };
+  if (partition.log.hasRestored(batch)) return failure('DUPLICATE_SEQUENCE_NUMBER');
   const sent: ProducedBatches = { ok: true, bytes, batches: [batch] };
   // Deliveries from `__schedules` have a sequence, so all later ones would wait for a rejected record. A dead letter can wait alone.
   const isAccepted = batch.producerId >= 0;

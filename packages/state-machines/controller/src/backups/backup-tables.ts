@@ -2,7 +2,7 @@
 
 import { flag, listOf, struct, text, type CodecValue, type FieldsOf } from '@tidemark/codec';
 import type { PartitionIndex, TopicId } from '@tidemark/core';
-import { int64 } from '../field-codecs.ts';
+import { int64, signedVarint } from '../field-codecs.ts';
 import { ImageTable } from '../image/image-table.ts';
 import { remoteLogKey } from '../tiering/remote-tables.ts';
 
@@ -40,6 +40,14 @@ const offset = int64<number>();
 export const openTransactionCodec = struct({ producerId: int64<number>(), firstOffset: offset });
 export type OpenTransaction = CodecValue<typeof openTransactionCodec>;
 
+/** The last batch that a producer of the brokers had written to a partition at the moment of a backup. */
+export const internalBatchCodec = struct({
+  producerId: int64<number>(),
+  producerEpoch: signedVarint,
+  baseSequence: signedVarint,
+});
+export type InternalBatch = CodecValue<typeof internalBatchCodec>;
+
 const restoredTailCodec = struct({
   /** Nothing below this offset is affected. */
   fromOffset: offset,
@@ -49,8 +57,6 @@ const restoredTailCodec = struct({
   endOffset: offset,
   /** The transactions that had records below the cut, but were not committed at that moment. */
   undecided: listOf(openTransactionCodec),
-  /** The producers with which brokers delivered scheduled records. */
-  scheduleProducerIds: listOf(int64<number>()),
   /** The log says what became of jobs, so it must not be newer than their states. */
   isProgress: flag,
   /** From `fromOffset` up to this offset, there can be scheduled records that `__schedules` lacked. */
@@ -64,6 +70,8 @@ export const restoredPartitionFields = {
   minEndOffset: offset,
   /** One for each restore that the records have been through, oldest first. */
   tails: listOf(restoredTailCodec),
+  /** The restored cluster may write these again, and its log has no state of their producers. */
+  internalBatches: listOf(internalBatchCodec),
 };
 export type RestoredPartition = FieldsOf<typeof restoredPartitionFields>;
 

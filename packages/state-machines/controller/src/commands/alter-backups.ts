@@ -1,7 +1,7 @@
 // The commands with which a broker registers a backup before it writes the first object, and forgets it after it has deleted the last one.
 // So the cluster knows all of its backups, and never deletes one of another cluster.
 
-import { text } from '@tidemark/codec';
+import { flag, text } from '@tidemark/codec';
 import { failure, topicIdFromBytes } from '@tidemark/core';
 import { backupTable, HISTORY_FOLDER_PREFIX, historyOf } from '../backups/backup-tables.ts';
 import { clusterFolderOf } from '../tiering/tiering-rules.ts';
@@ -15,10 +15,13 @@ const TIME_DIGITS = 15;
 export const beginBackup = defineCommand({
   type: 'beginBackup',
   code: 100,
-  fields: {},
+  fields: {
+    /** A copy of this cluster has stored a later backup in its history. The cluster then leaves that history, and its backups, to the copy. */
+    isShared: flag,
+  },
   response: { prefix: text },
-  handle: (_, { image, prng, wallMs }) => {
-    const backups = image.backups();
+  handle: ({ isShared }, { image, prng, wallMs }) => {
+    const [backups, left] = isShared ? [[], image.backups()] : [image.backups(), []];
     const incomplete = backups.filter(({ isComplete }) => !isComplete).length;
     if (incomplete >= MAX_INCOMPLETE) {
       const message = `${incomplete} failed backups are not deleted yet, which is the limit. Check that brokers may write and delete objects.`;
@@ -26,13 +29,16 @@ export const beginBackup = defineCommand({
     }
     const random = (): string => topicIdFromBytes(prng.bytes(16)).slice(0, 8);
     const last = backups.at(-1);
-    const startedMs = Math.max(Math.floor(wallMs), (last?.startedMs ?? -1) + 1);
+    const startedMs = Math.max(Math.floor(wallMs), (image.backups().at(-1)?.startedMs ?? -1) + 1);
     const history =
       last === undefined
         ? `${clusterFolderOf(image.clusterId)}/${HISTORY_FOLDER_PREFIX}${random()}/`
         : historyOf(last.prefix);
     const prefix = `${history}${String(startedMs).padStart(TIME_DIGITS, '0')}-${random()}/`;
-    return commandResult({ prefix }, [{ type: 'backup', prefix, startedMs, isComplete: false }]);
+    return commandResult({ prefix }, [
+      ...left.map((each) => ({ type: 'removeBackup', prefix: each.prefix }) as const),
+      { type: 'backup', prefix, startedMs, isComplete: false },
+    ]);
   },
 });
 
