@@ -25,6 +25,14 @@ export async function rejectMistakes({ release }) {
   const before = await release.containerIds();
   await expectRejection(release, { config: { 'log.retention.hour': 1 } }, /unknown broker setting/);
   await expectRejection(release, { controllers: { replicas: 1 } }, /cannot change controllers\.replicas/);
+  await expectRejection(
+    release,
+    { tls: {}, auth: {}, external: {}, console: {}, definitions: {} },
+    /cannot change the use of TLS/,
+  );
+  // Without the check, the setting would restart the pods before the definitions are refused.
+  const definitions = { topics: [{ name: 'load-inside', replicas: 2 }] };
+  await expectRejection(release, { definitions, config: { 'num.partitions': 2 } }, /has 3 replicas, not 2/);
   await assert.rejects(release.upgrade({ storage: { size: '1Ti' } }), /cannot change the storage/);
   assert.deepEqual(await release.containerIds(), before);
 }

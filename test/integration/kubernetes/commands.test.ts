@@ -97,7 +97,7 @@ describe('tidemark kubernetes @extended', () => {
       [{ config: { 'log.dirs': '/tmp' } }, 'config has log.dirs'],
       [{ config: { 'controlled.shutdown.timeout.ms': 60_000 } }, 'raise the grace period'],
       [{ voters: [1] }, 'controllers.replicas from 3 to 1'],
-      [{ tlsDirectory: folder }, 'the use of TLS'],
+      [{ tlsDirectory: folder }, 'the use of TLS from off to on'],
       [{ tlsDirectory: folder, domain: 'other.svc' }, 'not valid for tidemark-1.other.svc'],
     ] as const) {
       const { code, stderr } = await runInProcess([
@@ -112,7 +112,8 @@ describe('tidemark kubernetes @extended', () => {
   });
 
   it('lets an upgrade repair a cluster that is down', async () => {
-    const releases = [releaseFile({ podChecksum: 'new' }), releaseFile()];
+    const definitions = { topics: [{ name: 'orders', replicas: 2 }] };
+    const releases = [releaseFile({ podChecksum: 'new', definitions }), releaseFile()];
     const { code, stderr } = await runInProcess([
       'kubernetes',
       'prepare',
@@ -179,6 +180,33 @@ describe('tidemark kubernetes @extended', () => {
     it('keeps the partitions that were added before a rollback', async () => {
       const definitions = { topics: [{ name: 'orders', partitions: 2 }] };
       expect(await reconcile({ definitions })).to.include('the cluster matches the release');
+    });
+
+    it('rejects other replicas of a topic or a queue before it empties a broker', async () => {
+      await admin.queues.create('texts', { partitions: 1, replicationFactor: 1 });
+      for (const [definitions, message] of [
+        [{ topics: [{ name: 'orders', replicas: 2 }] }, 'topic orders has 1 replicas, not 2'],
+        [{ queues: [{ name: 'texts', replicas: 2 }] }, 'queue texts has 1 replicas, not 2'],
+        [{ queues: [{ name: 'texts', partitions: 2 }] }, 'queue texts has 1 partitions, not 2'],
+      ] as const) {
+        const { code, stderr } = await prepare({ definitions, brokers: 2 });
+        expect(stderr).to.include(message);
+        expect(code).to.equal(2);
+      }
+      expect(await drained()).to.deep.equal([]);
+      await admin.queues.delete('texts');
+    });
+
+    it('accepts definitions that are older, or that need the brokers and settings of the same upgrade', async () => {
+      const definitions = {
+        topics: [
+          { name: 'orders', partitions: 2, replicas: 1 },
+          { name: 'archive', replicas: 5, configs: { 'remote.storage.enable': true } },
+        ],
+        queues: [{ name: 'wider', replicas: 5 }],
+      };
+      const { code, stderr } = await prepare({ definitions, brokers: 5 });
+      expect({ code, stderr }).to.deep.equal({ code: 0, stderr: '' });
     });
 
     it('sets the options of a queue that the release names, and keeps the others and a pause', async () => {

@@ -61,7 +61,7 @@ export { applyChanges } from './manifest/manifest-apply.ts';
 export { type ManifestChange, type ManifestAction } from './manifest/manifest-change.ts';
 export { type ManifestPlan } from './manifest/manifest-plan.ts';
 export { MAX_MANIFEST_BYTES, parseManifest, type TopicManifest, type Manifest } from './manifest/manifest.ts';
-export { omittedRetention, unattendedChanges } from './manifest/unattended-plan.ts';
+export { omittedRetention, unattendedChanges, unattendedConflicts } from './manifest/unattended-plan.ts';
 export {
   balanceLeaderPlan,
   leaderChanges,

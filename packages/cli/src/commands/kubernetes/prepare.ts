@@ -2,11 +2,18 @@
 // Only a scale-down needs a working cluster, so that an upgrade can repair a broken one.
 import { existsSync } from 'node:fs';
 import type { Admin } from '@tidemark/client/admin';
-import { awaitRestartable, checkRestart, emptyBrokers, undefinedOnError } from '@tidemark/operations';
+import {
+  awaitRestartable,
+  checkRestart,
+  emptyBrokers,
+  parseManifest,
+  unattendedConflicts,
+  undefinedOnError,
+} from '@tidemark/operations';
 import { responseTimeoutMs } from '../../broker-responses.ts';
 import { withAdmin } from '../../cluster-access.ts';
 import type { CommandContext } from '../../command-context.ts';
-import { CommandFailure, exitCodes } from '../../exit.ts';
+import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
 import { repeatUntilDone, scalingOptions } from './hook.ts';
 import { checkChange, checkRelease } from './release-checks.ts';
 import { brokerIds, readRelease, type Release } from './release.ts';
@@ -22,6 +29,7 @@ export async function prepareRelease(
   checkChange(installed, next);
   if (next.isOffline) return;
   await withAdmin(context.cluster, async (admin) => {
+    await requireApplicableDefinitions(context, admin, next);
     if (next.brokers < installed.brokers) {
       await repeatUntilDone(context, async () => {
         const { brokers } = await admin.cluster.describe();
@@ -34,6 +42,27 @@ export async function prepareRelease(
       await requireSafeRoll(context, admin, next);
     }
   });
+}
+
+/** `reconcile` would refuse such definitions only after Helm has replaced the pods. */
+async function requireApplicableDefinitions(
+  { io }: CommandContext,
+  admin: Admin,
+  release: Release,
+): Promise<void> {
+  const wanted = await parseManifest(JSON.stringify(release.definitions), 'definitions');
+  if (wanted.topics.length + (wanted.queues?.length ?? 0) === 0) return;
+  const conflicts = await undefinedOnError(unattendedConflicts(admin, wanted));
+  if (conflicts === undefined) {
+    io.stderr.write(
+      'the cluster does not describe its topics; continuing, because the upgrade may repair it\n',
+    );
+  } else if (conflicts.length > 0) {
+    throw usageFailure(
+      `an upgrade cannot apply these definitions: ${conflicts.join('; ')}`,
+      'nothing was changed; upgrade again when definitions has the values of the cluster',
+    );
+  }
 }
 
 /**

@@ -40,14 +40,15 @@ export async function checkRelease(release: Release, { environment }: CommandIo)
 }
 
 const RESTORE = 'restore the previous value; it is stored on the volumes';
+const NEW_RELEASE = `${RESTORE}. Other controllers need a new cluster: install a release with another name`;
 const REINSTALL =
-  'all nodes must change at once: run `helm uninstall`, which keeps the volumes, and install again';
+  'all nodes must change at once: uninstall the release, which keeps the volumes, and install it with the new values';
 
 const FIXED: readonly (readonly [name: string, valueOf: (release: Release) => unknown, hint: string])[] = [
-  ['controllers.separate', ({ node }) => node.hasSeparateControllers, RESTORE],
-  ['controllers.replicas', ({ node }) => node.voters.length, RESTORE],
+  ['controllers.separate', ({ node }) => node.hasSeparateControllers, NEW_RELEASE],
+  ['controllers.replicas', ({ node }) => node.voters.length, NEW_RELEASE],
   ['clusterId', ({ node }) => node.clusterId, RESTORE],
-  ['the use of TLS', ({ node }) => node.tlsDirectory !== undefined, REINSTALL],
+  ['the use of TLS', ({ node }) => (node.tlsDirectory === undefined ? 'off' : 'on'), REINSTALL],
   ['offline', ({ isOffline }) => isOffline, REINSTALL],
 ];
 

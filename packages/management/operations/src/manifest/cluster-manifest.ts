@@ -174,6 +174,24 @@ export async function clusterManifest(
 }
 
 /**
+ * Describes what `manifestChanges` would refuse in the topics and queues of `wanted`, such as another number of replicas. The result does not
+ * depend on the number, settings or version of the brokers, so it is also valid after an upgrade that changes them.
+ */
+export async function topicConflicts(
+  admin: Admin,
+  { topics, queues = [] }: Manifest,
+): Promise<readonly string[]> {
+  const current = await currentTopics(admin, { topics, queues });
+  return planManifest(current, withQueueSettings(current, { topics, queues }), false).conflicts;
+}
+
+/** All queues, and the existing topics that `wanted` names or that belong to its queues. */
+async function currentTopics(admin: Admin, wanted: Manifest) {
+  const names = new Set([...topicsNamedBy(wanted), ...[...queueNamesIn(wanted)].flatMap(topicsOfQueue)]);
+  return { queues: await queuesOf(admin), topics: await topicsOf(admin, names) };
+}
+
+/**
  * Throws if one of the changes is impossible. `prune` removes the ACLs and quotas that `wanted` lacks, and such bindings and cron entries
  * of the topics that it names.
  */
@@ -191,11 +209,7 @@ export async function manifestChanges(
     );
   }
   const named = topicsNamedBy(wanted);
-  const queues = await queuesOf(admin);
-  const topics = await topicsOf(
-    admin,
-    new Set([...named, ...[...queueNamesIn(wanted)].flatMap(topicsOfQueue)]),
-  );
+  const { queues, topics } = await currentTopics(admin, wanted);
   // Reading cron entries needs leaders and the permission to read records.
   const scheduled = new Set(wanted.cron?.map(({ topic }) => topic));
   const namespaces = await (wanted.namespaces

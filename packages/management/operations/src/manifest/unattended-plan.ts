@@ -3,7 +3,7 @@ import type { Admin } from '@tidemark/client/admin';
 import { REMOTE_STORAGE_CONFIG } from '@tidemark/config';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
 import { planSettingChange } from '../settings/settings.ts';
-import { manifestChanges } from './cluster-manifest.ts';
+import { manifestChanges, topicConflicts } from './cluster-manifest.ts';
 import type { ManifestAction, ManifestChange } from './manifest-change.ts';
 import type { Manifest, TopicManifest } from './manifest.ts';
 
@@ -16,17 +16,13 @@ export async function unattendedChanges(
   wanted: Manifest,
   { prune, allowDataLoss }: { readonly prune: boolean; readonly allowDataLoss: readonly string[] },
 ): Promise<{ readonly changes: readonly ManifestChange[]; readonly withheld: readonly string[] }> {
-  const counts = new Map(
-    (await describeLatestTopics(admin)).map(({ name, partitions }) => [name, partitions.length]),
-  );
-  const atLeast = <T extends TopicManifest>(each: T): T =>
-    each.partitions === undefined
-      ? each
-      : { ...each, partitions: Math.max(each.partitions, counts.get(each.name) ?? 0) };
-  const [topics, queues] = [wanted.topics.map(atLeast), (wanted.queues ?? []).map(atLeast)];
-  const changes = await manifestChanges(admin, { ...wanted, topics, queues }, { prune });
+  const counts = await partitionCounts(admin);
+  const changes = await manifestChanges(admin, withAtLeast(counts, wanted), { prune });
   // The topics of a new queue get their settings after they are created, and have no records to lose.
-  const allowed = [...allowDataLoss, ...topics.map(({ name }) => name).filter((name) => !counts.has(name))];
+  const allowed = [
+    ...allowDataLoss,
+    ...wanted.topics.map(({ name }) => name).filter((name) => !counts.has(name)),
+  ];
   const risks = new Map<ManifestAction, readonly string[]>();
   for (const { action } of changes) {
     if (!risks.has(action)) risks.set(action, await risksOf(admin, action, allowed));
@@ -35,6 +31,23 @@ export async function unattendedChanges(
     changes: changes.filter(({ action }) => risks.get(action)!.length === 0),
     withheld: [...risks.values()].flat(),
   };
+}
+
+/** Describes the topics and queues that `unattendedChanges` would refuse, whatever else changes in the cluster before it runs. */
+export async function unattendedConflicts(admin: Admin, wanted: Manifest): Promise<readonly string[]> {
+  return topicConflicts(admin, withAtLeast(await partitionCounts(admin), wanted));
+}
+
+const partitionCounts = async (admin: Admin): Promise<ReadonlyMap<string, number>> =>
+  new Map((await describeLatestTopics(admin)).map(({ name, partitions }) => [name, partitions.length]));
+
+/** Raises the partitions of each topic and queue to its entry in `counts`. */
+function withAtLeast(counts: ReadonlyMap<string, number>, wanted: Manifest): Manifest {
+  const atLeast = <T extends TopicManifest>(each: T): T =>
+    each.partitions === undefined
+      ? each
+      : { ...each, partitions: Math.max(each.partitions, counts.get(each.name) ?? 0) };
+  return { ...wanted, topics: wanted.topics.map(atLeast), queues: (wanted.queues ?? []).map(atLeast) };
 }
 
 /**
