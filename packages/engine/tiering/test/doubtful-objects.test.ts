@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { isFailure } from '@tidemark/core';
+import { crc32c } from '@tidemark/record';
 import { SimPrng } from '@tidemark/simulation';
 import { objectKey, type DoubtfulFolder } from '../src/index.ts';
 import { restore, restoresOf, startBeside } from './restore-calls.ts';
@@ -150,4 +151,25 @@ describe('doubtful objects', () => {
       expect(cluster.keys('/segments/')).to.deep.equal(segments);
     });
   }
+
+  it('are not deleted while a newer version has a topic in the bucket, which may need them', async () => {
+    const source = await withRemoteRecords(10);
+    await source.stopNode(1);
+    const other = await startBeside(source);
+    await restore(other, { topic: 'u' });
+    await other.stopNode(1);
+    const cluster = await startBeside(source, SAME_ID);
+    const deleteIds = (await resolve(cluster)).map(({ id }) => id);
+    for (const key of cluster.keys('/manifests/').filter((each) => each.startsWith('new/u/'))) {
+      const bytes = Buffer.from(cluster.store.bucket.get(key)!.buffer);
+      bytes[0] = 255;
+      bytes.writeUInt32BE(crc32c(bytes, 0, bytes.length - 4), bytes.length - 4);
+    }
+    const segments = cluster.keys('/segments/');
+    const outcome = await cluster.clock.settle(
+      restoresOf(cluster).resolveDoubtfulObjects('id', { storedTopic: 't', deleteIds }, 60_000),
+    );
+    expect(cluster.keys('/segments/')).to.deep.equal(segments);
+    expect(outcome).to.have.property('message').that.includes('has format 255');
+  });
 });

@@ -20,6 +20,7 @@ import type { TopicId } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
 import { partitionSetCodec } from '@tidemark/replica';
 
+/** A bucket has no `metadata.version`, so this number alone keeps an older cluster from misreading an object or its batches. */
 const FORMAT = 3;
 const CRC_BYTES = 4;
 
@@ -122,6 +123,9 @@ export function encodeObject<T>(codec: FieldCodec<T>, value: T): Uint8Array {
   return bytes;
 }
 
+/** The object is intact, but a later version has written it. */
+export class NewerObjectFormat extends MalformedRecord {}
+
 /** Throws MalformedRecord. */
 export function decodeObject<T>(codec: FieldCodec<T>, bytes: Uint8Array): T {
   const end = bytes.length - CRC_BYTES;
@@ -129,8 +133,10 @@ export function decodeObject<T>(codec: FieldCodec<T>, bytes: Uint8Array): T {
     throw new MalformedRecord('does not match its CRC');
   const reader = new FieldReader(bytes.subarray(0, end));
   const format = reader.byte();
-  if (format !== FORMAT)
-    throw new MalformedRecord(`has format ${format}, but this version of Tidemark reads only ${FORMAT}`);
+  if (format !== FORMAT) {
+    const message = `has format ${format}, but this version of Tidemark reads only ${FORMAT}`;
+    throw format > FORMAT ? new NewerObjectFormat(message) : new MalformedRecord(message);
+  }
   return codec.read(reader);
 }
 

@@ -2,7 +2,7 @@
 
 import { MalformedRecord, type FieldCodec } from '@tidemark/codec';
 import { ObjectStoreError, type ObjectStore } from '@tidemark/core';
-import { decodeObject, manifestCodec, type Manifest } from '../format/object-formats.ts';
+import { decodeObject, manifestCodec, NewerObjectFormat, type Manifest } from '../format/object-formats.ts';
 import { folderOf, parseObjectKey } from '../format/object-keys.ts';
 import { listPages } from '../store-listing.ts';
 import type { ObjectReference } from './remote-catalog.ts';
@@ -55,7 +55,10 @@ export async function manifestProblem(
   }
 }
 
-/** Undefined if the object is missing or damaged. An outage is never taken for that. */
+/**
+ * Undefined if the object is missing or damaged. An outage is never taken for that, and neither is a newer format: callers would use an
+ * older manifest, or delete objects that the newer one needs.
+ */
 export async function readIfIntact<T>(
   store: ObjectStore,
   codec: FieldCodec<T>,
@@ -65,6 +68,8 @@ export async function readIfIntact<T>(
   try {
     return decodeObject(codec, await store.get(key, 0, sizeBytes));
   } catch (cause) {
+    if (cause instanceof NewerObjectFormat)
+      throw new ObjectStoreError('rejected', 'get', key, `the object ${cause.message}. Upgrade this cluster`);
     if (cause instanceof MalformedRecord || isNotFound(cause)) return undefined;
     throw cause;
   }
