@@ -55,7 +55,7 @@ const offsetValue = new StoredFormat(
     recreated: tag(10_000, rest),
     /** Not in Kafka, which uses value version 1 for the expiry time. That version has no topic ID. */
     expireTimestampMs: tag(10_001, int64),
-    /** The value is empty. Format `groupSeeks`. */
+    /** The value is empty. */
     moved: tag(10_002, rest),
   }),
   { lastVersion: TAGGED_VALUE_VERSION, flexibleSince: TAGGED_VALUE_VERSION },

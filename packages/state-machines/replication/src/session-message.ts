@@ -28,7 +28,7 @@ export interface FollowerSubscription extends FetchPosition {
   readonly acknowledgeableEnd: Offset;
   /** Log start offset of the follower. Records below it do not reappear. */
   readonly logStartOffset: Offset;
-  /** Consumers wait for the follower's high watermark. Format `followerReads`. */
+  /** Consumers wait for the follower's high watermark. */
   readonly hasConsumers?: true;
 }
 

@@ -6,7 +6,7 @@ import { WaitingRecords, type WaitingRecord } from './waiting-records.ts';
 
 /**
  * The unroutable records of another partition, `origin`, have a state of their own: their offsets and positions are those of the origin, and they
- * are not listed, counted or cancelled as scheduled records. Format `unroutableRecords`.
+ * are not listed, counted or cancelled as scheduled records.
  */
 export interface Destination extends TopicIdPartition {
   readonly origin?: TopicIdPartition | undefined;

@@ -42,7 +42,7 @@ export interface WaitingContents {
   readonly dueMs: TimestampMs;
   /** Key, value and headers. Only the caller knows their encoding. */
   readonly payload: Uint8Array;
-  /** A principal. Format `scheduleOwners`. */
+  /** A principal. */
   readonly owner?: string | undefined;
 }
 
@@ -58,7 +58,6 @@ export interface RecurringContents {
   /** The first time. */
   readonly dueMs: TimestampMs;
   readonly payload: Uint8Array;
-  /** Format `scheduleOwners`. */
   readonly owner?: Owner | undefined;
 }
 

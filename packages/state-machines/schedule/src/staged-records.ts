@@ -125,7 +125,7 @@ const MAX_LATE_MS = 60_000;
 
 /** Version 0 and a type that no client knows. Both librdkafka and Kafka's consumer require four bytes. */
 const CONTROL_KEY = new Uint8Array([0, 0, 0x54, 0x4d]);
-/** For an unroutable record, whose value begins with its target. Format `unroutableRecords`. */
+/** For an unroutable record, whose value begins with its target. */
 const FORWARDED_KEY = new Uint8Array([0, 0, 0x54, 0x55]);
 
 const payloadCodec = struct<Payload>({
