@@ -1,6 +1,6 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
 .DEFAULT_GOAL := help
-.PHONY: help build generate docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo pack publish clean
+.PHONY: help build generate docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures pack publish clean
 # The steps of `verify` and `test`, which run in parallel.
 .PHONY: check-format check-build check-lint check-types run-tests
 BIN := node_modules/.bin
@@ -112,6 +112,9 @@ DEMO_postgresql = examples/postgresql/demo.js
 DEMO_console = examples/console/demo.js
 demo: build ## Send a file through a cluster and kill a leader halfway, or NAME=durability, console or postgresql
 	node $(or $(DEMO_$(or $(NAME),failover)),$(error NAME must be failover, durability, console or postgresql))
+
+fixtures: build ## Write the data, bucket and API of this unreleased version, which later versions must read
+	$(TSX) test/compatibility/write-fixtures.ts
 
 pack: build ## Write the npm packages to dist/*.tgz
 	rm -rf dist

@@ -6,4 +6,4 @@ lint:
     - grpc
 breaking:
   use:
-    - WIRE
+    - FILE

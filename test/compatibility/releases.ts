@@ -1,0 +1,26 @@
+// The files in the fixtures of a release.
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url));
+/** Has a folder for each release, named after its version. */
+export const RELEASES = join(REPOSITORY, 'test/compatibility/releases');
+export const BUF = join(REPOSITORY, 'node_modules/.bin/buf');
+/** The protos without comments, as `buf build` writes them. */
+export const PROTOS = 'protos.binpb';
+/** The reports of the published libraries in the repository, by their name in the fixtures. */
+export const EXPORT_REPORTS = {
+  'client-exports.txt': 'packages/client/exports.txt',
+  'testing-exports.txt': 'packages/testing/exports.txt',
+};
+
+export type Archive = 'bucket' | 'data';
+
+export function pack(name: Archive, folder: string, fixtures: string): void {
+  execFileSync('tar', ['--numeric-owner', '-czf', join(fixtures, `${name}.tgz`), '-C', folder, name]);
+}
+
+export function unpack(name: Archive, fixtures: string, folder: string): void {
+  execFileSync('tar', ['--no-same-owner', '-xmzf', join(fixtures, `${name}.tgz`), '-C', folder]);
+}
