@@ -1,19 +1,18 @@
 // `make suite NAME=upgrade`: upgrades a loaded cluster of three nodes from an earlier release to this checkout, rolls it back, upgrades it
 // again and raises `metadata.version`. Clients of both versions run throughout. They must get no errors, and every acknowledged record.
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { pathToFileURL } from 'node:url';
 import { Admin } from '@tidemark/client/admin';
 import { METADATA_VERSION_LEVEL } from '@tidemark/core';
-import { defineScenario, option, Skipped } from '@tidemark/harness';
+import { defineScenario, option } from '@tidemark/harness';
 import { cliOf, LocalCluster } from '@tidemark/launcher';
 import { Load, readAll, requireKept } from '../deploy/compose/load.js';
 import { pause, REPOSITORY, run, step, until } from '../deploy/compose/steps.js';
 import { FeatureLoad } from './feature-load.js';
 import { previousBuild } from './previous-build.js';
 
-const FIRST_RELEASE = 'v0.1.0';
+const FIRST_RELEASE = '0.1.0';
 const TOPIC = 'orders';
 const PARTITIONS = 6;
 const RATE = 200;
@@ -25,18 +24,13 @@ export const scenario = defineScenario({
   summary: 'Upgrade a cluster under load, roll it back and upgrade it again',
   options: {
     from: option
-      .text('commit', 'the previous version, or the path of a built checkout')
+      .text('version', 'a release, a commit, or the path of a built checkout')
       .default(FIRST_RELEASE),
   },
   run: testUpgrade,
 });
 
 async function testUpgrade({ from }, context) {
-  if (
-    from === FIRST_RELEASE &&
-    spawnSync('git', ['rev-parse', '--verify', from], { cwd: REPOSITORY }).status !== 0
-  )
-    throw new Skipped(`there is no release to upgrade from until the tag ${from} exists; use --from`);
   const check = (name, body, limitMs = STEP_MS) => step(name, limitMs, context.signal, body);
 
   const settings = {
