@@ -1,23 +1,22 @@
-// Limits what all downloads together receive in one turn of the event loop. libuv reads each socket up to 32 times before it serves the
+// Limits what all downloads together receive in one turn of the event loop. libuv reads up to 2 MiB from each socket before it serves the
 // next one, and a replicated write, which takes many turns, would wait for that in each of them.
 
-import type { Socket } from 'node:net';
+import type { Readable } from 'node:stream';
 
-export const TURN_BYTES = 256 * 1024;
+const TURN_BYTES = 256 * 1024;
 
 export class DownloadTurns {
   /** In the order in which they continue. */
-  readonly #paused = new Set<Socket>();
+  readonly #paused = new Set<Readable>();
   #receivedBytes = 0;
   #isScheduled = false;
 
-  /** Returns false if the caller must pause the socket, which is resumed in a later turn. */
-  received(socket: Socket, sizeBytes: number): boolean {
-    this.#receivedBytes += sizeBytes;
-    this.#schedule();
-    if (this.#receivedBytes < TURN_BYTES) return true;
-    this.#paused.add(socket);
-    return false;
+  follow(response: Readable): void {
+    response.on('data', ({ length }: Buffer) => {
+      this.#receivedBytes += length;
+      if (this.#receivedBytes >= TURN_BYTES) this.#paused.add(response.pause());
+      this.#schedule();
+    });
   }
 
   #schedule(): void {

@@ -1,4 +1,4 @@
-// HTTP requests on kept-alive connections, with bounded responses. Request bodies are not copied, and response bodies at most once. Redirects are
+// HTTP requests on kept-alive connections, with bounded responses. Request bodies are not copied, and response bodies once. Redirects are
 // not followed. All requests must be idempotent.
 
 import http, {
@@ -10,8 +10,9 @@ import http, {
 import https from 'node:https';
 import { createSecureContext, rootCertificates } from 'node:tls';
 import { totalByteLength } from '@tidemark/core';
+import { ChunkDisposer } from './chunk-disposer.ts';
 import { PROGRESS_BYTES, type Call } from './deadlines.ts';
-import { DirectDownloads } from './direct-downloads.ts';
+import { DownloadTurns } from './download-turns.ts';
 import { slicesOf } from './slices.ts';
 import { StoreFailure } from './store-failure.ts';
 
@@ -22,7 +23,7 @@ export interface HttpRequest {
   readonly body?: readonly Uint8Array[];
   /** The limit of a successful response. Default, and limit of errors: 64 KiB. */
   readonly maxResponseBytes?: number;
-  /** Receives the successful response to a GET. It has `maxResponseBytes`, and `headers` must then include the host. */
+  /** Receives a successful response. It has `maxResponseBytes`. */
   readonly into?: Uint8Array | undefined;
 }
 
@@ -36,7 +37,6 @@ export interface HttpResponse {
 const SMALL_RESPONSE_BYTES = 64 * 1024;
 /** Firewalls and load balancers drop idle connections without notice. */
 const IDLE_MS = 15_000;
-const MAX_IDLE_CONNECTIONS = 16;
 /** Some proxies never send `100 Continue`. */
 const CONTINUE_WAIT_MS = 1_000;
 
@@ -45,35 +45,23 @@ export const isSuccess = (status: number): boolean => status >= 200 && status < 
 export class HttpClient {
   readonly #plain: http.Agent;
   readonly #secure: https.Agent;
-  readonly #direct: DirectDownloads;
+  readonly #turns = new DownloadTurns();
+  readonly #chunks = new ChunkDisposer();
 
   /** `authorities` are PEM certificates to trust in addition to the public ones. */
   constructor(authorities?: string) {
-    const options = { keepAlive: true, timeout: IDLE_MS, maxFreeSockets: MAX_IDLE_CONNECTIONS };
-    // With `ca`, each connection would parse all certificates again.
-    const secureContext =
-      authorities === undefined ? undefined : createSecureContext({ ca: [...rootCertificates, authorities] });
+    const options = { keepAlive: true, timeout: IDLE_MS, maxFreeSockets: 16 };
     this.#plain = new http.Agent(options);
-    this.#secure = new https.Agent({ ...options, ...(secureContext && { secureContext }) });
-    this.#direct = new DirectDownloads({
-      idleMs: IDLE_MS,
-      maxIdleConnections: MAX_IDLE_CONNECTIONS,
-      secureContext,
+    this.#secure = new https.Agent({
+      ...options,
+      // With `ca`, each connection would parse all certificates again.
+      ...(authorities !== undefined && {
+        secureContext: createSecureContext({ ca: [...rootCertificates, authorities] }),
+      }),
     });
   }
 
   async send(request: HttpRequest, call: Call): Promise<HttpResponse> {
-    const { url, headers = {}, into } = request;
-    if (into === undefined) return this.#send(request, call);
-    const head = await this.#direct.get(url, headers, into, call).catch((error: unknown) => {
-      const { code = '', message } = error as NodeJS.ErrnoException;
-      throw transportFailure(url, code, message);
-    });
-    if (head === undefined) return this.#send(request, call);
-    return { ...head, body: Buffer.from(into.buffer, into.byteOffset, into.length) };
-  }
-
-  async #send(request: HttpRequest, call: Call): Promise<HttpResponse> {
     const { url, method, body = [], maxResponseBytes = SMALL_RESPONSE_BYTES } = request;
     const [protocol, agent] = url.protocol === 'https:' ? [https, this.#secure] : [http, this.#plain];
     const sizeBytes = totalByteLength(body);
@@ -97,9 +85,12 @@ export class HttpClient {
         const status = incoming.statusCode!;
         if (isSuccess(status) && !outgoing.writableEnded)
           throw new Error('the server reported success before it had the request');
-        const received = isSuccess(status)
-          ? await readBody(incoming, maxResponseBytes, call, request.into)
-          : await readBody(incoming, SMALL_RESPONSE_BYTES, call);
+        const reading = isSuccess(status)
+          ? readBody(incoming, maxResponseBytes, call, request.into)
+          : readBody(incoming, SMALL_RESPONSE_BYTES, call);
+        this.#turns.follow(incoming);
+        this.#chunks.follow(incoming);
+        const received = await reading;
         if (!outgoing.writableEnded) outgoing.destroy();
         return { status, headers: incoming.headers, body: received };
       } catch (error) {
@@ -116,7 +107,6 @@ export class HttpClient {
   close(): void {
     this.#plain.destroy();
     this.#secure.destroy();
-    this.#direct.close();
   }
 }
 
