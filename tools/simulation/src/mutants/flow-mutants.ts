@@ -29,7 +29,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   },
   {
     name: 'flows: a new leader does not read the events of its predecessor',
-    file: 'delivery/dist/flows/flow-log.js',
+    file: 'delivery/dist/job-events/led-event-log.js',
     find: 'reader.skipTo(from);',
     replace: 'reader.skipTo(Infinity);',
     expected: ['liveness'],

@@ -9,6 +9,7 @@ import {
   type QueueJob,
 } from '@tidemark/client';
 import { ClientFixture, failureOf } from './client-fixture.ts';
+import { crashAtCommit } from './crash-at-commit.ts';
 
 /** The jobs of `uploads` are parents, and record what they get. Those of `resize` return their data, or die if it is `bad`. */
 async function setUp(fixture: ClientFixture) {
@@ -237,21 +238,8 @@ describe('a flow', () => {
     ['drains a delayed child', { delay: '1h' }, '__schedules', (queue) => queue.drain({ delayed: true })],
     ['discards a child', { data: 'bad' }, 'resize-dead', (queue) => queue.discardAll()],
   ];
-  /** Crashes the brokers and the caller of `act` at the first commit in a topic. */
-  async function crashAt({ fixture }: App, topic: string, act: (queue: Queue) => Promise<unknown>) {
-    // Nothing else is written after this time.
-    await fixture.pause(10_000);
-    const operator = fixture.process('operator');
-    const { brokers, clock, random, transport } = operator.options;
-    let restarted: Promise<void> | undefined;
-    fixture.onCommitted((committed) => {
-      if (committed !== topic || restarted !== undefined) return;
-      operator.kill();
-      restarted = fixture.restartBrokers();
-    });
-    void failureOf(act(connect(brokers, { clock, random, transport }).queue('resize')));
-    await fixture.until(() => restarted !== undefined);
-  }
+  const crashAt = ({ fixture }: App, topic: string, act: (queue: Queue) => Promise<unknown>) =>
+    crashAtCommit(fixture, topic, (operator) => act(operator.queue('resize')));
   for (const [what, options, topic, act] of crashes) {
     it(
       `has a dead parent after all brokers and the client have crashed while it ${what} @extended`,

@@ -30,7 +30,7 @@ async function eventsOf({ main }: ClientFixture): Promise<(JobEvent & { readonly
       ...polled.map(({ key, value }) => ({ ...(decodeJobEvent(value!) as JobEvent), id: decodeUtf8(key!) })),
     );
   await consumer.close();
-  return events;
+  return events.filter(({ type }) => type !== 'cancelling');
 }
 
 function detailOf(event: JobEvent): string {

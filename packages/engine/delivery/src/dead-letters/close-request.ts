@@ -9,7 +9,7 @@ import { failure, invariant, isFailure, isTopicId, type Failure, type TopicId } 
 import { deadLetterSourceKey, type DeadLetterSource } from '@tidemark/queue';
 import { jobHeaders } from '@tidemark/record';
 import type { InternalProducer } from '@tidemark/replica';
-import type { EventLogs } from '../job-events/event-logs.ts';
+import type { Cancellation, Cancellations } from '../cancellations/cancellations.ts';
 import { identifyJob } from '../job-events/job-identity.ts';
 import type { JobIds } from '../job-ids/job-ids.ts';
 import { sizeOfRecord } from '../scan/scanned-records.ts';
@@ -53,7 +53,7 @@ export interface CloseRequestOptions {
   readonly producers: ResendProducers;
   readonly origins: OriginCalls;
   readonly jobIds: Pick<JobIds, 'unfinished'>;
-  readonly eventLogs: Pick<EventLogs, 'cancelled'>;
+  readonly cancellations: Pick<Cancellations, 'run'>;
 }
 
 /** The size of the dead letters that one request reads. */
@@ -144,7 +144,7 @@ export class CloseRequest {
   }
 
   async #decideWithoutCopies(): Promise<Failure | undefined> {
-    const { producer } = this.#options;
+    const { producer, cancellations } = this.#options;
     const { action } = this.#parameters;
     for (const letters of groupBy(this.#letters, sourceKey)) {
       if (action.mode === 'redeliver') {
@@ -155,27 +155,28 @@ export class CloseRequest {
           letters.reduce((sum, letter) => sum + sizeOfRecord(letter), 0),
         );
       }
-      // The events come first, because a discard can be repeated only while the dead letters are open.
-      const reports = action.mode === 'discard' ? letters.map((letter) => this.#reportDiscard(letter)) : [];
-      const error = (await Promise.all(reports)).find(isFailure) ?? (await this.#append(letters, undefined));
+      const discards = action.mode === 'discard' ? letters.flatMap((letter) => this.#discardOf(letter)) : [];
+      const error = await cancellations.run(
+        this.#log.groupId,
+        discards,
+        () => this.#append(letters, undefined),
+        () => true,
+      );
       if (error !== undefined) return error;
     }
     return undefined;
   }
 
-  /** Fails only for a job in a flow, whose parent would wait for ever without the event. */
-  async #reportDiscard({ origin, headers }: OpenDeadLetter): Promise<Failure | undefined> {
+  #discardOf({ origin, headers, offset }: OpenDeadLetter): readonly Cancellation[] {
     // Any user who may write to the topic can write a dead letter.
-    if (!isTopicId(origin.topicId)) return undefined;
-    const job = identifyJob(origin, headers, 0);
-    const failed = await this.#options.eventLogs.cancelled(
-      this.#log.groupId,
-      origin,
-      job,
-      'discarded',
-      Math.max(0, origin.deliveryCount),
-    );
-    return job.flow && failed;
+    if (!isTopicId(origin.topicId)) return [];
+    const discard = {
+      partition: this.#log.source.partition.index,
+      offset,
+      requestId: this.#parameters.requestId,
+    };
+    const [job, attempt] = [identifyJob(origin, headers, 0), Math.max(0, origin.deliveryCount)];
+    return [{ position: origin, job, attempt, reason: 'discarded', isDelayed: false, discard }];
   }
 
   async #decideCopies({ topic: name, owner }: CopyAction, deadlineMs: number): Promise<Failure | undefined> {

@@ -123,6 +123,12 @@ export class DeadLetterIndex {
     return { ok: true, closed: log.scan.closedBy(requestId), rejection, nextOffset: request.nextOffset };
   }
 
+  /** The dead letters that one of the latest requests has closed. Errors are retriable. */
+  async closedBy(requestId: string): Promise<readonly number[] | Failure> {
+    const deadlineMs = this.#options.clock.monotonicMs() + TIMEOUT_MS;
+    return (await this.#mutex.run(() => this.#log.readAll(deadlineMs))) ?? this.#log.scan.closedBy(requestId);
+  }
+
   /** Continues the resends of former leaders. Their clients may be gone, so this cannot wait for a request. */
   async resume(): Promise<void> {
     const { clock } = this.#options;

@@ -7,7 +7,7 @@ import { listOf, struct, text, uuid, type CodecValue } from '@tidemark/codec';
 import type { Failure, TopicId } from '@tidemark/core';
 import { childOutcomeCodec, type ChildOutcome } from '@tidemark/queue';
 import type { ParentLink } from '@tidemark/record';
-import type { FlowEvent, FlowEventReader, FlowLogSource } from './flow-event-reader.ts';
+import type { EventLogSource, EventReader, ReadEvent } from '../job-events/event-reader.ts';
 
 export const endedChildrenCodec = struct({
   /** The topic of the parents' queue. */
@@ -17,15 +17,16 @@ export const endedChildrenCodec = struct({
   children: listOf(struct({ token: text, outcome: childOutcomeCodec })),
 });
 export type EndedChildren = CodecValue<typeof endedChildrenCodec>;
+export type SendChildren = (ended: EndedChildren) => Promise<Failure | undefined>;
 
 export const FLOW_RETRY = { firstMs: 5, maxMs: 1_000, isRetriable: (): boolean => true };
 const NO_RESULT = new Uint8Array(0);
 
 /** Resolves at the end of the leadership. */
 export async function relayChildren(
-  { partition, sleeper, onError }: FlowLogSource,
-  reader: FlowEventReader<ParentLink>,
-  send: (ended: EndedChildren) => Promise<Failure | undefined>,
+  { partition, sleeper, onError }: EventLogSource,
+  reader: EventReader<ParentLink>,
+  send: SendChildren,
 ): Promise<void> {
   const onPersistentError = (error: Failure): void =>
     onError(error, `reporting jobs of ${partition.topic} to their parents, which is retried`);
@@ -47,7 +48,7 @@ export async function relayChildren(
   }
 }
 
-function outcomeOf({ id, event, role: { index } }: FlowEvent<ParentLink>): ChildOutcome | undefined {
+function outcomeOf({ id, event, role: { index } }: ReadEvent<ParentLink>): ChildOutcome | undefined {
   if (event.type === 'completed') return { index, id, type: 'completed', reason: '', result: event.result };
   if (event.type === 'dead')
     return { index, id, type: 'dead', reason: event.error || event.cause, result: NO_RESULT };

@@ -8,16 +8,14 @@ import type { ScheduleClient } from '@tidemark/coordinators';
 import { failure, isFailure, type Failure, type Offset } from '@tidemark/core';
 import { encodeJobEvent, FlowParents, type ChildOutcome, type FlowParent } from '@tidemark/queue';
 import { childrenHeader } from '@tidemark/record';
-import { buildEventBatch } from '../job-events/event-log-messages.ts';
-import type { EventLogs } from '../job-events/event-logs.ts';
+import { appendEvents } from '../job-events/append-events.ts';
+import type { EventLogSource, EventReader } from '../job-events/event-reader.ts';
 import { FLOW_RETRY, type EndedChildren } from './child-relay.ts';
-import type { FlowEventReader, FlowLogSource } from './flow-event-reader.ts';
 
-export interface ParentTrackerOptions extends FlowLogSource {
+export interface ParentTrackerOptions extends EventLogSource {
   readonly image: () => MetadataImage;
   /** Resolves when the metadata of this broker contains everything that was committed at the time of the call. */
   readonly readBarrier: () => Promise<unknown>;
-  readonly eventLogs: Pick<EventLogs, 'call'>;
   readonly schedules: Pick<ScheduleClient, 'send'>;
   readonly onFatal: (cause: unknown) => void;
 }
@@ -33,20 +31,20 @@ const NOT_ACCEPTED = failure('OFFSET_NOT_AVAILABLE', 'the parent is not in __sch
 
 export class ParentTracker {
   readonly #options: ParentTrackerOptions;
-  readonly #reader: FlowEventReader<string>;
+  readonly #reader: EventReader<string>;
   readonly #parents = new FlowParents();
   readonly #releases = new Semaphore(MAX_RELEASES);
   #isWatchingQueues = false;
 
   /** The role of an event is the token of its job. */
-  constructor(options: ParentTrackerOptions, reader: FlowEventReader<string>) {
+  constructor(options: ParentTrackerOptions, reader: EventReader<string>) {
     this.#options = options;
     this.#reader = reader;
   }
 
   /** The events of an unfinished parent stay, because they have the results of its children. */
   get neededFrom(): number {
-    return Math.min(this.#reader.neededFrom, this.#parents.firstOffset);
+    return this.#parents.firstOffset;
   }
 
   /** Resolves at the end of the leadership. */
@@ -87,21 +85,14 @@ export class ParentTracker {
     return image().topicById(partition.topicId)?.partitions[0]!.leaderEpoch === partition.leaderEpoch;
   }
 
-  async #append(
-    ended: readonly (readonly [FlowParent, readonly ChildOutcome[]])[],
-  ): Promise<Failure | undefined> {
-    if (ended.length === 0) return undefined;
-    const { clock, eventLogs, partition } = this.#options;
-    const timeMs = clock.wallMs();
+  #append(ended: readonly (readonly [FlowParent, readonly ChildOutcome[]])[]): Promise<Failure | undefined> {
+    const timeMs = this.#options.clock.wallMs();
     const events = ended.map(([{ id, event }, outcomes]) => ({
       id,
       value: encodeJobEvent({ ...event, type: 'children', timeMs, outcomes }),
       headers: [childrenHeader(event.token)],
     }));
-    const appended = await eventLogs.call(partition.topicId, 'append', {
-      batches: [{ bytes: buildEventBatch(events, timeMs) }],
-    });
-    return isFailure(appended) ? appended : undefined;
+    return appendEvents(this.#options, events);
   }
 
   async #release(parent: FlowParent): Promise<void> {

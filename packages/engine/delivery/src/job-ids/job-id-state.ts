@@ -28,8 +28,8 @@ export class JobIdState {
   readonly #id: SharePartitionId;
   readonly #states: JobIdStates;
   readonly #sleeper: Sleeper;
-  /** The cancellations that share the next write, with what each one waits for. */
-  readonly #unwritten = new Map<number, Promise<Failure | undefined> | undefined>();
+  /** The cancellations that share the next write. */
+  readonly #unwritten = new Set<number>();
   #nextWrite: Promise<Failure | undefined> | undefined;
   #state: ShareSnapshot | undefined;
   #last: Promise<unknown> = Promise.resolve();
@@ -76,16 +76,13 @@ export class JobIdState {
     return includesOffset(this.#state!.batches, offset);
   }
 
-  /** Only after `open`. POLICY_VIOLATION if the state is full. The write waits for `announced`, and fails with it. */
-  cancel(offset: number, announced?: Promise<Failure | undefined>): Promise<Failure | undefined> {
-    this.#unwritten.set(offset, announced);
+  /** Only after `open`. POLICY_VIOLATION if the state is full. */
+  cancel(offset: number): Promise<Failure | undefined> {
+    this.#unwritten.add(offset);
     return (this.#nextWrite ??= this.#serialize(async () => {
-      const offsets = [...this.#unwritten.keys()].sort((one, other) => one - other);
-      const announcements = [...this.#unwritten.values()].filter((each) => each !== undefined);
+      const offsets = [...this.#unwritten].sort((one, other) => one - other);
       this.#unwritten.clear();
       this.#nextWrite = undefined;
-      const unannounced = (await Promise.all(announcements)).find(isFailure);
-      if (unannounced !== undefined) return unannounced;
       const { startOffset, batches } = this.#state!;
       if (batches.length >= MAX_CANCELLED_RANGES) {
         const name = partitionName(this.#partition.topic, this.#partition.index);

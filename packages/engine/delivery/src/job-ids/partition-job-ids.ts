@@ -3,7 +3,7 @@
 //
 // Contract: after `isClosed`, the index is empty, and another instance has to be created.
 
-import { retry, Sleeper } from '@tidemark/async';
+import { Sleeper } from '@tidemark/async';
 import type { ScheduleForwarder, ScheduleClient } from '@tidemark/coordinators';
 import { failure, isFailure, type Clock, type Failure, type Offset, type TopicName } from '@tidemark/core';
 import {
@@ -21,8 +21,8 @@ import {
   type StoredJob,
 } from '@tidemark/replica';
 import { decodePayload, type ScheduleChangeRequester } from '@tidemark/schedule';
-import { EVENT_LOG_RETRY, type EventLogs } from '../job-events/event-logs.ts';
-import { identifyJob, type JobIdentity } from '../job-events/job-identity.ts';
+import type { Cancellations } from '../cancellations/cancellations.ts';
+import { identifyJob, readJobIdentity } from '../job-events/job-identity.ts';
 import { ALL_RECORDS } from '../scan/job-selection.ts';
 import { scanRecords } from '../scan/scan-records.ts';
 import type { CancelOutcome, RecordProgress } from '../share-partition/share-leader-types.ts';
@@ -35,7 +35,7 @@ export interface PartitionJobIdsOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly memory: JobIdMemory;
-  readonly eventLogs: Pick<EventLogs, 'announce' | 'cancelledAt' | 'identify'>;
+  readonly cancellations: Pick<Cancellations, 'confirm' | 'run'>;
   readonly sharePartitions: Pick<SharePartitions, 'cancel' | 'progress' | 'stored'>;
   readonly schedules: Pick<ScheduleClient, 'send' | 'isUsed'>;
   readonly forwarder: Pick<ScheduleForwarder, 'accepted' | 'neededFrom'>;
@@ -49,6 +49,15 @@ export interface PartitionJobIdsOptions {
 
 /** Of several cancellations of a job, only one has the result `cancelled`. */
 export type JobCancellation = Exclude<CancelOutcome, 'active'> | 'cancelled-earlier';
+
+type CancelledJob = Pick<IndexedJob, 'isCancelled' | 'offset' | 'sourceOffset'>;
+
+/** Returns whether the job was not marked before. */
+function markCancelled(job: CancelledJob): boolean {
+  const isFirst = !job.isCancelled;
+  job.isCancelled = true;
+  return isFirst;
+}
 
 const POLL_MS = 5;
 const ACCEPTED_MS = 1_000;
@@ -119,55 +128,80 @@ export class PartitionJobIds {
     while (this.#partition.highWatermark < endOffset) if (!(await this.#pause(1))) return false;
     if (this.isClosed) return false;
     const requester = { caller: { principal: job.owner.name, host: '', clientId: '' }, mayDelete: false };
-    const isReplaced = (await this.cancel(id, job, requester, 'replaced')) === 'cancelled';
-    if (isReplaced) await this.#options.eventLogs.cancelledAt(this.#partition, job.offset, id, 'replaced');
-    return isReplaced;
+    return (await this.cancel(id, job, requester, 'replaced')) === 'cancelled';
   }
 
   /** The job must be decided. Undefined: it has left `__schedules` in the meantime, or it is active and was only to be replaced. */
-  async cancel(
+  cancel(
     id: string,
-    job: Pick<IndexedJob, 'isCancelled' | 'offset' | 'sourceOffset'>,
+    job: CancelledJob,
     requester: ScheduleChangeRequester,
     reason: 'cancelled' | 'replaced' = 'cancelled',
   ): Promise<JobCancellation | undefined | Failure> {
-    const { sharePartitions, schedules, forwarder, eventLogs } = this.#options;
-    const offset = job.offset as Offset;
-    const destination = this.#destination;
-    const position = { ...destination, offset };
-    const isDelayed = job.sourceOffset !== undefined;
-    const announce = (identity: JobIdentity): Promise<Failure | undefined> =>
-      eventLogs.announce(this.#partition.topic, position, identity, { reason, isDelayed });
+    return job.sourceOffset === undefined
+      ? this.#cancelInLog(id, job, reason)
+      : this.#cancelDelayed(id, job, requester, reason);
+  }
+
+  async #cancelInLog(
+    id: string,
+    job: CancelledJob,
+    reason: 'cancelled' | 'replaced',
+  ): Promise<JobCancellation | undefined | Failure> {
+    const { sharePartitions, cancellations } = this.#options;
+    const [partition, { offset }] = [this.#partition, job];
     let result: JobCancellation = 'cancelled-earlier';
-    const markCancelled = (): void => {
-      if (!job.isCancelled) result = 'cancelled';
-      job.isCancelled = true;
+    const store = async (): Promise<Failure | undefined> => {
+      const failed = job.isCancelled ? undefined : await this.#state.cancel(offset);
+      if (failed === undefined && markCancelled(job)) result = 'cancelled';
+      return failed;
     };
-    if (!isDelayed) {
-      // Every flow has a parent in `__schedules`.
-      const identity = schedules.isUsed ? await eventLogs.identify(this.#partition, offset, id) : undefined;
-      const announced = () =>
-        identity?.flow && retry(this.#sleeper, EVENT_LOG_RETRY, () => announce(identity));
-      const store = async (): Promise<Failure | undefined> => {
-        const failed = job.isCancelled ? undefined : await this.#state.cancel(offset, announced());
-        if (failed === undefined) markCancelled();
-        return failed;
-      };
-      const outcome = await sharePartitions.cancel(this.#partition, offset, store, reason === 'replaced');
+    const cancel = async (): Promise<JobCancellation | undefined | Failure> => {
+      const outcome = await sharePartitions.cancel(partition, offset, store, reason === 'replaced');
       if (outcome === 'active') return undefined;
       return job.isCancelled && !isFailure(outcome) ? result : outcome;
-    }
+    };
+    const progress = await sharePartitions.progress(partition);
+    if (isFailure(progress)) return progress;
+    if (job.isCancelled) return cancel();
+    if (progress.isFinished(offset))
+      return (await sharePartitions.stored(partition.topic, partition)) ?? 'finished';
+    const identity = await readJobIdentity({ ...this.#options, partition }, offset, id);
+    const cancellation = {
+      position: { ...this.#destination, offset },
+      job: identity,
+      reason,
+      isDelayed: false,
+    };
+    return cancellations.run(partition.topic, [cancellation], cancel, () => job.isCancelled);
+  }
+
+  async #cancelDelayed(
+    id: string,
+    job: CancelledJob,
+    requester: ScheduleChangeRequester,
+    reason: 'cancelled' | 'replaced',
+  ): Promise<JobCancellation | undefined | Failure> {
+    const { schedules, forwarder, cancellations } = this.#options;
+    const [{ topic }, destination, offset] = [this.#partition, this.#destination, job.offset as Offset];
+    const position = { ...destination, offset };
     // Only the record knows the name and the parent of the job.
     const read =
       (await forwarder.accepted(this.#partition, (offset + 1) as Offset, ACCEPTED_MS)) ??
       (await schedules.send('read', { destination, offset }));
     if (isFailure(read)) return read;
-    const delayed = read.isWaiting
+    const identity = read.isWaiting
       ? identifyJob(position, decodePayload(read.payload).headers, 0)
       : undefined;
-    const response =
-      (delayed && (await announce(delayed))) ??
-      (await schedules.send('cancel', { destination, offset, requester }));
+    const cancel = () => schedules.send('cancel', { destination, offset, requester });
+    const response = await (identity === undefined
+      ? cancel()
+      : cancellations.run(
+          topic,
+          [{ position, job: identity, reason, isDelayed: true }],
+          cancel,
+          ({ result }) => result === 'CANCELLED',
+        ));
     if (isFailure(response)) return response;
     if (response.result !== 'CANCELLED') {
       await this.refresh([id]);
@@ -175,9 +209,8 @@ export class PartitionJobIds {
         ? failure('OFFSET_NOT_AVAILABLE', 'the job is being delivered')
         : undefined;
     }
-    markCancelled();
-    if (delayed !== undefined) await eventLogs.cancelledAt(this.#partition, offset, id, reason, delayed);
-    return result;
+    if (identity === undefined) await cancellations.confirm(topic, position);
+    return markCancelled(job) ? 'cancelled' : 'cancelled-earlier';
   }
 
   get #windowStartMs(): number {

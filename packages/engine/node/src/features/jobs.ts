@@ -1,16 +1,20 @@
-// Jobs, on top of share groups and schedules: job IDs, counts and lists by state, the resending of dead letters, and flows.
+// Jobs, on top of share groups and schedules: job IDs, counts and lists by state, the resending of dead letters, cancellations, and flows.
 
+import type { TopicId } from '@tidemark/core';
 import {
+  CancellationChecks,
+  Cancellations,
   DeadLetterIndexes,
   DeadLetterRetention,
   DerivedJobIds,
-  Flows,
+  FlowCalls,
   JobIdMemory,
   JobIdRetention,
   JobIds,
   JobMetrics,
   JobQueries,
   JobResults,
+  LedEventLogs,
   WaitingJobs,
 } from '@tidemark/delivery';
 import type { Feature, FeatureContext } from './feature.ts';
@@ -20,6 +24,7 @@ import type { ShareFeatureSettings, ShareServices } from './share-groups.ts';
 export interface JobServices {
   readonly jobIds: JobIds;
   readonly jobs: {
+    readonly cancellations: Cancellations;
     readonly queries: JobQueries;
     readonly derivedIds: DerivedJobIds;
     readonly results: JobResults;
@@ -47,7 +52,9 @@ export function openJobs(
     readBarrier,
     replicas,
   } = context;
-  const sources = { ...calls, codecs, replicas, sharePartitions, schedules, eventLogs };
+  const ledLog = (logId: TopicId) => ledLogs.find(logId);
+  const cancellations = new Cancellations({ ...calls, eventLogs, ledLog });
+  const sources = { ...calls, codecs, replicas, sharePartitions, schedules, cancellations };
   const jobIds = new JobIds({
     ...sources,
     forwarder: scheduleForwarder,
@@ -73,20 +80,28 @@ export function openJobs(
   });
   replicas.followLeaderships(deadLetters);
   replicas.floors.add(new DeadLetterRetention({ image: () => replicas.image, deadLetters }));
-  const flows = new Flows({
+  const flows = new FlowCalls({ ...calls, eventLogs, ledLog, readBarrier });
+  const checks = new CancellationChecks({ ...calls, schedules, states: shareStates, deadLetters, results });
+  const ledLogs: LedEventLogs = new LedEventLogs({
     ...options,
     states: shareStates,
+    check: (log, announcement, offset) => checks.check(log, announcement, offset),
+    sendChildren: (ended) => flows.sendChildren(ended),
     readBarrier,
-    onFatal: context.fatalIn('the flows of a queue'),
+    onFatal: context.fatalIn('the event log of a queue'),
   });
-  replicas.followLeaderships(flows);
-  replicas.floors.add(flows);
+  replicas.followLeaderships(ledLogs);
+  replicas.floors.add(ledLogs);
   const metrics = new JobMetrics({ ...options, queries, deadLetters });
   const waiting = new WaitingJobs({ clock, replicas, metrics, queries });
   return {
-    services: { jobIds, jobs: { queries, derivedIds, results, deadLetters, metrics, waiting } },
+    services: {
+      jobIds,
+      jobs: { cancellations, queries, derivedIds, results, deadLetters, metrics, waiting },
+    },
     close: () => {
-      flows.close();
+      cancellations.close();
+      ledLogs.close();
       deadLetters.close();
       jobIds.close();
     },

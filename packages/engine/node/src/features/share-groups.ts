@@ -120,7 +120,6 @@ export function openShareGroups(
     codecs,
     replicas,
     transactions: addPartitionsToTxnManager,
-    onError,
   });
   const sharePartitions = new SharePartitions({
     ...shares,
@@ -195,7 +194,6 @@ export function openShareGroups(
     },
     close: async () => {
       backlogLimits.close();
-      eventLogs.close();
       await shareActivator.close();
       await sharePartitions.close();
       shareStates.close();

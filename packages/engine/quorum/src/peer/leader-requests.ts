@@ -68,6 +68,9 @@ export const requestKinds = {
   jobEvents: 95,
   jobEventCheckpoints: 96,
   flows: 97,
+  cancellationAnnouncements: 110,
+  cancellationOutcomes: 111,
+  discardChecks: 112,
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);

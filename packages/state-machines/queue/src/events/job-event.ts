@@ -13,6 +13,7 @@ import {
   optional,
   struct,
   text,
+  trailingOptional,
   uuid,
   type CodecValue,
   type FieldCodec,
@@ -97,8 +98,14 @@ const codecs = {
   }),
   /** Children of the job have ended. An outcome can be repeated. */
   children: struct({ ...common, token: text, outcomes: listOf(childOutcomeCodec) }),
-  /** The cancellation of a job in a flow is about to be stored, which can still fail. Only brokers read it. */
-  cancelling: struct({ ...common, reason: oneOf(cancelReasons), isDelayed: flag }),
+  /** The cancellation of the job is about to be stored, which can still fail. Only brokers read it. */
+  cancelling: struct({
+    ...common,
+    reason: oneOf(cancelReasons),
+    isDelayed: flag,
+    /** Only for a dead job: the position of its dead letter, and the request that closes that. */
+    discard: trailingOptional(struct({ partition: common.partition, offset: count, requestId: text })),
+  }),
 };
 
 export type JobEventType = keyof typeof codecs;

@@ -31,8 +31,9 @@ export const cancelJobs = defineRequest({
       if (isFailure(offset)) return offset;
       const requester = requesterOf(context, caller, partition.topic);
       const outcome = await cancel(context, partition, { id: wire.id, offset }, requester);
-      if (outcome === 'cancelled' || outcome === 'cancelled-earlier')
-        await context.eventLogs.cancelledAt(partition, offset, wire.id, 'cancelled');
+      const position = { topicId: partition.topicId, partition: partition.index, offset };
+      if (outcome === 'cancelled-earlier')
+        await context.jobs.cancellations.confirm(partition.topic, position);
       return isFailure(outcome) ? outcome : { outcome: OUTCOMES[outcome ?? 'absent'] };
     });
     return { results };

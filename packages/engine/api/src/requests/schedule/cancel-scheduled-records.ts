@@ -41,14 +41,13 @@ export const cancelScheduledRecords = defineRequest({
         if (!read.isWaiting) return cancel();
         const position = { ...destination, offset };
         const job = identifyJob(position, decodePayload(read.payload).headers, 0);
-        const response =
-          (await context.eventLogs.announce(topic, position, job, {
-            reason: 'cancelled',
-            isDelayed: true,
-          })) ?? (await cancel());
-        if (!isFailure(response) && response.result === 'CANCELLED')
-          await context.eventLogs.cancelled(topic, position, job, 'cancelled');
-        return response;
+        const cancellation = { position, job, reason: 'cancelled', isDelayed: true } as const;
+        return context.jobs.cancellations.run(
+          topic,
+          [cancellation],
+          cancel,
+          ({ result }) => result === 'CANCELLED',
+        );
       },
       { result: 'NOT_FOUND' },
     );

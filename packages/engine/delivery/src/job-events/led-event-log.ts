@@ -1,70 +1,85 @@
-// The flows in one event log, during one leadership: its children are relayed, and its parents are tracked.
+// What the leader of an event log does with its events, during one leadership: it completes cancellations, relays children, and tracks parents.
 //
 // Contract: the log is the only storage. Where a new leader begins to read it is stored from time to time, in the way of the job IDs.
 
 import { retry, Sleeper } from '@tidemark/async';
 import type { ScheduleClient } from '@tidemark/coordinators';
-import type { Failure } from '@tidemark/core';
 import { flowTokenOf, parentLinkOf, type ParentLink, type RecordCursor } from '@tidemark/record';
 import type { Partition, SuccessfulAppend } from '@tidemark/replica';
+import {
+  announcementRole,
+  Announcements,
+  type AnnouncementsOptions,
+} from '../cancellations/announcements.ts';
+import { FLOW_RETRY, relayChildren, type SendChildren } from '../flows/child-relay.ts';
+import { ParentTracker, type ParentTrackerOptions } from '../flows/parent-tracker.ts';
 import { JobIdState, type JobIdStates } from '../job-ids/job-id-state.ts';
 import { checkedBatchCursor } from '../scan/scanned-records.ts';
-import { AnnouncedCancellations, type AnnouncedCancellationsOptions } from './announced-cancellations.ts';
-import { FLOW_RETRY, relayChildren, type EndedChildren } from './child-relay.ts';
-import { FlowEventReader, type FlowEvent } from './flow-event-reader.ts';
-import { ParentTracker, type ParentTrackerOptions } from './parent-tracker.ts';
+import { EventReader } from './event-reader.ts';
 
-export interface FlowLogOptions extends Omit<ParentTrackerOptions, 'partition' | 'sleeper'> {
-  readonly states: JobIdStates & AnnouncedCancellationsOptions['states'];
+export interface LedEventLogOptions extends Omit<
+  ParentTrackerOptions & AnnouncementsOptions,
+  'partition' | 'sleeper'
+> {
+  readonly states: JobIdStates;
   readonly schedules: Pick<ScheduleClient, 'isUsed' | 'send'>;
+  readonly sendChildren: SendChildren;
 }
 
 /** A new leader reads about this many events, unless a parent is unfinished. */
 const CHECKPOINT_EVENTS = 5_000;
 const CHECKPOINT_PAUSE_MS = 1_000;
 
-export class FlowLog {
+const tokenOf = (record: RecordCursor): string | undefined =>
+  record.headerCount === 0 ? undefined : flowTokenOf(record.headers());
+const linkOf = (record: RecordCursor): ParentLink | undefined =>
+  record.headerCount === 0 ? undefined : parentLinkOf(record.headers());
+
+export class LedEventLog {
+  readonly announcements: Announcements;
   readonly parents: ParentTracker;
-  readonly #options: FlowLogOptions;
+  readonly #options: LedEventLogOptions;
   readonly #partition: Partition;
   readonly #sleeper: Sleeper;
   readonly #state: JobIdState;
   readonly #cursor: RecordCursor;
-  readonly #readers: readonly [parents: FlowEventReader<string>, children: FlowEventReader<ParentLink>];
-  /** One for each reader. */
-  readonly #cancellations: readonly AnnouncedCancellations[];
+  /** Only the events of flows have headers, so these never read the events that this leader appends for other jobs. */
+  readonly #flowReaders: readonly [parents: EventReader<string>, children: EventReader<ParentLink>];
+  readonly #readers: readonly Pick<EventReader<unknown>, 'neededFrom' | 'skipTo' | 'wake'>[];
   /** The end of the log at the last checkpoint. Infinity while the state is read or written. */
   #checkedAt = Infinity;
   #isOpen = false;
 
-  constructor(
-    partition: Partition,
-    options: FlowLogOptions,
-    send: (ended: EndedChildren) => Promise<Failure | undefined>,
-  ) {
+  constructor(partition: Partition, options: LedEventLogOptions) {
     this.#options = options;
     this.#partition = partition;
     this.#sleeper = new Sleeper(options.clock);
     this.#state = new JobIdState(partition, options.states, this.#sleeper);
     this.#cursor = checkedBatchCursor(options.codecs);
     const source = { ...options, partition, sleeper: this.#sleeper };
-    this.#readers = [new FlowEventReader(source, flowTokenOf), new FlowEventReader(source, parentLinkOf)];
-    this.#cancellations = this.#readers.map((reader) => {
-      const cancellations = new AnnouncedCancellations(source, reader);
-      reader.onEvents = (events: readonly FlowEvent<unknown>[]) => cancellations.apply(events);
-      return cancellations;
-    });
-    this.parents = new ParentTracker(source, this.#readers[0]);
+    const announced = new EventReader(source, announcementRole);
+    const [parents, children] = [new EventReader(source, tokenOf), new EventReader(source, linkOf)];
+    this.#flowReaders = [parents, children];
+    this.#readers = [announced, parents, children];
+    this.announcements = new Announcements(source, announced);
+    this.parents = new ParentTracker(source, parents);
     partition.appendListeners.add(this.#appended);
     this.#load()
-      .then(() => Promise.all([this.parents.run(), relayChildren(source, this.#readers[1], send)]))
+      .then(() =>
+        Promise.all([
+          this.announcements.run(),
+          this.parents.run(),
+          relayChildren(source, children, options.sendChildren),
+        ]),
+      )
       .catch(options.onFatal);
   }
 
   /** Infinity if no event is needed. */
   get neededFrom(): number {
-    const announced = this.#cancellations.map(({ neededFrom }) => neededFrom);
-    return Math.min(this.parents.neededFrom, this.#readers[1].neededFrom, ...announced);
+    return Math.min(
+      ...[...this.#readers, this.announcements, this.parents].map(({ neededFrom }) => neededFrom),
+    );
   }
 
   close(): void {
@@ -75,11 +90,11 @@ export class FlowLog {
 
   async #load(): Promise<void> {
     const { logStartOffset, nextOffset } = this.#partition.log;
-    // Every parent has been in `__schedules`.
-    let from = this.#options.schedules.isUsed ? logStartOffset : nextOffset;
-    if (nextOffset - from >= CHECKPOINT_EVENTS && (await this.#open()))
-      from = this.#state.startOffset as typeof from;
+    const isLong = nextOffset - logStartOffset >= CHECKPOINT_EVENTS;
+    const from = isLong && (await this.#open()) ? this.#state.startOffset : logStartOffset;
     for (const reader of this.#readers) reader.skipTo(from);
+    // Every parent has been in `__schedules`.
+    if (!this.#options.schedules.isUsed) for (const reader of this.#flowReaders) reader.skipTo(nextOffset);
     this.#checkedAt = from;
   }
 
@@ -98,7 +113,7 @@ export class FlowLog {
     let hasFlows = false;
     cursor.load(bytes);
     while (!hasFlows && cursor.next()) hasFlows = cursor.headerCount > 0;
-    if (hasFlows) for (const reader of this.#readers) reader.appended(baseOffset, lastOffset + 1);
+    if (hasFlows) for (const reader of this.#flowReaders) reader.appended(baseOffset, lastOffset + 1);
     if (lastOffset - this.#checkedAt >= CHECKPOINT_EVENTS)
       this.#checkpoint(lastOffset).catch(this.#options.onFatal);
   };
@@ -107,7 +122,7 @@ export class FlowLog {
   async #checkpoint(endOffset: number): Promise<void> {
     this.#checkedAt = Infinity;
     await this.#sleeper.sleep(CHECKPOINT_PAUSE_MS);
-    if (!this.#sleeper.isClosed && this.#options.schedules.isUsed && (await this.#open()))
+    if (!this.#sleeper.isClosed && (await this.#open()))
       await this.#state.advance(Math.min(this.neededFrom, this.#partition.lastStableOffset));
     this.#checkedAt = endOffset;
   }

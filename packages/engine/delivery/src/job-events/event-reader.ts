@@ -1,47 +1,80 @@
-// Follows the events of flows in a led event log. They are the only ones with headers, so a log without flows is never read.
+// Follows some events of a led event log: those of earlier leaders, and of the later ones only the ranges that its owner names.
 //
 // Contract: one call of `next` at a time. The events that it has returned count as read from the following call on.
 
 import { Backoff, deferred, settledWithin, type Sleeper } from '@tidemark/async';
 import { decodeUtf8, isFailure } from '@tidemark/core';
 import { decodeJobEvent, type IdentifiedJobEvent } from '@tidemark/queue';
-import { copyFlowHeaders, type RecordHeader } from '@tidemark/record';
+import type { RecordCursor } from '@tidemark/record';
 import { CpuThrottle } from '@tidemark/replica';
 import { COMMITTED_RECORDS } from '../scan/job-selection.ts';
 import { READ_BYTES, scanRecords, type ScanSource } from '../scan/scan-records.ts';
 
 /** The results in the outcomes of a `children` event must not be used. */
-export interface FlowEvent<Role> extends IdentifiedJobEvent {
+export interface ReadEvent<Role> extends IdentifiedJobEvent {
   readonly offset: number;
   readonly role: Role;
-  /** Only for the type `cancelling`. */
-  readonly headers: readonly RecordHeader[] | undefined;
 }
 
-export interface FlowLogSource extends ScanSource {
+export interface EventLogSource extends ScanSource {
   /** Closed at the end of the leadership. */
   readonly sleeper: Sleeper;
   readonly onError: (cause: unknown, doing: string) => void;
 }
 
+/** What the reader needs of a record besides its event. Undefined for an event that it passes over. */
+export type RoleOf<Role> = (record: RecordCursor) => Role | undefined;
+
 const NOTHING = new Uint8Array(0);
 const RETRY = { firstMs: 10, maxMs: 5_000 };
 
-export class FlowEventReader<Role> {
-  /** Gets the events just before `next` returns them. */
-  onEvents: ((events: readonly FlowEvent<Role>[]) => void) | undefined;
-  readonly #source: FlowLogSource;
-  readonly #roleOf: (headers: readonly RecordHeader[]) => Role | undefined;
+/** Reads the first part of a range before the last stable offset, and retries errors. Undefined at the end of the leadership. */
+export async function readEvents<Role>(
+  source: EventLogSource,
+  roleOf: RoleOf<Role>,
+  from: number,
+  to: number,
+): Promise<{ readonly events: readonly ReadEvent<Role>[]; readonly nextOffset: number } | undefined> {
+  const { partition, clock, sleeper, onError } = source;
+  const isLed = (): boolean => !sleeper.isClosed;
+  const backoff = new Backoff(RETRY);
+  while (isLed()) {
+    const events: ReadEvent<Role>[] = [];
+    const range = { selection: COMMITTED_RECORDS, from, to };
+    const budget = { maxBytes: READ_BYTES, throttle: new CpuThrottle(clock, 0) };
+    const scanned = await scanRecords(source, range, budget, (records) => {
+      for (const record of records.jobs()) {
+        const role = roleOf(record);
+        if (role === undefined) continue;
+        const event = decodeJobEvent(record.value() ?? NOTHING);
+        if (isFailure(event)) return event;
+        // The record is a view of the log's memory.
+        const own = event.type === 'completed' ? { ...event, result: new Uint8Array(event.result) } : event;
+        events.push({ id: decodeUtf8(record.key()!), event: own, offset: record.offset, role });
+      }
+      return 'continue';
+    });
+    if (!isLed()) break;
+    if (!isFailure(scanned) && scanned.nextOffset > from) return { events, nextOffset: scanned.nextOffset };
+    if (isFailure(scanned) && backoff.isAtMax) onError(scanned, `reading the events of ${partition.topic}`);
+    await sleeper.sleep(backoff.next());
+  }
+  return undefined;
+}
+
+export class EventReader<Role> {
+  readonly #source: EventLogSource;
+  readonly #roleOf: RoleOf<Role>;
   /** The end of the log when the leadership began. */
   readonly #inheritedEnd: number;
-  /** No later record is an event of a flow. */
+  /** No later record is wanted. */
   #endOffset: number;
   #readTo: number;
   #returnedTo = 0;
   #changed = deferred();
 
-  /** Create it in the turn in which the leadership begins. It returns the events for whose headers `roleOf` has a result. */
-  constructor(source: FlowLogSource, roleOf: (headers: readonly RecordHeader[]) => Role | undefined) {
+  /** Create it in the turn in which the leadership begins. */
+  constructor(source: EventLogSource, roleOf: RoleOf<Role>) {
     this.#roleOf = roleOf;
     const { logStartOffset, nextOffset } = source.partition.log;
     this.#source = source;
@@ -64,7 +97,7 @@ export class FlowEventReader<Role> {
     this.#readTo = Math.max(this.#readTo, Math.min(offset, this.#inheritedEnd));
   }
 
-  /** These offsets were just appended, and have events of flows. */
+  /** These offsets were just appended, and may have wanted events. */
   appended(firstOffset: number, endOffset: number): void {
     if (this.#readTo >= this.#endOffset) this.#readTo = firstOffset;
     this.#endOffset = endOffset;
@@ -87,39 +120,14 @@ export class FlowEventReader<Role> {
   }
 
   /** The next committed events, which may be none. Undefined at the end of the leadership. */
-  async next(): Promise<readonly FlowEvent<Role>[] | undefined> {
-    const { partition, clock, sleeper, onError } = this.#source;
+  async next(): Promise<readonly ReadEvent<Role>[] | undefined> {
     this.#readTo = Math.max(this.#readTo, this.#returnedTo);
     this.wake();
-    const backoff = new Backoff(RETRY);
-    while (await this.#hasUnread()) {
-      const events: FlowEvent<Role>[] = [];
-      const to = Math.min(this.#endOffset, partition.lastStableOffset);
-      const range = { selection: COMMITTED_RECORDS, from: this.#readTo, to };
-      const budget = { maxBytes: READ_BYTES, throttle: new CpuThrottle(clock, 0) };
-      const scanned = await scanRecords(this.#source, range, budget, (records) => {
-        for (const record of records.jobs()) {
-          const role = record.headerCount === 0 ? undefined : this.#roleOf(record.headers());
-          if (role === undefined) continue;
-          const event = decodeJobEvent(record.value() ?? NOTHING);
-          if (isFailure(event)) return event;
-          // The record is a view of the log's memory.
-          const own = event.type === 'completed' ? { ...event, result: new Uint8Array(event.result) } : event;
-          const headers = event.type === 'cancelling' ? copyFlowHeaders(record.headers()) : undefined;
-          events.push({ id: decodeUtf8(record.key()!), event: own, offset: record.offset, role, headers });
-        }
-        return 'continue';
-      });
-      if (sleeper.isClosed) return undefined;
-      if (!isFailure(scanned) && scanned.nextOffset > range.from) {
-        this.#returnedTo = scanned.nextOffset;
-        this.onEvents?.(events);
-        return events;
-      }
-      if (isFailure(scanned) && backoff.isAtMax) onError(scanned, `reading the flows of ${partition.topic}`);
-      await sleeper.sleep(backoff.next());
-    }
-    return undefined;
+    if (!(await this.#hasUnread())) return undefined;
+    const to = Math.min(this.#endOffset, this.#source.partition.lastStableOffset);
+    const read = await readEvents(this.#source, this.#roleOf, this.#readTo, to);
+    if (read !== undefined) this.#returnedTo = read.nextOffset;
+    return read?.events;
   }
 
   /** Waits for committed events. Resolves with false at the end of the leadership. */

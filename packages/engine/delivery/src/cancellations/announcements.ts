@@ -1,0 +1,197 @@
+// The announced cancellations in one led event log, which get their `cancelled` event here.
+//
+// Contract: an announcement is open until that event is committed, or until it is known that the job was not cancelled. If its sender does not
+// say which, this class finds out. A job gets the event once, also if several brokers cancel it.
+
+import { Backoff, Semaphore } from '@tidemark/async';
+import { failure, isFailure, type Failure } from '@tidemark/core';
+import { encodeJobEvent, jobEventTypeOf, type JobEvent } from '@tidemark/queue';
+import { copyFlowHeaders, type JobPosition, type RecordCursor, type RecordHeader } from '@tidemark/record';
+import { appendEvents } from '../job-events/append-events.ts';
+import type { EventLogSource, EventReader } from '../job-events/event-reader.ts';
+
+/** `not-stored`: the job is still there. `void`: it has moved, or has ended in another way. */
+export type CheckOutcome = 'has-event' | 'needs-event' | 'not-stored' | 'void' | Failure;
+
+export interface AnnouncementsOptions extends EventLogSource {
+  /** See `CancellationChecks`. */
+  readonly check: (log: EventLogSource, announcement: Announcement, offset: number) => Promise<CheckOutcome>;
+  readonly onFatal: (cause: unknown) => void;
+}
+
+export interface Announcement {
+  readonly id: string;
+  readonly event: JobEvent<'cancelling'>;
+  /** Those of a job in a flow. */
+  readonly headers: readonly RecordHeader[];
+}
+
+interface OpenAnnouncement {
+  latest: Announcement;
+  /** That of the first one in the log. */
+  readonly offset: number;
+  /** How many have not been withdrawn. */
+  count: number;
+  /** Monotonic. */
+  expiresAtMs: number;
+  writing?: Promise<Failure | undefined> | undefined;
+  /** After a failed write: the log may have the event before this offset. */
+  uncertainTo?: number;
+}
+
+/** If a cancellation is not stored after this time, it has failed. */
+export const ANNOUNCEMENT_MS = 600_000;
+/** The sender usually reports the outcome long before the first check. */
+const CHECK = { firstMs: 3_000, maxMs: 30_000 };
+const CATCH_UP_MS = 2_000;
+const MAX_CHECKS = 64;
+/** An open announcement takes less than 3 KiB, and usually about 500 bytes. */
+const MAX_OPEN = 20_000;
+const MAX_RECENT = 10_000;
+const FULL = failure(
+  'THROTTLING_QUOTA_EXCEEDED',
+  `${MAX_OPEN} cancellations are in progress, which is the limit`,
+);
+const BEHIND = failure('OFFSET_NOT_AVAILABLE', 'the event log is being read');
+
+export const announcementKey = ({ topicId, partition, offset }: JobPosition): string =>
+  `${topicId}:${partition}:${offset}`;
+
+export function announcementRole(record: RecordCursor): Announcement['headers'] | undefined {
+  const value = record.value();
+  const type = value === null ? undefined : jobEventTypeOf(value);
+  return type === 'cancelling' || type === 'cancelled'
+    ? (copyFlowHeaders(record.headers()) ?? [])
+    : undefined;
+}
+
+export class Announcements {
+  readonly #options: AnnouncementsOptions;
+  readonly #reader: EventReader<Announcement['headers']>;
+  /** By `announcementKey`. */
+  readonly #open = new Map<string, OpenAnnouncement>();
+  /** The keys of the jobs that have got their event last. */
+  readonly #recent = new Set<string>();
+  readonly #checks = new Semaphore(MAX_CHECKS);
+  #isChecking = false;
+
+  /** `reader` has `announcementRole`, and needs to read only the events of earlier leaders. */
+  constructor(options: AnnouncementsOptions, reader: EventReader<Announcement['headers']>) {
+    this.#options = options;
+    this.#reader = reader;
+  }
+
+  get neededFrom(): number {
+    let first = Infinity;
+    for (const { offset } of this.#open.values()) first = Math.min(first, offset);
+    return first;
+  }
+
+  /** Resolves at the end of the leadership. */
+  async run(): Promise<void> {
+    for (let events = await this.#reader.next(); events !== undefined; events = await this.#reader.next()) {
+      for (const { id, event, offset, role: headers } of events) {
+        if (event.type === 'cancelling') this.#announced({ id, event, headers }, offset);
+        // The events of a drain have a leader epoch. An operator can seek back to their jobs.
+        else if (event.leaderEpoch < 0) this.#ended(announcementKey(event));
+      }
+    }
+  }
+
+  /** Resolves when they are committed. Errors are transient. */
+  add(announcements: readonly Announcement[]): Promise<Failure | undefined> {
+    if (this.#open.size >= MAX_OPEN) return Promise.resolve(FULL);
+    const { partition } = this.#options;
+    const { nextOffset } = partition.log;
+    const events = announcements.map((each) => ({ ...each, value: encodeJobEvent(each.event) }));
+    const appended = appendEvents(this.#options, events);
+    if (partition.log.nextOffset > nextOffset)
+      for (const each of announcements) this.#announced(each, nextOffset);
+    return appended;
+  }
+
+  /** Resolves when the events of the stored cancellations are committed. Errors are transient. */
+  async settle(
+    outcomes: readonly { readonly key: string; readonly isStored: boolean }[],
+  ): Promise<Failure | undefined> {
+    if (!(await this.#reader.catchUp(CATCH_UP_MS))) return BEHIND;
+    for (const { key, isStored } of outcomes) {
+      const open = this.#open.get(key);
+      if (!isStored && open !== undefined && --open.count === 0) this.#open.delete(key);
+    }
+    const stored = outcomes.flatMap(({ key, isStored }) => (isStored ? [key] : []));
+    const isCertain = (key: string): boolean => this.#open.get(key)?.uncertainTo === undefined;
+    return (await this.#write(stored.filter(isCertain))) ?? (stored.every(isCertain) ? undefined : BEHIND);
+  }
+
+  #announced(latest: Announcement, offset: number): void {
+    const { clock, onFatal } = this.#options;
+    const key = announcementKey(latest.event);
+    if (this.#recent.has(key)) return;
+    const expiresAtMs = clock.monotonicMs() + ANNOUNCEMENT_MS;
+    const open = this.#open.get(key);
+    if (open === undefined) this.#open.set(key, { latest, offset, count: 1, expiresAtMs });
+    else Object.assign(open, { latest, count: open.count + 1, expiresAtMs });
+    if (!this.#isChecking) this.#checkAll().catch(onFatal);
+  }
+
+  #ended(key: string): void {
+    this.#open.delete(key);
+    if (this.#recent.add(key).size > MAX_RECENT) this.#recent.delete(this.#recent.values().next().value!);
+  }
+
+  async #write(keys: readonly string[]): Promise<Failure | undefined> {
+    const { log } = this.#options.partition;
+    const all = [...new Set(keys)].flatMap((key) => this.#open.get(key) ?? []);
+    const unwritten = all.filter(({ writing }) => writing === undefined);
+    const events = unwritten.map(({ latest }) => ({
+      ...latest,
+      value: encodeJobEvent({ ...latest.event, type: 'cancelled' }),
+    }));
+    const firstOffset = log.nextOffset;
+    const appended = appendEvents(this.#options, events);
+    const endOffset = log.nextOffset;
+    const writing = appended.then((failed) => {
+      for (const open of unwritten) {
+        open.writing = undefined;
+        if (failed === undefined) this.#ended(announcementKey(open.latest.event));
+        else if (endOffset > firstOffset) open.uncertainTo = endOffset;
+      }
+      return failed;
+    });
+    for (const open of unwritten) open.writing = writing;
+    return (await Promise.all(all.map((open) => open.writing!))).find(isFailure);
+  }
+
+  async #checkAll(): Promise<void> {
+    const { sleeper } = this.#options;
+    const backoff = new Backoff(CHECK);
+    this.#isChecking = true;
+    while (this.#open.size > 0 && !sleeper.isClosed) {
+      const announcements = [...this.#open.values()];
+      await sleeper.sleep(backoff.next());
+      if (await this.#reader.catchUp(CATCH_UP_MS))
+        await Promise.all(announcements.map((each) => this.#checks.run(() => this.#check(each))));
+      if (!announcements.some((each) => this.#isOpen(each))) backoff.reset();
+    }
+    this.#isChecking = false;
+  }
+
+  async #check(open: OpenAnnouncement): Promise<void> {
+    const { check, clock, partition } = this.#options;
+    const { latest, uncertainTo, expiresAtMs } = open;
+    const isExpired = clock.monotonicMs() >= expiresAtMs;
+    const mayBeUncommitted = partition.highWatermark < Math.min(uncertainTo ?? 0, partition.log.nextOffset);
+    if (!this.#isOpen(open) || mayBeUncommitted) return;
+    const outcome = await check(this.#options, latest, open.offset);
+    if (!this.#isOpen(open) || open.latest !== latest || open.uncertainTo !== uncertainTo) return;
+    const key = announcementKey(latest.event);
+    if (outcome === 'needs-event') await this.#write([key]);
+    else if (outcome === 'has-event') this.#ended(key);
+    else if (outcome === 'void' || (outcome === 'not-stored' && isExpired)) this.#open.delete(key);
+  }
+
+  #isOpen(open: OpenAnnouncement): boolean {
+    return !this.#options.sleeper.isClosed && this.#open.get(announcementKey(open.latest.event)) === open;
+  }
+}

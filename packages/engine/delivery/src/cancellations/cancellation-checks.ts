@@ -1,0 +1,143 @@
+// Finds out what has become of an announced cancellation whose sender has not said so.
+
+import { flag, integer, struct, text, type CodecValue } from '@tidemark/codec';
+import type { ScheduleClient, ShareStateClient } from '@tidemark/coordinators';
+import {
+  deadLetterTopicName,
+  isFailure,
+  type Failure,
+  type Offset,
+  type PartitionIndex,
+  type TopicName,
+} from '@tidemark/core';
+import { includesOffset, type JobEvent, type JobEventType } from '@tidemark/queue';
+import { requestKinds } from '@tidemark/quorum';
+import { brokerCalls, type BrokerCalls, type CallContext } from '@tidemark/replica';
+import type { DeadLetterIndexes } from '../dead-letters/dead-letter-indexes.ts';
+import type { EventLogSource } from '../job-events/event-reader.ts';
+import type { JobResults } from '../job-results/job-results.ts';
+import { JOB_ID_STATE_GROUP } from '../share-partition/share-partitions.ts';
+import { announcementKey, type Announcement, type CheckOutcome } from './announcements.ts';
+
+export interface CancellationChecksOptions extends CallContext {
+  readonly schedules: Pick<ScheduleClient, 'send'>;
+  readonly states: Pick<ShareStateClient, 'committed'>;
+  readonly deadLetters: Pick<DeadLetterIndexes, 'find'>;
+  readonly results: Pick<JobResults, 'close' | 'open'>;
+}
+
+/** `finished`: the job has ended, but it is not known any more how. */
+type Stored = 'cancelled' | 'finished' | 'not-stored' | 'void' | Failure;
+
+const discardCodec = struct({
+  queue: text,
+  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  offset: integer<number>(Number.MAX_SAFE_INTEGER),
+  requestId: text,
+});
+type Discard = CodecValue<typeof discardCodec>;
+
+const TIMEOUT_MS = 2_000;
+const PAGE_EVENTS = 100;
+
+export class CancellationChecks {
+  readonly #options: CancellationChecksOptions;
+  readonly #discards: BrokerCalls<Discard, boolean>;
+
+  constructor(options: CancellationChecksOptions) {
+    this.#options = options;
+    this.#discards = brokerCalls(options, {
+      kind: requestKinds.discardChecks,
+      timeoutMs: TIMEOUT_MS,
+      request: discardCodec,
+      response: () => flag,
+      handle: async ({ queue, partition, offset, requestId }) => {
+        const topic = deadLetterTopicName(queue) as TopicName;
+        const index = options.deadLetters.find(queue, { topic, topicId: undefined, partition });
+        const closed = isFailure(index) ? index : await index.closedBy(requestId);
+        return isFailure(closed) ? closed : closed.includes(offset);
+      },
+    });
+  }
+
+  /** `offset` is that of the announcement in the led event log. Errors are transient. */
+  async check(log: EventLogSource, announcement: Announcement, offset: number): Promise<CheckOutcome> {
+    const stored = await this.#stored(log, announcement.event);
+    if (stored !== 'cancelled' && stored !== 'finished') return stored;
+    // A job that has ended in another way has its final event in the log by now, and that is rarely before the announcement.
+    const types: JobEventType[] = stored === 'cancelled' ? ['cancelled'] : ['cancelled', 'completed', 'dead'];
+    const found =
+      (await this.#findEvent(log, announcement, types, offset)) ??
+      (await this.#findEvent(log, announcement, types, 0));
+    if (found === undefined) return 'needs-event';
+    return isFailure(found) ? found : found.type === 'cancelled' ? 'has-event' : 'void';
+  }
+
+  async #stored(log: EventLogSource, event: JobEvent<'cancelling'>): Promise<Stored> {
+    const { image, schedules, states } = this.#options;
+    const { topicId, partition, offset, discard } = event;
+    const queue = image().queueOwning(log.partition.topic)?.queue.name;
+    if (queue === undefined) return 'void';
+    if (discard !== undefined) {
+      const topic = image().topicByName(deadLetterTopicName(queue));
+      const isClosed = await this.#discards.callLeader(topic, discard.partition, { queue, ...discard });
+      return isFailure(isClosed) ? isClosed : isClosed ? 'cancelled' : 'not-stored';
+    }
+    if (event.isDelayed) {
+      const response = await schedules.send('locate', {
+        destination: { topicId, partition },
+        offset: offset as Offset,
+      });
+      if (isFailure(response)) return response;
+      return response.result === 'CANCELLED'
+        ? 'cancelled'
+        : response.result === 'WAITING'
+          ? 'not-stored'
+          : 'void';
+    }
+    const read = async (groupId: string) => {
+      const state = await states.committed({ groupId, topicId, partition }, log.sleeper, TIMEOUT_MS);
+      return isFailure(state) && state.error === 'RESOURCE_NOT_FOUND'
+        ? { startOffset: 0, batches: [] }
+        : state;
+    };
+    const ids = await read(JOB_ID_STATE_GROUP);
+    if (isFailure(ids)) return ids;
+    if (
+      includesOffset(
+        ids.batches.filter(({ state }) => state !== 'available'),
+        offset,
+      )
+    )
+      return 'cancelled';
+    // The job IDs forget a cancellation when the group has passed it.
+    const group = await read(queue);
+    return isFailure(group) ? group : group.startOffset > offset ? 'finished' : 'not-stored';
+  }
+
+  /** The first event of the job that has one of these types. */
+  async #findEvent(
+    { partition }: EventLogSource,
+    { id, event }: Announcement,
+    types: readonly JobEventType[],
+    firstOffset: number,
+  ): Promise<JobEvent | Failure | undefined> {
+    const { results } = this.#options;
+    const session = results.open(partition);
+    if (isFailure(session)) return session;
+    try {
+      for (let fromOffset = firstOffset; ;) {
+        session.add({ correlationId: 0, id, types, fromOffset, maxCount: PAGE_EVENTS, mode: 'first' });
+        const pages = (await session.next(() => undefined))!;
+        if (isFailure(pages)) return pages;
+        const { events, nextOffset, isAtEnd } = pages[0]!;
+        // Other jobs can have had the same ID.
+        const own = events.find((each) => announcementKey(each.event) === announcementKey(event));
+        if (own !== undefined || isAtEnd) return own?.event;
+        fromOffset = nextOffset;
+      }
+    } finally {
+      results.close(session);
+    }
+  }
+}
