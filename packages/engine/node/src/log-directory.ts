@@ -5,7 +5,7 @@ import {
   hostNodeId,
   initialClusterId,
   nodeIdsWithDirectory,
-  nodeRole,
+  hasOtherNodes,
   type BrokerConfig,
 } from '@tidemark/config';
 import { DiskError } from '@tidemark/core';
@@ -57,7 +57,7 @@ export async function checkDirectory(
     );
   }
   // Without a configured cluster.id, each node would generate its own, and the nodes could not form a cluster.
-  if (initialClusterId(config) === '' && nodeRole(config).membership !== 'alone') {
+  if (initialClusterId(config) === '' && hasOtherNodes(config)) {
     throw new StartupError(
       'cluster.id is not set, but controller.quorum.voters lists other nodes',
       'set the same cluster.id on all nodes of the cluster',

@@ -27,7 +27,7 @@ export { hostDirectoryName, hostNodeId, nodeIdsWithDirectory } from './broker/ho
 export { MAX_HOST_BROKERS } from './broker/host-configs.ts';
 export * from './broker/listeners.ts';
 export * from './no-limit.ts';
-export { nodeRole, type NodeRole, type QuorumMembership } from './broker/node-role.ts';
+export { hasOtherNodes, nodeRole, type NodeRole, type QuorumMembership } from './broker/node-role.ts';
 export * from './broker/quorum-voters.ts';
 export * from './problem.ts';
 export * from './security/principal-mapping.ts';

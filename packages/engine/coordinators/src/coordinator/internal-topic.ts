@@ -1,10 +1,12 @@
 // Creates an internal topic when a client first looks up a coordinator on any broker. Contract: at most one request to the controller at a
 // time, shared by all callers. The controller validates the request.
 
+import { nodeRole, hasOtherNodes, type BrokerConfig } from '@tidemark/config';
 import type { BrokerImage, CreateTopicsCommand, MetadataImage, TopicImage } from '@tidemark/controller';
 import {
   partitionName,
   failure,
+  hostCount,
   isFailure,
   coordinatorPartitionFor,
   type Failure,
@@ -16,23 +18,32 @@ export interface InternalTopicSettings {
   readonly name: TopicName;
   readonly partitionCount: number;
   readonly replicationFactor: number;
-  /** The setting that defines the replication factor, for errors. */
-  readonly replicationFactorSetting: string;
+  /** The setting that defines the replication factor. */
+  readonly replicationFactorSetting: Parameters<BrokerConfig['isSet']>[0];
   /** Topic settings, such as `cleanup.policy`. */
   readonly configs: Readonly<Record<string, string>>;
 }
 
 type Metadata = Pick<MetadataNode, 'image' | 'submit' | 'readBarrier' | 'isActive'>;
 
+export interface InternalTopicOptions {
+  readonly metadata: Metadata;
+  readonly config: BrokerConfig;
+  readonly onError: (cause: unknown, doing: string) => void;
+}
+
 export class InternalTopic {
+  readonly #options: InternalTopicOptions;
   readonly #metadata: Metadata;
   readonly #settings: InternalTopicSettings;
   #creating: Promise<Failure | undefined> | undefined;
+  #loggedRejection: string | undefined;
   /** Whether the controller has rejected the last attempt, so that a retry does not help until the cluster changes. */
   isRejected = false;
 
-  constructor(metadata: Metadata, settings: InternalTopicSettings) {
-    this.#metadata = metadata;
+  constructor(options: InternalTopicOptions, settings: InternalTopicSettings) {
+    this.#options = options;
+    this.#metadata = options.metadata;
     this.#settings = settings;
   }
 
@@ -52,8 +63,18 @@ export class InternalTopic {
     );
   }
 
+  /** The only voter may be the whole cluster. With other voters, fewer brokers than the default usually mean that some have not started yet. */
+  get #replicationFactor(): number {
+    const { config } = this.#options;
+    const { replicationFactor, replicationFactorSetting } = this.#settings;
+    const isOnlyVoter = nodeRole(config).membership === 'voter' && !hasOtherNodes(config);
+    if (!isOnlyVoter || config.isSet(replicationFactorSetting)) return replicationFactor;
+    return Math.max(1, Math.min(replicationFactor, hostCount(this.#metadata.image.brokers())));
+  }
+
   async #create(timeoutMs: number): Promise<Failure | undefined> {
-    const { name, partitionCount, replicationFactor, replicationFactorSetting, configs } = this.#settings;
+    const { name, partitionCount, replicationFactorSetting, configs } = this.#settings;
+    const replicationFactor = this.#replicationFactor;
     const topic = { name, partitionCount, replicationFactor, assignments: [] };
     const command: CreateTopicsCommand = {
       type: 'createTopics',
@@ -70,7 +91,13 @@ export class InternalTopic {
           ? `: it needs ${replicationFactor} brokers (${replicationFactorSetting}); start more brokers or lower the setting`
           : '';
       const message = `the internal topic ${name} could not be created${needs} (${rejected.error}: ${rejected.message})`;
-      return failure('COORDINATOR_NOT_AVAILABLE', message);
+      const error = failure('COORDINATOR_NOT_AVAILABLE', message);
+      // Clients retry this error, often without a word.
+      if (this.isRejected && message !== this.#loggedRejection) {
+        this.#loggedRejection = message;
+        this.#options.onError(error, `creating ${name}`);
+      }
+      return error;
     }
     // This node's image must contain the topic before it responds.
     if (!this.#metadata.isActive) await this.#metadata.readBarrier(timeoutMs);

@@ -95,7 +95,7 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
     followLeaderships: (listener) => replicas.followLeaderships(listener),
     onImage: (listener) => metadata.onImage(listener),
   });
-  const offsetsTopic = new InternalTopic(metadata, offsetsTopicSettings(config));
+  const offsetsTopic = new InternalTopic(context, offsetsTopicSettings(config));
   const bindings = new BindingCoordinator({ ...coordinatorContext(context), metadata, groups, positions });
   return {
     services: {

@@ -46,8 +46,7 @@ export function openSchedules(
   context: FeatureContext,
   settings: ScheduleFeatureSettings,
 ): Feature<ScheduleServices> {
-  const { calls, clock, codecs, config, internalProducer, log, metadata, onError, producerIds, replicas } =
-    context;
+  const { calls, clock, codecs, config, internalProducer, log, onError, producerIds, replicas } = context;
   const onFatal = context.fatalIn('the delivery of scheduled records');
   const scheduleCoordinator = new ScheduleCoordinator({
     ...settings,
@@ -58,7 +57,7 @@ export function openSchedules(
     onPaused: ({ error, message: reason }, message) => log.warn({ error, reason }, message),
   });
   scheduleCoordinator.follow(replicas);
-  const topic = new InternalTopic(metadata, schedulesTopicSettings(config));
+  const topic = new InternalTopic(context, schedulesTopicSettings(config));
   const schedules = new ScheduleClient({
     ...calls,
     coordinator: scheduleCoordinator,

@@ -108,7 +108,7 @@ export function openShareGroups(
     maxActive: (groupId) => shares.settings(metadata.image, groupId).maxActive,
   });
   shareStateCoordinator.follow(replicas);
-  const topic = new InternalTopic(metadata, shareStateTopicSettings(config));
+  const topic = new InternalTopic(context, shareStateTopicSettings(config));
   const shareStates = new ShareStateClient({
     ...calls,
     coordinator: shareStateCoordinator,

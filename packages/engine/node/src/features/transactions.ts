@@ -52,7 +52,7 @@ export function openTransactions(
   settings: TransactionFeatureSettings,
   { groups }: GroupServices,
 ): Feature<TransactionServices> {
-  const { calls, config, log, metadata, onError, producerIds, readBarrier, replicas } = context;
+  const { calls, config, log, onError, producerIds, readBarrier, replicas } = context;
   const markers = new MarkerWriter({
     ...calls,
     onError,
@@ -79,7 +79,7 @@ export function openTransactions(
     coordinator: transactions,
     partitions: replicas,
   });
-  const transactionsTopic = new InternalTopic(metadata, transactionTopicSettings(config));
+  const transactionsTopic = new InternalTopic(context, transactionTopicSettings(config));
   return {
     services: { transactions, addPartitionsToTxnManager, hangingTransactions, transactionsTopic },
     close: async () => {

@@ -94,7 +94,7 @@ export const groupSpecs = {
   'offsets.topic.replication.factor': int(3, {
     min: 1,
     max: 32767,
-    derivedDefault: '3, or 1 in a single-node cluster',
+    derivedDefault: '3, but on the only voter at most the number of hosts',
     doc: 'The replication factor of `__consumer_offsets`. It applies when the topic is created. Consumer groups do not work until the cluster has this many brokers.',
   }),
   'offsets.topic.segment.bytes': int(100 * MIB, {

@@ -15,7 +15,7 @@ export const scheduleSpecs = {
     min: 1,
     max: 32767,
     derivedDefault:
-      '3, or 1 in a single-node cluster, or offsets.topic.replication.factor if the listeners have Kafka’s names',
+      '3, but on the only voter at most the number of hosts; offsets.topic.replication.factor if the listeners have Kafka’s names',
     doc: 'The replication factor of `__schedules`. It applies when the topic is created. Scheduled records are rejected until the cluster has this many brokers.',
   }),
   'schedules.topic.min.isr': int(2, {

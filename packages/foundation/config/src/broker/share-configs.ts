@@ -39,7 +39,7 @@ export const shareSpecs = {
   'share.coordinator.state.topic.replication.factor': int(3, {
     min: 1,
     max: 32767,
-    derivedDefault: '3, or 1 in a single-node cluster',
+    derivedDefault: '3, but on the only voter at most the number of hosts',
     doc: 'The replication factor of `__share_group_state`. It applies when the topic is created. Share groups do not work until the cluster has this many brokers.',
   }),
   'share.coordinator.state.topic.min.isr': int(2, {

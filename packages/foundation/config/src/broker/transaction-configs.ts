@@ -37,7 +37,7 @@ export const transactionSpecs = {
   'transaction.state.log.replication.factor': int(3, {
     min: 1,
     max: 32767,
-    derivedDefault: '3, or 1 in a single-node cluster',
+    derivedDefault: '3, but on the only voter at most the number of hosts',
     doc: 'The replication factor of `__transaction_state`. It applies when the topic is created. Transactions do not work until the cluster has this many brokers.',
   }),
   'transaction.state.log.min.isr': int(2, {
