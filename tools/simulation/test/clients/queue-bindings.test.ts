@@ -176,6 +176,23 @@ describe('a bound queue', () => {
   );
 
   it(
+    'cannot close a cycle of dead jobs, and does not lose its binding with the deletion of another queue',
+    scenario(async ({ fixture, tidemark, queue }) => {
+      const [second, third] = [tidemark.queue('second'), tidemark.queue('third')];
+      await queue.pause();
+      await second.bind('mails-dead', '#');
+      await third.bind('second-dead', '#');
+      expect(await failureOf(queue.bind('third-dead', '#'))).to.include('would circle without end');
+      expect(await failureOf(fixture.admin.queues.delete('second'))).to.include(
+        'third is bound to second-dead',
+      );
+      await third.unbind('second-dead', '#');
+      await fixture.admin.queues.delete('second');
+      await queue.bind('third-dead', '#');
+    }),
+  );
+
+  it(
     'holds the retention of the topic until it is deleted @extended',
     scenario(async ({ fixture, tidemark, queue, work }) => {
       await queue.bind('events', '#');

@@ -1,5 +1,6 @@
 // Which bindings may be added. Removing a binding is always allowed, so its size includes what the removal will store.
 
+import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
 import { failure, isInternalTopic, type Failure } from '@tidemark/core';
 import { bindingKey, exceededBindingLimit, type Binding } from '@tidemark/filter';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
@@ -43,11 +44,34 @@ export function checkBindingTarget(
       `Topic ${name} belongs to the queue ${groupId}, so the binding would hide added jobs or repeat them without end. Bind the queue to another topic.`,
     );
   }
+  if (image.queue(groupId) !== undefined && deadLetterReach(image, groupId).has(name)) {
+    return failure(
+      'INVALID_REQUEST',
+      `Dead jobs of the queue ${groupId} can reach topic ${name} through other queues, so with this binding a failing job would circle without end. Remove a binding of that cycle first.`,
+    );
+  }
   if (image.namespaceOf(name) === image.namespaceOf(groupId)) return undefined;
   return failure(
     'INVALID_REQUEST',
     `A binding of group ${groupId.slice(0, 249)} to topic ${name} crosses the border of a namespace. Use a group in the namespace of the topic.`,
   );
+}
+
+/** The groups that have an active binding to the topic. */
+export const groupsBoundTo = (image: MetadataImage, { id }: TopicImage): readonly string[] =>
+  [...(image.bindings(id)?.entries() ?? [])].flatMap(([groupId, bindings]) =>
+    activeBindings(bindings).length > 0 ? [groupId] : [],
+  );
+
+/** The topics that a record can reach if it fails in this group, and then in each group that is bound to its dead-letter topic. */
+function deadLetterReach(image: MetadataImage, groupId: string): ReadonlySet<string> {
+  const topicOf = (group: string): string => image.groupConfigs(group).get(DEAD_LETTER_TOPIC_CONFIG) ?? '';
+  const reached = new Set([topicOf(groupId)]);
+  for (const name of reached) {
+    const topic = image.topicByName(name);
+    for (const group of topic === undefined ? [] : groupsBoundTo(image, topic)) reached.add(topicOf(group));
+  }
+  return reached;
 }
 
 /** POLICY_VIOLATION if the new bindings would exceed a limit of the group, the topic or the namespace. */

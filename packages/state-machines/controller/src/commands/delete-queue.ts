@@ -3,6 +3,7 @@
 import { text, uuid } from '@tidemark/codec';
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
 import { deadLetterTopicName, failure, jobEventsTopicName } from '@tidemark/core';
+import { groupsBoundTo } from '../bindings/binding-rules.ts';
 import { PLACEHOLDER_BINDING } from '../bindings/binding-table.ts';
 import type { TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
@@ -10,7 +11,10 @@ import { queueNotFound } from '../queues/queue-parts.ts';
 import { commandResult, defineCommand } from './command.ts';
 import { topicDeletionRecords } from './delete-topics.ts';
 
-/** The ID keeps a repeated command from deleting a new queue with the same name. Errors: RESOURCE_NOT_FOUND, TOPIC_DELETION_DISABLED. */
+/**
+ * The ID keeps a repeated command from deleting a new queue with the same name. Errors: RESOURCE_NOT_FOUND, TOPIC_DELETION_DISABLED, and
+ * POLICY_VIOLATION while another queue is bound to one of its topics.
+ */
 export const deleteQueue = defineCommand({
   type: 'deleteQueue',
   code: 93,
@@ -22,6 +26,12 @@ export const deleteQueue = defineCommand({
     const own = [name, deadLetterTopicName(name), jobEventsTopicName(name)].flatMap(
       (topic) => image.topicByName(topic) ?? [],
     );
+    for (const topic of own) {
+      const other = groupsBoundTo(image, topic).find((each) => image.queue(each) !== undefined);
+      if (other === undefined) continue;
+      const message = `The queue ${other} is bound to ${topic.name}, and would lose that binding and its jobs from there. Unbind or delete that queue first.`;
+      return failure('POLICY_VIOLATION', message);
+    }
     const stays = (topic: TopicImage): boolean => !own.includes(topic);
     // Workers that still run are members of the group. Without any binding, they would get all records of a topic that was bound.
     const unbound = image

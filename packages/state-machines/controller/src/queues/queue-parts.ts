@@ -8,7 +8,7 @@ import {
   type ConfigOverrides,
 } from '@tidemark/config';
 import { failure, jobEventsTopicName, type Failure } from '@tidemark/core';
-import { activeBindings } from '../bindings/binding-table.ts';
+import { groupsBoundTo } from '../bindings/binding-rules.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import type { QueueImage } from './queue-table.ts';
@@ -69,16 +69,14 @@ export function checkTopicDeletion(image: MetadataImage, topic: string): Failure
 }
 
 /** With more partitions, a new job would overtake an unfinished one with the same key, which is in another partition. */
-export function checkAddedPartitions(image: MetadataImage, { id, name }: TopicImage): Failure | undefined {
+export function checkAddedPartitions(image: MetadataImage, topic: TopicImage): Failure | undefined {
+  const { name } = topic;
   if (image.queueOwning(name)?.role === 'job-events')
     return failure(
       'POLICY_VIOLATION',
       `${name} is the event log of a queue, which always has one partition.`,
     );
-  const bound = [...(image.bindings(id)?.entries() ?? [])].flatMap(([groupId, bindings]) =>
-    activeBindings(bindings).length > 0 ? [groupId] : [],
-  );
-  const queue = [name, ...bound].find(
+  const queue = [name, ...groupsBoundTo(image, topic)].find(
     (each) => image.queue(each) !== undefined && image.groupConfigs(each).get('share.order') === 'key',
   );
   if (queue === undefined) return undefined;
