@@ -1,13 +1,13 @@
 // Writes the pictures of docs/guides/console.md. Let `make demo NAME=console` run for some minutes first.
 //
-//   node tools/build/console-screenshots.js URL [BROWSER]
+//   node tools/build/console-screenshots.js URL [BROWSER [NAME...]]
 import { chromium } from 'playwright-core';
 
 /** The address and the height in pixels, by file name. */
 const VIEWS = {
   overview: ['overview', 1_000],
   queues: ['queues', 620],
-  queue: ['queue?name=payouts', 680],
+  queue: ['queue?name=payouts', 880],
   groups: ['groups', 620],
   group: ['group?name=analytics', 720],
   topics: ['topics', 720],
@@ -23,9 +23,10 @@ const VIEWS = {
   namespace: ['namespace?name=marketing', 720],
 };
 
-const [url, executablePath = '/usr/bin/chromium'] = process.argv.slice(2);
+const [url, executablePath = '/usr/bin/chromium', ...names] = process.argv.slice(2);
 const browser = await chromium.launch({ executablePath, args: ['--disable-lcd-text'] });
 for (const [name, [address, height]] of Object.entries(VIEWS)) {
+  if (names.length > 0 && !names.includes(name)) continue;
   const page = await browser.newPage({
     viewport: { width: 1_280, height },
     colorScheme: name === 'topic' ? 'dark' : 'light',

@@ -57,10 +57,12 @@ export function testQueues(test: ConsoleTest): void {
     await ui.open('topic', { name: `${name}-dead` });
     await ui.click('Open its queue');
     await ui.click('Options');
+    await ui.audit('queue-options-tab');
+    await ui.click('Change the options');
     await ui.dialog.getByLabel('Rate limit').fill('5/1m');
     await ui.audit('queue-options');
     await runShownCommand(fixture);
-    await ui.click('Options');
+    await ui.click('Change the options');
     await ui.dialog.getByLabel('backlog in bytes').fill('1KiB');
     await admin.queues.alter(name, { attempts: 9 });
     expect(await ui.submit('Save')).to.equal(`tidemark queue alter ${name} --max-bytes 1KiB`);

@@ -11,7 +11,7 @@ import { BindingList } from '../bindings/binding-list.tsx';
 import { JobList } from '../queues/job-list.tsx';
 import { DeleteQueue, Drain, PauseOrResume } from '../queues/queue-actions.tsx';
 import { QueueChart } from '../queues/queue-chart.tsx';
-import { EditOptions } from '../queues/queue-options.tsx';
+import { QueueOptions } from '../queues/queue-options.tsx';
 import { SendRecord } from '../records/send-record.tsx';
 import { KIND_NAMES, Lag, type Group } from './backlog.tsx';
 import { Causes } from './causes.tsx';
@@ -46,7 +46,6 @@ function Actions({ group }: { group: Group }) {
   return (
     <>
       {group.controls && <PauseOrResume group={group} />}
-      {isQueue && <EditOptions name={group.groupId} />}
       {exists && <Seek group={group} />}
       {isQueue ? <Drain group={group} /> : exists && <DeleteGroup group={group} />}
       {isQueue && <DeleteQueue group={group} />}
@@ -82,7 +81,9 @@ function Details({ group }: { group: Group }) {
           { id: 'partitions', title: 'Partitions', content: <Partitions group={group} /> },
           { id: 'members', title: members, content: <Members group={group} label={members} /> },
           { id: 'bindings', title: 'Bindings', content: <BindingList groupId={groupId} /> },
-          { id: 'settings', title: 'Settings', content: <Settings type="group" name={groupId} /> },
+          group.kind === 'queue'
+            ? { id: 'settings', title: 'Options', content: <QueueOptions name={groupId} /> }
+            : { id: 'settings', title: 'Settings', content: <Settings type="group" name={groupId} /> },
         ]}
       />
     </>

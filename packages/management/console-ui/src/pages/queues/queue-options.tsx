@@ -1,10 +1,12 @@
-// Changes the options of a queue. Only edited fields are sent, so a concurrent change of another option stays.
+// Shows and changes the options of a queue. Only edited fields are sent, so a concurrent change of another option stays.
 
 import { useState } from 'preact/hooks';
 import { post, useQuery, type Output } from '../../api.ts';
 import { Action, ActionForm } from '../../components/action.tsx';
 import { Loaded } from '../../components/feedback.tsx';
 import { SelectField, TextField } from '../../components/form.tsx';
+import { Facts, Section } from '../../components/layout.tsx';
+import { Settings } from '../../components/settings.tsx';
 
 type Options = Output<'queue'>['options'];
 
@@ -28,7 +30,24 @@ const OVERFLOW_POLICIES = [
   ['dead-letter', 'Make the oldest jobs dead'],
 ] as const;
 
-export const EditOptions = ({ name, label = 'Options' }: { name: string; label?: string }) => (
+export function QueueOptions({ name }: { name: string }) {
+  const query = useQuery('queue', { name });
+  return (
+    <Section title="Options" actions={<EditOptions name={name} label="Change the options" />}>
+      <Loaded query={query}>
+        {({ options }) => (
+          <Facts items={Object.fromEntries(NAMES.map((option) => [FIELDS[option][0], options[option]]))} />
+        )}
+      </Loaded>
+      <details>
+        <summary>Advanced: the settings of its share group, which store these options</summary>
+        <Settings type="group" name={name} />
+      </details>
+    </Section>
+  );
+}
+
+export const EditOptions = ({ name, label }: { name: string; label: string }) => (
   <Action label={label} title={`Change the options of ${name}`}>
     <OptionsForm name={name} />
   </Action>
