@@ -22,7 +22,7 @@ export interface ChildJob<R = unknown> {
 export interface AwaitedChild {
   readonly queue: string;
   readonly id: string;
-  /** Its state as a job. Undefined without the permission to find it, and if it has just ended. */
+  /** Its state as a job. Undefined without the permission to find it, if it has just ended, and if it is missing, which `lastError` then says. */
   readonly state: StoredJobState | undefined;
   readonly lastError: string | undefined;
 }

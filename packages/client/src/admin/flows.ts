@@ -7,7 +7,7 @@ import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { AdminContext } from './admin-context.ts';
 import type { AwaitedChild, ChildJob, ChildrenSummary } from './flow-types.ts';
 import type { JobEventLog } from './job-event-log.ts';
-import { decodeJson, type JsonDecoder } from './job-events.ts';
+import { decodeJson, EVENT_TYPES, type JsonDecoder } from './job-events.ts';
 import type { JobIds } from './job-ids.ts';
 
 export interface ParentToAdd {
@@ -23,6 +23,7 @@ export interface ParentReference {
 }
 
 const TYPES = ['JOB_EVENT_TYPE_PARENT', 'JOB_EVENT_TYPE_CHILDREN'] as const;
+const MISSING = 'the job is missing from its queue; if that lasts, cancel its parent';
 const PAGE_EVENTS = 100;
 const MAX_AWAITED = 20;
 /** The limit of the list of one parent, and about the size of a request. */
@@ -108,7 +109,11 @@ export class FlowCalls {
   async #awaited({ queue, id, state, reason }: ChildJob): Promise<AwaitedChild> {
     try {
       const job = (await this.#ids.findUnfinished(queue, id)) ?? (await this.#ids.findDead(queue, id));
-      return { queue, id, state: job?.state, lastError: job?.lastError };
+      if (job !== undefined) return { queue, id, state: job.state, lastError: job.lastError };
+      const { events } = await this.#log.last(queue, id, [EVENT_TYPES.completed, EVENT_TYPES.cancelled], 1);
+      // A job that is being resent can have been missed.
+      const isMissing = events.length === 0 && (await this.#ids.findUnfinished(queue, id)) === undefined;
+      return { queue, id, state: undefined, lastError: isMissing ? MISSING : undefined };
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
       return { queue, id, state: state === 'dead' ? state : undefined, lastError: reason };

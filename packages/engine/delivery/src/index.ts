@@ -54,5 +54,5 @@ export { JobResults } from './job-results/job-results.ts';
 export { LedEventLogs } from './job-events/led-event-logs.ts';
 export { CancellationChecks } from './cancellations/cancellation-checks.ts';
 export { Cancellations } from './cancellations/cancellations.ts';
-export { FlowCalls } from './flows/flow-calls.ts';
-export { appendParents, type NewParent } from './flows/parent-events.ts';
+export { FlowCalls, type NewParent } from './flows/flow-calls.ts';
+export { FlowJobRetention } from './flows/flow-job-retention.ts';

@@ -181,6 +181,7 @@ export async function deleteRecords(
     return { ...named(partition), logStartOffset: -1, failure: failure('OFFSET_OUT_OF_RANGE', message) };
   }
   if (floors.removableEnd(partition, 'deleteRecords') < before) {
+    await floors.update(partition, 'deleteRecords');
     const floor = await floors.released(partition, before, Math.min(timeoutMs, FLOOR_WAIT_MS));
     const moved = partition.leading === leading ? undefined : failure('NOT_LEADER_OR_FOLLOWER');
     if (moved !== undefined) return { ...named(partition), logStartOffset: -1, failure: moved };

@@ -32,7 +32,7 @@ export interface RetentionHolder {
    * all partitions. Followers get a `from` that their leader has reported for compaction. A holder whose result can fall again must not rely on it.
    */
   neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number;
-  /** Called on the leader before retention or compaction, which waits for it. */
+  /** Called on the leader before retention or compaction, and when DeleteRecords meets the floor. They wait for it. */
   update?(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined;
 }
 

@@ -1,10 +1,13 @@
 // The calls to the leader of the event log that has the parents of a flow.
 
-import { constant } from '@tidemark/codec';
-import { isFailure, isTopicId, type Failure, type TopicId } from '@tidemark/core';
+import { byteString, constant, optional, struct, text, uuid, type CodecValue } from '@tidemark/codec';
+import { failure, isFailure, isTopicId, type ErrorName, type Failure, type TopicId } from '@tidemark/core';
+import { encodeJobEvent, type JobEvent, type JobTransaction } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
+import { childrenHeader } from '@tidemark/record';
 import { brokerCalls, type BrokerCalls, type CallContext } from '@tidemark/replica';
 import { NOT_LEADER } from '../job-events/append-events.ts';
+import { buildEventBatch } from '../job-events/event-log-messages.ts';
 import type { EventLogs } from '../job-events/event-logs.ts';
 import type { LedEventLog } from '../job-events/led-event-log.ts';
 import { endedChildrenCodec, type EndedChildren } from './child-relay.ts';
@@ -16,21 +19,61 @@ export interface FlowCallsOptions extends CallContext {
   readonly readBarrier: () => Promise<unknown>;
 }
 
+export interface NewParent {
+  readonly id: string;
+  readonly event: JobEvent<'parent'>;
+}
+
+const parentsCodec = struct({ logId: uuid<TopicId>(), bytes: byteString, transactionalId: text });
+type ParentsMessage = CodecValue<typeof parentsCodec>;
+/** An error of the call is transient, unlike this one. */
+const refusalCodec = struct({ refusal: optional(struct({ error: text, message: text })) });
+type Refusal = CodecValue<typeof refusalCodec>;
+
 const TIMEOUT_MS = 10_000;
 
 export class FlowCalls {
   readonly #options: FlowCallsOptions;
   readonly #children: BrokerCalls<EndedChildren, undefined>;
+  readonly #parents: BrokerCalls<ParentsMessage, Refusal>;
 
   constructor(options: FlowCallsOptions) {
     this.#options = options;
     this.#children = brokerCalls(options, {
-      kind: requestKinds.flows,
+      kind: requestKinds.flowChildren,
       timeoutMs: TIMEOUT_MS,
       request: endedChildrenCodec,
       response: () => constant(undefined),
       handle: (ended) => this.#receiveChildren(ended),
     });
+    this.#parents = brokerCalls(options, {
+      kind: requestKinds.flowParents,
+      timeoutMs: TIMEOUT_MS,
+      request: parentsCodec,
+      response: () => refusalCodec,
+      handle: (message) => this.#receiveParents(message),
+    });
+  }
+
+  /**
+   * Adds parents to an event log, in the transaction that adds their jobs. Makes one attempt. It can be repeated, because only the first event
+   * with a token counts. Errors: those of the transaction, the log and `ParentTracker.checkRoom`.
+   */
+  async addParents(
+    logId: TopicId,
+    parents: readonly NewParent[],
+    transaction: JobTransaction,
+  ): Promise<Failure | undefined> {
+    const events = parents.map(({ id, event }) => ({
+      id,
+      value: encodeJobEvent(event),
+      headers: [childrenHeader(event.token)],
+    }));
+    const bytes = buildEventBatch(events, parents[0]!.event.timeMs, transaction);
+    const message = { logId, bytes, transactionalId: transaction.transactionalId };
+    const response = await this.#parents.callLeader(this.#options.image().topicById(logId), 0, message);
+    if (isFailure(response)) return failure('LEADER_NOT_AVAILABLE', response.message);
+    return response.refusal && failure(response.refusal.error as ErrorName, response.refusal.message);
   }
 
   /** Makes one attempt. Children whose parents' queue was deleted are not reported. */
@@ -40,6 +83,16 @@ export class FlowCalls {
     if (isFailure(barrier)) return barrier;
     const log = this.#logOf(ended.topicId);
     return log && this.#children.callLeader(log, 0, ended);
+  }
+
+  async #receiveParents({ logId, ...batch }: ParentsMessage): Promise<Refusal | Failure> {
+    const { eventLogs, ledLog } = this.#options;
+    const log = ledLog(logId);
+    if (isFailure(log)) return log;
+    const refusal = log.parents.checkRoom();
+    if (refusal !== undefined) return { refusal };
+    const response = await eventLogs.call(logId, 'append', { batches: [batch] });
+    return isFailure(response) ? response : { refusal: response.results[0]!.error };
   }
 
   async #receiveChildren(ended: EndedChildren): Promise<Failure | undefined> {

@@ -4,19 +4,22 @@
 
 import { retry, Semaphore } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
-import type { ScheduleClient } from '@tidemark/coordinators';
+import type { ScheduleCallRequest, ScheduleClient } from '@tidemark/coordinators';
 import { failure, isFailure, type Failure, type Offset } from '@tidemark/core';
 import { encodeJobEvent, FlowParents, type ChildOutcome, type FlowParent } from '@tidemark/queue';
 import { childrenHeader } from '@tidemark/record';
+import type { Subscribe } from '../backlog/share-subscriptions.ts';
 import { appendEvents } from '../job-events/append-events.ts';
 import type { EventLogSource, EventReader } from '../job-events/event-reader.ts';
 import { FLOW_RETRY, type EndedChildren } from './child-relay.ts';
+import { ParentRenewal } from './parent-renewal.ts';
 
 export interface ParentTrackerOptions extends EventLogSource {
   readonly image: () => MetadataImage;
   /** Resolves when the metadata of this broker contains everything that was committed at the time of the call. */
   readonly readBarrier: () => Promise<unknown>;
   readonly schedules: Pick<ScheduleClient, 'send'>;
+  readonly subscribe: Subscribe;
   readonly onFatal: (cause: unknown) => void;
 }
 
@@ -30,6 +33,7 @@ const BEHIND = failure(
 const NOT_ACCEPTED = failure('OFFSET_NOT_AVAILABLE', 'the parent is not in __schedules yet');
 
 export class ParentTracker {
+  readonly renewal: ParentRenewal;
   readonly #options: ParentTrackerOptions;
   readonly #reader: EventReader<string>;
   readonly #parents = new FlowParents();
@@ -40,6 +44,7 @@ export class ParentTracker {
   constructor(options: ParentTrackerOptions, reader: EventReader<string>) {
     this.#options = options;
     this.#reader = reader;
+    this.renewal = new ParentRenewal(options, reader, this.#parents);
   }
 
   /** The events of an unfinished parent stay, because they have the results of its children. */
@@ -47,12 +52,23 @@ export class ParentTracker {
     return this.#parents.firstOffset;
   }
 
+  /** POLICY_VIOLATION if the queue must take no further parents. Those that it has still get the results of their children. */
+  checkRoom(): Failure | undefined {
+    const { image, partition } = this.#options;
+    const maxBytes = Number(image().topicConfigs(partition.topic).get('retention.bytes'));
+    const { sizeBytes } = this.#parents;
+    const isFull = this.#reader.isCurrent && sizeBytes >= maxBytes;
+    if (!isFull) return undefined;
+    const message = `the unfinished and dead parents in ${partition.topic} keep ${sizeBytes} bytes for their children, and the limit is ${maxBytes}: let them finish, cancel or discard them, or raise keepFinished.bytes of their queue`;
+    return failure('POLICY_VIOLATION', message);
+  }
+
   /** Resolves at the end of the leadership. */
   async run(): Promise<void> {
     const { onFatal } = this.#options;
     const reader = this.#reader;
     for (let events = await reader.next(); events !== undefined; events = await reader.next()) {
-      for (const each of events) this.#parents.apply(each.role, each, each.offset);
+      for (const each of events) this.#parents.apply(each.role, each);
       // Most parents of earlier leaders have ended since.
       if (!reader.isCurrent) continue;
       for (const parent of this.#parents.takeDecided()) this.#release(parent).catch(onFatal);
@@ -96,19 +112,28 @@ export class ParentTracker {
   }
 
   async #release(parent: FlowParent): Promise<void> {
-    const { schedules, sleeper } = this.#options;
+    const { sleeper } = this.#options;
     const { event, rejection } = parent;
     const { topicId, partition, token } = event;
     const request = { destination: { topicId, partition }, offset: event.offset as Offset, token, rejection };
     await retry(sleeper, FLOW_RETRY, async () => {
       const isNeeded = (): boolean => !sleeper.isClosed && this.#parents.get(token) === parent;
       const response = await this.#releases.run(async () =>
-        isNeeded() ? schedules.send('release', request) : undefined,
+        isNeeded() ? this.#sendRelease(request) : undefined,
       );
       if (response === undefined || isFailure(response)) return response;
       if (response.result === 'CANCELLED' || response.result === 'OTHER_RECORD') this.#parents.close(token);
       return response.result === 'NOT_FOUND' || response.result === 'WAITING' ? NOT_ACCEPTED : undefined;
     });
+  }
+
+  async #sendRelease(request: ScheduleCallRequest<'release'>) {
+    const { image, schedules, subscribe } = this.#options;
+    const { topicId } = request.destination;
+    const groupId = request.rejection === undefined ? undefined : image().topicById(topicId)?.name;
+    // The group of the queue makes a rejected job dead, but it begins only with the first worker.
+    const failed = groupId === undefined ? undefined : await subscribe({ groupId, topicId });
+    return failed ?? schedules.send('release', request);
   }
 
   /** A deleted queue cannot report its jobs. */

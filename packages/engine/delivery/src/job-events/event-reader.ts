@@ -13,6 +13,7 @@ import { READ_BYTES, scanRecords, type ScanSource } from '../scan/scan-records.t
 /** The results in the outcomes of a `children` event must not be used. */
 export interface ReadEvent<Role> extends IdentifiedJobEvent {
   readonly offset: number;
+  readonly sizeBytes: number;
   readonly role: Role;
 }
 
@@ -46,11 +47,18 @@ export async function readEvents<Role>(
       for (const record of records.jobs()) {
         const role = roleOf(record);
         if (role === undefined) continue;
-        const event = decodeJobEvent(record.value() ?? NOTHING);
+        const value = record.value() ?? NOTHING;
+        const event = decodeJobEvent(value);
         if (isFailure(event)) return event;
         // The record is a view of the log's memory.
         const own = event.type === 'completed' ? { ...event, result: new Uint8Array(event.result) } : event;
-        events.push({ id: decodeUtf8(record.key()!), event: own, offset: record.offset, role });
+        events.push({
+          id: decodeUtf8(record.key()!),
+          event: own,
+          offset: record.offset,
+          sizeBytes: value.length,
+          role,
+        });
       }
       return 'continue';
     });

@@ -4,40 +4,36 @@
 
 import { retry, Sleeper } from '@tidemark/async';
 import type { ScheduleClient } from '@tidemark/coordinators';
-import { flowTokenOf, parentLinkOf, type ParentLink, type RecordCursor } from '@tidemark/record';
+import type { ParentLink, RecordCursor } from '@tidemark/record';
 import type { Partition, SuccessfulAppend } from '@tidemark/replica';
 import {
   announcementRole,
   Announcements,
   type AnnouncementsOptions,
 } from '../cancellations/announcements.ts';
-import { FLOW_RETRY, relayChildren, type SendChildren } from '../flows/child-relay.ts';
+import { childRole, ChildRelay, FLOW_RETRY, type ChildRelayOptions } from '../flows/child-relay.ts';
+import { parentRole } from '../flows/parent-renewal.ts';
 import { ParentTracker, type ParentTrackerOptions } from '../flows/parent-tracker.ts';
 import { JobIdState, type JobIdStates } from '../job-ids/job-id-state.ts';
 import { checkedBatchCursor } from '../scan/scanned-records.ts';
 import { EventReader } from './event-reader.ts';
 
 export interface LedEventLogOptions extends Omit<
-  ParentTrackerOptions & AnnouncementsOptions,
+  AnnouncementsOptions & ChildRelayOptions & ParentTrackerOptions,
   'partition' | 'sleeper'
 > {
   readonly states: JobIdStates;
   readonly schedules: Pick<ScheduleClient, 'isUsed' | 'send'>;
-  readonly sendChildren: SendChildren;
 }
 
 /** A new leader reads about this many events, unless a parent is unfinished. */
 const CHECKPOINT_EVENTS = 5_000;
 const CHECKPOINT_PAUSE_MS = 1_000;
 
-const tokenOf = (record: RecordCursor): string | undefined =>
-  record.headerCount === 0 ? undefined : flowTokenOf(record.headers());
-const linkOf = (record: RecordCursor): ParentLink | undefined =>
-  record.headerCount === 0 ? undefined : parentLinkOf(record.headers());
-
 export class LedEventLog {
   readonly announcements: Announcements;
   readonly parents: ParentTracker;
+  readonly #relay: ChildRelay;
   readonly #options: LedEventLogOptions;
   readonly #partition: Partition;
   readonly #sleeper: Sleeper;
@@ -58,27 +54,24 @@ export class LedEventLog {
     this.#cursor = checkedBatchCursor(options.codecs);
     const source = { ...options, partition, sleeper: this.#sleeper };
     const announced = new EventReader(source, announcementRole);
-    const [parents, children] = [new EventReader(source, tokenOf), new EventReader(source, linkOf)];
+    const [parents, children] = [new EventReader(source, parentRole), new EventReader(source, childRole)];
     this.#flowReaders = [parents, children];
     this.#readers = [announced, parents, children];
     this.announcements = new Announcements(source, announced);
     this.parents = new ParentTracker(source, parents);
+    this.#relay = new ChildRelay(source, children);
     partition.appendListeners.add(this.#appended);
     this.#load()
-      .then(() =>
-        Promise.all([
-          this.announcements.run(),
-          this.parents.run(),
-          relayChildren(source, children, options.sendChildren),
-        ]),
-      )
+      .then(() => Promise.all([this.announcements.run(), this.parents.run(), this.#relay.run()]))
       .catch(options.onFatal);
   }
 
   /** Infinity if no event is needed. */
   get neededFrom(): number {
     return Math.min(
-      ...[...this.#readers, this.announcements, this.parents].map(({ neededFrom }) => neededFrom),
+      ...[...this.#readers, this.announcements, this.parents, this.#relay].map(
+        ({ neededFrom }) => neededFrom,
+      ),
     );
   }
 

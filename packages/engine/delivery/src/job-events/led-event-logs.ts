@@ -51,6 +51,16 @@ export class LedEventLogs implements LeadershipListener, RetentionHolder {
     return this.#led.get(partition)?.neededFrom ?? from;
   }
 
+  /** Retention does not wait for the copies. Its next run deletes what they have freed. */
+  update(partition: Partition, removal: RecordRemovalKind): undefined {
+    const { onError } = this.#options;
+    if (removal === 'retention')
+      this.#led
+        .get(partition)
+        ?.parents.renewal.run()
+        .catch((cause: unknown) => onError(cause, `renewing the parents in ${partition.topic}`));
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const partition of this.#led.keys()) this.ended(partition);

@@ -85,7 +85,9 @@ export class ShareActivator {
       const isConfirmed =
         known?.topic === topic && known.settings === settings && known.stateEpoch === stateEpoch;
       // The slots of a former leader stay taken until the next one has loaded the state.
-      const needsLeader = mayExpire(settings, topic) || settings.maxActive !== undefined;
+      const hasSlots = settings.maxActive !== undefined;
+      // A queue makes the parents that have lost a child dead.
+      const needsLeader = mayExpire(settings, topic) || hasSlots || settings.isQueue === true;
       if (!mayHaveDeadLetters(state, settings) && (isConfirmed || !needsLeader)) continue;
       void this.#calls.callLeader(topic, id.partition, id).then((failed) => {
         if (failed === undefined)

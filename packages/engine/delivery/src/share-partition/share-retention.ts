@@ -65,7 +65,7 @@ export class ShareRetention implements RetentionHolder {
 
   update(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined {
     const { retentionGroups, log } = partition.settings;
-    if (retentionGroups.length === 0) return undefined;
+    if (retentionGroups.length === 0 || removal === 'deleteRecords') return undefined;
     if (removal === 'retention') return this.#updateHolds(partition);
     return removal === 'compaction' && log.cleanupPolicy === 'delete'
       ? undefined

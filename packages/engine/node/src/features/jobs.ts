@@ -8,6 +8,7 @@ import {
   DeadLetterRetention,
   DerivedJobIds,
   FlowCalls,
+  FlowJobRetention,
   JobIdMemory,
   JobIdRetention,
   JobIds,
@@ -25,6 +26,7 @@ export interface JobServices {
   readonly jobIds: JobIds;
   readonly jobs: {
     readonly cancellations: Cancellations;
+    readonly flows: FlowCalls;
     readonly queries: JobQueries;
     readonly derivedIds: DerivedJobIds;
     readonly results: JobResults;
@@ -37,7 +39,7 @@ export interface JobServices {
 export function openJobs(
   context: FeatureContext,
   shares: ShareFeatureSettings,
-  { eventLogs, sharePartitions, shareStates }: ShareServices,
+  { eventLogs, sharePartitions, shareStates, subscribeShareGroup }: ShareServices,
   { schedules, scheduleForwarder }: ScheduleServices,
 ): Feature<JobServices> {
   const {
@@ -86,18 +88,20 @@ export function openJobs(
     ...options,
     states: shareStates,
     check: (log, announcement, offset) => checks.check(log, announcement, offset),
+    subscribe: subscribeShareGroup,
     sendChildren: (ended) => flows.sendChildren(ended),
     readBarrier,
     onFatal: context.fatalIn('the event log of a queue'),
   });
   replicas.followLeaderships(ledLogs);
   replicas.floors.add(ledLogs);
+  replicas.floors.add(new FlowJobRetention({ ...calls, codecs, schedules, queries, deadLetters }));
   const metrics = new JobMetrics({ ...options, queries, deadLetters });
   const waiting = new WaitingJobs({ clock, replicas, metrics, queries });
   return {
     services: {
       jobIds,
-      jobs: { cancellations, queries, derivedIds, results, deadLetters, metrics, waiting },
+      jobs: { cancellations, flows, queries, derivedIds, results, deadLetters, metrics, waiting },
     },
     close: () => {
       cancellations.close();

@@ -8,14 +8,24 @@ import type { ChildOutcome, IdentifiedJobEvent, JobEvent } from './job-event.ts'
 
 export interface FlowParent {
   readonly id: string;
-  /** That of its `parent` event. */
-  readonly eventOffset: number;
+  /** Of the events that it needs, in ascending order. The first one is its `parent` event. */
+  readonly eventOffsets: readonly number[];
+  /** Of those events. */
+  readonly sizeBytes: number;
   readonly event: Omit<JobEvent<'parent'>, 'children'>;
   /** Why it is to be dead instead of running. */
   readonly rejection: string | undefined;
 }
 
+/** An event with its place in the log. */
+interface LoggedEvent extends IdentifiedJobEvent {
+  readonly offset: number;
+  readonly sizeBytes: number;
+}
+
 interface OpenParent extends FlowParent {
+  eventOffsets: number[];
+  sizeBytes: number;
   /** By child: a position in `queues`, a hash of its ID, and the marks below. */
   readonly queues: Uint16Array;
   readonly idHashes: Int32Array;
@@ -34,16 +44,24 @@ const ENDED = 4;
 export const QUEUE_DELETED = 'deleted';
 
 export class FlowParents {
-  /** By token, in the order of their events. */
+  /** By token. */
   readonly #parents = new Map<string, OpenParent>();
   /** The decided parents that `takeDecided` has not returned yet. */
   readonly #decided = new Set<OpenParent>();
   /** By event log: the parents that have children in its queue, and whose children have not all ended. */
   readonly #waitingFor = new Map<TopicId, Set<OpenParent>>();
+  #sizeBytes = 0;
+
+  /** Of the events that the parents need. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
 
   /** The first event that an unfinished parent needs. Infinity if there is none. */
   get firstOffset(): number {
-    return this.#parents.values().next().value?.eventOffset ?? Infinity;
+    let first = Infinity;
+    for (const { eventOffsets } of this.#parents.values()) first = Math.min(first, eventOffsets[0]!);
+    return first;
   }
 
   /** The event logs of the queues that may have unfinished children. */
@@ -55,15 +73,32 @@ export class FlowParents {
     return this.#parents.get(token);
   }
 
+  /** The parents that need an event before this offset, in the order of the log. */
+  before(offset: number): readonly FlowParent[] {
+    return [...this.#parents.values()]
+      .filter(({ eventOffsets }) => eventOffsets[0]! < offset)
+      .sort((one, other) => one.eventOffsets[0]! - other.eventOffsets[0]!);
+  }
+
   /** `token` is that of the job of the event. */
-  apply(token: string, { id, event }: IdentifiedJobEvent, eventOffset: number): void {
+  apply(token: string, logged: LoggedEvent): void {
+    const { id, event } = logged;
     const parent = this.#parents.get(token);
     if (parent === undefined) {
-      if (event.type === 'parent') this.#open(id, event, eventOffset);
+      if (event.type === 'parent') this.#keep(this.#open(id, event), logged);
     } else if (event.type === 'children') {
-      for (const outcome of event.outcomes) this.#applyOutcome(parent, outcome);
+      const news = event.outcomes.filter((outcome) => this.#applyOutcome(parent, outcome));
+      if (news.length > 0) this.#keep(parent, logged);
     } else if (id === parent.id && (event.type === 'completed' || event.type === 'cancelled'))
       this.close(token);
+  }
+
+  /** The events that the parent has needed before the first of these offsets were copied to them. */
+  renewed(token: string, offsets: readonly number[]): void {
+    const parent = this.#parents.get(token);
+    if (parent === undefined) return;
+    const later = parent.eventOffsets.filter((offset) => offset > offsets[0]!);
+    parent.eventOffsets = [...new Set([...offsets, ...later])].sort((one, other) => one - other);
   }
 
   /** The parent has ended. A dead one has not, because it needs the results of its children if it is resent. */
@@ -71,6 +106,7 @@ export class FlowParents {
     const parent = this.#parents.get(token);
     if (parent === undefined) return;
     this.#parents.delete(token);
+    this.#sizeBytes -= parent.sizeBytes;
     this.#decided.delete(parent);
     this.#stopWaiting(parent);
   }
@@ -106,10 +142,17 @@ export class FlowParents {
     }
   }
 
-  #open(id: string, { children, ...event }: JobEvent<'parent'>, eventOffset: number): void {
+  #keep(parent: OpenParent, { offset, sizeBytes }: LoggedEvent): void {
+    parent.eventOffsets.push(offset);
+    parent.sizeBytes += sizeBytes;
+    this.#sizeBytes += sizeBytes;
+  }
+
+  #open(id: string, { children, ...event }: JobEvent<'parent'>): OpenParent {
     const parent: OpenParent = {
       id,
-      eventOffset,
+      eventOffsets: [],
+      sizeBytes: 0,
       event,
       queues: Uint16Array.from(children, ({ queue }) => queue),
       idHashes: Int32Array.from(children, (child) => hashOf(child.id)),
@@ -121,22 +164,25 @@ export class FlowParents {
     this.#parents.set(event.token, parent);
     for (const { logId } of event.queues)
       this.#waitingFor.set(logId, (this.#waitingFor.get(logId) ?? new Set<OpenParent>()).add(parent));
+    return parent;
   }
 
-  #applyOutcome(parent: OpenParent, outcome: ChildOutcome): void {
+  /** Returns whether the outcome is new. */
+  #applyOutcome(parent: OpenParent, outcome: ChildOutcome): boolean {
     const { index, type } = outcome;
     const marks = parent.marks[index]!;
-    if ((marks & ENDED) !== 0) return;
+    if ((marks & ENDED) !== 0) return false;
     const hasEnded = type !== 'dead' || (marks & OPTIONAL) !== 0;
     parent.marks[index] = marks | (hasEnded ? ENDED : DEAD);
-    if (!hasEnded) return;
+    if (!hasEnded) return (marks & DEAD) === 0;
     parent.openCount -= 1;
     if (parent.openCount === 0) this.#stopWaiting(parent);
     const isLost = type === 'cancelled' && (marks & OPTIONAL) === 0;
-    if (parent.isDecided || (parent.openCount > 0 && !isLost)) return;
+    if (parent.isDecided || (parent.openCount > 0 && !isLost)) return true;
     parent.isDecided = true;
     if (isLost) parent.rejection = rejectionOf(parent.event.queues[parent.queues[index]!]!.name, outcome);
     this.#decided.add(parent);
+    return true;
   }
 
   #stopWaiting(parent: OpenParent): void {

@@ -9,7 +9,7 @@ import {
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
-import { appendParents, type NewParent } from '@tidemark/delivery';
+import type { NewParent } from '@tidemark/delivery';
 import {
   failureDetail,
   type AddParentsRequestOutput,
@@ -82,7 +82,7 @@ async function add(
   if (denied !== undefined) return denied;
   const full = namespaces.limiter.checkStorage(jobEventsTopicName(queue));
   const events = parents.map((parent) => toNewParent(context, request.topicId as TopicId, parent));
-  return full ?? appendParents(eventLogs, eventLogs.logOf(queue)!, events, transaction);
+  return full ?? context.jobs.flows.addParents(eventLogs.logOf(queue)!, events, transaction);
 }
 
 function faultOf({ id, token, partition, offset, children }: NewParentOutput): string | undefined {
