@@ -25,7 +25,7 @@ export type { ConfigOptions } from './settings/config-values.ts';
 
 export type { ChildJob } from './admin/flow-types.ts';
 export type { JobCounts, JobState } from './admin/job-types.ts';
-export type { Flow } from './connect/add-flow.ts';
+export type { Flow, FlowOptions } from './connect/add-flow.ts';
 export type { AddResult } from './connect/add-result.ts';
 export { connect, type ConnectOptions, type Tidemark } from './connect/connect.ts';
 export type { Duration } from './connect/duration.ts';

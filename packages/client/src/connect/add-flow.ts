@@ -17,13 +17,17 @@ import type { ParentToAdd } from '../admin/flows.ts';
 import { newMemberId } from '../group/member-identity.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-import type { AddResult } from './add-result.ts';
+import { addResult, type AddResult } from './add-result.ts';
 import type { FormatOptions } from './data-format.ts';
 import { addOptionNames } from './job-options.ts';
 import { Queue, type AddOptions } from './queue.ts';
 import type { SharedClients } from './shared-clients.ts';
-import { MAX_TRANSACTION_BYTES, writeBytes, type BufferedWrite } from './transaction-buffer.ts';
-import type { OrderedStore } from './transaction-writer.ts';
+import {
+  MAX_TRANSACTION_BYTES,
+  writeBytes,
+  type BufferedFlow,
+  type BufferedWrite,
+} from './transaction-buffer.ts';
 
 /** A job with the options of `Queue.add`, and with the jobs that it waits for. A job with children can have no `delay` or `at`. */
 export interface Flow extends Omit<AddOptions, 'debounce' | 'transaction'> {
@@ -35,6 +39,8 @@ export interface Flow extends Omit<AddOptions, 'debounce' | 'transaction'> {
   /** If this child is dead, cancelled or drained, or its queue is deleted, its parent runs without its result. Default: false. */
   readonly optional?: boolean | undefined;
 }
+
+export type FlowOptions = Pick<AddOptions, 'transaction'>;
 
 interface FlowJob {
   readonly flow: Flow;
@@ -52,51 +58,66 @@ const flowOptions = createPropertyCheck<Flow>(
   { queue: true, data: true, children: true, optional: true, ...addOptionNames },
   {
     queueName: 'use queue',
+    transaction: 'pass it in the second argument: addFlow(flow, { transaction })',
     opts: 'put the options beside data',
     failParentOnFailure: 'a dead child keeps its parent waiting until it is resent or discarded',
     ignoreDependencyOnFailure: 'use optional',
   },
 );
+const addFlowOptions = createPropertyCheck<FlowOptions>({ transaction: true });
 const HOLD: RecordHeader = { key: DELIVER_AT_HEADER, value: Buffer.from(HELD) };
 
-/** Aborts the transaction. */
-class DuplicateFlow extends Error {}
-
 /** `format` applies to the queues that are given by name. */
-export async function addFlow(
+export function addFlow(
   clients: SharedClients,
   flow: Flow,
-  format: FormatOptions<never> = {},
+  options: FlowOptions,
+  format: FormatOptions<never>,
 ): Promise<AddResult> {
-  const levels = levelsOf(flow, queueResolver(clients, format));
-  const jobs = levels.flat();
-  const root = jobs[0]!;
+  let writes: BufferedWrite[];
+  const create = (): BufferedWrite[] => {
+    requireKnownProperties('addFlow', addFlowOptions, options);
+    return (writes = writesOf(clients, flow, format));
+  };
+  // JavaScript callers may pass anything, which `create` rejects.
+  const root = (flow as Flow | null | undefined) ?? {};
+  return clients.writeFlow(create, options.transaction, (receipt) =>
+    addResult(root, receipt, () => writes[0]!),
+  );
+}
+
+/** The root comes first. */
+function writesOf(clients: SharedClients, root: Flow, format: FormatOptions<never>): BufferedWrite[] {
   const { random } = clients.options;
   const newToken = (): string => (random === undefined ? randomUUID() : newMemberId(random));
-  const storeLevels: OrderedStore = async (store) => {
-    for (const level of levels) {
-      const tokens = level.map(({ children }) => (children.length === 0 ? '' : newToken()));
-      const receipts = await store(level.map((job, at) => withFlowHeaders(job, tokens[at]!)));
-      for (const [at, job] of level.entries()) {
-        const receipt = receipts[at]!;
-        if (receipt.isDuplicateJob === true) throw job === root ? new DuplicateFlow() : takenError(job);
-        job.stored = { id: job.flow.id ?? derivedJobId(receipt), token: tokens[at]!, receipt };
+  /** Those that the running attempt has stored. */
+  let parents: readonly FlowJob[] = [];
+  const buffered: BufferedFlow = {
+    storeJobs: async (store) => {
+      parents = [];
+      for (const level of levels) {
+        const tokens = level.map(({ children }) => (children.length === 0 ? '' : newToken()));
+        const receipts = await store(
+          level.map(({ write }) => write),
+          (at) => flowHeaders(level[at]!, tokens[at]!),
+        );
+        for (const [at, job] of level.entries()) {
+          const receipt = receipts[at]!;
+          if (receipt.isDuplicateJob === true) {
+            if (job.parent === undefined) return;
+            throw takenError(job);
+          }
+          job.stored = { id: job.flow.id ?? derivedJobId(receipt), token: tokens[at]!, receipt };
+        }
       }
-    }
+      parents = levels.flat().filter(({ children }) => children.length > 0);
+    },
+    addParents: (producer) =>
+      clients.provisioner.admin.queues.flows.addParents(parents.map(toParent), producer),
   };
-  const { queues } = clients.provisioner.admin;
-  const parents = jobs.filter(({ children }) => children.length > 0);
-  try {
-    await clients.commitFlow(
-      jobs.map(({ write }) => write),
-      storeLevels,
-      (producer) => queues.flows.addParents(parents.map(toParent), producer),
-    );
-  } catch (error) {
-    if (!(error instanceof DuplicateFlow)) throw error;
-    return { id: flow.id!, isDuplicate: true };
-  }
-  return { id: root.stored!.id, isDuplicate: false };
+  const writeOf = queueResolver(clients, format);
+  const levels = levelsOf(root, (...job) => ({ ...writeOf(...job), flow: buffered }));
+  return levels.flat().map(({ write }) => write);
 }
 
 type WriteOf = (queue: Flow['queue'], data: unknown, options: AddOptions) => BufferedWrite;
@@ -165,9 +186,8 @@ function levelsOf(root: Flow, writeOf: WriteOf): FlowJob[][] {
   return levels;
 }
 
-function withFlowHeaders({ write, parent, index }: FlowJob, token: string): BufferedWrite {
-  const headers = [...write.record.headers];
-  if (token !== '') headers.push(childrenHeader(token), HOLD);
+function flowHeaders({ parent, index }: FlowJob, token: string): readonly RecordHeader[] {
+  const headers = token === '' ? [] : [childrenHeader(token), HOLD];
   if (parent !== undefined) {
     const { id, token: parentToken, receipt } = parent.stored!;
     const link = formatParentLink({
@@ -179,7 +199,7 @@ function withFlowHeaders({ write, parent, index }: FlowJob, token: string): Buff
     });
     headers.push({ key: JOB_PARENT_HEADER, value: Buffer.from(link) });
   }
-  return { ...write, record: { ...write.record, headers } };
+  return headers;
 }
 
 function toParent({ write, stored, children }: FlowJob): ParentToAdd {

@@ -8,7 +8,7 @@ import { errorMessageWithCauses } from '../handler-outcome.ts';
 import type { ClientOptions } from '../settings/client-settings.ts';
 import { resolveClientConfig } from '../settings/config-values.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-import { addFlow, type Flow } from './add-flow.ts';
+import { addFlow, type Flow, type FlowOptions } from './add-flow.ts';
 import type { AddResult } from './add-result.ts';
 import { requireInteger } from './argument-checks.ts';
 import type { FormatOptions } from './data-format.ts';
@@ -114,15 +114,16 @@ export class Tidemark {
   /**
    * Adds a tree of jobs, or none of them. Each parent runs after its children, and gets their results from `job.children()`. Resolves with the ID of
    * the root. If that is taken, nothing is added. Rejects like `transaction`, with INVALID_REQUEST for a cycle or a flow that is too wide or deep,
-   * with RESOURCE_NOT_FOUND for a missing queue, and with DUPLICATE_RESOURCE if the ID of a child is taken.
+   * with RESOURCE_NOT_FOUND for a missing queue, and with DUPLICATE_RESOURCE if the ID of a child is taken. With the option `transaction`, it
+   * resolves at once, and the commit fails in those cases.
    */
-  addFlow(flow: Flow): Promise<AddResult> {
-    return this.addFlowWith(flow, {});
+  addFlow(flow: Flow, options: FlowOptions = {}): Promise<AddResult> {
+    return addFlow(this.#clients, flow, options, {});
   }
 
   /** See internal-queue-calls.ts. @internal */
   addFlowWith(flow: Flow, format: FormatOptions<never>): Promise<AddResult> {
-    return addFlow(this.#clients, flow, format);
+    return addFlow(this.#clients, flow, {}, format);
   }
 
   /**

@@ -14,7 +14,7 @@ import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { JobAttempt } from './job-attempt.ts';
 import { encodeResult, stackOf } from './job-content.ts';
 import { JobReleased, type RemoteOptions, type RemoteProcessing } from './remote-worker.ts';
-import { isRetryDecision, Postpone, RetryAfter, UnrecoverableError } from './retries.ts';
+import { Postpone, RetryAfter, UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded, type JobTimeout } from './time-limit.ts';
 import type { TransactionBuffer } from './transaction-buffer.ts';
@@ -84,8 +84,8 @@ export class QueueJob<T> {
   }
 
   /**
-   * Pass it to `Queue.add` and `Topic.send`. These jobs and records are committed together with the completion of this job when the handler returns,
-   * and are dropped if it throws or has lost the job. So readers with `read_committed` get them exactly once, although the handler can run twice.
+   * Pass it to `Queue.add`, `Topic.send` and `addFlow`. These jobs and records are committed together with the completion of this job when the handler
+   * returns, and are dropped if it throws or has lost the job. So readers with `read_committed` get them exactly once, although the handler can run twice.
    */
   get transaction(): TransactionBuffer {
     return this.writer.transaction;
@@ -221,7 +221,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     try {
       const returned = await this.#callHandler(job, attempt);
       // As a result, it would complete a job that the handler has not done.
-      if (isRetryDecision(returned)) throw returned;
+      if (returned instanceof Error) throw returned;
       const transaction = attempt.end();
       const isRemote = this.#options.remote !== undefined;
       // Unlike a remote handler, a local one also returns when it stops early.

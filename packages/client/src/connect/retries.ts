@@ -73,10 +73,6 @@ export class Postpone extends Error {
   }
 }
 
-/** Whether `value` is one of the errors with which a handler decides about the next attempt. */
-export const isRetryDecision = (value: unknown): value is Error =>
-  value instanceof Postpone || value instanceof RetryAfter || value instanceof UnrecoverableError;
-
 export const MAX_ATTEMPTS = MAX_JOB_ATTEMPTS;
 
 /** Throws INVALID_REQUEST. */

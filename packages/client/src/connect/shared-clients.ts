@@ -13,7 +13,7 @@ import { Provisioner } from './provisioner.ts';
 import { RecordWriter } from './record-writer.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
 import { TransactionBuffer, type BufferedWrite } from './transaction-buffer.ts';
-import { TransactionWriter, type JobCompletion, type OrderedStore } from './transaction-writer.ts';
+import { TransactionWriter, type JobCompletion } from './transaction-writer.ts';
 
 /** `record` is set if the error concerns a job or record. */
 export type ErrorListener = (error: unknown, record?: ConsumerRecord<string, Uint8Array>) => void;
@@ -79,11 +79,7 @@ export class SharedClients {
   ): Promise<T> {
     if (transaction instanceof TransactionBuffer) return transaction.add(create, resultOf());
     return this.call(async () => {
-      // JavaScript callers may pass anything, such as a transaction of a Producer.
-      if ((transaction as unknown) !== undefined) {
-        const text = 'transaction must be that of tidemark.transaction() or of a handler of process()';
-        throw new TidemarkError('INVALID_REQUEST', text);
-      }
+      requireNoTransaction(transaction);
       return resultOf(await this.#records.write(create(), this.sendDeadline()));
     });
   }
@@ -107,13 +103,19 @@ export class SharedClients {
     return this.call(() => this.#transactions.commit(writes, complete));
   }
 
-  /** `store` writes the jobs of a flow, and `addParents` follows. Rejects like `TransactionWriter.commit`. */
-  commitFlow(
-    writes: readonly BufferedWrite[],
-    store: OrderedStore,
-    addParents: JobCompletion,
-  ): Promise<void> {
-    return this.call(() => this.#transactions.commit(writes, addParents, store));
+  /** Like `write`, for the jobs of a flow. Without a transaction, they get one of their own, and it rejects like `TransactionWriter.commit`. */
+  writeFlow<T>(
+    create: () => BufferedWrite[],
+    transaction: TransactionBuffer | undefined,
+    resultOf: (rootReceipt?: Receipt) => T,
+  ): Promise<T> {
+    if (transaction instanceof TransactionBuffer) return transaction.add(create, resultOf());
+    return this.call(async () => {
+      requireNoTransaction(transaction);
+      const writes = create();
+      await this.#transactions.commit(writes);
+      return resultOf(writes[0]!.receipt);
+    });
   }
 
   /** Rejects if the client is closed. Otherwise, `close` waits for the call. */
@@ -184,6 +186,13 @@ export class SharedClients {
       this.#requests.close(0),
     ]);
   }
+}
+
+/** JavaScript callers may pass anything, such as a transaction of a Producer. */
+function requireNoTransaction(transaction: unknown): void {
+  if (transaction === undefined) return;
+  const text = 'transaction must be that of tidemark.transaction() or of a handler of process()';
+  throw new TidemarkError('INVALID_REQUEST', text);
 }
 
 function closeTimeoutMs(options: CloseOptions): number {

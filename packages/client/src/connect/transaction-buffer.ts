@@ -2,8 +2,21 @@
 // consumers or exceed `transaction.timeout.ms`, and the records of a failed one are simply dropped.
 import { TidemarkError } from '@tidemark/core';
 import type { RecordHeader } from '@tidemark/record';
+import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { ProducerRecord } from '../producer/producer-record.ts';
 import type { Receipt } from '../producer/receipt.ts';
+
+/** Stores writes in the running attempt of a transaction, with further headers. */
+export type StoreWrites = (
+  writes: readonly BufferedWrite[],
+  headersOf?: (at: number) => readonly RecordHeader[],
+) => Promise<readonly Receipt[]>;
+
+/** Stores the jobs of a flow in steps, because they depend on the receipts of others. Both functions are called for each attempt. */
+export interface BufferedFlow {
+  readonly storeJobs: (store: StoreWrites) => Promise<void>;
+  readonly addParents: (producer: TransactionalProducer) => Promise<void>;
+}
 
 /** A serialized record. */
 export interface BufferedWrite {
@@ -12,6 +25,8 @@ export interface BufferedWrite {
   readonly setUp: () => Promise<unknown>;
   /** Called when the record is stored, or once after the commit of a transaction. Must not reject. */
   readonly onStored?: (topicId: string) => Promise<void> | undefined;
+  /** Set for a job of a flow, which stores it. */
+  readonly flow?: BufferedFlow;
   /** Set when the transaction of the record is committed. */
   receipt?: Receipt | undefined;
 }
@@ -29,8 +44,8 @@ export function writeBytes({ record: { key, value, headers } }: BufferedWrite): 
 }
 
 /**
- * Collects the writes of a transaction, up to 32 MiB. Pass it as the option `transaction` of `Queue.add` and `Topic.send`, which reject with
- * INVALID_TXN_STATE once the transaction has ended.
+ * Collects the writes of a transaction, up to 32 MiB. Pass it as the option `transaction` of `Queue.add`, `Topic.send` and `addFlow`, which
+ * reject with INVALID_TXN_STATE once the transaction has ended.
  *
  * @example
  * await tidemark.transaction(async (transaction) => {
@@ -50,14 +65,16 @@ export class TransactionBuffer {
   }
 
   /** If `create` throws, the whole transaction fails, so the application need not await the result. @internal */
-  add<T>(create: () => BufferedWrite, result: T): Promise<T> {
+  add<T>(create: () => BufferedWrite | BufferedWrite[], result: T): Promise<T> {
     if (this.#hasEnded) {
       const text = 'the transaction has ended; add its records before its function returns';
       return Promise.reject(new TidemarkError('INVALID_TXN_STATE', text));
     }
     const added = new Promise<T>((resolve) => {
       try {
-        this.#push(create());
+        const created = create();
+        if (Array.isArray(created)) for (const write of created) this.#push(write);
+        else this.#push(created);
         resolve(result);
       } catch (error) {
         this.#failure ??= { error };

@@ -25,7 +25,12 @@ import { CallLanes } from './call-lanes.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { MAX_RECORD_BYTES } from './provisioner.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
-import { MAX_TRANSACTION_BYTES, writeBytes, type BufferedWrite } from './transaction-buffer.ts';
+import {
+  MAX_TRANSACTION_BYTES,
+  writeBytes,
+  type BufferedWrite,
+  type StoreWrites,
+} from './transaction-buffer.ts';
 import type { WriteStallDetector } from './write-stall-detector.ts';
 
 export interface ConsumedOffsets {
@@ -33,20 +38,15 @@ export interface ConsumedOffsets {
   readonly offsets: readonly OffsetToCommit[];
 }
 
-/** Completes a job in the transaction, or adds the parents of a flow. */
+/** Completes a job in the transaction. */
 export type JobCompletion = (producer: TransactionalProducer) => Promise<void>;
-
-/** Writes the records of a transaction in steps, for records that depend on the receipts of others. Called for each attempt. */
-export type OrderedStore = (
-  store: (writes: readonly BufferedWrite[]) => Promise<readonly Receipt[]>,
-) => Promise<void>;
 
 /** A transaction with the state of its attempts. */
 interface Commit {
   readonly writes: readonly BufferedWrite[];
   readonly consumed: ConsumedOffsets | JobCompletion | undefined;
-  /** Replaces storing `writes`. */
-  readonly inOrder: OrderedStore | undefined;
+  /** The `transaction.timeout.ms` of its attempts. */
+  readonly timeoutMs: number;
   /** Aborted at the deadline, and when the client is closed. */
   readonly stop: AbortSignal;
   /** The topics that have refused a record. Further attempts write to them first, and to the others only if that succeeds. */
@@ -63,11 +63,25 @@ type StoredChecks = ReadonlyMap<NonNullable<BufferedWrite['onStored']>, Promise<
 
 /** After a crash during a commit, consumers of these partitions wait this long. Kafka Streams uses the same value. */
 const TRANSACTION_TIMEOUT_MS = 10_000;
+/** From this size on, the timeout is three times as long, and again from each three times that size. */
+const LARGE_TRANSACTION = { bytes: 4 * 1024 * 1024, records: 2_000 };
+/** Below the default of `transaction.max.timeout.ms`. */
+const MAX_TRANSACTION_TIMEOUT_MS = 270_000;
 const MAX_PRODUCERS = 16;
 const MAX_WAITING_BYTES = 8 * MAX_TRANSACTION_BYTES;
 /** Takes about 0.3 s, which outlasts a short overload of a broker. */
 const MAX_THROTTLED_ATTEMPTS = 3;
 const REPEAT_BACKOFF = { firstMs: 20, maxMs: 500 };
+
+/** There are few different results, because a producer has one timeout for all its transactions. */
+function transactionTimeoutMs(records: number, bytes: number): number {
+  const size = Math.max(bytes / LARGE_TRANSACTION.bytes, records / LARGE_TRANSACTION.records);
+  let timeoutMs = TRANSACTION_TIMEOUT_MS;
+  while (size * TRANSACTION_TIMEOUT_MS >= timeoutMs && timeoutMs < MAX_TRANSACTION_TIMEOUT_MS) timeoutMs *= 3;
+  return timeoutMs;
+}
+
+const isInFlow = ({ flow }: BufferedWrite): boolean => flow !== undefined;
 
 const hasJobId = ({ record }: BufferedWrite): boolean =>
   record.headers.some(({ key }) => key === JOB_ID_HEADER);
@@ -97,7 +111,8 @@ export class TransactionWriter {
   readonly #lanes = new CallLanes(MAX_WAITING_BYTES);
   readonly #attempts = new Semaphore(MAX_PRODUCERS);
   readonly #producers = new Set<Producer>();
-  readonly #idle: Producer[] = [];
+  /** By their transaction timeout. */
+  readonly #idle = new Map<number, Producer[]>();
   readonly #running = new Set<AbortController>();
   #completionCount = 0;
   #isClosed = false;
@@ -118,23 +133,24 @@ export class TransactionWriter {
    * Rejects like `Producer.transaction`, at the latest after the timeout. Unless the error is `TransactionOutcomeUnknown`, the transaction is not
    * committed later. The next commit works after any error.
    */
-  async commit(
-    writes: readonly BufferedWrite[],
-    consumed?: Commit['consumed'],
-    inOrder?: OrderedStore,
-  ): Promise<void> {
+  async commit(writes: readonly BufferedWrite[], consumed?: Commit['consumed']): Promise<void> {
     const deadline = new SendDeadline(clockOf(this.#options), this.#timeoutMs);
     const lane = [...new Set(writes.map(({ record }) => record.topic))].sort().join(', ');
     const bytes = writes.reduce((sum, write) => sum + writeBytes(write), 0);
+    // A worker of a topic limits its rounds itself, and the worker that follows it after a crash waits for this timeout.
+    const isRound = typeof consumed === 'object' && !writes.some(isInFlow);
+    const neededMs = isRound ? 0 : transactionTimeoutMs(writes.length, bytes);
+    const timeoutMs = Math.max(TRANSACTION_TIMEOUT_MS, Math.min(neededMs, this.#timeoutMs));
     // Jobs that run at the same time have no order, and neither have flows.
-    const turns = typeof consumed === 'function' ? `${lane} (job ${++this.#completionCount})` : lane;
+    const isUnordered = typeof consumed === 'function' || (consumed === undefined && writes.every(isInFlow));
+    const turns = isUnordered ? `${lane} (job ${++this.#completionCount})` : lane;
     // A transaction's turn comes by its deadline, because those before it have earlier ones.
     const checks = await this.#lanes.run(turns, bytes, async () => {
       await deadline.waitForSetUp(
         lane,
         Promise.all([...new Set(writes.map(({ setUp }) => setUp))].map((setUp) => setUp())),
       );
-      return this.#commitUntil(deadline, writes, consumed, inOrder);
+      return this.#commitUntil(deadline, writes, consumed, timeoutMs);
     });
     for (const [onStored, receipt] of checks) {
       const checking = onStored((await receipt).topicId);
@@ -152,13 +168,13 @@ export class TransactionWriter {
     deadline: SendDeadline,
     writes: readonly BufferedWrite[],
     consumed: Commit['consumed'],
-    inOrder: OrderedStore | undefined,
+    timeoutMs: number,
   ): Promise<StoredChecks> {
     const stop = new AbortController();
     const commit: Commit = {
       writes,
       consumed,
-      inOrder,
+      timeoutMs,
       stop: stop.signal,
       refusals: new Map(),
       receipts: new Map(),
@@ -190,7 +206,9 @@ export class TransactionWriter {
   async #attempt(commit: Commit): Promise<StoredChecks> {
     if (this.#isClosed) throw closedError();
     commit.stop.throwIfAborted();
-    const producer = this.#idle.pop() ?? this.#newProducer();
+    const idle = this.#idle.get(commit.timeoutMs) ?? [];
+    this.#idle.set(commit.timeoutMs, idle);
+    const producer = idle.pop() ?? this.#newProducer(commit.timeoutMs);
     this.#producers.add(producer);
     commit.producer = producer;
     const topics = new Set(commit.writes.map(({ record }) => record.topic));
@@ -209,7 +227,7 @@ export class TransactionWriter {
       throw error;
     } finally {
       commit.producer = undefined;
-      if (isUsable && !commit.stop.aborted) this.#idle.push(producer);
+      if (isUsable && !commit.stop.aborted) idle.push(producer);
       for (const topic of topics) this.#stalled.ended(topic);
     }
   }
@@ -219,11 +237,11 @@ export class TransactionWriter {
     this.#producers.delete(producer);
   }
 
-  #newProducer(): Producer {
+  #newProducer(timeoutMs: number): Producer {
     const config = {
       ...this.#options.config,
       'transactional.id': `${this.#idPrefix}-${newMemberId(this.#options.random ?? Math.random)}`,
-      'transaction.timeout.ms': TRANSACTION_TIMEOUT_MS,
+      'transaction.timeout.ms': timeoutMs,
       'max.request.size': MAX_RECORD_BYTES,
     };
     return new Producer({
@@ -241,12 +259,14 @@ async function storeAll(
   producer: Producer,
   transaction: Transaction<Bytes, Bytes>,
 ): Promise<StoredChecks> {
-  const { writes, consumed, inOrder, refusals, stop } = commit;
+  const { writes, consumed, refusals, stop } = commit;
   const checks = new Map<NonNullable<BufferedWrite['onStored']>, Promise<Receipt>>();
-  const store = (some: readonly BufferedWrite[]): Promise<readonly Receipt[]> => {
-    const receipts = some.map((write) => {
+  const store: StoreWrites = (some, headersOf) => {
+    const receipts = some.map((write, at) => {
       const { record, onStored } = write;
-      const receipt = transaction.send(record);
+      const receipt = transaction.send(
+        headersOf === undefined ? record : { ...record, headers: [...record.headers, ...headersOf(at)] },
+      );
       if (onStored !== undefined) checks.set(onStored, receipt);
       const kept = receipt.then((stored) => (commit.receipts.set(write, stored), stored));
       return kept.catch((error: unknown) => {
@@ -260,13 +280,17 @@ async function storeAll(
     void producer.flush();
     return Promise.all(receipts);
   };
-  const refused = new Set(inOrder === undefined ? refusals.keys() : []);
+  const flows = [...new Set(writes.flatMap(({ flow }) => flow ?? []))];
+  const plain = flows.length === 0 ? writes : writes.filter((write) => !isInFlow(write));
+  const refused = new Set(refusals.keys());
   stop.throwIfAborted();
-  if (refused.size > 0) await store(writes.filter(({ record }) => refused.has(record.topic)));
+  if (refused.size > 0) await store(plain.filter(({ record }) => refused.has(record.topic)));
   await Promise.all([
-    inOrder?.(store) ?? store(writes.filter(({ record }) => !refused.has(record.topic))),
+    store(plain.filter(({ record }) => !refused.has(record.topic))),
+    ...flows.map((flow) => flow.storeJobs(store)),
     typeof consumed === 'object' ? transaction.sendOffsets(consumed.consumer, consumed.offsets) : undefined,
   ]);
+  if (flows.length > 0) await Promise.all(flows.map((flow) => producer.writeInTransaction(flow.addParents)));
   // Last, so that a transaction that waits for a full queue does not hold its job.
   if (typeof consumed === 'function') await producer.writeInTransaction(consumed);
   stop.throwIfAborted();
@@ -276,9 +300,9 @@ async function storeAll(
 
 /** Of two transactions that wait for each other's job IDs, a broker aborts one. The records are still here, so it is repeated, too. */
 function canRepeat({ writes, consumed }: Commit, error: unknown): boolean {
-  // A failover must not cost a job an attempt, although it can outlast the transaction.
-  if (typeof consumed === 'function' && [error, (error as Error | undefined)?.cause].some(isInterruption))
-    return true;
+  // A failover must not cost a job an attempt or fail a flow, although it can outlast the transaction.
+  const outlastsFailover = typeof consumed === 'function' || writes.some(isInFlow);
+  if (outlastsFailover && [error, (error as Error | undefined)?.cause].some(isInterruption)) return true;
   const isDeadlock =
     error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE' && writes.some(hasJobId);
   const isOutdated = [error, (error as Error | undefined)?.cause].some(

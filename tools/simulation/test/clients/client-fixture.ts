@@ -30,6 +30,8 @@ export interface FixtureOptions {
   readonly backupSecret?: string | undefined;
   /** A cluster whose run has ended. This one has its bucket and its ID, but empty disks. */
   readonly predecessor?: ClientFixture;
+  /** The scenario fails if it takes more. Default: 100,000. */
+  readonly maxEvents?: number;
 }
 
 export class ClientFixture {
@@ -72,7 +74,7 @@ export class ClientFixture {
     const { clock, hosts, violations } = fixture.#world;
     for (const host of hosts) host.start();
     await clock.advance(2_000);
-    await clock.settle(scenario(fixture), 100_000);
+    await clock.settle(scenario(fixture), options.maxEvents ?? 100_000);
     if (violations.first !== undefined) throw new Error(JSON.stringify(violations.first));
   }
 
