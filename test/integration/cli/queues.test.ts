@@ -161,6 +161,29 @@ queues: [{ name: shop.mails, ${options} }]`;
     expect(await run('topic export')).to.include('rateLimit: null');
   });
 
+  it('applies, exports and removes maxActive and keepFinished', async () => {
+    await apply('queues: [{ name: mails, maxActive: 2, keepFinished: { age: 1h, bytes: 2MiB } }]');
+    const exported = await run('topic export');
+    expect(exported).not.to.include('job-events');
+    await run('queue delete mails -y');
+    await apply(exported);
+    const keepFinished = { age: 3_600_000, bytes: 2_097_152 };
+    expect(await optionsOf('mails')).to.deep.include({ maxActive: 2, keepFinished });
+    await apply('queues: [{ name: mails, maxActive: null, keepFinished: { age: 2h, bytes: 2MiB } }]');
+    expect(await optionsOf('mails')).to.deep.include({
+      maxActive: null,
+      keepFinished: { ...keepFinished, age: 7_200_000 },
+    });
+    const topic =
+      '{ queues: [{ name: mails }], topics: [{ name: mails-job-events, configs: { retention.ms: 1d } }] }';
+    for (const [file, text] of [
+      [topic, 'follows from keepFinished'],
+      ['queues: [{ name: mails, maxActive: 0 }]', 'maxActive'],
+      ['queues: [{ name: mails, keepFinished: { bytes: 1KiB } }]', 'keepFinished'],
+    ])
+      expect((await cli('topic apply -f - -y', file)).stderr).to.include(text);
+  });
+
   it('says which existing topics a new queue takes over', async () => {
     await run('topic create mails -p 2');
     expect(await apply('queues: [{ name: mails }]')).to.equal(

@@ -239,6 +239,36 @@ describe('the transaction of a job', () => {
       ]);
     }));
 
+  for (const [ending, outcome, effects, end] of [
+    ['committed', 'finished', ['"first"'], 'completed'],
+    ['aborted @extended', 'cancelled', [], 'cancelled'],
+  ] as const) {
+    it(`makes a cancellation wait until it is ${ending}`, () =>
+      ClientFixture.run(async (fixture) => {
+        const { queue } = await prepare(fixture);
+        let cancelling: Promise<string> | undefined;
+        fixture.onCommitted((topic) => {
+          if (topic !== 'jobs-job-events' || cancelling !== undefined) return;
+          fixture.isolate('worker');
+          cancelling = queue.cancel('a');
+        });
+        const worker = connected(fixture.process('worker'));
+        worker
+          .queue('jobs')
+          .process(({ transaction }) => worker.topic('effects').send('first', { transaction }));
+        await queue.add('photo', { id: 'a' });
+        await fixture.until(() => cancelling !== undefined);
+        await fixture.pause(1_000);
+        if (end === 'completed') fixture.network.heal();
+        expect(await cancelling).to.equal(outcome);
+        fixture.network.heal();
+        await fixture.pause(5_000);
+        expect(await fixture.values('effects')).to.deep.equal(effects);
+        const types = (await eventsOf(fixture)).map(({ type }) => type);
+        expect(types.filter((type) => type !== 'failed')).to.deep.equal([end]);
+      }));
+  }
+
   it('holds its job through the end of the lock, a drain and a restart, until it is aborted @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { tidemark, queue } = await prepare(fixture, 5);

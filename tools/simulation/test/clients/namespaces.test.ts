@@ -215,6 +215,34 @@ describe('a namespace', () => {
       }
     }));
 
+  it('counts results as storage, and when it is full, lets jobs and flows end but not begin @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const { admin, tidemark } = await createShop(fixture, { limits: { maxStorageBytes: 20_000 } });
+      const queue = tidemark.queue<string, string>('jobs', { partitions: 1 });
+      const children = ['large', 'late', 'lost'].map((id) => ({
+        queue,
+        id,
+        data: id,
+        ...(id !== 'large' && { delay: '1h', optional: true }),
+      }));
+      await tidemark.addFlow({ queue, id: 'root', data: 'root', children });
+      queue.process(async (job) => {
+        job.log('started');
+        if (job.data !== 'root') return job.data === 'large' ? 'x'.repeat(50_000) : 'small';
+        return (await job.children()).map(({ state }) => state).join();
+      });
+      await queue.wait('large');
+      await fixture.pause(1_500);
+      expect((await admin.namespaces.describe('shop')).storageBytes).to.be.above(50_000);
+      expect(await failureOf(queue.add('more'))).to.include('a limit of 20000');
+      expect(await failureOf(tidemark.addFlow({ queue, children: [{ queue }] }))).to.include(
+        'a limit of 20000',
+      );
+      expect(await queue.cancel('lost')).to.equal('cancelled');
+      await queue.runNow('late');
+      expect(await queue.wait('root', { timeout: '30s' })).to.equal('completed,completed,cancelled');
+    }));
+
   it('stores dead letters and recurring records only up to twice its limit @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { admin, tidemark } = await createShop(fixture);
