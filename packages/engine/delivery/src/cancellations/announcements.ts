@@ -5,7 +5,7 @@
 
 import { Backoff, Semaphore } from '@tidemark/async';
 import { failure, isFailure, type Failure } from '@tidemark/core';
-import { encodeJobEvent, jobEventTypeOf, type JobEvent } from '@tidemark/queue';
+import { encodeJobEvent, jobEventTypeOf, type IdentifiedJobEvent, type JobEvent } from '@tidemark/queue';
 import { copyFlowHeaders, type JobPosition, type RecordCursor, type RecordHeader } from '@tidemark/record';
 import { appendEvents } from '../job-events/append-events.ts';
 import type { EventLogSource, EventReader } from '../job-events/event-reader.ts';
@@ -57,6 +57,10 @@ const BEHIND = failure('OFFSET_NOT_AVAILABLE', 'the event log is being read');
 export const announcementKey = ({ topicId, partition, offset }: JobPosition): string =>
   `${topicId}:${partition}:${offset}`;
 
+/** After an unclean election, another job can have the same position. */
+const jobKey = ({ id, event }: IdentifiedJobEvent): string =>
+  `${announcementKey(event)} ${event.addedMs} ${id}`;
+
 export function announcementRole(record: RecordCursor): Announcement['headers'] | undefined {
   const value = record.value();
   const type = value === null ? undefined : jobEventTypeOf(value);
@@ -70,7 +74,7 @@ export class Announcements {
   readonly #reader: EventReader<Announcement['headers']>;
   /** By `announcementKey`. */
   readonly #open = new Map<string, OpenAnnouncement>();
-  /** The keys of the jobs that have got their event last. */
+  /** The jobs that have got their event last, by `jobKey`. */
   readonly #recent = new Set<string>();
   readonly #checks = new Semaphore(MAX_CHECKS);
   #isChecking = false;
@@ -93,7 +97,7 @@ export class Announcements {
       for (const { id, event, offset, role: headers } of events) {
         if (event.type === 'cancelling') this.#announced({ id, event, headers }, offset);
         // The events of a drain have a leader epoch. An operator can seek back to their jobs.
-        else if (event.leaderEpoch < 0) this.#ended(announcementKey(event));
+        else if (event.leaderEpoch < 0) this.#ended({ id, event });
       }
     }
   }
@@ -127,7 +131,7 @@ export class Announcements {
   #announced(latest: Announcement, offset: number): void {
     const { clock, onFatal } = this.#options;
     const key = announcementKey(latest.event);
-    if (this.#recent.has(key)) return;
+    if (this.#recent.has(jobKey(latest))) return;
     const expiresAtMs = clock.monotonicMs() + ANNOUNCEMENT_MS;
     const open = this.#open.get(key);
     if (open === undefined) this.#open.set(key, { latest, offset, count: 1, expiresAtMs });
@@ -135,9 +139,9 @@ export class Announcements {
     if (!this.#isChecking) this.#checkAll().catch(onFatal);
   }
 
-  #ended(key: string): void {
-    this.#open.delete(key);
-    if (this.#recent.add(key).size > MAX_RECENT) this.#recent.delete(this.#recent.values().next().value!);
+  #ended(job: IdentifiedJobEvent): void {
+    this.#open.delete(announcementKey(job.event));
+    if (this.#recent.add(jobKey(job)).size > MAX_RECENT) this.#recent.delete(this.#recent.values().next().value!);
   }
 
   async #write(keys: readonly string[]): Promise<Failure | undefined> {
@@ -154,7 +158,7 @@ export class Announcements {
     const writing = appended.then((failed) => {
       for (const open of unwritten) {
         open.writing = undefined;
-        if (failed === undefined) this.#ended(announcementKey(open.latest.event));
+        if (failed === undefined) this.#ended(open.latest);
         else if (endOffset > firstOffset) open.uncertainTo = endOffset;
       }
       return failed;
@@ -187,7 +191,7 @@ export class Announcements {
     if (!this.#isOpen(open) || open.latest !== latest || open.uncertainTo !== uncertainTo) return;
     const key = announcementKey(latest.event);
     if (outcome === 'needs-event') await this.#write([key]);
-    else if (outcome === 'has-event') this.#ended(key);
+    else if (outcome === 'has-event') this.#ended(latest);
     else if (outcome === 'void' || (outcome === 'not-stored' && isExpired)) this.#open.delete(key);
   }
 
