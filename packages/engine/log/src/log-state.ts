@@ -1,6 +1,7 @@
 // The state that the parts of one log share. Contract: each offset has a single writer. logStart <= flushed <= written <= next, where written
 // is the log end offset for readers and next is the offset of the next append.
 
+import type { Offset } from '@tidemark/core';
 import type { PurgeTracker } from './compaction/purge-tracker.ts';
 import type { LogConfig } from './log-config.ts';
 import type { ProducerState } from './producer/producer-state.ts';
@@ -45,4 +46,10 @@ export interface LogState {
   isReleased: boolean;
   /** Files were created in the directory since it was last synced. */
   isDirectoryDirty: boolean;
+}
+
+/** See `PartitionLog.lastStableOffset`. */
+export function lastStableOffset({ producers, logStartOffset }: LogState, highWatermark: Offset): Offset {
+  const first = producers.firstUnstableOffset(highWatermark);
+  return first >= highWatermark ? highWatermark : (Math.max(first, logStartOffset) as Offset);
 }

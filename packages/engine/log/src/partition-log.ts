@@ -2,44 +2,35 @@
 // call order. `logStartOffset <= flushedOffset <= logEndOffset <= nextOffset`. Readers see all written data, but the acknowledgeable end
 // depends on `flush.policy`. All other operations on the files (checkpoint, truncation, retention, close) run one at a time.
 
-import { Mutex } from '@tidemark/async';
-import { NO_LIMIT } from '@tidemark/config';
 import {
-  DiskError,
-  failure,
   type Failure,
-  invariant,
   type LeaderEpoch,
   type Offset,
   type ProducerId,
   TidemarkError,
-  type Timer,
   type TopicId,
 } from '@tidemark/core';
-import { AppendAdmission } from './append/admission.ts';
-import { Appender, type AppendBatch, type AppendOptions, type AppendResult } from './append/appender.ts';
-import { CommitLoop } from './append/commit-loop.ts';
-import { CommitQueue, type RollSnapshot } from './append/commit-queue.ts';
-import { SyncLoop } from './append/sync-loop.ts';
-import { findCleanableRange, firstDirtyOffsetOf, type CleanableRange } from './compaction/cleanable-range.ts';
-import { LogCompaction, type CleaningReport } from './compaction/log-compaction.ts';
+import type { AppendBatch, AppendOptions, AppendResult } from './append/appender.ts';
+import { LogWriter } from './append/log-writer.ts';
+import { firstDirtyOffsetOf, type CleanableRange } from './compaction/cleanable-range.ts';
+import type { CleaningReport } from './compaction/log-compaction.ts';
 import { firstCompactionGap, PurgeTracker } from './compaction/purge-tracker.ts';
 import { storageError } from './disk/disk-failure.ts';
-import { hasRetention, isCompacted, maxSegmentMs, type LogConfig } from './log-config.ts';
+import { LogCleanup } from './log-cleanup.ts';
+import type { LogConfig } from './log-config.ts';
 import { logClosedFailure, type LogContext } from './log-context.ts';
 import { LogFiles } from './log-files.ts';
-import type { LogDamage, LogState } from './log-state.ts';
+import { LogMaintenance, type LogStart } from './log-maintenance.ts';
+import { lastStableOffset, type LogDamage, type LogState } from './log-state.ts';
 import { LogProducers } from './producer/log-producers.ts';
 import type { ProducerEntry } from './producer/producer-sequences.ts';
-import { readProducerSnapshot } from './producer/producer-snapshot.ts';
 import { CommittedReader, type CommittedResult } from './read/committed-reader.ts';
 import { LogReader, type ReadOptions, type ReadResult } from './read/log-reader.ts';
 import type { TimestampedOffset } from './read/record-time.ts';
 import { TailCache } from './read/tail-cache.ts';
 import { TimeLookup } from './read/time-lookup.ts';
 import type { RecoveredLog, RecoveryReport } from './recovery/recovery.ts';
-import { truncateFully, truncateLog } from './recovery/truncation.ts';
-import { LogRetention, NOTHING_EXPIRED, type ExpiredSegments } from './retention/log-retention.ts';
+import type { ExpiredSegments } from './retention/log-retention.ts';
 import { LogSearch } from './search/log-search.ts';
 import { type SizeFrom, sizeFrom } from './segment/size-from.ts';
 import { findAbortedTransactions } from './transaction/aborted-transaction-search.ts';
@@ -54,13 +45,6 @@ export interface PartitionLogOptions {
   readonly onClosed: () => void;
 }
 
-export interface LogStart {
-  /** The first appended batch may begin as low as this offset if it contains the log start offset. */
-  readonly firstBatchOffset?: Offset;
-  /** From `LogProducers.snapshotAtStart` of a log with the same start offset. Ignored if it is damaged, like a snapshot file. */
-  readonly producers?: Uint8Array | undefined;
-}
-
 export class PartitionLog {
   readonly name: string;
   readonly topicId: TopicId;
@@ -68,80 +52,33 @@ export class PartitionLog {
   readonly recovery: RecoveryReport;
   readonly #context: LogContext;
   readonly #state: LogState;
-  readonly #admission: AppendAdmission;
-  readonly #queue: CommitQueue;
-  readonly #appender: Appender;
-  readonly #commit: CommitLoop;
-  readonly #sync: SyncLoop;
+  readonly #writer: LogWriter;
+  readonly #maintenance: LogMaintenance;
+  readonly #cleanup: LogCleanup;
   readonly #reader: LogReader;
   readonly #committedReader: CommittedReader;
   readonly #times: TimeLookup;
-  readonly #files: LogFiles;
-  readonly #retention: LogRetention;
-  readonly #compaction: LogCompaction;
   /** Finds the parts of the log that a search must read. */
   readonly search: LogSearch;
   readonly producers: LogProducers;
-  readonly #maintenance = new Mutex();
-  readonly #listeners = new Set<(endOffset: Offset) => void>();
-  readonly #writtenListeners = new Set<(endOffset: Offset) => void>();
-  readonly #onClosed: () => void;
-  #acknowledgeable: number;
-  #isDiscarded = false;
-  #recordsSinceFlush = 0;
-  #flushTimer: Timer | undefined;
 
   constructor(context: LogContext, options: PartitionLogOptions) {
-    const { name, directory, config, recovered } = options;
-    const { segments, epochs, producers, manifest, logStartOffset, endOffset, report } = recovered;
-    this.name = name;
+    this.name = options.name;
     this.topicId = options.topicId;
-    this.recovery = report;
+    this.recovery = options.recovered.report;
     this.#context = context;
-    this.#onClosed = options.onClosed;
-    const tail = new TailCache(context.tailBudget);
-    const ends = { nextOffset: endOffset, writtenOffset: endOffset, flushedOffset: endOffset };
-    const log = { name, directory, config, segments, epochs, producers, manifest, tail, logStartOffset };
-    const state: LogState = {
-      ...log,
-      ...ends,
-      purges: new PurgeTracker(endOffset),
-      damage: undefined,
-      isDamageSuspected: report.damagedBatches > 0,
-      durableStartOffset: logStartOffset,
-      truncations: 0,
-      truncation: undefined,
-      isReleased: false,
-      isDirectoryDirty: true,
-    };
+    const state = initialLogState(context, options);
     this.#state = state;
-    this.#acknowledgeable = endOffset;
-    this.#admission = new AppendAdmission(context, name);
-    this.#queue = new CommitQueue(context.limits.maxWriteBytes);
-    this.#files = new LogFiles(context, state);
-    this.#sync = new SyncLoop(context, state, () => this.#flushed());
-    this.#commit = new CommitLoop(context, state, this.#queue, this.#admission, {
-      onWritten: (records, snapshots) => this.#written(records, snapshots),
-      onRolledBack: (offset, error) => this.#rolledBack(offset, error),
-    });
-    this.#appender = new Appender(context, state, this.#queue, this.#admission, () => this.#commit.kick());
+    const files = new LogFiles(context, state);
+    this.#writer = new LogWriter(context, state, files, () => this.#maintenance.finishRolled());
+    this.#maintenance = new LogMaintenance(context, state, this.#writer, files, options.onClosed);
     this.#reader = new LogReader(context, state);
     this.#committedReader = new CommittedReader(context, state, this.#reader);
     this.#times = new TimeLookup(context, state);
-    this.#retention = new LogRetention(context, state, this.#times, this.#files);
-    const host = {
-      isClosed: (): boolean => this.#admission.isClosed || this.#admission.isTruncating,
-      exclusively: <T>(work: () => Promise<T>): Promise<T> => this.#maintain(work),
-    };
+    const parts = { writer: this.#writer, maintenance: this.#maintenance, times: this.#times, files };
+    this.#cleanup = new LogCleanup(context, state, parts);
     this.producers = new LogProducers(state);
-    this.search = new LogSearch(context, state, host);
-    this.#compaction = new LogCompaction(context, state, {
-      ...host,
-      removeLater: (paths) => this.#retention.removeLater(paths),
-      finishIndexes: async () => {
-        await this.#files.attempt('The indexes of cleaned segments', () => this.#files.finishRolled());
-      },
-    });
+    this.search = new LogSearch(context, state, this.#maintenance.host);
   }
 
   /** The first readable offset. */
@@ -171,7 +108,7 @@ export class PartitionLog {
 
   /** Everything below this offset counts as replicated on this broker: synced with `flush.policy=ack`, written with `os`. */
   get acknowledgeableEndOffset(): Offset {
-    return this.#acknowledgeable as Offset;
+    return this.#writer.acknowledgeable as Offset;
   }
 
   /** Size of all segments in bytes, including unwritten data. */
@@ -189,7 +126,7 @@ export class PartitionLog {
 
   /** Number of bytes that wait to be written. */
   get pendingBytes(): number {
-    return this.#queue.pendingBytes;
+    return this.#writer.queue.pendingBytes;
   }
 
   get config(): LogConfig {
@@ -204,9 +141,7 @@ export class PartitionLog {
   /** Applies to the next append, or for retention settings to the next retention run. */
   updateConfig(config: LogConfig): void {
     this.#state.config = config;
-    if (this.#admission.isClosed) return;
-    if (config.flushPolicy === 'ack') this.#sync.request();
-    this.#advance();
+    this.#writer.configChanged();
   }
 
   /**
@@ -220,34 +155,32 @@ export class PartitionLog {
    * - REPLICA_NOT_AVAILABLE: the log is being truncated
    */
   append(bytes: Uint8Array, batches: readonly AppendBatch[], options: AppendOptions): AppendResult {
-    return this.#appender.append(bytes, batches, options);
+    return this.#writer.appender.append(bytes, batches, options);
   }
 
   /** Calls the listener whenever the acknowledgeable end advances. Returns an unsubscribe function. */
   onAcknowledgeable(listener: (endOffset: Offset) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#writer.onAcknowledgeable(listener);
   }
 
   /** Calls the listener whenever `logEndOffset` advances, before the acknowledgeable end does. Returns an unsubscribe function. */
   onWritten(listener: (endOffset: Offset) => void): () => void {
-    this.#writtenListeners.add(listener);
-    return () => this.#writtenListeners.delete(listener);
+    return this.#writer.onWritten(listener);
   }
 
   /** Whether the log end is stable: no write is queued, and no truncation is in progress or queued. */
   get isQuiet(): boolean {
-    return this.#queue.isEmpty && !this.#admission.isTruncating;
+    return this.#writer.queue.isEmpty && !this.#writer.admission.isTruncating;
   }
 
   /** Whether a truncation is in progress or queued. */
   get isTruncating(): boolean {
-    return this.#admission.isTruncating;
+    return this.#writer.admission.isTruncating;
   }
 
   /** Resolves once the log is quiet, provided that nothing is appended or truncated in the meantime. */
   async quiet(): Promise<void> {
-    while (!this.isQuiet) await this.#maintain(() => this.#commit.idle());
+    while (!this.isQuiet) await this.#maintenance.run(() => this.#writer.idle());
   }
 
   /**
@@ -292,9 +225,7 @@ export class PartitionLog {
    * does not wait for transactions.
    */
   lastStableOffset(highWatermark: Offset): Offset {
-    const { producers, logStartOffset } = this.#state;
-    const first = producers.firstUnstableOffset(highWatermark);
-    return first >= highWatermark ? highWatermark : (Math.max(first, logStartOffset) as Offset);
+    return lastStableOffset(this.#state, highWatermark);
   }
 
   /** The producer with the oldest open transaction; undefined if no transaction is open. */
@@ -347,12 +278,8 @@ export class PartitionLog {
    * Producers below `endProducerId` may continue their sequences from a deleted topic of the same name. A new log stores them as forgotten.
    * Call this before the first append.
    */
-  async inheritProducers(endProducerId: ProducerId): Promise<void> {
-    if (endProducerId === 0 || this.nextOffset > 0) return;
-    await this.#maintain(async () => {
-      this.#state.producers.forgottenAt(0).add(0, endProducerId - 1);
-      await this.#files.attempt('The producer state', () => this.#files.saveInitialProducers());
-    });
+  inheritProducers(endProducerId: ProducerId): Promise<void> {
+    return this.#maintenance.inheritProducers(endProducerId);
   }
 
   /** Starts a new leader's epoch at the log end, before its first append. */
@@ -363,7 +290,7 @@ export class PartitionLog {
   /** Resolves when all earlier appends are durable. Rejects with KAFKA_STORAGE_ERROR. */
   flush(): Promise<void> {
     if (this.#state.isReleased) return Promise.reject(TidemarkError.from(logClosedFailure(this.name)));
-    return this.#sync.through(this.#state.nextOffset);
+    return this.#writer.sync.through(this.#state.nextOffset);
   }
 
   /**
@@ -372,27 +299,14 @@ export class PartitionLog {
    * end offset.
    */
   truncateTo(offset: Offset): Promise<Offset> {
-    return this.#exclusively(async () => {
-      if (offset < this.#state.logStartOffset) await truncateFully(this.#context, this.#state, offset);
-      else if (offset < this.#state.nextOffset) await truncateLog(this.#context, this.#state, offset);
-      else this.#state.epochs.truncateFromEnd(offset);
-    });
+    return this.#maintenance.truncateTo(offset);
   }
 
   /**
    * Removes everything and restarts the log at `offset`. Used by a follower whose log end is below its leader's log start offset.
    */
-  truncateFullyAndStartAt(
-    offset: Offset,
-    { firstBatchOffset = offset, producers }: LogStart = {},
-  ): Promise<Offset> {
-    return this.#exclusively(async () => {
-      await truncateFully(this.#context, this.#state, offset, firstBatchOffset);
-      const snapshot = producers && readProducerSnapshot(producers);
-      if (snapshot === undefined) return;
-      this.#state.producers.restore(snapshot, offset);
-      await this.#files.attempt('The producer state', () => this.#files.saveInitialProducers());
-    });
+  truncateFullyAndStartAt(offset: Offset, start: LogStart = {}): Promise<Offset> {
+    return this.#maintenance.truncateFullyAndStartAt(offset, start);
   }
 
   /**
@@ -402,47 +316,20 @@ export class PartitionLog {
   deleteRecordsBefore(
     offset: Offset,
   ): Promise<{ readonly ok: true; readonly logStartOffset: Offset } | Failure> {
-    return this.#maintain(async () => {
-      if (this.#state.isReleased) return logClosedFailure(this.name);
-      if (offset > this.#acknowledgeable) {
-        const message = `Offset ${offset} is above the end of ${this.name}, ${this.#acknowledgeable}.`;
-        return failure('OFFSET_OUT_OF_RANGE', message);
-      }
-      await this.#retention.startAt(offset);
-      return { ok: true, logStartOffset: this.logStartOffset };
-    });
+    return this.#cleanup.deleteRecordsBefore(offset);
   }
 
   /**
    * Removes segments below the last stable offset that exceed the retention time or size, and producers that have expired. Returns the number of
    * segments. `nowMs` is the wall clock. `keptFrom` is a further limit, which is read in the turn in which the log start offset moves.
    */
-  async runRetention(nowMs: number, highWatermark: Offset, keptFrom = () => Infinity): Promise<number> {
-    const { config } = this.#state;
-    if (hasRetention(config) && this.#state.segments.hasUnknown)
-      await this.#times.learnUntimed(nowMs - config.retentionMs);
-    return this.#maintain(async () => {
-      if (this.#context.offline !== undefined || this.#admission.isClosed) return 0;
-      // Monotonic, because a producer that is forgotten after a jump of the wall clock could skip or repeat records.
-      const monotonicMs = this.#context.clock.monotonicMs();
-      this.#state.producers.expire(monotonicMs, this.#state.config.producerIdExpirationMs);
-      // Kafka uses the high watermark, and so can delete a part of a transaction that is committed later.
-      const stable = this.lastStableOffset(highWatermark);
-      const limit = Math.min(stable, this.#acknowledgeable, this.#state.flushedOffset);
-      if (await this.#retention.isActiveExpired(nowMs, limit)) await this.#rollIdle();
-      return this.#retention.run(nowMs, limit, () => this.#queue.revertible, keptFrom);
-    });
+  runRetention(nowMs: number, highWatermark: Offset, keptFrom = () => Infinity): Promise<number> {
+    return this.#cleanup.runRetention(nowMs, highWatermark, keptFrom);
   }
 
   /** The segments below `endOffset` that exceed the retention time or size. */
-  async expiredSegments(nowMs: number, endOffset: Offset): Promise<ExpiredSegments> {
-    const { config, segments } = this.#state;
-    if (!hasRetention(config)) return NOTHING_EXPIRED;
-    if (segments.hasUnknown) await this.#times.learnUntimed(nowMs - config.retentionMs);
-    return this.#maintain(async () => {
-      if (this.#context.offline !== undefined || this.#admission.isClosed) return NOTHING_EXPIRED;
-      return this.#retention.expiredSegments(nowMs, this.lastStableOffset(endOffset));
-    });
+  expiredSegments(nowMs: number, endOffset: Offset): Promise<ExpiredSegments> {
+    return this.#cleanup.expiredSegments(nowMs, endOffset);
   }
 
   /** The end of the part that the cleaner of this log has compacted. The log start offset if there is none, or if that is unknown. */
@@ -477,27 +364,12 @@ export class PartitionLog {
 
   /** Why this log is not cleaned until it is reopened; undefined if it can be cleaned. */
   get uncleanable(): Failure | undefined {
-    return this.#compaction.uncleanable;
+    return this.#cleanup.compaction.uncleanable;
   }
 
   /** The part below the last stable offset that can be cleaned; undefined if there is none or the log is not compacted. */
-  async cleanablePart(nowMs: number, highWatermark: Offset): Promise<CleanableRange | undefined> {
-    const { minCompactionLagMs = 0 } = this.#state.config;
-    const mayWait = isCompacted(this.#state.config) && minCompactionLagMs > 0;
-    if (mayWait && this.#state.segments.hasUnknown) {
-      const firstDirtyOffset = this.#context.firstDirtyOffset(this.name);
-      await this.#times.learnUntimed(nowMs - minCompactionLagMs, firstDirtyOffset);
-    }
-    return this.#maintain(async () => {
-      const { config } = this.#state;
-      if (this.#context.offline !== undefined || this.#admission.isClosed) return undefined;
-      if (!isCompacted(config) || this.uncleanable !== undefined) return undefined;
-      // Normally an append rolls an old segment. Without new appends, its records would never be cleaned. Kafka does not do this.
-      const { active } = this.#state.segments;
-      if (active.sizeBytes > 0 && active.ageMs(nowMs) > maxSegmentMs(config)) await this.#rollIdle();
-      const limit = Math.min(this.lastStableOffset(highWatermark), this.#acknowledgeable);
-      return findCleanableRange(this.#context, this.#state, this.#times, limit, nowMs);
-    });
+  cleanablePart(nowMs: number, highWatermark: Offset): Promise<CleanableRange | undefined> {
+    return this.#cleanup.cleanablePart(nowMs, highWatermark);
   }
 
   /**
@@ -505,205 +377,63 @@ export class PartitionLog {
    * interrupts it. Rejects with KAFKA_STORAGE_ERROR if the disk fails.
    */
   clean(part: CleanableRange, nowMs: number): Promise<CleaningReport> {
-    return this.#compaction.clean(part, nowMs);
+    return this.#cleanup.compaction.clean(part, nowMs);
   }
 
   /** Takes the folder offline if another program has removed the active segment. Writes to its open file would still succeed, and be lost. */
-  async checkActiveSegment(): Promise<void> {
-    const { segments, truncations } = this.#state;
-    const { active } = segments;
-    if (!active.isCreated || this.#admission.isTruncating) return;
-    await this.#files.attempt('The active segment', async () => {
-      if ((await this.#context.disk.stat(active.path)) !== undefined) return;
-      const isStable = !this.#admission.isClosed && !this.#admission.isTruncating;
-      if (!isStable || segments.active !== active || this.#state.truncations !== truncations) return;
-      this.#context.goOffline(new DiskError('ENOENT', active.path, 'append to the removed file'));
-    });
+  checkActiveSegment(): Promise<void> {
+    return this.#maintenance.checkActiveSegment();
   }
 
   /** Persists everything that recovery needs to start at the current log end. */
-  async checkpoint(): Promise<void> {
-    await this.#maintain(async () => {
-      if (this.#context.offline !== undefined || this.#admission.isClosed) return;
-      const { offset, bytes, recoveryPoint } = this.#files.capture();
-      try {
-        await this.#sync.through(offset);
-      } catch (error) {
-        if (!(error instanceof TidemarkError)) throw error;
-        this.#context.warn(`The checkpoint of ${this.name} was skipped.`, error);
-        return;
-      }
-      const done = await this.#files.attempt('The checkpoint', () => this.#files.checkpoint(offset, bytes));
-      if (done) this.#context.raiseRecoveryPoint(this.name, recoveryPoint);
-    });
+  checkpoint(): Promise<void> {
+    return this.#maintenance.checkpoint();
   }
 
   /**
    * Rejects further appends, writes and syncs pending data, and saves a checkpoint, so that reopening needs no recovery. Rejects with
    * KAFKA_STORAGE_ERROR if that fails; the log is closed in any case.
    */
-  async close(): Promise<void> {
-    if (this.#admission.isClosed) return;
-    this.#admission.isClosed = true;
-    await this.#compaction.idle();
-    await this.#maintain(async () => {
-      try {
-        await this.#commit.idle();
-        if (this.#context.offline === undefined) await this.#settle();
-      } finally {
-        await this.#sync.idle();
-        await this.#release();
-      }
-    });
+  close(): Promise<void> {
+    return this.#maintenance.close(this.#cleanup);
   }
 
   /** Closes the log without saving anything, because its directory is about to be removed. */
-  async discard(): Promise<void> {
-    this.#admission.isClosed = true;
-    this.#isDiscarded = true;
-    await this.#compaction.idle();
-    await this.#maintain(async () => {
-      await this.#commit.idle();
-      await this.#sync.idle();
-      await this.#release();
-    });
+  discard(): Promise<void> {
+    return this.#maintenance.discard(this.#cleanup);
   }
 
   /** Called when the folder went offline. Rejects all pending operations. */
   abandon(cause: Failure): void {
-    const error = TidemarkError.from(cause);
-    this.#flushTimer?.cancel();
-    this.#commit.abandon(error);
-    this.#sync.rejectAbove(-1, error);
+    this.#writer.abandon(cause);
   }
+}
 
-  async #settle(): Promise<void> {
-    const { offset, bytes, recoveryPoint } = this.#files.capture();
-    await this.#sync.through(offset);
-    this.#state.segments.active.finishTimeIndex();
-    await this.#files.checkpoint(offset, bytes);
-    this.#context.raiseRecoveryPoint(this.name, recoveryPoint);
-  }
-
-  #maintain<T>(work: () => Promise<T>): Promise<T> {
-    return this.#maintenance.run(async () => {
-      try {
-        return await work();
-      } catch (error) {
-        throw storageError(error);
-      }
-    });
-  }
-
-  /** Starts a new segment without an append. Skipped while appends wait to be written. */
-  async #rollIdle(): Promise<void> {
-    if (this.#queue.isEmpty && this.#appender.roll()) await this.#commit.idle();
-  }
-
-  #assertUsable(): void {
-    if (this.#state.isReleased) throw TidemarkError.from(logClosedFailure(this.name));
-    if (this.#context.offline !== undefined) throw TidemarkError.from(this.#context.offline);
-  }
-
-  /** Runs a truncation without concurrent operations. Appends are rejected while it waits for its turn, because the log end will change. */
-  #exclusively(work: () => Promise<void>): Promise<Offset> {
-    this.#admission.truncations += 1;
-    return this.#maintain(async () => {
-      try {
-        this.#assertUsable();
-        await this.#commit.idle();
-        await this.#sync.hold();
-        // An operation in progress may have failed. The disk contents are then unknown, so the log must not be truncated.
-        this.#assertUsable();
-        await work();
-      } finally {
-        const { nextOffset } = this.#state;
-        this.#acknowledgeable = Math.min(this.#acknowledgeable, nextOffset);
-        this.#files.truncated(nextOffset);
-        this.#sync.rejectAbove(
-          nextOffset,
-          new TidemarkError('KAFKA_STORAGE_ERROR', 'The log was truncated.'),
-        );
-        this.#sync.release();
-        this.#admission.truncations -= 1;
-      }
-      await this.#files.attempt('The leader epochs', () => this.#files.saveEpochs());
-      await this.#files.saveManifest();
-      if (this.#state.config.flushPolicy === 'ack') this.#sync.request();
-      this.#advance();
-      return this.logEndOffset;
-    });
-  }
-
-  #written(records: number, snapshots: readonly RollSnapshot[]): void {
-    const { config } = this.#state;
-    this.#files.rolled(snapshots);
-    this.#recordsSinceFlush += records;
-    if (config.flushPolicy === 'ack') this.#sync.request();
-    else {
-      // As in Kafka, a rolled segment is flushed in the background.
-      if (snapshots.length > 0 || this.#recordsSinceFlush >= config.flushMessages) this.#sync.request();
-      else this.#startFlushTimer();
-      this.#sync.wrote();
-    }
-    for (const listener of this.#writtenListeners) listener(this.logEndOffset);
-    this.#advance();
-  }
-
-  #startFlushTimer(): void {
-    const { flushMs } = this.#state.config;
-    if (flushMs === NO_LIMIT) return;
-    this.#flushTimer ??= this.#context.clock.setTimer(flushMs, () => {
-      this.#flushTimer = undefined;
-      this.#sync.request();
-    });
-  }
-
-  #flushed(): void {
-    const { config, flushedOffset, writtenOffset } = this.#state;
-    this.#flushTimer?.cancel();
-    this.#flushTimer = undefined;
-    // Data written during the sync waits for the next one.
-    this.#recordsSinceFlush = writtenOffset - flushedOffset;
-    if (this.#recordsSinceFlush > 0 && config.flushPolicy === 'os') this.#startFlushTimer();
-    this.#advance();
-    if (!this.#files.hasRolled) return;
-    void this.#maintain(async () => {
-      // By the time this runs, the directory may be gone or belong to another log of the same name.
-      const isGone = this.#isDiscarded || this.#state.isReleased;
-      if (this.#context.offline !== undefined || isGone) return;
-      await this.#files.attempt('The indexes of rolled segments', () => this.#files.finishRolled());
-    });
-  }
-
-  #rolledBack(nextOffset: number, error: Error): void {
-    this.#files.truncated(nextOffset);
-    this.#sync.rejectAbove(nextOffset, error);
-  }
-
-  #advance(): void {
-    const { config, flushedOffset, writtenOffset, nextOffset } = this.#state;
-    invariant(flushedOffset <= writtenOffset && writtenOffset <= nextOffset, 'flushed <= written <= next');
-    const end = config.flushPolicy === 'ack' ? flushedOffset : writtenOffset;
-    if (end <= this.#acknowledgeable) return;
-    this.#acknowledgeable = end;
-    for (const listener of this.#listeners) listener(end as Offset);
-  }
-
-  async #release(): Promise<void> {
-    this.#flushTimer?.cancel();
-    this.#flushTimer = undefined;
-    this.#retention.cancel();
-    this.#state.isReleased = true;
-    this.#state.truncations += 1;
-    this.#state.tail.clear();
-    for (const segment of this.#state.segments.all()) {
-      const { file } = segment;
-      segment.file = undefined;
-      await file?.release();
-      await this.#context.indexes.retire(segment);
-      await this.#context.files.forget(segment.path);
-    }
-    this.#onClosed();
-  }
+function initialLogState(
+  context: LogContext,
+  { name, directory, config, recovered }: PartitionLogOptions,
+): LogState {
+  const { segments, epochs, producers, manifest, logStartOffset, endOffset, report } = recovered;
+  return {
+    name,
+    directory,
+    config,
+    segments,
+    logStartOffset,
+    durableStartOffset: logStartOffset,
+    nextOffset: endOffset,
+    writtenOffset: endOffset,
+    flushedOffset: endOffset,
+    epochs,
+    producers,
+    manifest,
+    tail: new TailCache(context.tailBudget),
+    purges: new PurgeTracker(endOffset),
+    damage: undefined,
+    isDamageSuspected: report.damagedBatches > 0,
+    truncations: 0,
+    truncation: undefined,
+    isReleased: false,
+    isDirectoryDirty: true,
+  };
 }

@@ -20,7 +20,7 @@ export const cleanupMutants: readonly Mutant[] = [
   },
   {
     name: 'an idle compacted log never rolls its active segment',
-    file: 'log/dist/partition-log.js',
+    file: 'log/dist/log-cleanup.js',
     find: 'active.ageMs(nowMs) > maxSegmentMs(config)',
     replace: 'false',
     expected: ['removed-record-kept'],

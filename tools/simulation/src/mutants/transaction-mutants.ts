@@ -19,7 +19,7 @@ const mutants: readonly Mutant[] = [
   },
   {
     name: 'readers of committed records read beyond an open transaction',
-    file: 'log/dist/partition-log.js',
+    file: 'log/dist/log-state.js',
     find: 'return first >= highWatermark ? highWatermark : Math.max(first, logStartOffset);',
     replace: 'return highWatermark;',
     expected: TORN,

@@ -1,0 +1,150 @@
+// Connects the stages of an append, and decides when the log is synced. Contract: the acknowledgeable end is the flushed offset with
+// `flush.policy=ack` and the written offset with `os`. It decreases only through truncation.
+
+import { NO_LIMIT } from '@tidemark/config';
+import { type Failure, invariant, type Offset, TidemarkError, type Timer } from '@tidemark/core';
+import type { LogContext } from '../log-context.ts';
+import type { LogFiles } from '../log-files.ts';
+import type { LogState } from '../log-state.ts';
+import { AppendAdmission } from './admission.ts';
+import { Appender } from './appender.ts';
+import { CommitLoop } from './commit-loop.ts';
+import { CommitQueue, type RollSnapshot } from './commit-queue.ts';
+import { SyncLoop } from './sync-loop.ts';
+
+export class LogWriter {
+  readonly admission: AppendAdmission;
+  readonly queue: CommitQueue;
+  readonly appender: Appender;
+  readonly sync: SyncLoop;
+  readonly #context: LogContext;
+  readonly #state: LogState;
+  readonly #files: LogFiles;
+  readonly #commit: CommitLoop;
+  readonly #onRolledSynced: () => void;
+  readonly #listeners = new Set<(endOffset: Offset) => void>();
+  readonly #writtenListeners = new Set<(endOffset: Offset) => void>();
+  #acknowledgeable: number;
+  #recordsSinceFlush = 0;
+  #flushTimer: Timer | undefined;
+
+  /** `onRolledSynced` is called after a sync if the files of rolled segments are not written yet. */
+  constructor(context: LogContext, state: LogState, files: LogFiles, onRolledSynced: () => void) {
+    this.#context = context;
+    this.#state = state;
+    this.#files = files;
+    this.#onRolledSynced = onRolledSynced;
+    this.#acknowledgeable = state.flushedOffset;
+    this.admission = new AppendAdmission(context, state.name);
+    this.queue = new CommitQueue(context.limits.maxWriteBytes);
+    this.sync = new SyncLoop(context, state, () => this.#flushed());
+    this.#commit = new CommitLoop(context, state, this.queue, this.admission, {
+      onWritten: (records, snapshots) => this.#written(records, snapshots),
+      onRolledBack: (offset, error) => this.#rolledBack(offset, error),
+    });
+    this.appender = new Appender(context, state, this.queue, this.admission, () => this.#commit.kick());
+  }
+
+  get acknowledgeable(): number {
+    return this.#acknowledgeable;
+  }
+
+  onAcknowledgeable(listener: (endOffset: Offset) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  onWritten(listener: (endOffset: Offset) => void): () => void {
+    this.#writtenListeners.add(listener);
+    return () => this.#writtenListeners.delete(listener);
+  }
+
+  /** Resolves when no write is queued or in flight. */
+  idle(): Promise<void> {
+    return this.#commit.idle();
+  }
+
+  configChanged(): void {
+    if (!this.admission.isClosed) this.applyFlushPolicy();
+  }
+
+  /** Syncs what is written if the policy requires it, and advances the acknowledgeable end. */
+  applyFlushPolicy(): void {
+    if (this.#state.config.flushPolicy === 'ack') this.sync.request();
+    this.#advance();
+  }
+
+  /** Call this when a truncation has ended, also if it has failed. Resumes the syncs that `sync.hold` has paused. */
+  truncated(): void {
+    const { nextOffset } = this.#state;
+    this.#acknowledgeable = Math.min(this.#acknowledgeable, nextOffset);
+    this.#rolledBack(nextOffset, new TidemarkError('KAFKA_STORAGE_ERROR', 'The log was truncated.'));
+    this.sync.release();
+  }
+
+  /** Starts a new segment without an append. Skipped while appends wait to be written. */
+  async rollIdle(): Promise<void> {
+    if (this.queue.isEmpty && this.appender.roll()) await this.#commit.idle();
+  }
+
+  /** Rejects all pending operations. */
+  abandon(cause: Failure): void {
+    const error = TidemarkError.from(cause);
+    this.cancelFlushTimer();
+    this.#commit.abandon(error);
+    this.sync.rejectAbove(-1, error);
+  }
+
+  cancelFlushTimer(): void {
+    this.#flushTimer?.cancel();
+    this.#flushTimer = undefined;
+  }
+
+  #written(records: number, snapshots: readonly RollSnapshot[]): void {
+    const { config } = this.#state;
+    this.#files.rolled(snapshots);
+    this.#recordsSinceFlush += records;
+    if (config.flushPolicy === 'ack') this.sync.request();
+    else {
+      // As in Kafka, a rolled segment is flushed in the background.
+      if (snapshots.length > 0 || this.#recordsSinceFlush >= config.flushMessages) this.sync.request();
+      else this.#startFlushTimer();
+      this.sync.wrote();
+    }
+    for (const listener of this.#writtenListeners) listener(this.#state.writtenOffset as Offset);
+    this.#advance();
+  }
+
+  #startFlushTimer(): void {
+    const { flushMs } = this.#state.config;
+    if (flushMs === NO_LIMIT) return;
+    this.#flushTimer ??= this.#context.clock.setTimer(flushMs, () => {
+      this.#flushTimer = undefined;
+      this.sync.request();
+    });
+  }
+
+  #flushed(): void {
+    const { config, flushedOffset, writtenOffset } = this.#state;
+    this.cancelFlushTimer();
+    // Data written during the sync waits for the next one.
+    this.#recordsSinceFlush = writtenOffset - flushedOffset;
+    if (this.#recordsSinceFlush > 0 && config.flushPolicy === 'os') this.#startFlushTimer();
+    this.#advance();
+    if (this.#files.hasRolled) this.#onRolledSynced();
+  }
+
+  #rolledBack(nextOffset: number, error: Error): void {
+    this.#files.truncated(nextOffset);
+    this.sync.rejectAbove(nextOffset, error);
+  }
+
+  #advance(): void {
+    const { config, flushedOffset, writtenOffset, nextOffset } = this.#state;
+    invariant(flushedOffset <= writtenOffset && writtenOffset <= nextOffset, 'flushed <= written <= next');
+    const end = config.flushPolicy === 'ack' ? flushedOffset : writtenOffset;
+    if (end <= this.#acknowledgeable) return;
+    this.#acknowledgeable = end;
+    for (const listener of this.#listeners) listener(end as Offset);
+  }
+}

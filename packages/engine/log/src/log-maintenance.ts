@@ -1,0 +1,215 @@
+// The operations on the files of a log besides appends and reads: checkpoints, truncation and closing. Contract: they run one at a time, also
+// with those that other parts pass to `run`. A closed log no longer touches its directory.
+
+import { Mutex } from '@tidemark/async';
+import { DiskError, type Offset, type ProducerId, TidemarkError } from '@tidemark/core';
+import type { LogWriter } from './append/log-writer.ts';
+import { storageError } from './disk/disk-failure.ts';
+import { logClosedFailure, type LogContext } from './log-context.ts';
+import type { LogFiles } from './log-files.ts';
+import type { LogState } from './log-state.ts';
+import { readProducerSnapshot } from './producer/producer-snapshot.ts';
+import { truncateFully, truncateLog } from './recovery/truncation.ts';
+
+export interface LogStart {
+  /** The first appended batch may begin as low as this offset if it contains the log start offset. */
+  readonly firstBatchOffset?: Offset;
+  /** From `LogProducers.snapshotAtStart` of a log with the same start offset. Ignored if it is damaged, like a snapshot file. */
+  readonly producers?: Uint8Array | undefined;
+}
+
+/** Work that runs beside the maintenance, and must end before the log is closed. */
+export interface BackgroundWork {
+  idle(): Promise<void>;
+  cancelTimers(): void;
+}
+
+export class LogMaintenance {
+  readonly #context: LogContext;
+  readonly #state: LogState;
+  readonly #writer: LogWriter;
+  readonly #files: LogFiles;
+  readonly #onClosed: () => void;
+  readonly #mutex = new Mutex();
+  #isDiscarded = false;
+  /** For the cleaner and the indexer, which work concurrently and take a turn only to replace files. */
+  readonly host = {
+    isClosed: (): boolean => this.#writer.admission.isClosed || this.#writer.admission.isTruncating,
+    exclusively: <T>(work: () => Promise<T>): Promise<T> => this.run(work),
+  };
+
+  constructor(
+    context: LogContext,
+    state: LogState,
+    writer: LogWriter,
+    files: LogFiles,
+    onClosed: () => void,
+  ) {
+    this.#context = context;
+    this.#state = state;
+    this.#writer = writer;
+    this.#files = files;
+    this.#onClosed = onClosed;
+  }
+
+  /** Whether the log is closing or its folder is offline. */
+  get isStopped(): boolean {
+    return this.#context.offline !== undefined || this.#writer.admission.isClosed;
+  }
+
+  /** Runs `work` when it is its turn. Converts disk errors to KAFKA_STORAGE_ERROR. */
+  run<T>(work: () => Promise<T>): Promise<T> {
+    return this.#mutex.run(async () => {
+      try {
+        return await work();
+      } catch (error) {
+        throw storageError(error);
+      }
+    });
+  }
+
+  /** Writes the files of rolled segments in the background. */
+  finishRolled(): void {
+    void this.run(async () => {
+      // By the time this runs, the directory may be gone or belong to another log of the same name.
+      const isGone = this.#isDiscarded || this.#state.isReleased;
+      if (this.#context.offline !== undefined || isGone) return;
+      await this.#files.attempt('The indexes of rolled segments', () => this.#files.finishRolled());
+    });
+  }
+
+  async inheritProducers(endProducerId: ProducerId): Promise<void> {
+    if (endProducerId === 0 || this.#state.nextOffset > 0) return;
+    await this.run(async () => {
+      this.#state.producers.forgottenAt(0).add(0, endProducerId - 1);
+      await this.#files.attempt('The producer state', () => this.#files.saveInitialProducers());
+    });
+  }
+
+  truncateTo(offset: Offset): Promise<Offset> {
+    return this.#exclusively(async () => {
+      if (offset < this.#state.logStartOffset) await truncateFully(this.#context, this.#state, offset);
+      else if (offset < this.#state.nextOffset) await truncateLog(this.#context, this.#state, offset);
+      else this.#state.epochs.truncateFromEnd(offset);
+    });
+  }
+
+  truncateFullyAndStartAt(
+    offset: Offset,
+    { firstBatchOffset = offset, producers }: LogStart,
+  ): Promise<Offset> {
+    return this.#exclusively(async () => {
+      await truncateFully(this.#context, this.#state, offset, firstBatchOffset);
+      const snapshot = producers && readProducerSnapshot(producers);
+      if (snapshot === undefined) return;
+      this.#state.producers.restore(snapshot, offset);
+      await this.#files.attempt('The producer state', () => this.#files.saveInitialProducers());
+    });
+  }
+
+  async checkActiveSegment(): Promise<void> {
+    const { segments, truncations } = this.#state;
+    const { active } = segments;
+    if (!active.isCreated || this.#writer.admission.isTruncating) return;
+    await this.#files.attempt('The active segment', async () => {
+      if ((await this.#context.disk.stat(active.path)) !== undefined) return;
+      const isStable = !this.#writer.admission.isClosed && !this.#writer.admission.isTruncating;
+      if (!isStable || segments.active !== active || this.#state.truncations !== truncations) return;
+      this.#context.goOffline(new DiskError('ENOENT', active.path, 'append to the removed file'));
+    });
+  }
+
+  async checkpoint(): Promise<void> {
+    await this.run(async () => {
+      if (this.isStopped) return;
+      const { offset, bytes, recoveryPoint } = this.#files.capture();
+      try {
+        await this.#writer.sync.through(offset);
+      } catch (error) {
+        if (!(error instanceof TidemarkError)) throw error;
+        this.#context.warn(`The checkpoint of ${this.#state.name} was skipped.`, error);
+        return;
+      }
+      const done = await this.#files.attempt('The checkpoint', () => this.#files.checkpoint(offset, bytes));
+      if (done) this.#context.raiseRecoveryPoint(this.#state.name, recoveryPoint);
+    });
+  }
+
+  async close(background: BackgroundWork): Promise<void> {
+    const { admission, sync } = this.#writer;
+    if (admission.isClosed) return;
+    admission.isClosed = true;
+    await background.idle();
+    await this.run(async () => {
+      try {
+        await this.#writer.idle();
+        if (this.#context.offline === undefined) await this.#settle();
+      } finally {
+        await sync.idle();
+        await this.#release(background);
+      }
+    });
+  }
+
+  async discard(background: BackgroundWork): Promise<void> {
+    this.#writer.admission.isClosed = true;
+    this.#isDiscarded = true;
+    await background.idle();
+    await this.run(async () => {
+      await this.#writer.idle();
+      await this.#writer.sync.idle();
+      await this.#release(background);
+    });
+  }
+
+  async #settle(): Promise<void> {
+    const { offset, bytes, recoveryPoint } = this.#files.capture();
+    await this.#writer.sync.through(offset);
+    this.#state.segments.active.finishTimeIndex();
+    await this.#files.checkpoint(offset, bytes);
+    this.#context.raiseRecoveryPoint(this.#state.name, recoveryPoint);
+  }
+
+  #assertUsable(): void {
+    if (this.#state.isReleased) throw TidemarkError.from(logClosedFailure(this.#state.name));
+    if (this.#context.offline !== undefined) throw TidemarkError.from(this.#context.offline);
+  }
+
+  /** Runs a truncation without concurrent operations. Appends are rejected while it waits for its turn, because the log end will change. */
+  #exclusively(work: () => Promise<void>): Promise<Offset> {
+    this.#writer.admission.truncations += 1;
+    return this.run(async () => {
+      try {
+        this.#assertUsable();
+        await this.#writer.idle();
+        await this.#writer.sync.hold();
+        // An operation in progress may have failed. The disk contents are then unknown, so the log must not be truncated.
+        this.#assertUsable();
+        await work();
+      } finally {
+        this.#writer.truncated();
+        this.#writer.admission.truncations -= 1;
+      }
+      await this.#files.attempt('The leader epochs', () => this.#files.saveEpochs());
+      await this.#files.saveManifest();
+      this.#writer.applyFlushPolicy();
+      return this.#state.writtenOffset as Offset;
+    });
+  }
+
+  async #release(background: BackgroundWork): Promise<void> {
+    this.#writer.cancelFlushTimer();
+    background.cancelTimers();
+    this.#state.isReleased = true;
+    this.#state.truncations += 1;
+    this.#state.tail.clear();
+    for (const segment of this.#state.segments.all()) {
+      const { file } = segment;
+      segment.file = undefined;
+      await file?.release();
+      await this.#context.indexes.retire(segment);
+      await this.#context.files.forget(segment.path);
+    }
+    this.#onClosed();
+  }
+}
