@@ -41,13 +41,15 @@ export interface LogContext {
   readonly searchIndexes: SearchIndexCache;
   readonly tailBudget: TailCacheBudget;
   readonly limits: WriteLimits;
+  /** See `LogDirSettings`. */
+  readonly checkpointBytes: number;
   readonly maxProducerIds: number;
   readonly verifyReads: boolean;
   readonly cleaner: CleanerSettings;
   /** Unwritten bytes of all partitions. */
   pendingBytes: number;
   /** The owner is about to close the folder, so a running cleaning stops early. */
-  readonly isCleaningStopped: boolean;
+  readonly isStopping: boolean;
   /** Set permanently once a write or sync has failed. Nothing is written or synced afterwards. */
   readonly offline: Failure | undefined;
   goOffline(cause: unknown): void;
@@ -64,6 +66,8 @@ export interface LogContext {
   lowerRecoveryPoint(name: string, offset: number, end: number): Promise<void>;
   /** Records up to where the partition is synced and indexed. Persisted with the next checkpoint. */
   raiseRecoveryPoint(name: string, offset: number): void;
+  /** Records up to where the partition is synced. Persisted with the next checkpoint. */
+  raiseFlushedOffset(name: string, offset: number): void;
   /** The recovery point of the partition in the synced checkpoint file. */
   durableRecoveryPoint(name: string): Promise<number>;
   /** The first offset that was never cleaned; undefined if the log was never cleaned. */

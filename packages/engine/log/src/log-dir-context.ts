@@ -50,6 +50,11 @@ export interface LogDirSettings {
   readonly maxOpenFiles?: number | undefined;
   /** The partition whose disk operations do not queue behind those of the others. */
   readonly urgentPartition?: string | undefined;
+  /**
+   * A checkpoint saves the indexes, epochs and producer state of a log only if it has grown by this many bytes since they were saved. Otherwise
+   * opening the log reads these bytes again. Default: 64 KiB.
+   */
+  readonly checkpointBytes?: number | undefined;
   /** Maximum number of producer ids to remember per partition. Default: 100,000. */
   readonly maxProducerIds?: number | undefined;
   /** Whether to check the CRC of batches read from disk. Default: true. */
@@ -78,12 +83,13 @@ export class LogDirContext implements LogContext {
   readonly searchIndexes: SearchIndexCache;
   readonly tailBudget: TailCacheBudget;
   readonly limits: WriteLimits;
+  readonly checkpointBytes: number;
   readonly maxProducerIds: number;
   readonly verifyReads: boolean;
   readonly cleaner: CleanerSettings;
   readonly checkpoints: LogDirCheckpoints;
   pendingBytes = 0;
-  isCleaningStopped = false;
+  isStopping = false;
   readonly #events: LogDirEvents;
   readonly #abandonLogs: (cause: Failure) => void;
   #offline: Failure | undefined;
@@ -112,6 +118,7 @@ export class LogDirContext implements LogContext {
       maxPartitionPendingBytes: settings.maxPartitionPendingBytes ?? 32 * MIB,
       maxLogDirPendingBytes: settings.maxLogDirPendingBytes ?? 256 * MIB,
     };
+    this.checkpointBytes = settings.checkpointBytes ?? 64 * 1024;
     this.maxProducerIds = settings.maxProducerIds ?? 100_000;
     this.verifyReads = settings.verifyReads ?? true;
     this.cleaner = settings.cleaner ?? defaultCleanerSettings;
@@ -154,20 +161,29 @@ export class LogDirContext implements LogContext {
   }
 
   async lowerRecoveryPoint(name: string, offset: number, end: number): Promise<void> {
-    const { recoveryPoints, firstDirty, highWatermarks } = this.checkpoints;
+    const { recoveryPoints, flushedOffsets, firstDirty, highWatermarks } = this.checkpoints;
     // Happens only after an unclean leader election. A restart would otherwise treat new records at these offsets as committed.
     if ((highWatermarks.get(name) ?? 0) > end) highWatermarks.set(name, end);
     await this.#save(highWatermarks);
     if ((recoveryPoints.get(name) ?? 0) > offset) recoveryPoints.set(name, offset);
+    if ((flushedOffsets.get(name) ?? 0) > offset) flushedOffsets.set(name, offset);
     // Records appended above the truncation offset were never cleaned.
     if ((firstDirty.get(name) ?? 0) > offset) firstDirty.set(name, offset);
     await this.#save(firstDirty);
     // Repeats a save that failed earlier. Nothing is written if the file is up to date.
     await this.#save(recoveryPoints);
+    await this.#save(flushedOffsets);
   }
 
   raiseRecoveryPoint(name: string, offset: number): void {
     this.checkpoints.recoveryPoints.set(name, offset);
+  }
+
+  raiseFlushedOffset(name: string, offset: number): void {
+    const { recoveryPoints, flushedOffsets } = this.checkpoints;
+    flushedOffsets.set(name, offset);
+    // A log without a recovery point counts as one whose recovery point was lost.
+    recoveryPoints.set(name, recoveryPoints.get(name) ?? 0);
   }
 
   async durableRecoveryPoint(name: string): Promise<number> {

@@ -15,6 +15,21 @@ import { LEADER_EPOCH_FILE } from './segment/segment-files.ts';
 import { openForWriting } from './segment/segment-opening.ts';
 import type { Segment } from './segment/segment.ts';
 
+/** The end of a log at some time. */
+interface LogPosition {
+  readonly segment: Segment;
+  readonly sizeBytes: number;
+  /** See `LogState.truncations`. */
+  readonly truncations: number;
+}
+
+/** The state that a checkpoint saves once the log is synced up to `offset`. */
+export interface Checkpoint {
+  readonly offset: number;
+  readonly producers: Uint8Array;
+  readonly position: LogPosition;
+}
+
 export class LogFiles {
   readonly #context: LogContext;
   readonly #state: LogState;
@@ -23,10 +38,15 @@ export class LogFiles {
    */
   #rollSnapshots: RollSnapshot[] = [];
   #snapshotOffset = -1;
+  /** Up to where the files describe the log. Undefined if one of them is missing or outdated for another reason than appends. */
+  #saved: LogPosition | undefined;
 
-  constructor(context: LogContext, state: LogState) {
+  /** See `RecoveredLog.unsavedBytes`. */
+  constructor(context: LogContext, state: LogState, unsavedBytes: number | undefined) {
     this.#context = context;
     this.#state = state;
+    const end = this.#endPosition();
+    this.#saved = unsavedBytes === undefined ? undefined : { ...end, sizeBytes: end.sizeBytes - unsavedBytes };
   }
 
   rolled(snapshots: readonly RollSnapshot[]): void {
@@ -72,11 +92,8 @@ export class LogFiles {
     }
   }
 
-  /**
-   * Everything below `offset` must be synced, and `snapshot` must be the producer state at that offset. Resolves when the checkpoint is
-   * durable.
-   */
-  async checkpoint(offset: number, snapshot: Uint8Array): Promise<void> {
+  /** Everything below the offset must be synced. Resolves when the checkpoint is durable. */
+  async checkpoint({ offset, producers, position }: Checkpoint): Promise<void> {
     const { disk } = this.#context;
     const { name, segments, directory, flushedOffset } = this.#state;
     invariant(offset <= flushedOffset, 'a checkpoint is synced', { name, offset, flushedOffset });
@@ -90,11 +107,13 @@ export class LogFiles {
     }
     await this.saveEpochs();
     await this.#state.manifest.save(this.#state);
-    if (offset === this.#snapshotOffset) return;
-    await writeSnapshot(disk, directory, offset, snapshot);
-    this.#snapshotOffset = offset;
-    const bases = new Set(segments.all().map(({ baseOffset }) => baseOffset));
-    await removeStraySnapshots(disk, directory, (stray) => bases.has(stray));
+    if (offset !== this.#snapshotOffset) {
+      await writeSnapshot(disk, directory, offset, producers);
+      this.#snapshotOffset = offset;
+      const bases = new Set(segments.all().map(({ baseOffset }) => baseOffset));
+      await removeStraySnapshots(disk, directory, (stray) => bases.has(stray));
+    }
+    this.#saved = position;
   }
 
   /** Persists the producer state that an empty log starts with. Creates the segment's file, without which recovery ignores snapshots. */
@@ -102,9 +121,12 @@ export class LogFiles {
     const { segments, producers, directory, nextOffset } = this.#state;
     if (producers.size === 0 && !producers.forgottenAt(nextOffset).ranges?.length) return;
     const { active } = segments;
+    const saved = this.#saved;
+    this.#saved = undefined;
     await openForWriting(active, this.#state, this.#context);
     const bytes = encodeProducerSnapshot(producers.snapshot(nextOffset));
     await writeSnapshot(this.#context.disk, directory, active.baseOffset, bytes);
+    this.#saved = saved;
   }
 
   /**
@@ -135,16 +157,29 @@ export class LogFiles {
     }
   }
 
-  /** Captures the current producer state for a `checkpoint` after the log is synced up to here, and the recovery point after it. */
-  capture(): { readonly offset: number; readonly bytes: Uint8Array; readonly recoveryPoint: number } {
-    const { nextOffset, producers, segments } = this.#state;
-    // The first batch of an empty log may begin below its end. If that batch is torn, recovery must not take it for synced.
-    const recoveryPoint = segments.sizeBytes === 0 ? segments.active.baseOffset : nextOffset;
-    return {
-      offset: nextOffset,
-      bytes: encodeProducerSnapshot(producers.snapshot(nextOffset)),
-      recoveryPoint,
-    };
+  /**
+   * Captures the current state for `checkpoint`. Returns undefined if the files lack only less than `minBytes` at the end of the active
+   * segment: reading these when the log is opened is cheaper than writing and syncing five files.
+   */
+  capture(minBytes: number): Checkpoint | undefined {
+    const { nextOffset, producers } = this.#state;
+    const position = this.#endPosition();
+    if (this.#unsavedBytes(position) < minBytes) return undefined;
+    return { offset: nextOffset, producers: encodeProducerSnapshot(producers.snapshot(nextOffset)), position };
+  }
+
+  /** Infinity if the files lack more than appends to the active segment. */
+  #unsavedBytes({ segment, sizeBytes, truncations }: LogPosition): number {
+    const { segments, manifest } = this.#state;
+    const saved = this.#saved;
+    if (saved?.segment !== segment || saved.truncations !== truncations) return Infinity;
+    if (this.hasRolled || segments.all().some((each) => each !== segment && hasUnsaved(each))) return Infinity;
+    return manifest.describes(this.#state) ? sizeBytes - saved.sizeBytes : Infinity;
+  }
+
+  #endPosition(): LogPosition {
+    const { segments, truncations } = this.#state;
+    return { segment: segments.active, sizeBytes: segments.active.sizeBytes, truncations };
   }
 
   async saveEpochs(): Promise<void> {

@@ -11,6 +11,9 @@ import type { LogState } from './log-state.ts';
 import { readProducerSnapshot } from './producer/producer-snapshot.ts';
 import { truncateFully, truncateLog } from './recovery/truncation.ts';
 
+/** A closing log may leave this many times `checkpointBytes` unsaved, because a shutdown has a deadline. */
+const CLOSING_FACTOR = 16;
+
 export interface LogStart {
   /** The first appended batch may begin as low as this offset if it contains the log start offset. */
   readonly firstBatchOffset?: Offset;
@@ -122,7 +125,8 @@ export class LogMaintenance {
   async checkpoint(): Promise<void> {
     await this.run(async () => {
       if (this.isStopped) return;
-      const { offset, bytes, recoveryPoint } = this.#files.capture();
+      const { offset, syncedOffset } = this.#end();
+      const checkpoint = this.#files.capture(this.#context.checkpointBytes);
       try {
         await this.#writer.sync.through(offset);
       } catch (error) {
@@ -130,8 +134,10 @@ export class LogMaintenance {
         this.#context.warn(`The checkpoint of ${this.#state.name} was skipped.`, error);
         return;
       }
-      const done = await this.#files.attempt('The checkpoint', () => this.#files.checkpoint(offset, bytes));
-      if (done) this.#context.raiseRecoveryPoint(this.#state.name, recoveryPoint);
+      this.#context.raiseFlushedOffset(this.#state.name, syncedOffset);
+      if (checkpoint === undefined) return;
+      const done = await this.#files.attempt('The checkpoint', () => this.#files.checkpoint(checkpoint));
+      if (done) this.#context.raiseRecoveryPoint(this.#state.name, syncedOffset);
     });
   }
 
@@ -163,11 +169,29 @@ export class LogMaintenance {
   }
 
   async #settle(): Promise<void> {
-    const { offset, bytes, recoveryPoint } = this.#files.capture();
+    const { name, directory, segments } = this.#state;
+    const { offset, syncedOffset } = this.#end();
+    const checkpoint = this.#files.capture(this.#context.checkpointBytes * CLOSING_FACTOR);
     await this.#writer.sync.through(offset);
-    this.#state.segments.active.finishTimeIndex();
-    await this.#files.checkpoint(offset, bytes);
-    this.#context.raiseRecoveryPoint(this.#state.name, recoveryPoint);
+    // A segment may have been created without any record. After a clean shutdown, its name counts as synced.
+    await this.#writer.sync.idle();
+    if (this.#state.isDirectoryDirty && this.#context.offline === undefined)
+      await this.#context.disk.syncDirectory(directory);
+    this.#context.raiseFlushedOffset(name, syncedOffset);
+    if (checkpoint === undefined) return;
+    segments.active.finishTimeIndex();
+    await this.#files.checkpoint(checkpoint);
+    this.#context.raiseRecoveryPoint(name, syncedOffset);
+  }
+
+  /** The end of all appends so far, and the offset to record once they are synced. */
+  #end(): { readonly offset: number; readonly syncedOffset: number } {
+    const { nextOffset, segments } = this.#state;
+    // The first batch of an empty log may begin below its end. If that batch is torn, recovery must not take it for synced.
+    return {
+      offset: nextOffset,
+      syncedOffset: segments.sizeBytes === 0 ? segments.active.baseOffset : nextOffset,
+    };
   }
 
   #assertUsable(): void {

@@ -281,6 +281,8 @@ export class LogManager {
     const first = this.#nextIdleCheck < logs.length ? this.#nextIdleCheck : 0;
     this.#nextIdleCheck = first + IDLE_CHECKS;
     for (const [at, log] of logs.entries()) {
+      // The next start finds a missing segment, too.
+      if (this.#context.isStopping) return;
       const hasTurn = at >= first && at < first + IDLE_CHECKS;
       if (!hasTurn && this.#checkedEnds.get(log) === log.logEndOffset) continue;
       this.#checkedEnds.set(log, log.logEndOffset);
@@ -289,11 +291,15 @@ export class LogManager {
   }
 
   /**
-   * Syncs every log, saves its indexes and producer state, and then the recovery points, so that a recovery has little to check. Does not
+   * Syncs every log, saves the indexes and producer state of those that have grown by `checkpointBytes`, and then the recovery points, so that a recovery has little to check. Does not
    * reject if the disk is full or has failed. A full disk is reported, and the next checkpoint tries again.
    */
   async checkpoint(): Promise<void> {
-    for (const log of [...this.#open.values()]) await log.checkpoint();
+    for (const log of [...this.#open.values()]) {
+      // Closing does the rest, with less work and for several logs at a time.
+      if (this.#context.isStopping) return;
+      await log.checkpoint();
+    }
     await this.#saveCheckpoints();
   }
 
@@ -319,7 +325,7 @@ export class LogManager {
     nowMs: number,
     highWatermarkOf?: (name: string) => Offset | undefined,
   ): Promise<CleaningReport | undefined> {
-    if (this.#context.isCleaningStopped) return undefined;
+    if (this.#context.isStopping) return undefined;
     let dirtiest: { readonly log: PartitionLog; readonly part: CleanableRange } | undefined;
     for (const log of [...this.#open.values()]) {
       const highWatermark = highWatermarkOf?.(log.name) ?? log.acknowledgeableEndOffset;
@@ -330,9 +336,9 @@ export class LogManager {
     return dirtiest?.log.clean(dirtiest.part, nowMs);
   }
 
-  /** Permanently stops cleaning and interrupts a running pass. Call this before waiting for it and closing the folder. */
-  stopCleaning(): void {
-    this.#context.isCleaningStopped = true;
+  /** Permanently stops cleaning, checkpoints and checks of segments, also running ones. Call this before waiting for them and closing the folder. */
+  stopBackgroundWork(): void {
+    this.#context.isStopping = true;
   }
 
   /** Logs that are no longer cleaned, with the reason. */
@@ -379,18 +385,22 @@ export class LogManager {
     try {
       const { checkpoints, disk } = this.#context;
       const wasClean = this.cleanShutdown !== undefined;
-      const acceptsLoss = await this.#directories.claim(name, topicId, wasClean);
+      const { files, acceptsLoss } = await this.#directories.claim(name, topicId, wasClean);
       if (acceptsLoss) {
         checkpoints.acceptLoss(name);
         await checkpoints.save();
       }
       const recoveryPoint = checkpoints.recoveryPoints.get(name);
+      const flushedOffset = checkpoints.flushedOffsets.get(name);
+      const hasCheckpoint = recoveryPoint !== undefined && flushedOffset !== undefined;
       const recovered = await recoverLog(this.#context, {
         name,
         directory,
         config,
-        isClean: wasClean && this.#untouched.has(name) && recoveryPoint !== undefined,
+        files,
+        isClean: wasClean && this.#untouched.has(name) && hasCheckpoint,
         recoveryPoint: recoveryPoint ?? 0,
+        flushedOffset: flushedOffset ?? 0,
         logStartOffset: checkpoints.logStarts.get(name),
         acknowledgedOffset: config.flushPolicy === 'ack' ? (this.savedHighWatermark(name) ?? 0) : 0,
         acceptsLoss,

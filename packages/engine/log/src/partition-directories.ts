@@ -1,7 +1,17 @@
 // The partition directories of a log folder, and which of them the folder has created. Contract: only those are ever deleted; others are
 // left alone, or renamed if their name is needed. A directory that was created and is gone is lost, not new.
 
-import { TidemarkError, type Disk, type TopicId, decodeUtf8, encodeUtf8, isTopicId } from '@tidemark/core';
+import { Semaphore } from '@tidemark/async';
+import {
+  DiskError,
+  type DirectoryEntry,
+  TidemarkError,
+  type Disk,
+  type TopicId,
+  decodeUtf8,
+  encodeUtf8,
+  isTopicId,
+} from '@tidemark/core';
 import { readWholeFile, replaceFile } from './disk/atomic-file.ts';
 import type { LogDirCheckpoints } from './disk/log-dir-checkpoints.ts';
 import type { LogDirContext } from './log-dir-context.ts';
@@ -15,6 +25,7 @@ import {
 import { dataLossError } from './recovery/data-loss-checks.ts';
 import {
   ACCEPT_LOSS_FILE,
+  fileNames,
   isFileOfLog,
   parseSegmentFile,
   PARTITION_METADATA_FILE,
@@ -27,6 +38,15 @@ export interface HostedPartition extends PartitionName {
   readonly topicId: TopicId | undefined;
 }
 
+export interface ClaimedDirectory {
+  /** The names of its files, sorted. */
+  readonly files: readonly string[];
+  /** An operator has accepted the loss of records. */
+  readonly acceptsLoss: boolean;
+}
+
+const READS_AT_ONCE = 32;
+
 export class PartitionDirectories {
   readonly #context: LogDirContext;
   readonly #disk: Disk;
@@ -35,6 +55,8 @@ export class PartitionDirectories {
   readonly #newId: () => string;
   /** The directories that exist, with the topic ID in their `partition.metadata`. */
   readonly #found = new Map<string, TopicId | undefined>();
+  /** The directories that were found at the start and not claimed since. */
+  readonly #unclaimed = new Set<string>();
 
   /** `newId` returns a unique word for the name of a renamed directory. */
   constructor(context: LogDirContext, root: string, newId: () => string) {
@@ -50,10 +72,15 @@ export class PartitionDirectories {
     const deleted: string[] = [];
     for (const { name, kind } of await this.#disk.list(this.#root)) {
       if (kind !== 'directory') continue;
-      if (parsePartitionName(name) !== undefined) {
-        this.#found.set(name, await readPartitionMetadata(this.#disk, this.#pathOf(name)));
-      } else if (isDeletedDirectoryName(name) && (await this.#hasOnlyLogFiles(name))) deleted.push(name);
+      if (parsePartitionName(name) !== undefined) this.#unclaimed.add(name);
+      else if (isDeletedDirectoryName(name) && (await this.#hasOnlyLogFiles(name))) deleted.push(name);
     }
+    const reads = new Semaphore(READS_AT_ONCE);
+    const names = [...this.#unclaimed];
+    const topicIds = await Promise.all(
+      names.map((name) => reads.run(() => readPartitionMetadata(this.#disk, this.#pathOf(name)))),
+    );
+    for (const [at, name] of names.entries()) this.#found.set(name, topicIds[at]);
     if (deleted.length === 0) return;
     // A crash after the rename has left their entries.
     for (const { name } of this.missing()) {
@@ -84,18 +111,18 @@ export class PartitionDirectories {
     return [...names].filter((name) => !this.has(name)).map((name) => hosted(name, topicIds.get(name)));
   }
 
-  /**
-   * Creates the partition's directory, or checks that it belongs to the topic. `isClean`: the recovery points are the log end offsets.
-   * Resolves with whether an operator has accepted the loss of records.
-   */
-  async claim(name: string, topicId: TopicId, isClean: boolean): Promise<boolean> {
-    const { topicIds, recoveryPoints } = this.#checkpoints;
+  /** Creates the partition's directory, or checks that it belongs to the topic. `isClean`: the flushed offsets are the log end offsets. */
+  async claim(name: string, topicId: TopicId, isClean: boolean): Promise<ClaimedDirectory> {
+    const { topicIds, recoveryPoints, flushedOffsets } = this.#checkpoints;
     const path = this.#pathOf(name);
-    const exists = (await this.#disk.stat(path)) !== undefined;
+    const entries = await this.#listIfExists(path);
+    const exists = entries !== undefined;
     if (!exists) this.#found.delete(name);
-    const files = exists ? (await this.#disk.list(path)).map((entry) => entry.name) : [];
+    const files = (entries ?? []).map((entry) => entry.name);
     const acceptsLoss = files.includes(ACCEPT_LOSS_FILE);
-    const found = exists ? await readPartitionMetadata(this.#disk, path) : undefined;
+    const found = files.includes(PARTITION_METADATA_FILE)
+      ? await this.#readTopicId(name, topicId)
+      : undefined;
     if (found !== undefined && found !== topicId) {
       const message = `The folder ${name} belongs to the topic with id ${found}, not ${topicId}.`;
       throw new TidemarkError('INCONSISTENT_TOPIC_ID', message);
@@ -104,7 +131,8 @@ export class PartitionDirectories {
       const [known, recoveryPoint] = [topicIds.get(name), recoveryPoints.get(name)];
       const isKnown = known === undefined ? recoveryPoint !== undefined : known === topicId;
       const hasSegments = files.some((file) => parseSegmentFile(file)?.kind === 'log');
-      const wasEmpty = recoveryPoint === 0 && (isClean || known === undefined);
+      const wasEmpty =
+        recoveryPoint === 0 && flushedOffsets.get(name) === 0 && (isClean || known === undefined);
       if (isKnown && !exists && !wasEmpty) throw dataLossError(name, 'has lost its directory');
       if (isKnown && exists)
         this.#context.warn(`The partition.metadata of ${name} is missing or damaged and is written again.`);
@@ -120,7 +148,24 @@ export class PartitionDirectories {
     // Only now: an entry means that the directory has existed.
     topicIds.set(name, topicId);
     await this.#context.attempt('The list of partitions', () => topicIds.append());
-    return acceptsLoss;
+    // The directory may have been set aside since it was listed.
+    const current = exists && found === undefined ? await this.#disk.list(path) : (entries ?? []);
+    return { files: fileNames(current), acceptsLoss };
+  }
+
+  /** The file is not read twice during the start. It is read for later attempts, because an operator may have replaced the directory. */
+  async #readTopicId(name: string, expected: TopicId): Promise<TopicId | undefined> {
+    if (this.#unclaimed.delete(name) && this.#found.get(name) === expected) return expected;
+    return readPartitionMetadata(this.#disk, this.#pathOf(name));
+  }
+
+  async #listIfExists(path: string): Promise<readonly DirectoryEntry[] | undefined> {
+    try {
+      return await this.#disk.list(path);
+    } catch (error) {
+      if (error instanceof DiskError && error.code === 'ENOENT') return undefined;
+      throw error;
+    }
   }
 
   /** Whether this folder has created the directory. */

@@ -69,7 +69,7 @@ export class PartitionLog {
     this.#context = context;
     const state = initialLogState(context, options);
     this.#state = state;
-    const files = new LogFiles(context, state);
+    const files = new LogFiles(context, state, options.recovered.unsavedBytes);
     this.#writer = new LogWriter(context, state, files, () => this.#maintenance.finishRolled());
     this.#maintenance = new LogMaintenance(context, state, this.#writer, files, options.onClosed);
     this.#reader = new LogReader(context, state);
@@ -385,13 +385,13 @@ export class PartitionLog {
     return this.#maintenance.checkActiveSegment();
   }
 
-  /** Persists everything that recovery needs to start at the current log end. */
+  /** Syncs the log. Unless it has grown only a little, also persists everything that recovery needs to start at the current log end. */
   checkpoint(): Promise<void> {
     return this.#maintenance.checkpoint();
   }
 
   /**
-   * Rejects further appends, writes and syncs pending data, and saves a checkpoint, so that reopening needs no recovery. Rejects with
+   * Rejects further appends, writes and syncs pending data, and saves a checkpoint, so that reopening has little to read. Rejects with
    * KAFKA_STORAGE_ERROR if that fails; the log is closed in any case.
    */
   close(): Promise<void> {
@@ -434,6 +434,6 @@ function initialLogState(
     truncations: 0,
     truncation: undefined,
     isReleased: false,
-    isDirectoryDirty: true,
+    isDirectoryDirty: recovered.isDirectoryDirty,
   };
 }

@@ -144,7 +144,7 @@ for (const [policy, config] of Object.entries(configs)) {
           ...'.log .index .timeindex .txnindex .searchindex .snapshot leader-epoch-checkpoint partition.metadata manifest'.split(
             ' ',
           ),
-          ...'recovery-point-offset log-start-offset replication-offset topic-id'
+          ...'recovery-point-offset flushed-offset log-start-offset replication-offset topic-id'
             .split(' ')
             .map((name) => `${name}-checkpoint`),
           ...(policy === 'compact' ? ['cleaner-offset-checkpoint'] : []),

@@ -5,7 +5,7 @@ import { defaultLogConfig, type PartitionLog } from '@tidemark/log';
 import { SimPrng } from '@tidemark/simulation';
 import { ForgottenProducers, MAX_ID_RANGES } from '../src/producer/forgotten-producers.ts';
 import { encodeProducerSnapshot } from '../src/producer/producer-snapshot.ts';
-import { append, at, batchOf, NAME, openLogManager, openLog } from './scenario.ts';
+import { ALWAYS_CHECKPOINT, append, at, batchOf, NAME, openLogManager, openLog } from './scenario.ts';
 
 const forgottenOf = (log: PartitionLog, ...ids: number[]): number[] =>
   ids.filter((id) => log.producers.mayHaveForgotten(id as ProducerId));
@@ -27,7 +27,7 @@ describe('the forgotten producers of a log', () => {
   });
 
   it('are the evicted ones, also after a crash and on a replica that starts after their records', async () => {
-    const world = await openLogManager(undefined, { maxProducerIds: 2 });
+    const world = await openLogManager(undefined, { ...ALWAYS_CHECKPOINT, maxProducerIds: 2 });
     const log = await openLog(world);
     for (const id of [1, 3, 5]) write(log, id);
     await log.checkpoint();
@@ -65,7 +65,7 @@ describe('the forgotten producers of a log', () => {
   }
 
   it('are all producers if Kafka has written the snapshot', async () => {
-    const world = await openLogManager();
+    const world = await openLogManager(undefined, ALWAYS_CHECKPOINT);
     write(await openLog(world), 1);
     await world.logManager.close();
     const path = `data/${NAME}/00000000000000000001.snapshot`;

@@ -9,7 +9,7 @@ import {
 } from '@tidemark/log';
 import { crc32c } from '@tidemark/record';
 import { SimPrng } from '@tidemark/simulation';
-import {
+import { ALWAYS_CHECKPOINT,
   append,
   at,
   batchOf,
@@ -226,7 +226,7 @@ describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
 
 describe('a producer snapshot file', () => {
   it('has version 1 of the Kafka format', async () => {
-    const world = await openLogManager();
+    const world = await openLogManager(undefined, ALWAYS_CHECKPOINT);
     const log = await openLog(world);
     send(log, 5, { records: 3, epoch: 2, producerId: 77 });
     await world.logManager.close();
@@ -264,7 +264,7 @@ describe('a producer snapshot file', () => {
   });
 
   it('is ignored if it is damaged, and the state is rebuilt from the log', async () => {
-    const world = await openLogManager();
+    const world = await openLogManager(undefined, ALWAYS_CHECKPOINT);
     const log = await openLog(world);
     for (let sequence = 0; sequence < 6; sequence++) send(log, sequence);
     await world.logManager.close();

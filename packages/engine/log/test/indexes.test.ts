@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { defaultLogConfig, type LogConfig } from '@tidemark/log';
 import type { SimDisk } from '@tidemark/simulation';
-import {
+import { ALWAYS_CHECKPOINT,
   appended,
   batchOf,
   headersOf,
@@ -54,7 +54,7 @@ function indexFaults(disk: SimDisk): string[] {
 }
 
 async function filled(config: LogConfig, timestamps: readonly number[]): Promise<World> {
-  const world = await openLogManager();
+  const world = await openLogManager(undefined, ALWAYS_CHECKPOINT);
   const log = await openLog(world, config);
   for (const timestampMs of timestamps) await appended(log, { timestampMs, records: 1 + (timestampMs % 3) });
   await world.logManager.close();

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { DiskError, TidemarkError, topicIdFromBytes, type LeaderEpoch, type Offset } from '@tidemark/core';
 import { defaultLogConfig, LogManager, type PartitionLog } from '@tidemark/log';
 import { SimClock, SimPrng, type SimDisk } from '@tidemark/simulation';
-import {
+import { ALWAYS_CHECKPOINT,
   append,
   appended,
   batchOf,
@@ -229,7 +229,7 @@ describe('a log folder', () => {
   });
 
   it('writes no checkpoint files for an empty log', async () => {
-    const world = await openLogManager();
+    const world = await openLogManager(undefined, ALWAYS_CHECKPOINT);
     const log = await openLog(world);
     log.assignLeaderEpoch(3 as LeaderEpoch);
     const files = (disk: SimDisk): string[] =>
@@ -237,7 +237,7 @@ describe('a log folder', () => {
     const before = files(world.disk);
     await world.logManager.checkpoint();
     expect(files(world.disk)).to.deep.equal(before);
-    const again = await openLogManager(world.disk.crash('nothing', new SimPrng(1)));
+    const again = await openLogManager(world.disk.crash('nothing', new SimPrng(1)), ALWAYS_CHECKPOINT);
     const recovered = await openLog(again);
     expect([recovered.logStartOffset, recovered.nextOffset]).to.deep.equal([0, 0]);
     recovered.assignLeaderEpoch(4 as LeaderEpoch);
@@ -251,7 +251,7 @@ describe('a log folder', () => {
   });
 
   it('saves recovery points, log start offsets and high watermarks like Kafka, also for partitions that are not open', async () => {
-    const first = await openLogManager();
+    const first = await openLogManager(undefined, ALWAYS_CHECKPOINT);
     for (const name of ['b-x-1', 'a-0']) {
       const log = await openLog(first, defaultLogConfig, name);
       for (let index = 0; index < 5; index++) await appended(log);

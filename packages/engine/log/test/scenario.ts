@@ -149,6 +149,9 @@ export interface World {
 
 export const smallSegments: LogConfig = { ...defaultLogConfig, segmentBytes: 1000, indexIntervalBytes: 200 };
 
+/** Makes every checkpoint and close write the files of a log, however little it has grown. */
+export const ALWAYS_CHECKPOINT = { checkpointBytes: 0 };
+
 export async function openLogManager(
   disk: SimDisk = new SimDisk(),
   options: Partial<LogManagerOptions> = {},

@@ -470,7 +470,7 @@ export class ReplicaManager implements TransactionPartitions {
    */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#options.logManager.stopCleaning();
+    this.#options.logManager.stopBackgroundWork();
     this.#unfollow();
     this.drain();
     this.#hosted.close(failure('NOT_LEADER_OR_FOLLOWER', 'this broker is shutting down'));

@@ -50,6 +50,8 @@ export class ScenarioLog {
       clock: this.#clock,
       codecs: scenarioCodecs,
       directory: SCENARIO_FOLDER,
+      // Checkpoints save the files of the log in some cases, and only sync it in others.
+      checkpointBytes: 200,
       onOffline: (cause: unknown) => {
         this.offlineCause = cause;
       },

@@ -71,7 +71,7 @@ export class LogCompaction {
     let expected: readonly Segment[] = part.segments;
     const isWanted = (): boolean =>
       this.#context.offline === undefined &&
-      !this.#context.isCleaningStopped &&
+      !this.#context.isStopping &&
       !this.#host.isClosed() &&
       this.#state.truncations === truncations &&
       segments.isRun(expected);

@@ -11,6 +11,7 @@ import type { LogState } from '../log-state.ts';
 import { BatchScanner } from '../segment/batch-scanner.ts';
 import {
   CLEANED_SUFFIX,
+  fileNames,
   isFileOfLog,
   parseSegmentFile,
   segmentFileName,
@@ -87,9 +88,13 @@ export async function swapInCleanedSegment(
   }
 }
 
-/** Called when a log is opened. Removes incomplete cleaned segments and completes interrupted swaps. */
-export async function finishSwaps(disk: Disk, directory: string): Promise<void> {
-  const names = (await disk.list(directory)).filter(({ kind }) => kind === 'file').map(({ name }) => name);
+/** Called when a log is opened. Removes incomplete cleaned segments and completes interrupted swaps. Takes and returns the names of its files. */
+export async function finishSwaps(
+  disk: Disk,
+  directory: string,
+  names: readonly string[],
+): Promise<readonly string[]> {
+  if (!names.some((name) => name.endsWith(CLEANED_SUFFIX) || name.endsWith(SWAP_SUFFIX))) return names;
   for (const name of names) {
     if (name.endsWith(CLEANED_SUFFIX) && isFileOfLog(name)) await disk.removeFile(`${directory}/${name}`);
   }
@@ -99,6 +104,7 @@ export async function finishSwaps(disk: Disk, directory: string): Promise<void> 
       : undefined;
     if (swapped?.kind === 'log') await finishSwap(disk, directory, swapped.baseOffset, names);
   }
+  return fileNames(await disk.list(directory));
 }
 
 async function finishSwap(

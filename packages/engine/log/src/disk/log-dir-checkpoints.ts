@@ -1,5 +1,5 @@
 // The checkpoint files of a log folder with Kafka's names and format: recovery points, log start offsets, high watermarks and the cleaner's
-// first dirty offsets, and in the same format the topic IDs of its partitions. Contract: files are replaced atomically, but new topic IDs are appended. Concurrent saves are
+// first dirty offsets, and in the same format the flushed offsets and topic IDs of its partitions. Contract: files are replaced atomically, but new topic IDs are appended. Concurrent saves are
 // combined, and each covers everything set before it was requested. Entries of partitions that are not open are kept.
 
 import { Mutex } from '@tidemark/async';
@@ -125,6 +125,7 @@ class Checkpoint<V extends number | string> {
 
 const TOPIC_ID_FILE = 'topic-id-checkpoint';
 const RECOVERY_POINT_FILE = 'recovery-point-offset-checkpoint';
+const FLUSHED_FILE = 'flushed-offset-checkpoint';
 const LOG_START_FILE = 'log-start-offset-checkpoint';
 const HIGH_WATERMARK_FILE = 'replication-offset-checkpoint';
 const CLEANER_FILE = 'cleaner-offset-checkpoint';
@@ -137,6 +138,8 @@ const UNKNOWN_FIRST_DIRTY = Number.MAX_SAFE_INTEGER;
 
 export class LogDirCheckpoints {
   readonly recoveryPoints: OffsetCheckpoint;
+  /** Each log is synced up to here. Its indexes, epochs and producer state are saved only up to its recovery point. Kafka has no such file. */
+  readonly flushedOffsets: OffsetCheckpoint;
   readonly logStarts: OffsetCheckpoint;
   readonly highWatermarks: OffsetCheckpoint;
   /** The first offset that was never cleaned. */
@@ -147,10 +150,11 @@ export class LogDirCheckpoints {
   private constructor(
     files: Pick<
       LogDirCheckpoints,
-      'recoveryPoints' | 'logStarts' | 'highWatermarks' | 'firstDirty' | 'topicIds'
+      'recoveryPoints' | 'flushedOffsets' | 'logStarts' | 'highWatermarks' | 'firstDirty' | 'topicIds'
     >,
   ) {
     this.recoveryPoints = files.recoveryPoints;
+    this.flushedOffsets = files.flushedOffsets;
     this.logStarts = files.logStarts;
     this.highWatermarks = files.highWatermarks;
     this.firstDirty = files.firstDirty;
@@ -176,6 +180,7 @@ export class LogDirCheckpoints {
     };
     return new LogDirCheckpoints({
       recoveryPoints: await load(RECOVERY_POINT_FILE, readNumber),
+      flushedOffsets: await load(FLUSHED_FILE, readNumber),
       logStarts: await load(LOG_START_FILE, readNumber),
       highWatermarks: await load(HIGH_WATERMARK_FILE, readNumber),
       firstDirty: await load(CLEANER_FILE, readNumber),
@@ -197,6 +202,7 @@ export class LogDirCheckpoints {
   /** Makes recovery check the whole log and accept that records are missing anywhere in it. */
   acceptLoss(name: string): void {
     this.recoveryPoints.delete(name);
+    this.flushedOffsets.delete(name);
     this.highWatermarks.delete(name);
     this.firstDirty.set(name, UNKNOWN_FIRST_DIRTY);
   }
@@ -229,6 +235,13 @@ export class LogDirCheckpoints {
 
   /** In the order of saving. Offsets never outlive the topic ID that they belong to. */
   get #all(): readonly (OffsetCheckpoint | Checkpoint<TopicId>)[] {
-    return [this.firstDirty, this.recoveryPoints, this.logStarts, this.highWatermarks, this.topicIds];
+    return [
+      this.firstDirty,
+      this.flushedOffsets,
+      this.recoveryPoints,
+      this.logStarts,
+      this.highWatermarks,
+      this.topicIds,
+    ];
   }
 }

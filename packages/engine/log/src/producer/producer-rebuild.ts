@@ -47,23 +47,25 @@ export function replayProducer(
   return undefined;
 }
 
-/** Rebuilds the state at `offset` from disk. */
+/** Rebuilds the state at `offset` from disk. Resolves with the offset from which batches were read. See `newestSnapshot` for `listed`. */
 export async function rebuildProducers(
   context: LogContext,
   log: { readonly directory: string; readonly segments: SegmentList; readonly producers: ProducerState },
   offset: number,
-): Promise<void> {
+  listed?: readonly number[],
+): Promise<number> {
   // Start at the first segment, not at the log start offset. Batches below the log start offset are not readable, but their producers
   // continue with the next sequence. A snapshot older than the first segment lacks batches that were removed since. An unknown producer can
   // continue, but one known with an old sequence would be rejected forever.
   const firstOffset = log.segments.first.baseOffset;
-  const newest = await newestSnapshot(context.disk, log.directory, offset);
+  const newest = await newestSnapshot(context.disk, log.directory, offset, listed);
   const snapshot = newest !== undefined && newest.offset >= firstOffset ? newest : undefined;
   if (snapshot === undefined) log.producers.clear();
   else log.producers.restore(snapshot, snapshot.offset);
   const from = snapshot?.offset ?? firstOffset;
-  if (from >= offset) return;
+  if (from >= offset) return offset;
   await replayHeaders(context, log.segments, from, offset, (bytes, at, baseOffset, lastOffset) => {
     replayProducer(log.producers, bytes, at, baseOffset, lastOffset);
   });
+  return from;
 }

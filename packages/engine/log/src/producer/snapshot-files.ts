@@ -4,7 +4,7 @@
 import type { Disk } from '@tidemark/core';
 import { readWholeFile, replaceFile } from '../disk/atomic-file.ts';
 import { readProducerSnapshot, type ProducerSnapshot } from './producer-snapshot.ts';
-import { parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
+import { fileNames, parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
 
 const MAX_SNAPSHOT_BYTES = 256 * 1024 * 1024;
 /** Number of latest snapshots to keep, besides those at segment base offsets. */
@@ -21,21 +21,24 @@ export async function writeSnapshot(
 
 /** The offsets of all snapshots, in ascending order. */
 export async function listSnapshots(disk: Disk, directory: string): Promise<number[]> {
-  const offsets: number[] = [];
-  for (const { name, kind } of await disk.list(directory)) {
-    const file = kind === 'file' ? parseSegmentFile(name) : undefined;
-    if (file?.kind === 'snapshot') offsets.push(file.baseOffset);
-  }
-  return offsets;
+  return snapshotOffsets(fileNames(await disk.list(directory)));
 }
 
-/** The latest valid snapshot at or below `offset`. */
+export function snapshotOffsets(files: readonly string[]): number[] {
+  return files.flatMap((name) => {
+    const file = parseSegmentFile(name);
+    return file?.kind === 'snapshot' ? [file.baseOffset] : [];
+  });
+}
+
+/** The latest valid snapshot at or below `offset`. `listed` are the offsets of the files, if the caller knows them. */
 export async function newestSnapshot(
   disk: Disk,
   directory: string,
   offset: number,
+  listed?: readonly number[],
 ): Promise<(ProducerSnapshot & { readonly offset: number }) | undefined> {
-  for (const candidate of (await listSnapshots(disk, directory)).reverse()) {
+  for (const candidate of (listed ?? (await listSnapshots(disk, directory))).toReversed()) {
     if (candidate > offset) continue;
     const path = `${directory}/${segmentFileName(candidate, 'snapshot')}`;
     const bytes = await readWholeFile(disk, path, MAX_SNAPSHOT_BYTES);

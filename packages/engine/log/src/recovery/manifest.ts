@@ -29,12 +29,20 @@ const MAX_FILE_BYTES = 256 * 1024 * 1024;
 /** The file has two lines: the version with the CRC32C of the rest, and the manifest as JSON. */
 const headerOf = (body: string): string => `${VERSION} ${crc32c(encodeUtf8(body))}\n`;
 
+function encodeBody({ segments, logStartOffset }: SavedLog, flushedOffset: number): string {
+  const stored = segments.all().flatMap((segment) => segment.stored ?? []);
+  const manifest: LogRecoveryManifest = { logStartOffset, flushedOffset, segments: stored };
+  return `${JSON.stringify(manifest)}\n`;
+}
+
 /** The manifest file of one log. */
 export class ManifestFile {
   readonly #context: LogContext;
   readonly #directory: string;
   /** The first line of the file: empty if it is not known, undefined if there is no file. */
   #header: string | undefined;
+  /** The flushed offset in the file. */
+  #flushedOffset = 0;
 
   constructor(context: LogContext, directory: string) {
     this.#context = context;
@@ -49,16 +57,24 @@ export class ManifestFile {
     const header = headerOf(body);
     const isIntact = text === header + body;
     this.#header = isIntact ? header : '';
-    return isIntact ? (JSON.parse(body) as LogRecoveryManifest) : 'damaged';
+    if (!isIntact) return 'damaged';
+    const manifest = JSON.parse(body) as LogRecoveryManifest;
+    this.#flushedOffset = manifest.flushedOffset;
+    return manifest;
+  }
+
+  /** Whether `save` would change nothing but the flushed offset. */
+  describes(log: SavedLog): boolean {
+    if (this.#header !== undefined) return this.#header === headerOf(encodeBody(log, this.#flushedOffset));
+    return log.logStartOffset === 0 && log.segments.all().every(({ stored }) => stored === undefined);
   }
 
   /** Writes the file if it has changed. Rejects with the disk's error; the old file is then still true. */
-  async save({ name, segments, logStartOffset, flushedOffset }: SavedLog): Promise<void> {
-    const stored = segments.all().flatMap((segment) => segment.stored ?? []);
+  async save(log: SavedLog): Promise<void> {
+    const { name, logStartOffset, flushedOffset } = log;
     // The first batch of an empty log may begin below its start. If that batch is torn, recovery must not take it for synced.
     const syncedOffset = flushedOffset > logStartOffset ? flushedOffset : 0;
-    const manifest: LogRecoveryManifest = { logStartOffset, flushedOffset: syncedOffset, segments: stored };
-    const body = `${JSON.stringify(manifest)}\n`;
+    const body = encodeBody(log, syncedOffset);
     const header = headerOf(body);
     if (header === this.#header || (this.#header === undefined && flushedOffset === 0)) return;
     // A log with a manifest has an entry there, so that recovery notices if both copies of the log start offset are lost.
@@ -66,6 +82,7 @@ export class ManifestFile {
     this.#header = '';
     await replaceFile(this.#context.disk, this.#directory, MANIFEST_FILE, encodeUtf8(header + body));
     this.#header = header;
+    this.#flushedOffset = syncedOffset;
   }
 
   /** Durably removes the file, which also works on a full disk. Other errors take the folder offline. */

@@ -1,4 +1,4 @@
-// Opens the log of one partition from disk. A cleanly closed log is used as it is. After an unclean shutdown, checks the data above the
+// Opens the log of one partition from disk. Checks the data above the
 // recovery point, truncates torn writes, and updates indexes, epochs and producer state up to the log end. Contract: repeated recoveries
 // find the same log. All remaining data is synced before anything is appended after it. A log that has lost synced records
 // is not opened, and its segments are left as they are.
@@ -12,11 +12,12 @@ import type { LogConfig } from '../log-config.ts';
 import type { LogContext } from '../log-context.ts';
 import { rebuildProducers } from '../producer/producer-rebuild.ts';
 import { ProducerState } from '../producer/producer-state.ts';
-import { removeSnapshots } from '../producer/snapshot-files.ts';
+import { removeSnapshots, snapshotOffsets } from '../producer/snapshot-files.ts';
 import { replayHeaders } from '../segment/header-replay.ts';
 import {
   isLeftoverFile,
   LEADER_EPOCH_FILE,
+  MANIFEST_FILE,
   parseSegmentFile,
   segmentFileName,
 } from '../segment/segment-files.ts';
@@ -48,9 +49,13 @@ export interface RecoveryOptions {
   readonly name: string;
   readonly directory: string;
   readonly config: LogConfig;
-  /** The folder was closed cleanly, so nothing needs to be checked. */
+  /** The files in the directory, sorted by name. */
+  readonly files: readonly string[];
+  /** The folder was closed cleanly, so everything is synced, and the recovery point is in the last segment. */
   readonly isClean: boolean;
   readonly recoveryPoint: number;
+  /** The log was synced at least up to here. */
+  readonly flushedOffset: number;
   /** Undefined if the checkpoint has no entry for the log. */
   readonly logStartOffset: number | undefined;
   /** The log must reach this offset, because the records below it were acknowledged as synced. */
@@ -84,6 +89,10 @@ export interface RecoveredLog {
   readonly epochs: LeaderEpochCache;
   readonly producers: ProducerState;
   readonly manifest: ManifestFile;
+  /** Size of the batches at the end of the last segment that no checkpoint covers. Undefined if the other files lack more than these. */
+  readonly unsavedBytes: number | undefined;
+  /** Files were removed after the directory was last synced. */
+  readonly isDirectoryDirty: boolean;
   readonly report: RecoveryReport;
 }
 
@@ -103,6 +112,12 @@ class Recovery {
   #flushedOffset = 0;
   /** Segments whose files continue after the last valid batch. */
   readonly #torn = new Set<Segment>();
+  /** The names that were in the directory once the swaps were finished. */
+  #files: readonly string[] = [];
+  /** Something below the recovery point had to be rebuilt from the log, or was lost. */
+  #isRepaired = false;
+  #isDirectoryDirty = false;
+  #replayedBytes = 0;
   #scannedBytes = 0;
   #truncatedBytes = 0;
   #removedSegments = 0;
@@ -120,8 +135,8 @@ class Recovery {
   async run(): Promise<RecoveredLog> {
     const { disk } = this.#context;
     const { directory, recoveryPoint, isClean } = this.#options;
-    await finishSwaps(disk, directory);
-    const files = (await disk.list(directory)).filter(({ kind }) => kind === 'file').map(({ name }) => name);
+    const files = await finishSwaps(disk, directory, this.#options.files);
+    this.#files = files;
     const epochs = await this.#readEpochs();
     const found = await this.#findSegments(files);
     const listed = await this.#readManifest(found[0], epochs);
@@ -152,10 +167,11 @@ class Recovery {
       for (const segment of this.#segments.removeAfter(-1)) await this.#removeSegment(segment);
       return this.#startAt(start);
     }
-    await removeSnapshots(this.#context.disk, directory, (offset) => offset > endOffset);
+    await this.#removeSnapshotsAbove(endOffset);
     this.#epochs.truncateFromStart(start);
     const { active } = this.#segments;
-    active.firstTimestamp = await readFirstTimestamp(this.#context, active);
+    // A scan from the beginning has seen the first batch.
+    if (active.firstTimestamp < 0) active.firstTimestamp = await readFirstTimestamp(this.#context, active);
     active.createdMs = estimateSegmentCreationMs(
       this.#segments.at(this.#segments.count - 2)?.writtenMs,
       active.firstTimestamp,
@@ -166,6 +182,7 @@ class Recovery {
 
   /** Undefined if the file is missing or damaged. */
   async #readEpochs(): Promise<readonly EpochEntry[] | undefined> {
+    if (!this.#files.includes(LEADER_EPOCH_FILE)) return undefined;
     const path = `${this.#options.directory}/${LEADER_EPOCH_FILE}`;
     const bytes = await readWholeFile(this.#context.disk, path, MAX_EPOCH_FILE_BYTES);
     return bytes === undefined ? undefined : decodeEpochCheckpoint(bytes);
@@ -197,8 +214,8 @@ class Recovery {
     first: Segment | undefined,
     epochs: readonly EpochEntry[] | undefined,
   ): Promise<LogRecoveryManifest['segments']> {
-    const { name, recoveryPoint, logStartOffset, acceptsLoss } = this.#options;
-    const loaded = await this.#manifest.load();
+    const { name, recoveryPoint, flushedOffset, logStartOffset, acceptsLoss } = this.#options;
+    const loaded = this.#files.includes(MANIFEST_FILE) ? await this.#manifest.load() : 'missing';
     if (loaded === 'damaged' && logStartOffset === undefined && !acceptsLoss) {
       throw dataLossError(
         name,
@@ -217,7 +234,7 @@ class Recovery {
       await this.#manifest.withdraw();
       return [];
     }
-    this.#flushedOffset = Math.max(recoveryPoint, manifest?.flushedOffset ?? 0);
+    this.#flushedOffset = Math.max(recoveryPoint, flushedOffset, manifest?.flushedOffset ?? 0);
     return manifest?.segments ?? [];
   }
 
@@ -298,18 +315,26 @@ class Recovery {
       const path = `${this.#options.directory}/${name}`;
       await this.#context.files.forget(path);
       await removeIfExists(this.#context.disk, path);
+      this.#isDirectoryDirty = true;
     }
+  }
+
+  async #removeSnapshotsAbove(endOffset: number): Promise<void> {
+    if (snapshotOffsets(this.#files).every((offset) => offset <= endOffset)) return;
+    await removeSnapshots(this.#context.disk, this.#options.directory, (offset) => offset > endOffset);
+    this.#isDirectoryDirty = true;
   }
 
   /** Loads epochs and producer state at the start of the scan. */
   async #prepare(index: number, from: number, entries: readonly EpochEntry[] | undefined): Promise<void> {
-    const { directory, isClean } = this.#options;
+    const { directory } = this.#options;
     const logStartOffset = this.#logStartOffset;
-    await loadTrustedIndexes(this.#context, this.#segments.at(index)!, from);
+    const segment = this.#segments.at(index)!;
+    const hasIndexes = await loadTrustedIndexes(this.#context, segment, from);
     const firstOffset = Math.max(this.#segments.first.baseOffset, logStartOffset);
     this.#epochs = new LeaderEpochCache(entries);
     // For the unchecked part, the epochs in the batches are more reliable than the file.
-    if (!isClean) this.#epochs.truncateFromEnd(from);
+    this.#epochs.truncateFromEnd(from);
     if (entries === undefined && from > firstOffset) {
       this.#warn('has no readable leader-epoch-checkpoint; the epochs are read from its batches');
       await replayHeaders(this.#context, this.#segments, firstOffset, from, (header, at, baseOffset) => {
@@ -317,8 +342,11 @@ class Recovery {
       });
     }
     const log = { directory, segments: this.#segments, producers: this.#producers };
-    await loadAbortedTransactions(this.#context, log, this.#segments.at(index)!, from);
-    await rebuildProducers(this.#context, log, from);
+    await loadAbortedTransactions(this.#context, log, segment, from);
+    const replayedFrom = await rebuildProducers(this.#context, log, from, snapshotOffsets(this.#files));
+    const hasAllFiles =
+      hasIndexes && entries !== undefined && !segment.aborted.isRebuilt && replayedFrom === from;
+    this.#isRepaired = from > this.#segments.first.baseOffset && !hasAllFiles;
   }
 
   /** Scans the segments from `index` on, up to the first invalid data. Returns the log end offset and the index of its segment. */
@@ -340,7 +368,7 @@ class Recovery {
       if (at > index) segment.aborted.reset();
       const scan = await scanSegment(this.#context, segment, {
         recoveryPoint,
-        checkCrc: !isClean,
+        checkCrc: !isClean || recoveryPoint > from,
         epochs: this.#epochs,
         producers: this.#producers,
         producersFrom: from,
@@ -350,6 +378,7 @@ class Recovery {
       last = at;
       if (scan.scannedBytes > 0) this.#lastGapOffset = scan.lastGapOffset;
       this.#scannedBytes += scan.scannedBytes;
+      this.#replayedBytes += scan.replayedBytes;
       this.#damagedBatches += scan.damagedBatches;
       if (at + 1 < this.#segments.count) segment.finishTimeIndex();
       if (scan.excessBytes === 0) continue;
@@ -414,17 +443,15 @@ class Recovery {
   }
 
   async #startAt(offset: number): Promise<RecoveredLog> {
-    const { disk, clock } = this.#context;
-    const { directory } = this.#options;
-    await removeSnapshots(disk, directory, () => true);
-    this.#segments.push(newSegment(this.#options, offset, clock.wallMs()));
+    await this.#removeSnapshotsAbove(-1);
+    this.#segments.push(newSegment(this.#options, offset, this.#context.clock.wallMs()));
     this.#epochs = new LeaderEpochCache();
     this.#producers.clear();
     return this.#result(offset, offset);
   }
 
   #result(logStartOffset: number, endOffset: number): RecoveredLog {
-    const { name } = this.#options;
+    const { name, recoveryPoint, acceptsLoss } = this.#options;
     invariant(logStartOffset <= endOffset, 'a recovered log starts at or below its end', {
       name,
       logStartOffset,
@@ -437,6 +464,7 @@ class Recovery {
     this.#context.setLogStart(name, logStartOffset);
     if (this.#damagedBatches > 0)
       this.#warn(`has ${this.#damagedBatches} corrupt batches below the recovery point`);
+    const isSaved = !this.#isRepaired && !acceptsLoss && recoveryPoint >= this.#segments.active.baseOffset;
     return {
       segments: this.#segments,
       logStartOffset,
@@ -444,6 +472,8 @@ class Recovery {
       epochs: this.#epochs,
       producers: this.#producers,
       manifest: this.#manifest,
+      unsavedBytes: isSaved ? this.#replayedBytes : undefined,
+      isDirectoryDirty: this.#isDirectoryDirty,
       report: {
         clean: this.#options.isClean,
         scannedBytes: this.#scannedBytes,

@@ -27,6 +27,8 @@ export interface SegmentScan {
   /** Start of the gap between the last valid batch and the one before it; Infinity if there is none. */
   lastGapOffset: number;
   scannedBytes: number;
+  /** Size of the batches from `producersFrom` on. */
+  replayedBytes: number;
   /** Number of bytes after the last valid batch. They are not truncated yet. */
   excessBytes: number;
   /** Why the scan stopped before the end. */
@@ -46,13 +48,13 @@ export interface SegmentScanOptions {
 
 /**
  * Loads the indexes of a segment and keeps the entries below `offset`, so that a scan can begin at the last one. Uses empty indexes, so
- * that the scan begins at 0, if there is no such entry or the files cannot be verified.
+ * that the scan begins at 0, if there is no such entry or the files cannot be verified. Resolves with whether the files were used.
  */
 export async function loadTrustedIndexes(
   context: LogContext,
   segment: Segment,
   offset: number,
-): Promise<void> {
+): Promise<boolean> {
   const { directory, baseOffset, sizeBytes } = segment;
   const expected = segment.stored?.indexes;
   const loaded =
@@ -61,6 +63,7 @@ export async function loadTrustedIndexes(
   const indexes = loaded ?? new SegmentIndexes(baseOffset);
   indexes.rewindTo(offset);
   segment.indexes = indexes;
+  return loaded !== undefined;
 }
 
 /** Scans from the last index entry to the end of the file. Does not modify the file. */
@@ -82,6 +85,7 @@ export async function scanSegment(
       endOffset: segment.baseOffset,
       lastGapOffset: Infinity,
       scannedBytes: 0,
+      replayedBytes: 0,
       excessBytes: 0,
       fault: '',
       damagedBatches: 0,
@@ -132,6 +136,7 @@ async function scanBatches(
     if (lastOffset >= options.producersFrom) {
       const aborted = replayProducer(producers, bytes, at, baseOffset, lastOffset);
       if (aborted !== undefined) segment.aborted.add(aborted);
+      scan.replayedBytes += scanner.sizeBytes;
     }
     // The index has confirmed the offsets of the batch at which the scan begins.
     const isIndexed = scan.scannedBytes === 0 && scanner.position > 0;

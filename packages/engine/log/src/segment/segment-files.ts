@@ -1,6 +1,8 @@
 // File names in a partition directory, as in Kafka: the base offset with twenty digits and an extension. Kafka has no `.searchindex`, and
 // ignores it. Contract: only files recognized by `parseSegmentFile` are opened, changed or removed as parts of a segment.
 
+import type { DirectoryEntry } from '@tidemark/core';
+
 export type SegmentFileKind = 'log' | 'index' | 'timeindex' | 'txnindex' | 'searchindex' | 'snapshot';
 
 export const DELETED_SUFFIX = '.deleted';
@@ -46,4 +48,8 @@ export function isFileOfLog(name: string): boolean {
 export function isLeftoverFile(name: string): boolean {
   const hasSuffix = name.endsWith(DELETED_SUFFIX) || name.endsWith(TEMPORARY_SUFFIX);
   return hasSuffix && isFileOfLog(name);
+}
+
+export function fileNames(entries: readonly DirectoryEntry[]): string[] {
+  return entries.filter(({ kind }) => kind === 'file').map(({ name }) => name);
 }

@@ -23,6 +23,8 @@ import { rackOfNode } from './racks.ts';
 import type { NodeEnv } from './simulated-node.ts';
 
 export const DISK_HANG_TIMEOUT_MS = 800;
+/** Checkpoints save the files of a log always, sometimes, or only after a roll. */
+const CHECKPOINT_BYTES = [0, 300, 64 * 1024];
 const REQUEST_TIMEOUT_MS = 500;
 const RETRY_BACKOFF_MS = 30;
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
@@ -35,6 +37,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
     // With a small cache, batches are evicted while they are in use, and readers get pooled buffers from the disk.
     folder: {
       ...usual.folder,
+      checkpointBytes: CHECKPOINT_BYTES[(env.self.nodeId + env.incarnation) % CHECKPOINT_BYTES.length],
       tailBytes: (env.self.nodeId + env.incarnation) % 2 === 0 ? 2_000 : usual.folder.tailBytes,
     },
     metadataLog: variant.log,
