@@ -3,6 +3,7 @@
 import { type BufferPool, type Clock, type Disk, type Failure, failure } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type { CleanerSettings } from './compaction/cleaner-settings.ts';
+import type { DiskSpace } from './disk/disk-space.ts';
 import type { OpenFiles } from './disk/open-files.ts';
 import type { SegmentIndexes } from './index/segment-indexes.ts';
 import type { BatchWorker } from './offload/batch-worker.ts';
@@ -36,6 +37,7 @@ export interface LogContext {
   readonly codecs: Codecs | undefined;
   readonly buffers: BufferPool;
   readonly batchWorker: BatchWorker | undefined;
+  readonly space: DiskSpace;
   readonly files: OpenFiles;
   readonly indexes: IndexCache;
   readonly searchIndexes: SearchIndexCache;

@@ -15,6 +15,7 @@ import {
 import type { Codecs } from '@tidemark/record';
 import { defaultCleanerSettings, type CleanerSettings } from './compaction/cleaner-settings.ts';
 import { isDiskFull, storageError } from './disk/disk-failure.ts';
+import { DiskSpace } from './disk/disk-space.ts';
 import type { LogDirCheckpoints, OffsetCheckpoint } from './disk/log-dir-checkpoints.ts';
 import { OpenFiles } from './disk/open-files.ts';
 import { SegmentIndexCache } from './index/segment-index-cache.ts';
@@ -55,6 +56,8 @@ export interface LogDirSettings {
    * opening the log reads these bytes again. Default: 64 KiB.
    */
   readonly checkpointBytes?: number | undefined;
+  /** Disk space that is kept for saving the producers of records that are deleted on a full disk, in bytes. Default: 0. */
+  readonly reserveBytes?: number | undefined;
   /** Maximum number of producer ids to remember per partition. Default: 100,000. */
   readonly maxProducerIds?: number | undefined;
   /** Whether to check the CRC of batches read from disk. Default: true. */
@@ -78,6 +81,7 @@ export class LogDirContext implements LogContext {
   readonly codecs: Codecs | undefined;
   readonly buffers: BufferPool;
   readonly batchWorker: BatchWorker | undefined;
+  readonly space: DiskSpace;
   readonly files: OpenFiles;
   readonly indexes: SegmentIndexCache;
   readonly searchIndexes: SearchIndexCache;
@@ -98,7 +102,7 @@ export class LogDirContext implements LogContext {
     disk: Disk,
     clock: Clock,
     checkpoints: LogDirCheckpoints,
-    settings: LogDirSettings,
+    settings: LogDirSettings & { readonly directory: string },
     events: LogDirEvents,
     abandonLogs: (cause: Failure) => void,
   ) {
@@ -107,6 +111,7 @@ export class LogDirContext implements LogContext {
     this.checkpoints = checkpoints;
     this.codecs = settings.codecs;
     this.batchWorker = settings.batchWorker;
+    this.space = new DiskSpace(disk, settings.directory, settings.reserveBytes ?? 0);
     this.files = new OpenFiles(disk, MAX_IDLE_FILES);
     this.buffers = settings.buffers ?? new BufferPool();
     this.tailBudget = new TailCacheBudget(

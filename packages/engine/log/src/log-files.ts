@@ -46,7 +46,8 @@ export class LogFiles {
     this.#context = context;
     this.#state = state;
     const end = this.#endPosition();
-    this.#saved = unsavedBytes === undefined ? undefined : { ...end, sizeBytes: end.sizeBytes - unsavedBytes };
+    this.#saved =
+      unsavedBytes === undefined ? undefined : { ...end, sizeBytes: end.sizeBytes - unsavedBytes };
   }
 
   rolled(snapshots: readonly RollSnapshot[]): void {
@@ -123,37 +124,41 @@ export class LogFiles {
     const { active } = segments;
     const saved = this.#saved;
     this.#saved = undefined;
-    await openForWriting(active, this.#state, this.#context);
     const bytes = encodeProducerSnapshot(producers.snapshot(nextOffset));
-    await writeSnapshot(this.#context.disk, directory, active.baseOffset, bytes);
+    await this.#context.space.withReserve(async () => {
+      await openForWriting(active, this.#state, this.#context);
+      await writeSnapshot(this.#context.disk, directory, active.baseOffset, bytes);
+    });
     this.#saved = saved;
   }
 
   /**
-   * Call this before a higher log start offset is saved. Recovery drops the segments below it, so their producers must be in a snapshot.
-   * That of the roll may not be written yet, or was lost in a crash. Neither a full disk nor a damaged batch prevents the deletion.
+   * Call this before the log start offset moves to or beyond `offset`, where a segment begins or will begin. Recovery drops the segments
+   * below it, so their producers must be in a snapshot. That of the roll may not be written yet, or was lost in a crash. Resolves with the
+   * offset below which segments can be removed, which is lower only if the disk is full. A damaged batch does not prevent the deletion.
    */
-  async saveDeletedProducers(): Promise<void> {
-    const { disk, maxProducerIds } = this.#context;
-    const { segments, directory, logStartOffset, writtenOffset } = this.#state;
-    // The next append may begin a segment.
-    const offset =
-      logStartOffset === writtenOffset
-        ? writtenOffset
-        : segments.at(segments.floorIndex(logStartOffset))!.baseOffset;
-    if (this.#state.producers.size === 0 || offset === segments.first.baseOffset) return;
+  async saveProducersBelow(offset: number): Promise<number> {
+    const { disk, space, maxProducerIds } = this.#context;
+    const { name, segments, directory } = this.#state;
+    if (this.#state.producers.size === 0 || offset === segments.first.baseOffset) return offset;
+    let savedOffset = segments.first.baseOffset;
     try {
-      if ((await listSnapshots(disk, directory)).includes(offset)) return;
+      const saved = new Set(await listSnapshots(disk, directory));
+      if (saved.has(offset)) return offset;
+      // Recovery may begin at the first segment, and then cannot use a snapshot inside it.
+      const bases = segments.all().map(({ baseOffset }) => baseOffset);
+      savedOffset = bases.findLast((base) => base < offset && saved.has(base)) ?? savedOffset;
       const producers = new ProducerState(maxProducerIds);
       await rebuildProducers(this.#context, { directory, segments, producers }, offset);
-      await writeSnapshot(disk, directory, offset, encodeProducerSnapshot(producers.snapshot(offset)));
+      const bytes = encodeProducerSnapshot(producers.snapshot(offset));
+      await space.withReserve(() => writeSnapshot(disk, directory, offset, bytes));
+      return offset;
     } catch (error) {
-      if (!(error instanceof TidemarkError) && this.#context.handleDiskError(error) === 'offline')
-        throw error;
-      this.#context.warn(
-        `The producers of the deleted records of ${this.#state.name} could not be saved.`,
-        error,
-      );
+      const isDamaged = error instanceof TidemarkError;
+      if (!isDamaged && this.#context.handleDiskError(error) === 'offline') throw error;
+      const outcome = isDamaged ? 'are forgotten after a restart' : 'cannot be saved, so the records stay';
+      this.#context.warn(`The producers of the records to delete from ${name} ${outcome}.`, error);
+      return isDamaged ? offset : savedOffset;
     }
   }
 
@@ -165,7 +170,11 @@ export class LogFiles {
     const { nextOffset, producers } = this.#state;
     const position = this.#endPosition();
     if (this.#unsavedBytes(position) < minBytes) return undefined;
-    return { offset: nextOffset, producers: encodeProducerSnapshot(producers.snapshot(nextOffset)), position };
+    return {
+      offset: nextOffset,
+      producers: encodeProducerSnapshot(producers.snapshot(nextOffset)),
+      position,
+    };
   }
 
   /** Infinity if the files lack more than appends to the active segment. */
@@ -173,7 +182,8 @@ export class LogFiles {
     const { segments, manifest } = this.#state;
     const saved = this.#saved;
     if (saved?.segment !== segment || saved.truncations !== truncations) return Infinity;
-    if (this.hasRolled || segments.all().some((each) => each !== segment && hasUnsaved(each))) return Infinity;
+    if (this.hasRolled || segments.all().some((each) => each !== segment && hasUnsaved(each)))
+      return Infinity;
     return manifest.describes(this.#state) ? sizeBytes - saved.sizeBytes : Infinity;
   }
 

@@ -23,7 +23,6 @@ import type { CleaningReport } from './compaction/log-compaction.ts';
 import { DescriptorCache } from './disk/descriptor-cache.ts';
 import { classifyDiskError, storageError } from './disk/disk-failure.ts';
 import { LogDirCheckpoints } from './disk/log-dir-checkpoints.ts';
-import { writeFully } from './disk/write-fully.ts';
 import { isCompacted, type LogConfig } from './log-config.ts';
 import { LogDirContext, type LogDirEvents, type LogDirSettings } from './log-dir-context.ts';
 import { PartitionDirectories, type HostedPartition } from './partition-directories.ts';
@@ -33,8 +32,6 @@ import { takeCleanShutdown, writeCleanShutdown, type CleanShutdown } from './rec
 import { recoverLog } from './recovery/recovery.ts';
 import { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
 
-const SPACE_PROBE = 'room-probe';
-const SPACE_PROBE_BYTES = 1024 * 1024;
 /** Number of logs that are opened or closed concurrently. Each has a few open files and a buffer of up to 1 MiB. */
 const LOGS_AT_ONCE = 32;
 const DEFAULT_MAX_OPEN_FILES = 2_048;
@@ -70,7 +67,7 @@ export class LogManager {
   readonly #untouched = new Set<string>();
   readonly #semaphore = new Semaphore(LOGS_AT_ONCE);
   readonly #timers = new Set<Timer>();
-  /** The running check. Two concurrent ones would remove each other's file. */
+  /** The running check, which concurrent callers share. */
   #probe: Promise<boolean> | undefined;
   #deletions = 0;
   /** The log end offset of each log when its active segment was last checked. */
@@ -131,6 +128,7 @@ export class LogManager {
       await logManager.#directories.load();
       for (const { name } of logManager.listPartitions()) logManager.#untouched.add(name);
       checkpoints.noteUnknown(logManager.#untouched);
+      await logManager.#refillReserve();
       if (logManager.offline !== undefined) throw TidemarkError.from(logManager.offline);
       return logManager;
     } catch (error) {
@@ -154,16 +152,8 @@ export class LogManager {
 
   async #probeFreeSpace(): Promise<boolean> {
     if (this.#isClosed || this.offline !== undefined) return false;
-    const { disk } = this.#options;
-    const path = `${this.directory}/${SPACE_PROBE}`;
     try {
-      const file = await disk.open(path, 'create');
-      try {
-        await writeFully(file, [new Uint8Array(SPACE_PROBE_BYTES)], 0);
-      } finally {
-        await file.close();
-        await disk.removeFile(path);
-      }
+      await this.#context.space.probe();
       return true;
     } catch (error) {
       this.#context.handleDiskError(error);
@@ -301,6 +291,7 @@ export class LogManager {
       await log.checkpoint();
     }
     await this.#saveCheckpoints();
+    await this.#refillReserve();
   }
 
   /**
@@ -458,6 +449,10 @@ export class LogManager {
 
   async #saveCheckpoints(): Promise<void> {
     await this.#context.attempt('The checkpoints', () => this.#context.checkpoints.save());
+  }
+
+  async #refillReserve(): Promise<void> {
+    await this.#context.attempt('The reserve', () => this.#context.space.refill());
   }
 
   #deletionId(): string {

@@ -48,6 +48,8 @@ export interface NodeSettings extends FeatureSettings {
 
 /** Number of leader heartbeats in one election timeout. */
 const HEARTBEATS = 5;
+/** Enough for the snapshots of 256 logs with up to 28 producers each, or for one with 7,000. */
+const RESERVE_BYTES = 1024 * 1024;
 
 export function nodeSettings(config: BrokerConfig): NodeSettings {
   const electionTimeoutMs = config.get('controller.quorum.election.timeout.ms');
@@ -58,6 +60,7 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
   return {
     config,
     folder: {
+      reserveBytes: RESERVE_BYTES,
       tailBytes: config.get('log.tail.bytes'),
       indexCacheBytes: config.get('log.index.cache.bytes'),
       searchIndexCacheBytes: config.get('log.search.cache.bytes'),

@@ -33,7 +33,7 @@ export class AppendAdmission {
     if (this.isTruncating) {
       return failure('REPLICA_NOT_AVAILABLE', `The log ${this.#name} is being truncated.`);
     }
-    if (this.#disk !== 'writable' && this.#disk !== 'full') {
+    if ((this.#disk !== 'writable' && this.#disk !== 'full') || this.#context.space.isReserveReleased) {
       return failure('KAFKA_STORAGE_ERROR', DISK_FULL_MESSAGE);
     }
     if (isUrgent) return undefined;

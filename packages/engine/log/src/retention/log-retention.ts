@@ -1,11 +1,11 @@
-// Advances the log start offset and removes the segments below it. Contract: the new log start offset is durable before the first file is
+// Advances the log start offset and removes the segments below it. Contract: their producers are saved first. The new log start offset is durable before the first file is
 // renamed, so that a crash never leaves a gap in the log. On a full disk it cannot be saved; then the segments are renamed one by one, with
 // a sync after each. Files are removed `file.delete.delay.ms` after they were renamed.
 
 import { NO_LIMIT } from '@tidemark/config';
-import { DiskError, invariant, type Timer } from '@tidemark/core';
+import { DiskError, invariant, TidemarkError, type Timer } from '@tidemark/core';
 import { removeIfExists } from '../disk/atomic-file.ts';
-import { isDiskFull } from '../disk/disk-failure.ts';
+import { DISK_FULL_MESSAGE, isDiskFull } from '../disk/disk-failure.ts';
 import { hasRetention } from '../log-config.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogFiles } from '../log-files.ts';
@@ -68,9 +68,16 @@ export class LogRetention {
   ): Promise<number> {
     const { segments } = this.#state;
     const expired = await this.#countExpired(nowMs, highWatermark);
-    // Evaluated after the await. Appends queued from now on can only be reverted to the segment that is active now.
-    const last = revertible() ?? segments.active;
-    const count = Math.min(expired, segments.floorIndex(Math.min(last.baseOffset, keptFrom())));
+    // Evaluated after the last await. Appends queued from then on can only be reverted to the segment that is active then.
+    const countRemovable = (endOffset: number): number => {
+      const last = revertible() ?? segments.active;
+      return Math.min(expired, segments.floorIndex(Math.min(last.baseOffset, keptFrom(), endOffset)));
+    };
+    let count = countRemovable(Infinity);
+    for (let saved = 0; count > 0 && count !== saved;) {
+      saved = count;
+      count = countRemovable(await this.#files.saveProducersBelow(segments.at(count)!.baseOffset));
+    }
     if (count <= 0) return 0;
     await this.#remove(count, segments.at(count)!.baseOffset);
     return count;
@@ -83,6 +90,13 @@ export class LogRetention {
       // The offset may have been advanced while the disk was full. Nothing is written if it is already durable.
       if (logStartOffset > 0) await this.#saveStart();
       return;
+    }
+    const bases = [segments.at(segments.floorIndex(offset))!.baseOffset];
+    // At the log end, the next append may begin a segment.
+    if (offset === this.#state.writtenOffset) bases.push(offset);
+    for (const base of bases) {
+      if ((await this.#files.saveProducersBelow(base)) < base)
+        throw new TidemarkError('KAFKA_STORAGE_ERROR', DISK_FULL_MESSAGE);
     }
     let count = 0;
     while (count < segments.count - 1) {
@@ -135,7 +149,6 @@ export class LogRetention {
     this.#state.logStartOffset = Math.max(this.#state.logStartOffset, logStartOffset);
     tail.dropRemoved(this.#state.logStartOffset);
     epochs.truncateFromStart(this.#state.logStartOffset);
-    await this.#files.saveDeletedProducers();
     let isDurable = true;
     try {
       await this.#saveStart();
@@ -144,15 +157,24 @@ export class LogRetention {
       // Retention must be able to free space on a full disk.
       isDurable = false;
     }
-    // Without the new log start offset, recovery would miss the segments that the manifest lists.
-    if (!isDurable && count > 0) await this.#state.manifest.withdraw();
-    const removed = segments.removeFirst(count);
-    const steps = isDurable ? [removed] : removed.map((segment) => [segment]);
-    for (const step of steps) await this.#rename(step);
+    if (isDurable) await this.#rename(segments.removeFirst(count));
+    else if (count > 0) await this.#removeOneByOne(count);
     if (count > 0) {
       this.#state.durableStartOffset = Math.max(this.#state.durableStartOffset, segments.first.baseOffset);
     }
     return isDurable;
+  }
+
+  /** Without a durable log start offset, a crash can leave any of the segments as the first one. */
+  async #removeOneByOne(count: number): Promise<void> {
+    const { segments, manifest } = this.#state;
+    // Recovery would miss the segments that the manifest lists.
+    await manifest.withdraw();
+    for (let removed = 0; removed < count; removed++) {
+      const { baseOffset } = segments.at(1)!;
+      if ((await this.#files.saveProducersBelow(baseOffset)) < baseOffset) return;
+      await this.#rename(segments.removeFirst(1));
+    }
   }
 
   async #saveStart(): Promise<void> {

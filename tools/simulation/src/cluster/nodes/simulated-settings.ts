@@ -38,6 +38,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
     folder: {
       ...usual.folder,
       checkpointBytes: CHECKPOINT_BYTES[(env.self.nodeId + env.incarnation) % CHECKPOINT_BYTES.length],
+      reserveBytes: 16 * 1024,
       tailBytes: (env.self.nodeId + env.incarnation) % 2 === 0 ? 2_000 : usual.folder.tailBytes,
     },
     metadataLog: variant.log,

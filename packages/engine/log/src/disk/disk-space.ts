@@ -1,0 +1,105 @@
+// Free space of a log folder: checks for it, and keeps a file in reserve for the small writes that must precede a deletion on a full disk.
+// Contract: appends are rejected while the reserve is released, and free space refills the reserve before it is reported.
+
+import { Mutex } from '@tidemark/async';
+import type { Disk } from '@tidemark/core';
+import { removeIfExists } from './atomic-file.ts';
+import { isDiskFull } from './disk-failure.ts';
+import { writeFully } from './write-fully.ts';
+
+const RESERVE_FILE = '.reserve';
+const PROBE_FILE = 'room-probe';
+const PROBE_BYTES = 1024 * 1024;
+
+export class DiskSpace {
+  readonly #disk: Disk;
+  readonly #directory: string;
+  readonly #reserveBytes: number;
+  readonly #mutex = new Mutex();
+  #isReserveComplete: boolean;
+  #isReserveReleased = false;
+
+  constructor(disk: Disk, directory: string, reserveBytes: number) {
+    this.#disk = disk;
+    this.#directory = directory;
+    this.#reserveBytes = reserveBytes;
+    this.#isReserveComplete = reserveBytes === 0;
+  }
+
+  get isReserveReleased(): boolean {
+    return this.#isReserveReleased;
+  }
+
+  /** Resolves if 1 MiB can be written, and rejects with the disk's error otherwise. */
+  probe(): Promise<void> {
+    return this.#mutex.run(async () => {
+      await this.#refill();
+      const path = `${this.#directory}/${PROBE_FILE}`;
+      const file = await this.#disk.open(path, 'create');
+      try {
+        await writeFully(file, [new Uint8Array(PROBE_BYTES)], 0);
+      } finally {
+        await file.close();
+        await this.#disk.removeFile(path);
+      }
+    });
+  }
+
+  /** Reserves as much of the missing space as is free. Rejects with any error of the disk except that it is full. */
+  refill(): Promise<void> {
+    return this.#mutex.run(() => this.#refill());
+  }
+
+  /** Runs `write`, and once more in the space of the reserve if the disk is full. Rejects with the disk's error. */
+  async withReserve(write: () => Promise<void>): Promise<void> {
+    try {
+      await write();
+    } catch (error) {
+      if (!isDiskFull(error) || this.#reserveBytes === 0) throw error;
+      await this.#mutex.run(() => this.#writeInReserve(write));
+    }
+  }
+
+  async #writeInReserve(write: () => Promise<void>): Promise<void> {
+    this.#isReserveReleased = true;
+    this.#isReserveComplete = false;
+    try {
+      await removeIfExists(this.#disk, `${this.#directory}/${RESERVE_FILE}`);
+      await write().catch(async (error: unknown) => {
+        // Nothing may be written after any other error.
+        if (isDiskFull(error)) await this.#refill();
+        throw error;
+      });
+      await this.#refill();
+    } finally {
+      this.#isReserveReleased = false;
+    }
+  }
+
+  /** The file is not synced, because its content means nothing. */
+  async #refill(): Promise<void> {
+    if (this.#isReserveComplete) return;
+    try {
+      const file = await this.#disk.open(`${this.#directory}/${RESERVE_FILE}`, 'create');
+      try {
+        const size = await file.sizeBytes();
+        if (size < this.#reserveBytes) await writeFully(file, [noise(this.#reserveBytes - size)], size);
+      } finally {
+        await file.close();
+      }
+      this.#isReserveComplete = true;
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+    }
+  }
+}
+
+/** Zeros would take no space in a file system that compresses. */
+function noise(length: number): Uint8Array {
+  const words = new Int32Array(Math.ceil(length / 4));
+  for (let at = 0, state = 1; at < words.length; at++) {
+    state = Math.imul(state, 1_664_525) + 1_013_904_223;
+    words[at] = state;
+  }
+  return new Uint8Array(words.buffer, 0, length);
+}
