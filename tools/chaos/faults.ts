@@ -280,12 +280,12 @@ const diskFull: Fault = {
   skipped: ({ disk }) => (typeof disk === 'string' ? disk : undefined),
   run: async ({ disk, shortMs }, notify) => {
     if (typeof disk === 'string') throw new Error(disk);
-    disk.small.fill();
+    await disk.small.fill();
     notify(`node ${disk.node.id}`);
     try {
       await pause(shortMs);
     } finally {
-      disk.small.free();
+      await disk.small.free();
     }
     if (disk.node.server.isRunning) return;
     notify(`node ${disk.node.id} has stopped and is being restarted`);

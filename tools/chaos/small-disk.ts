@@ -1,7 +1,8 @@
 // A small tmpfs as a disk that a test can fill. It is only mounted in a separate mount namespace (`unshare -rm`), so that it disappears
 // with the processes.
 import { spawnSync } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, readdirSync, rmSync, writeSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 const SIZE_MIB = 512;
@@ -22,18 +23,21 @@ export class SmallDisk {
     return `no tmpfs can be mounted: ${done.error?.message ?? done.stderr.toString().trim()}`;
   }
 
-  /** Fills the disk completely. Only the unused parts of existing pages remain. */
-  fill(): void {
-    const file = openSync(this.#filler, 'a');
+  /**
+   * Fills the disk completely. Only the unused parts of existing pages remain. That can take seconds, and must not block this process, which
+   * also runs the clients and the links between the nodes.
+   */
+  async fill(): Promise<void> {
+    const file = await open(this.#filler, 'a');
     try {
-      for (const size of CHUNKS) while (hasWritten(file, Buffer.alloc(size)));
+      for (const chunk of CHUNKS.map((size) => Buffer.alloc(size))) while (await hasWritten(file, chunk));
     } finally {
-      closeSync(file);
+      await file.close();
     }
   }
 
-  free(): void {
-    rmSync(this.#filler, { force: true });
+  free(): Promise<void> {
+    return rm(this.#filler, { force: true });
   }
 
   /** Removes all files, like a replacement of the disk. */
@@ -46,9 +50,9 @@ export class SmallDisk {
   }
 }
 
-function hasWritten(file: number, bytes: Uint8Array): boolean {
+async function hasWritten(file: FileHandle, bytes: Uint8Array): Promise<boolean> {
   try {
-    return writeSync(file, bytes) > 0;
+    return (await file.write(bytes)).bytesWritten > 0;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOSPC') return false;
     throw error;
