@@ -9,7 +9,8 @@ import {
 } from '@tidemark/log';
 import { crc32c } from '@tidemark/record';
 import { SimPrng } from '@tidemark/simulation';
-import { ALWAYS_CHECKPOINT,
+import {
+  ALWAYS_CHECKPOINT,
   append,
   at,
   batchOf,

@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { defaultLogConfig, type LogConfig } from '@tidemark/log';
 import type { SimDisk } from '@tidemark/simulation';
-import { ALWAYS_CHECKPOINT,
+import {
+  ALWAYS_CHECKPOINT,
   appended,
   batchOf,
   headersOf,

@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { DiskError, TidemarkError, topicIdFromBytes, type LeaderEpoch, type Offset } from '@tidemark/core';
 import { defaultLogConfig, LogManager, type PartitionLog } from '@tidemark/log';
 import { SimClock, SimPrng, type SimDisk } from '@tidemark/simulation';
-import { ALWAYS_CHECKPOINT,
+import {
+  ALWAYS_CHECKPOINT,
   append,
   appended,
   batchOf,

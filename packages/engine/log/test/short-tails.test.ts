@@ -56,7 +56,9 @@ for (const hasFiles of [false, true]) {
         const { world, log } = await withTail(hasFiles);
         await log.flush();
         const expected = await viewOf(log);
-        expect((await operationsOf(world.disk, () => stop(world))).filter((each) => each !== 'close')).to.deep.equal([]);
+        expect(
+          (await operationsOf(world.disk, () => stop(world))).filter((each) => each !== 'close'),
+        ).to.deep.equal([]);
         const again = await openLogManager(world.disk.fork('nothing', new SimPrng(1)));
         expect(await viewOf(await openLog(again))).to.deep.equal(expected);
         expect(again.warnings).to.deep.equal([]);
@@ -70,7 +72,9 @@ for (const hasFiles of [false, true]) {
         disk.damage(SEGMENT, 'shortened by 34');
         for (let start = 0; start < 2; start++) {
           const again = await openLogManager(disk);
-          expect(await openLog(again).catch((cause: unknown) => cause)).to.include({ error: 'CORRUPT_MESSAGE' });
+          expect(await openLog(again).catch((cause: unknown) => cause)).to.include({
+            error: 'CORRUPT_MESSAGE',
+          });
           await again.logManager.close();
         }
       });
@@ -94,10 +98,15 @@ describe('the tail of a log', () => {
   });
 
   it('is saved at a shutdown from 1 MiB on', async () => {
-    for (const [valueBytes, isSaved] of [[1_000 * KIB, false], [1_024 * KIB, true]] as const) {
+    for (const [valueBytes, isSaved] of [
+      [1_000 * KIB, false],
+      [1_024 * KIB, true],
+    ] as const) {
       const world = await openLogManager();
       await appended(await openLog(world), { valueBytes });
-      expect((await operationsOf(world.disk, () => world.logManager.close())).includes('write')).to.equal(isSaved);
+      expect((await operationsOf(world.disk, () => world.logManager.close())).includes('write')).to.equal(
+        isSaved,
+      );
     }
   });
 

@@ -2,7 +2,7 @@
 
 import { TidemarkError, type Disk, type KeyValueStore, type NodeId } from '@tidemark/core';
 import type { MetadataNode } from '@tidemark/quorum';
-import { DiskFailover } from './disk/disk-failover.ts';
+import { DiskFailover, type DiskFailoverOptions } from './disk/disk-failover.ts';
 import { DiskProbe } from './disk/disk-probe.ts';
 import { DiskWatchdog, type DiskOperation } from './disk/disk-watchdog.ts';
 import { watchedDisk, watchedStore } from './disk/watched-storage.ts';
@@ -61,8 +61,11 @@ export class DiskHealth implements DiskStatus {
     return watchedStore(store, METADATA_STORE_NAME, this.#watchdog);
   }
 
-  /** Starts probes and failover once the node is in the quorum. `onChange` is called when `isWithdrawn` has changed. */
-  start(metadata: MetadataNode, onChange: () => void): void {
+  /** Starts probes and failover once the node is in the quorum. See `DiskFailoverOptions` for the callbacks. */
+  start(
+    metadata: MetadataNode,
+    { isFull, onChange }: Pick<DiskFailoverOptions, 'isFull' | 'onChange'>,
+  ): void {
     const { clock, log, failure, observer, directory } = this.#ports;
     this.#probe = new DiskProbe({
       disk: this.disk,
@@ -74,10 +77,11 @@ export class DiskHealth implements DiskStatus {
       clock,
       watchdog: this.#watchdog,
       metadata,
+      isFull,
       onChange: () => {
         if (this.isWithdrawn) {
           log.error(
-            { directory },
+            { directory, stalledMs: this.stalledMs },
             'this node gives up its partitions and the controller role until its disk works again',
           );
         } else log.info({ directory }, 'the disk works again: this node returns to the cluster');
@@ -103,7 +107,7 @@ export class DiskHealth implements DiskStatus {
     const limitMs = this.isWithdrawn ? 0 : watchdog.timeoutMs * SHUTDOWN_TIMEOUTS;
     const hanging = new Promise<never>((_resolve, reject) => {
       watchdog.onTick(() => {
-        if (watchdog.hang === undefined || watchdog.stalledMs < limitMs) return;
+        if (!watchdog.isSuspect || watchdog.stalledMs < limitMs) return;
         reject(new TidemarkError('KAFKA_STORAGE_ERROR', this.problem));
       });
     });

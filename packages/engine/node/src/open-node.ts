@@ -111,7 +111,8 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   parts.metadata = metadata;
   parts.directoryLevel = new MetadataVersionRecorder(ports, identity, metadata);
   const { diskHealth } = parts;
-  diskHealth.start(metadata, () => parts.lifecycle?.onWantsFenceChanged());
+  const isFull = (): boolean => parts.fullDisk?.wantsFence === true;
+  diskHealth.start(metadata, { isFull, onChange: () => parts.lifecycle?.onWantsFenceChanged() });
   observer.onMetadata?.(metadata);
   parts.catchUp = catchUpOf(ports, settings, metadata, parts);
   const node = { self, clusterId, codecs, metadata, disk: diskHealth, catchUp: parts.catchUp };
@@ -122,7 +123,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     metadata,
     logManager,
     identity,
-    wantsFence: () => diskHealth.isWithdrawn || parts.fullDisk?.wantsFence === true,
+    wantsFence: () => diskHealth.isWithdrawn || isFull(),
     withdrawnUntilMs: () => diskHealth.withdrawnUntilMs,
   });
   parts.lifecycle = lifecycle;

@@ -30,8 +30,8 @@ class Fixture {
     });
   }
 
-  start(path: string, tookMs: number): void {
-    void this.watchdog.watch('read', path, new Promise<void>((done) => this.clock.setTimer(tookMs, done)));
+  start(path: string, tookMs: number, name = 'read'): void {
+    void this.watchdog.watch(name, path, new Promise<void>((done) => this.clock.setTimer(tookMs, done)));
   }
 
   /** Starts an operation of `tookMs` every 100 ms. */
@@ -55,6 +55,18 @@ describe('the disk watchdog', () => {
     expect(fixture.watchdog.hang?.path, 'slow operations do not hide it').to.equal('stuck');
     await fixture.work(1_000, 1);
     expect(fixture.watchdog.hang).to.equal(undefined);
+  });
+
+  it('suspects a disk after 2 s only if it completes no other sync', async () => {
+    const fixture = new Fixture();
+    fixture.start('large', 20_000, 'sync');
+    for (let atMs = 0; atMs < 3_000; atMs += 500) {
+      fixture.start('small', 1, 'sync');
+      await fixture.clock.advance(500);
+      expect(fixture.watchdog.isSuspect).to.equal(false);
+    }
+    await fixture.clock.advance(1_000);
+    expect(fixture.watchdog).to.include({ isSuspect: true, hang: undefined });
   });
 
   it('accepts a slow disk with a long queue', async () => {

@@ -1,4 +1,4 @@
-// Whole nodes with default settings on simulated ports, whose disks stop responding.
+// Whole nodes with default settings on simulated ports, whose disks stop responding or are full.
 
 import { expect } from 'chai';
 import { noClients, startCluster } from './node-cluster.ts';
@@ -16,7 +16,7 @@ describe('a node whose disk hangs', () => {
       expect(fenced()).to.deep.equal([node.self]);
       expect(node.broker!.lifecycle.isIsolated).to.equal(true);
       expect(node.disk.problem).to.match(/the disk of \/data hangs: sync \S+ has not returned for \d+ ms/);
-      expect(errors[0]).to.contain('the disk hangs');
+      expect(errors.join()).to.contain('the disk hangs');
       await clock.advance(60_000);
       expect(fenced()).to.deep.equal([node.self]);
       expect(controller().node.disk.hangingNodes).to.deep.equal([node.self]);
@@ -28,6 +28,29 @@ describe('a node whose disk hangs', () => {
       expect(controller().node.disk.hangingNodes).to.deep.equal([]);
     });
   }
+
+  for (const isController of [false, true]) {
+    it(`is fenced after a stall of 3 s, but not of 1.9 s, ${isController ? 'as' : 'beside'} the active controller`, async () => {
+      const { clock, machines, controller, fenced } = await startCluster(3);
+      const { node, hang } = machines.find((each) => (each === controller()) === isController)!;
+      hang.begin(syncs);
+      await clock.advance(1_900);
+      hang.release();
+      await clock.advance(500);
+      expect([fenced(), node.disk.isWithdrawn]).to.deep.equal([[], false]);
+      hang.begin(syncs);
+      await clock.advance(3_000);
+      expect(fenced()).to.deep.equal([node.self]);
+    });
+  }
+
+  it('reports nothing if all disks stall for 4 s', async () => {
+    const { clock, machines } = await startCluster(3);
+    for (const { hang } of machines) hang.begin(syncs);
+    await clock.advance(4_000);
+    for (const { node, errors } of machines)
+      expect([node.disk.problem, node.disk.hangingNodes, errors]).to.deep.equal([undefined, [], []]);
+  });
 
   it('notices a read that hangs', async () => {
     const { clock, machines, controller, fenced } = await startCluster(3);
@@ -79,4 +102,37 @@ describe('a node whose disk hangs', () => {
     clock.setTimer(15_000, () => hang.release());
     await clock.settle(node.close(noClients));
   });
+});
+
+describe('a node whose disk is full', () => {
+  for (const isController of [false, true]) {
+    it(`is fenced within a second ${isController ? 'as' : 'beside'} the active controller, and returns`, async () => {
+      const { clock, machines, controller, fenced } = await startCluster(3);
+      const { node, setFull } = machines.find((each) => (each === controller()) === isController)!;
+      const topic = {
+        name: 't',
+        partitionCount: 3,
+        replicationFactor: 3,
+        assignments: [],
+        configs: new Map(),
+      };
+      const { metadata } = controller().node;
+      await clock.settle(
+        metadata.submit({ type: 'createTopics', topics: [topic], validateOnly: false }, 1_000),
+      );
+      await clock.advance(1_000);
+      setFull(true);
+      const configs = new Map([['retention.ms', '1000']]);
+      const topics = Array.from({ length: 50 }, (_, at) => ({ ...topic, name: `large-${at}`, configs }));
+      void metadata.submit({ type: 'createTopics', topics, validateOnly: false }, 1_000);
+      await clock.advance(1_000);
+      expect(fenced()).to.deep.equal([node.self]);
+      const isAware = node.broker!.lifecycle.isIsolated || node.metadata.image.broker(node.self)!.fenced;
+      expect(isAware, 'it sends its clients to other brokers').to.equal(true);
+      expect(controller().node.disk.hangingNodes).to.deep.equal([]);
+      setFull(false);
+      await clock.advance(8_000);
+      expect(fenced()).to.deep.equal([]);
+    });
+  }
 });

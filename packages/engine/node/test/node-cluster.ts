@@ -10,6 +10,8 @@ import { DiskHang, SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } fr
 interface Machine {
   readonly node: OpenNode;
   readonly hang: DiskHang;
+  /** Leaves no free space on the disk and in the store, or unlimited space. */
+  readonly setFull: (isFull: boolean) => void;
   readonly errors: readonly string[];
 }
 
@@ -24,15 +26,20 @@ export async function startCluster(count: number, settings = '') {
     if (!resolved.ok) throw new RangeError('not a configuration');
     const hang = new DiskHang();
     const errors: string[] = [];
+    const [disk, store] = [new SimDisk({ clock, hang }), new SimKeyValueStore({ clock, hang })];
+    const setFull = (isFull: boolean): void => {
+      disk.capacityBytes = isFull ? 0 : Infinity;
+      store.capacityBytes = disk.capacityBytes;
+    };
     const peer: Listener = { name: 'PEER', kind: 'PEER', host: `node-${id}`, port: 9291 };
     const node = await openNode(
       {
         clock,
         prng: new SimPrng(id),
-        disk: new SimDisk({ clock, hang }),
+        disk,
         directory: '/data',
         codecs: {} as Codecs,
-        openStore: () => Promise.resolve(new SimKeyValueStore({ clock, hang })),
+        openStore: () => Promise.resolve(store),
         openNetwork: () => network.join(id as NodeId),
         advertised: [peer],
         log: { info: () => undefined, warn: () => undefined, error: (_, line) => void errors.push(line) },
@@ -41,7 +48,7 @@ export async function startCluster(count: number, settings = '') {
       },
       nodeSettings(resolved.config),
     );
-    return { node, hang, errors };
+    return { node, hang, setFull, errors };
   };
   const machines = await clock.settle(Promise.all(ids.map(start)));
   await clock.advance(2_000);

@@ -14,7 +14,7 @@ export const hangingDiskMutants: readonly Mutant[] = [
   {
     name: 'a node withdraws although all disks hang',
     file: 'node/dist/disk/disk-failover.js',
-    find: 'state.stallMs * WORKING_FACTOR < Math.max(stalledMs, timeoutMs)',
+    find: 'state.stallMs * WORKING_FACTOR < Math.max(stalledMs, suspectMs)',
     replace: 'true',
     expected: ['healthy-broker-fenced'],
     seeds: 600,

@@ -1,6 +1,7 @@
 // Withdraws a node whose disk hangs: it relinquishes its partitions and the controller role until the disk works again. Contract: a node
 // withdraws only if other nodes with working disks can take over, so a single node and a cluster whose disks are all slow carry on. A
-// wrong decision moves leaders but loses no data, because epochs and terms fence the node as usual.
+// wrong decision moves leaders but loses no data, because epochs and terms fence the node as usual. The reports also fence a broker whose
+// disk is full.
 
 import { isWitness } from '@tidemark/controller';
 import type { BrokerId, Clock, NodeId } from '@tidemark/core';
@@ -16,6 +17,8 @@ export interface DiskFailoverOptions {
     MetadataNode,
     'self' | 'image' | 'quorum' | 'peerRequests' | 'diskHangs' | 'brokerWithdrew'
   >;
+  /** Whether the broker wants to be fenced because its disk is full. */
+  readonly isFull: () => boolean;
   /** Called when `isWithdrawn` has changed. */
   readonly onChange: () => void;
 }
@@ -49,10 +52,14 @@ export class DiskFailover {
       clock,
       requests: metadata.peerRequests,
       validMs,
-      ownState: () => ({ stallMs: watchdog.recentStallMs, isWithdrawn: this.isWithdrawn }),
+      ownState: () => ({
+        stallMs: watchdog.recentStallMs,
+        isWithdrawn: this.isWithdrawn,
+        isFull: options.isFull(),
+      }),
       // The node's own heartbeat may not find this controller: it learns of a new one only after it has persisted the term.
-      onReport: (from, { isWithdrawn }) => {
-        if (isWithdrawn) metadata.brokerWithdrew(from as number as BrokerId, validMs);
+      onReport: (from, { isWithdrawn, isFull }) => {
+        if (isWithdrawn || isFull) metadata.brokerWithdrew(from as number as BrokerId, validMs);
       },
       onResponse: () => this.#withdrawIfReplaceable(),
     });
@@ -70,8 +77,12 @@ export class DiskFailover {
 
   /** The nodes whose disk hangs or that have not returned yet, including this one. Only voters know all of them. */
   get hangingNodes(): readonly NodeId[] {
-    const own = this.isWithdrawn || this.#options.watchdog.hang !== undefined ? [this.#self] : [];
-    return [...own, ...this.#reports.reporters].sort((a, b) => a - b);
+    const { hang, timeoutMs } = this.#options.watchdog;
+    const own = this.isWithdrawn || hang !== undefined ? [this.#self] : [];
+    const others = this.#reports.reporters(
+      ({ isWithdrawn, stallMs }) => isWithdrawn || (stallMs > 0 && stallMs >= timeoutMs),
+    );
+    return [...own, ...others].sort((a, b) => a - b);
   }
 
   close(): void {
@@ -80,10 +91,13 @@ export class DiskFailover {
   }
 
   #tick(): void {
-    const { clock, watchdog, onChange } = this.#options;
+    const { clock, watchdog, isFull, onChange } = this.#options;
     const nowMs = clock.monotonicMs();
-    if (watchdog.hang !== undefined) this.#lastHangMs = nowMs;
-    else if (!this.isWithdrawn) return;
+    if (watchdog.isSuspect) this.#lastHangMs = nowMs;
+    else if (!this.isWithdrawn) {
+      if (isFull()) this.#reports.report(this.#otherVoters());
+      return;
+    }
     // While the next operation stalls, it is too early to tell whether the disk works.
     if (nowMs - this.#lastHangMs >= this.#holdMs && watchdog.stalledMs === 0) {
       this.#withdrawnUntilMs = nowMs;
@@ -98,7 +112,7 @@ export class DiskFailover {
 
   #withdrawIfReplaceable(): void {
     const { clock, watchdog, onChange } = this.#options;
-    if (this.#isClosed || this.isWithdrawn || watchdog.hang === undefined || !this.#isReplaceable()) return;
+    if (this.#isClosed || this.isWithdrawn || !watchdog.isSuspect || !this.#isReplaceable()) return;
     const maxHoldMs = watchdog.timeoutMs * MAX_HOLD_TIMEOUTS;
     const isRepeated = clock.monotonicMs() - this.#withdrawnUntilMs < maxHoldMs;
     this.#holdMs = isRepeated
@@ -132,9 +146,9 @@ export class DiskFailover {
   }
 
   #hasWorkingDisk(node: NodeId): boolean {
-    const { stalledMs, timeoutMs } = this.#options.watchdog;
+    const { stalledMs, suspectMs } = this.#options.watchdog;
     const state = this.#reports.stateOf(node);
-    return state?.isWithdrawn === false && state.stallMs * WORKING_FACTOR < Math.max(stalledMs, timeoutMs);
+    return state?.isWithdrawn === false && state.stallMs * WORKING_FACTOR < Math.max(stalledMs, suspectMs);
   }
 
   #otherVoters(): readonly NodeId[] {

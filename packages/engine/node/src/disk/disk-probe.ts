@@ -15,7 +15,7 @@ export interface DiskProbeOptions {
 }
 
 export const DISK_PROBE_NAME = '.disk-probe';
-const PROBES_PER_TIMEOUT = 5;
+const PROBES_PER_TIMEOUT = 10;
 
 export class DiskProbe {
   readonly #options: DiskProbeOptions;

@@ -1,4 +1,4 @@
-// A node whose disk hangs reports that to other nodes, which respond with the state of their own disks. Contract: nothing is sent while the
+// A node whose disk is suspect or full reports that to other nodes, which respond with the state of their own disks. Contract: nothing is sent while the
 // disk works. Reports and responses are soft state that expires unless it is repeated. Neither side touches its disk.
 
 import { FieldReader, FieldWriter, flag, integer, MalformedRecord, struct } from '@tidemark/codec';
@@ -10,6 +10,8 @@ export interface DiskState {
   readonly stallMs: number;
   /** The node relinquishes its partitions and the controller role because of its disk. */
   readonly isWithdrawn: boolean;
+  /** The broker wants to be fenced because its disk is full. */
+  readonly isFull: boolean;
 }
 
 export interface DiskReportsOptions {
@@ -23,11 +25,15 @@ export interface DiskReportsOptions {
 }
 
 const MAX_STALL_MS = 2 ** 31 - 1;
-const diskState = struct<DiskState>({ stallMs: integer<number>(MAX_STALL_MS), isWithdrawn: flag });
+const diskState = struct<DiskState>({
+  stallMs: integer<number>(MAX_STALL_MS),
+  isWithdrawn: flag,
+  isFull: flag,
+});
 
 export class DiskReports {
   readonly #options: DiskReportsOptions;
-  readonly #reportedMs = new Map<NodeId, number>();
+  readonly #reports = new Map<NodeId, { readonly state: DiskState; readonly atMs: number }>();
   readonly #responses = new Map<NodeId, { readonly state: DiskState; readonly sentMs: number }>();
 
   constructor(options: DiskReportsOptions) {
@@ -37,15 +43,17 @@ export class DiskReports {
       if (state === undefined) {
         return Promise.reject(new TidemarkError('CORRUPT_MESSAGE', 'The report of a disk is unreadable.'));
       }
-      this.#reportedMs.set(from, options.clock.monotonicMs());
+      this.#reports.set(from, { state, atMs: options.clock.monotonicMs() });
       options.onReport(from, state);
       return Promise.resolve(encode(options.ownState()));
     });
   }
 
-  /** The other nodes that currently report a hanging disk. */
-  get reporters(): readonly NodeId[] {
-    return [...this.#reportedMs].filter(([, atMs]) => this.#isValid(atMs)).map(([node]) => node);
+  /** The other nodes whose current report matches. */
+  reporters(matches: (state: DiskState) => boolean): readonly NodeId[] {
+    return [...this.#reports]
+      .filter(([, { state, atMs }]) => this.#isValid(atMs) && matches(state))
+      .map(([node]) => node);
   }
 
   /** The node's response to a recent report. Undefined if there is none. */
@@ -73,9 +81,9 @@ export class DiskReports {
   }
 }
 
-function encode({ stallMs, isWithdrawn }: DiskState): Uint8Array {
+function encode(state: DiskState): Uint8Array {
   const writer = new FieldWriter();
-  diskState.write(writer, { stallMs: Math.min(Math.round(stallMs), MAX_STALL_MS), isWithdrawn });
+  diskState.write(writer, { ...state, stallMs: Math.min(Math.round(state.stallMs), MAX_STALL_MS) });
   return writer.finish();
 }
 

@@ -15,15 +15,19 @@ interface PendingOperation extends DiskOperation {
 }
 
 /** Time is counted in ticks, because a paused process sees one tick however long the pause was. */
-const TICKS_PER_TIMEOUT = 10;
+const TICKS_PER_TIMEOUT = 20;
+/** A shorter stall is suspect if no sync has returned for half of it. One long sync among short ones is usual. */
+const SUSPECT_TICKS = 8;
 /** If an operation returns after this many ticks, there is a queue that moves. Operations of several system calls pass it several times. */
-const QUEUED_TICKS = 2;
+const QUEUED_TICKS = 4;
 /** The oldest operation hangs after this time even if the queue moves. */
 const MAX_OLDEST_TICKS = 12 * TICKS_PER_TIMEOUT;
 
 export class DiskWatchdog {
   /** `disk.hang.timeout.ms`. With 0, nothing is watched and no tick occurs. */
   readonly timeoutMs: number;
+  /** The shortest stall that can be suspect, in ms. */
+  readonly suspectMs: number;
   readonly tickMs: number;
   readonly #clock: Clock;
   /** In the order of their start. Threads take them in this order, so the first one never waits for a later one. */
@@ -43,12 +47,19 @@ export class DiskWatchdog {
     this.#clock = clock;
     this.timeoutMs = timeoutMs;
     this.tickMs = timeoutMs / TICKS_PER_TIMEOUT;
+    this.suspectMs = this.tickMs * SUSPECT_TICKS;
     if (timeoutMs > 0) this.#arm();
   }
 
   /** The operation that hangs. It stays the same until that operation returns. */
   get hang(): DiskOperation | undefined {
     return this.#hang;
+  }
+
+  /** Whether the disk hangs, or has stalled for `suspectMs` and syncs nothing. That is a fault only if the disks of other nodes work. */
+  get isSuspect(): boolean {
+    const isSilent = this.#tick - this.#lastSyncTick >= SUSPECT_TICKS / 2;
+    return this.#hang !== undefined || (isSilent && this.#stalledTicks >= SUSPECT_TICKS);
   }
 
   /** How long the disk has made no progress with its oldest operation, in ms. A multiple of `tickMs`. */

@@ -26,6 +26,8 @@ const POLL_INTERVAL_MS = 1_000;
 export class FullDiskHandler {
   readonly #options: FullDiskHandlerOptions;
   #isFull = false;
+  /** Every request reads `wantsFence`, so the partitions are searched only once for each image. */
+  #checked: { readonly image: MetadataImage; readonly isNeeded: boolean } | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -35,8 +37,11 @@ export class FullDiskHandler {
 
   /** The disk is full and other brokers can take over all partitions that this broker leads. */
   get wantsFence(): boolean {
-    const { self, image } = this.#options;
-    return this.#isFull && !isNeeded(self, image());
+    if (!this.#isFull) return false;
+    const image = this.#options.image();
+    if (this.#checked?.image !== image)
+      this.#checked = { image, isNeeded: isNeeded(this.#options.self, image) };
+    return !this.#checked.isNeeded;
   }
 
   /** Called when a write failed because the disk is full. */

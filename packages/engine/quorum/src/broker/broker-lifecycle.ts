@@ -138,14 +138,15 @@ export class BrokerLifecycle {
   /**
    * Whether other brokers may lead this broker's partitions, so that it must not acknowledge writes. True if one of these holds:
    * - The broker is fenced permanently.
-   * - The controller fenced it and the local image does not show it yet, e.g. because the disk has no space for metadata.
+   * - The controller fenced it, or it wants to be fenced, and the local image does not show it yet. With a full disk, a node may neither store
+   *   that metadata nor find the controller.
    * - The controller has not responded for a whole session timeout.
    * - The broker was cut off from all other nodes, or had withdrawn, and the controller has not responded since.
    */
   get isIsolated(): boolean {
-    const { clock, sessionTimeoutMs, metadata, reachability, withdrawnUntilMs } = this.#options;
+    const { clock, sessionTimeoutMs, metadata, reachability, withdrawnUntilMs, wantsFence } = this.#options;
     if (withdrawnUntilMs !== undefined && this.#lastContactMs < withdrawnUntilMs()) return true;
-    if (this.#isReportedFenced && this.#isUnfenced(metadata.image)) return true;
+    if ((this.#isReportedFenced || wantsFence?.() === true) && this.#isUnfenced(metadata.image)) return true;
     if (this.#isFenced || clock.monotonicMs() - this.#lastContactMs >= sessionTimeoutMs) return true;
     return reachability !== undefined && this.#lastContactMs < reachability.cutOffUntilMs;
   }

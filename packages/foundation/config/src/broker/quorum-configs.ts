@@ -108,7 +108,7 @@ const membershipSpecs = {
   'disk.hang.timeout.ms': int(5000, {
     own: true,
     unit: 'ms',
-    doc: 'A disk hangs if it makes no progress with an operation for this time. The node then reports that it is not alive. If other nodes with working disks can take over, it gives up its partitions and the controller role until the disk works again. An idle node tests its disk five times in this period. 0 disables this.',
+    doc: 'A disk hangs if it makes no progress with an operation for this time. The node then reports that it is not alive. If other nodes with working disks can take over, it gives up its partitions and the controller role until the disk works again. It does that after 40 % of this time if the disk completes no sync at all. An idle node tests its disk ten times in this period. 0 disables this.',
   }),
   'controlled.shutdown.enable': boolean(true, {
     doc: 'Whether a broker transfers leadership of its partitions to other brokers before it stops.',
