@@ -89,9 +89,10 @@ test-kubernetes: build ## Test the Helm chart under load on the cluster in KUBEC
 	$(TSX) test/suites.js kubernetes $(ARGS)
 
 SIM_seeds = --seeds $(or $(SEEDS),100) --from $(or $(FROM),1) $(if $(EVENTS),--events $(EVENTS))
+SIM_backups = $(SIM_seeds) --profile backups
 SIM_regressions = --replay tools/simulation/test/regressions
-sim: build ## Simulate clusters with faults: SEEDS=100 FROM=1, or NAME=regressions
-	node tools/simulation/dist/cluster/main.js $(or $(SIM_$(or $(NAME),seeds)),$(error NAME must be seeds or regressions)) $(if $(JOBS),--jobs $(JOBS)) $(ARGS)
+sim: build ## Simulate clusters with faults: SEEDS=100 FROM=1, NAME=backups or NAME=regressions
+	node tools/simulation/dist/cluster/main.js $(or $(SIM_$(or $(NAME),seeds)),$(error NAME must be seeds, backups or regressions)) $(if $(JOBS),--jobs $(JOBS)) $(ARGS)
 
 mutants: build ## Plant bugs and check that the simulation finds them
 	node tools/simulation/dist/mutants/main.js $(ARGS)

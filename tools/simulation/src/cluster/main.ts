@@ -11,6 +11,7 @@ import { type Profile, profileNamed, profileOf } from './loads/profiles.ts';
 import { clientWorkloadKinds, type ClientWorkloadSelection } from './loads/workloads.ts';
 import type { Regression } from './regression.ts';
 import { addRunStats, formatRunStats, emptyRunStats } from './run-stats.ts';
+import { scenarioSize } from './scenarios.ts';
 import { DEFAULT_LIMIT_MS, runSeeds, type SeedJob, type SeedReport } from './seed-runner.ts';
 
 const SHOWN_EVENTS = 60;
@@ -108,9 +109,7 @@ function showViolation({ seed, digest, violation, scenario }: SeedReport): void 
   say(`  ${atMs.toFixed(3)} ms, event ${event}, trace ${digest}; the last events:`);
   for (const line of trace.slice(-SHOWN_EVENTS)) say(`    ${line}`);
   if (scenario === undefined) return;
-  const size =
-    'steps' in scenario ? `${scenario.steps.length} steps` : `${scenario.schedule.faults.length} faults`;
-  say(`  ${size} are enough to reproduce it. File for test/regressions:`);
+  say(`  ${scenarioSize(scenario)} are enough to reproduce it. File for test/regressions:`);
   const regression: Regression = { checker, note: 'what was wrong, and where', seed, ...scenario };
   say(JSON.stringify(regression, undefined, 1));
 }

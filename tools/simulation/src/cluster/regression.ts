@@ -1,12 +1,16 @@
 // A saved run that once failed: its seed and its shrunk scenario. The tests replay all of them.
 
+import type { BackupScenario } from '../backups/backup-options.ts';
 import type { RestoreScenario } from '../restores/restore-options.ts';
 import type { CheckerName } from './checkers/violations.ts';
 import type { FaultSchedule } from './faults/faults.ts';
 import type { Workloads } from './loads/workloads.ts';
 
 /** With its seed, this determines a run. */
-export type Scenario = { readonly schedule: FaultSchedule; readonly loads: Workloads } | RestoreScenario;
+export type Scenario =
+  | { readonly schedule: FaultSchedule; readonly loads: Workloads }
+  | RestoreScenario
+  | BackupScenario;
 
 export type Regression = Scenario & {
   /** The checker that reported it. */

@@ -20,6 +20,7 @@ import { queueMutants } from './queue-mutants.ts';
 import { reachabilityMutants } from './reachability-mutants.ts';
 import { readMutants } from './read-mutants.ts';
 import { DATA_LOSS_CHECKERS, recordMutants } from './record-mutants.ts';
+import { backupMutants } from './backup-mutants.ts';
 import { restoreMutants } from './restore-mutants.ts';
 import { routingMutants } from './routing-mutants.ts';
 import { scheduleMutants } from './schedule-mutants.ts';
@@ -153,5 +154,6 @@ export const mutants: readonly Mutant[] = [
   ...scheduleMutants,
   ...tieringMutants,
   ...restoreMutants,
+  ...backupMutants,
   ...invariantMutants,
 ];

@@ -1,6 +1,6 @@
 // Where the moment of a backup meets schedules, resends, retention and changes of topics.
 import { expect } from 'chai';
-import { Consumer, UnrecoverableError } from '@tidemark/client';
+import { Consumer, Producer, UnrecoverableError } from '@tidemark/client';
 import { BackedUpCluster } from './lost-cluster.ts';
 
 /** The data of the jobs that a worker gets within two seconds. */
@@ -163,6 +163,28 @@ describe('a restored cluster @extended', () => {
       expect(counted!.count === 1 || counted!.isUpperBound).to.equal(true);
       expect(await tidemark.queue('mails').list('waiting')).to.have.length(1);
       expect(await work(cluster)).to.deep.equal(['last']);
+    });
+  });
+
+  it('has later partitions and no deleted records', async () => {
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      const { admin, tidemark } = cluster;
+      await cluster.createQueue('mails');
+      await cluster.createTopics(['orders']);
+      for (const value of ['deleted', 'kept']) await tidemark.topic('orders').send(value);
+      await cluster.upload();
+      await cluster.fixture.configureTopic('orders', { 'remote.upload.interval.ms': '3600000' });
+      await admin.topics.deleteRecords([{ topic: 'orders', partition: 0, beforeOffset: 1 }]);
+      await cluster.backUp();
+      await cluster.fixture.configureGroup('mails', { 'share.order': 'none' });
+      await admin.topics.createPartitions({ name: 'mails', totalCount: 2 });
+      const producer = new Producer(cluster.fixture.main.options);
+      await producer.send({ topic: 'mails', partition: 1, value: '"in the new partition"' });
+      await cluster.upload();
+    });
+    await lost.restored(async (cluster) => {
+      expect(await cluster.fixture.values('orders')).to.deep.equal(['"kept"']);
+      expect(await work(cluster)).to.deep.equal(['in the new partition']);
     });
   });
 

@@ -142,6 +142,16 @@ export const checkerNames = [
   'deleted-without-object',
   /** A cluster has reported a second history although there is none. */
   'false-conflict',
+  /** The latest backup cannot be restored although no object was lost. */
+  'restore-failed',
+  /** A restored group is beyond the end of its log. */
+  'offset-beyond-end',
+  /** After a restore, only a part of a transaction or flow exists, or an effect without its input. */
+  'partial-transaction',
+  /** After a restore, a record or job is in its topic, but is never processed. */
+  'input-skipped',
+  /** After a restore, what a handler wrote in its transaction exists twice. */
+  'effect-repeated',
   'liveness',
   /** A node threw an error: a violated invariant or an unhandled rejection. */
   'node-failed',

@@ -20,6 +20,7 @@ import { drawApplication, drawRouting, type Workloads } from './workloads.ts';
  * - `tiering`: tiered topics whose settings change, and a small `records` workload on a tiered topic.
  * - `tiered-clients`, `tiered-kafka`: `clients` and `kafka` on tiered topics.
  * - `restores`: several clusters on one bucket. It has steps instead of a schedule and workloads (`restores/`).
+ * - `backups`: a cluster that is lost and restored while applications work (`backups/`). It is not in the rotation.
  */
 export const profiles = [
   'metadata',
@@ -33,6 +34,7 @@ export const profiles = [
   'tiered-clients',
   'tiered-kafka',
   'restores',
+  'backups',
 ] as const;
 export type Profile = (typeof profiles)[number];
 

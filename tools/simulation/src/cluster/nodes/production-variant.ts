@@ -34,6 +34,8 @@ export interface ClusterVariant {
   readonly replication: Omit<ReplicationSettings, 'requestTimeoutMs'>;
   /** Segment size for partition logs. */
   readonly recordSegmentBytes: number;
+  /** Segment size for tiered topics. Default: 1,024. */
+  readonly tieredSegmentBytes?: number;
   readonly highWatermarkMs: number;
   /** File descriptors for the log directory. Undefined: enough for all files. */
   readonly maxOpenFiles: number | undefined;

@@ -196,7 +196,7 @@ function topicSettingsOf(
     return keepingNothing(variant, { ...settings, retentionGroups: [JOB_GROUP] });
   }
   if (settings.tiering !== undefined || topic === TIERED_TOPIC)
-    return simulated(variant, settings, { segmentBytes: 1_024 });
+    return simulated(variant, settings, { segmentBytes: variant.tieredSegmentBytes ?? 1_024 });
   return simulated(variant, settings, {
     segmentBytes,
     retentionMs: NO_LIMIT,
