@@ -12,6 +12,7 @@ import type { BackgroundWork, LogMaintenance } from './log-maintenance.ts';
 import { lastStableOffset, type LogState } from './log-state.ts';
 import type { TimeLookup } from './read/time-lookup.ts';
 import { LogRetention, NOTHING_EXPIRED, type ExpiredSegments } from './retention/log-retention.ts';
+import type { RetentionLimits } from './retention/retention.ts';
 
 interface LogParts {
   readonly writer: LogWriter;
@@ -84,13 +85,17 @@ export class LogCleanup implements BackgroundWork {
     });
   }
 
-  async expiredSegments(nowMs: number, endOffset: Offset): Promise<ExpiredSegments> {
+  async expiredSegments(
+    nowMs: number,
+    endOffset: Offset,
+    limits?: RetentionLimits,
+  ): Promise<ExpiredSegments> {
     const { config, segments } = this.#state;
     if (!hasRetention(config)) return NOTHING_EXPIRED;
     if (segments.hasUnknown) await this.#times.learnUntimed(nowMs - config.retentionMs);
     return this.#maintenance.run(async () => {
       if (this.#maintenance.isStopped) return NOTHING_EXPIRED;
-      return this.#retention.expiredSegments(nowMs, lastStableOffset(this.#state, endOffset));
+      return this.#retention.expiredSegments(nowMs, lastStableOffset(this.#state, endOffset), limits);
     });
   }
 

@@ -31,6 +31,7 @@ import { TailCache } from './read/tail-cache.ts';
 import { TimeLookup } from './read/time-lookup.ts';
 import type { RecoveredLog, RecoveryReport } from './recovery/recovery.ts';
 import type { ExpiredSegments } from './retention/log-retention.ts';
+import type { RetentionLimits } from './retention/retention.ts';
 import { LogSearch } from './search/log-search.ts';
 import { type SizeFrom, sizeFrom } from './segment/size-from.ts';
 import { findAbortedTransactions } from './transaction/aborted-transaction-search.ts';
@@ -327,9 +328,9 @@ export class PartitionLog {
     return this.#cleanup.runRetention(nowMs, highWatermark, keptFrom);
   }
 
-  /** The segments below `endOffset` that exceed the retention time or size. */
-  expiredSegments(nowMs: number, endOffset: Offset): Promise<ExpiredSegments> {
-    return this.#cleanup.expiredSegments(nowMs, endOffset);
+  /** The segments below `endOffset` that exceed the retention time or size. See `LogRetention.expiredSegments` for `limits`. */
+  expiredSegments(nowMs: number, endOffset: Offset, limits?: RetentionLimits): Promise<ExpiredSegments> {
+    return this.#cleanup.expiredSegments(nowMs, endOffset, limits);
   }
 
   /** The end of the part that the cleaner of this log has compacted. The log start offset if there is none, or if that is unknown. */

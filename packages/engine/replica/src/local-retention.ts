@@ -1,4 +1,5 @@
-// Applies retention to the local log of a replica. Contract: a record of a tiered topic stays until the store is known to have it.
+// Applies retention to the local log of a replica. Contract: a record of a tiered topic stays until the store is known to have it,
+// or until it is deleted from the topic.
 
 import type { Offset } from '@tidemark/core';
 import type { Partition } from './partition.ts';

@@ -10,12 +10,26 @@ export interface PendingRead extends CommittedBatches {
   readonly download: Promise<void>;
 }
 
+/** An empty result, because the reader has enough downloads. It repeats the read when it has used one of them. */
+export interface PostponedRead extends CommittedBatches {
+  readonly isPostponed: true;
+}
+
+export type DeferredResult = CommittedResult | PendingRead | PostponedRead;
+
+export interface UnifiedReadOptions extends ReadOptions {
+  /** Return a `PendingRead` instead of waiting for the object store. */
+  readonly mayDefer?: boolean | undefined;
+  /** With `mayDefer`: the number of downloads that the reader expects for other partitions. Above 0, the result can be a `PostponedRead`. */
+  readonly earlierDownloads?: number | undefined;
+}
+
 /** Offsets are within the remote log. A failure of the store is KAFKA_STORAGE_ERROR, as a result or as a rejection. */
 export interface RemoteTier {
   /** Waits for a download for a limited time. The download continues after that. */
   read(log: RemotePartition, offset: Offset, options: ReadOptions): Promise<CommittedResult>;
   /** Never waits. */
-  tryRead(log: RemotePartition, offset: Offset, options: ReadOptions): CommittedResult | PendingRead;
+  tryRead(log: RemotePartition, offset: Offset, options: UnifiedReadOptions): DeferredResult;
   /** Fails a read of the log `name` with `error`, after the same pause as a failed download. */
   failRead(
     name: string,

@@ -161,6 +161,8 @@ export interface FetchOutcome extends PartitionAddress {
   readonly scannedBytes?: number;
   /** Set if there are no batches because they are being downloaded. See `PendingRead`. */
   readonly download?: Promise<void>;
+  /** Set if there are no batches because their download has to wait. See `PostponedRead`. */
+  readonly isPostponed?: true;
   /** The offset for the next fetch. */
   readonly nextOffset: Offset;
 }

@@ -14,13 +14,8 @@ import {
   type TimestampedOffset,
 } from '@tidemark/log';
 import type { Codecs } from '@tidemark/record';
-import type { PendingRead, RemoteTier } from './remote-tier.ts';
+import type { DeferredResult, RemoteTier, UnifiedReadOptions } from './remote-tier.ts';
 import { withoutRolledBack } from './restored-tail.ts';
-
-export interface UnifiedReadOptions extends ReadOptions {
-  /** Return a `PendingRead` instead of waiting for the object store. */
-  readonly mayDefer?: boolean | undefined;
-}
 
 export interface UnifiedLogHost {
   readonly tier: () => RemoteTier;
@@ -31,7 +26,7 @@ export interface UnifiedLogHost {
   readonly isLeader: () => boolean;
 }
 
-type Reading<R> = R | CommittedResult | PendingRead | Promise<R | CommittedResult | PendingRead>;
+type Reading<R> = R | DeferredResult | Promise<R | DeferredResult>;
 type LocalRead<R> = (log: PartitionLog, offset: Offset, options: ReadOptions) => R | Promise<R>;
 type EpochEnd = ReturnType<PartitionLog['endOffsetForEpoch']>;
 
@@ -50,6 +45,8 @@ export class UnifiedLog {
   remote: RemotePartition | undefined;
   /** The state that this leader has sent to the controller, until the outcome is known. Valid while it leads a tiered partition. */
   proposed: RemoteLogState | undefined;
+  /** Like `proposed`, for a start offset that retention has sent without a manifest. 0 if there is none. */
+  expiringEnd = 0;
   /**
    * Set while a new leader has not compared its metadata with the bucket. After a recovery of the metadata, records below the local start
    * may be uploaded although `remote` lacks them, so they do not count as deleted.
@@ -233,7 +230,7 @@ export class UnifiedLog {
 
   #readRemote(offset: Offset, options: UnifiedReadOptions): Reading<never> {
     const { tier, restored, codecs } = this.#host;
-    const visible = (read: CommittedResult | PendingRead): CommittedResult | PendingRead =>
+    const visible = (read: DeferredResult): DeferredResult =>
       read.ok && restored !== undefined ? withoutRolledBack(read, offset, restored.tails, codecs) : read;
     return options.mayDefer === true
       ? visible(tier().tryRead(this.remote!, offset, options))

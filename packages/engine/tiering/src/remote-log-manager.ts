@@ -31,6 +31,7 @@ import { PrefixRemover } from './write/prefix-remover.ts';
 import { RemoteCommits, type ControllerClient } from './write/remote-commits.ts';
 import { RemoteLogWriter } from './write/remote-log-writer.ts';
 import { RetriedTask } from './write/retried-task.ts';
+import { TotalRetention } from './write/total-retention.ts';
 import type { WriterContext } from './write/writer-context.ts';
 
 export interface RemoteLogManagerOptions {
@@ -68,7 +69,12 @@ export interface UploadStatus {
 interface LedLog {
   readonly leadership: Leadership;
   readonly writer: RemoteLogWriter;
-  readonly tasks: readonly [upload: RetriedTask, deletion: RetriedTask, eviction: RetriedTask];
+  readonly tasks: readonly [
+    upload: RetriedTask,
+    deletion: RetriedTask,
+    eviction: RetriedTask,
+    expiry: RetriedTask,
+  ];
 }
 
 const CONCURRENT_ROUNDS = 16;
@@ -78,6 +84,9 @@ const BUFFERED_OBJECTS = 2;
 const UPLOAD_GRACE_MS = 60_000;
 /** One part in this many of the cache is for manifests, pages and indexes. */
 const CATALOG_SHARE = 8;
+/** The limits of one download. */
+const BLOCKS_PER_RUN = 8;
+const MIN_CACHED_RUNS = 8;
 /** An outage fails all partitions at once, so each kind of error is logged once in this time, in ms. */
 const LOG_INTERVAL_MS = 10_000;
 
@@ -92,6 +101,8 @@ export class RemoteLogManager implements LeadershipListener {
   readonly #rounds = new Semaphore(CONCURRENT_ROUNDS);
   readonly #collections = new Semaphore(CONCURRENT_COLLECTIONS);
   readonly #evictions = new Semaphore(CONCURRENT_ROUNDS);
+  /** Separate, because the tasks that use the store can hold all their slots while it hangs. */
+  readonly #expiries = new Semaphore(CONCURRENT_ROUNDS);
   readonly #remover: PrefixRemover;
   readonly #removal: RetriedTask;
   /** Undefined for a partition that is not tiered. */
@@ -139,6 +150,7 @@ export class RemoteLogManager implements LeadershipListener {
       codecs,
       catalog,
       blocks: this.#blocks,
+      maxRunBytes: Math.min(BLOCKS_PER_RUN * settings.blockBytes, settings.cacheBytes / MIN_CACHED_RUNS),
       image,
       onError,
       onFatal,
@@ -268,6 +280,7 @@ export class RemoteLogManager implements LeadershipListener {
     const leadership = new Leadership(this.#context, partition);
     const writer = new RemoteLogWriter(leadership);
     const eviction = new LocalEviction(leadership, writer.ownership, writer.missing);
+    const retention = new TotalRetention(leadership);
     const task = (
       doing: string,
       slots: Semaphore,
@@ -307,6 +320,12 @@ export class RemoteLogManager implements LeadershipListener {
             collector.sweepLater();
             throw cause;
           }),
+      ),
+      task(
+        'deleting expired records',
+        this.#expiries,
+        (nowMs) => retention.isDue(nowMs),
+        () => retention.run(),
       ),
     ];
     const led = { leadership, writer, tasks };

@@ -16,11 +16,14 @@ export interface TieredStorageSettings {
   readonly requestTimeoutMs: number;
 }
 
+/** Half of what consumers fetch from a partition by default, so that they need not download much more than they take. */
+const MAX_BLOCK_BYTES = 512 * 1024;
+
 export function tieredStorageSettings(config: BrokerConfig): TieredStorageSettings {
   const objectBytes = config.get('remote.log.object.bytes');
   return {
     objectBytes,
-    blockBytes: Math.ceil(objectBytes / 8),
+    blockBytes: Math.min(Math.ceil(objectBytes / 8), MAX_BLOCK_BYTES),
     extentsPerPage: 64,
     cacheBytes: config.get('remote.log.cache.bytes'),
     taskIntervalMs: config.get('remote.log.manager.task.interval.ms'),

@@ -236,18 +236,23 @@ describe('other features on a tiered topic', () => {
     expect(cluster.partition.log.localLogStartOffset).to.equal(cluster.partition.highWatermark);
   });
 
-  it('bounds a queue by its new jobs while its remote backlog cannot be counted', async () => {
-    cluster = await withRemoteRecords(20, BROKER);
-    cluster.store.inject({ state: 'down' });
-    await cluster.alter({ 'share.retention.groups': 't' });
-    await startGroup({ 'share.backlog.max.records': 2 });
-    await cluster.clock.advance(1_500);
-    expect([await addJob(), await addJob(), await addJob()]).to.deep.equal([
-      undefined,
-      undefined,
-      'THROTTLING_QUOTA_EXCEEDED',
-    ]);
-  });
+  for (const [limit, accepted] of [
+    [{ 'share.backlog.max.records': 22 }, 2],
+    [{ 'share.backlog.max.bytes': 1_000 }, 0],
+  ] as const) {
+    it(`keeps ${Object.keys(limit)[0]} while the remote backlog cannot be counted`, async () => {
+      cluster = await withRemoteRecords(20, BROKER);
+      cluster.store.inject({ state: 'down' });
+      await cluster.alter({ 'share.retention.groups': 't' });
+      await startGroup(limit);
+      await cluster.clock.advance(1_500);
+      for (let count = 0; count < accepted; count++) expect(await addJob()).to.equal(undefined);
+      expect(await addJob()).to.equal('THROTTLING_QUOTA_EXCEEDED');
+      cluster.store.clearFaults();
+      await cluster.clock.advance(3_000);
+      expect(await addJob()).to.equal(accepted === 0 ? undefined : 'THROTTLING_QUOTA_EXCEEDED');
+    });
+  }
 
   it('searches local records while another search waits for the store', async () => {
     cluster = await withRemoteRecords(20);

@@ -21,24 +21,26 @@ describe('a fetch that waits for a download', () => {
     };
     // The cache has room for one block.
     const blocks = new BlockCache(store as never, clock, 10, new TransferQuota(sleeper), new BufferPool());
-    const blockAt = (baseOffset: number) =>
-      ({
-        key: `from ${baseOffset}`,
-        baseOffset,
-        endOffset: baseOffset + 5,
-        position: 0,
-        sizeBytes: 10,
-        crc: crc32c(new Uint8Array(10)),
-      }) as LocatedBlock;
+    const blockAt = (baseOffset: number): LocatedBlock => ({
+      key: `from ${baseOffset}`,
+      baseOffset,
+      endOffset: baseOffset + 5,
+      position: 0,
+      sizeBytes: 10,
+      maxTimestampMs: 0,
+      aborted: [],
+      crc: crc32c(new Uint8Array(10)),
+    });
     const catalog = {
       async *blocks() {
         await sleeper.sleep(1_000);
-        yield blockAt(5);
+        yield [blockAt(5)];
       },
     };
     const image = () => ({ remoteTopic: () => ({ prefix: 'topic/' }) });
     const reader = new RemoteReader({
       blocks,
+      maxRunBytes: 10,
       catalog,
       sleeper,
       image,
@@ -53,7 +55,7 @@ describe('a fetch that waits for a download', () => {
     let isWoken = false;
     if ('download' in read) void read.download.then(() => (isWoken = true));
     for (const baseOffset of [0, 5, 10]) {
-      blocks.release(await blocks.load('topic/0', blockAt(baseOffset), true));
+      blocks.release(await blocks.load('topic/0', [blockAt(baseOffset)], 10, true));
       await clock.advance(1);
       expect(isWoken, `after the block from ${baseOffset}`).to.equal(baseOffset >= 5);
     }

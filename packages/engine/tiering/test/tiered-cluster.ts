@@ -46,6 +46,7 @@ interface ProduceOptions {
   readonly timestampOf?: (value: number) => number;
   readonly build?: Parameters<BatchBuilder['build']>[0];
   readonly transactionalId?: string;
+  readonly valueBytes?: number;
 }
 
 const codecs = {} as Codecs;
@@ -272,12 +273,13 @@ export class TieredCluster {
       timestampOf = () => this.clock.wallMs(),
       build,
       transactionalId = 'id',
+      valueBytes = 20,
     }: ProduceOptions = {},
   ): Promise<void> {
     for (let at = 0; at < values.length; at += 2) {
       const builder = new BatchBuilder({ capacityBytes: 64 });
       for (const value of values.slice(at, at + 2))
-        builder.append(timestampOf(value), null, Buffer.from(String(value).padStart(20)));
+        builder.append(timestampOf(value), null, Buffer.from(String(value).padStart(valueBytes)));
       const partitions = [{ address, currentLeaderEpoch: undefined, bytes: builder.build(build).slice() }];
       const { leader } = this.controller.image.topicByName(address.topic!)!.partitions[address.partition]!;
       const { outcomes } = this.nodes.get(leader)!.broker!.producePath.produce({

@@ -151,7 +151,7 @@ const mistakes: readonly Mutant[] = [
   {
     name: 'tiering 8: blocks are not checked',
     file: 'tiering/dist/read/block-cache.js',
-    find: 'crc32c(bytes) !== crc',
+    find: 'crc32c(bytes, 0, sizeBytes) !== crc',
     replace: 'false',
     expected: ['inconsistent-offsets', 'poll-skip'],
   },

@@ -51,6 +51,11 @@ export class BacklogIndexer {
     return this.#hasRemoteReadFailed && this.#usedMemory < 1 / 2;
   }
 
+  /** An upper bound for the waiting records that the index lacks. */
+  get unreadCount(): number {
+    return Math.max(0, this.#unread.to - this.#readFrom);
+  }
+
   /** Returns what the batch adds to the backlog. */
   appended(batch: Uint8Array): BacklogSize {
     const atMs = this.#options.clock.wallMs();

@@ -193,6 +193,7 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
           groupId,
           partition,
           settings,
+          limit: () => group.limit,
           onAppended: (added) => group.appended(added),
         }),
       );

@@ -206,6 +206,9 @@ export class GroupBacklog {
       const { error } = this.#led.get(partition)!;
       return `has a limit, and its backlog is not counted yet${error === undefined ? '' : ` (${error.message})`}. Retry later`;
     }
+    const { assumedRecords } = this.#led.get(partition)!;
+    if (assumedRecords > 0)
+      return `may be full: up to ${assumedRecords} waiting records of ${partition.log.name} cannot be counted while the object store is unavailable. Retry later, or see \`tidemark cluster health\``;
     const unit =
       limit.records === Infinity || size.bytes / limit.bytes > size.records / limit.records
         ? 'bytes'

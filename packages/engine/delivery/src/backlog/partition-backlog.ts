@@ -4,7 +4,13 @@
 import { Backoff, Sleeper } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
-import { EMPTY_BACKLOG, subtractSizes, type BacklogPosition, type BacklogSize } from '@tidemark/queue';
+import {
+  addSizes,
+  EMPTY_BACKLOG,
+  subtractSizes,
+  type BacklogPosition,
+  type BacklogSize,
+} from '@tidemark/queue';
 import type { Codecs } from '@tidemark/record';
 import type { AppendListener, Partition, ReplicaManager } from '@tidemark/replica';
 import { jobSelection, type JobSelection } from '../scan/job-selection.ts';
@@ -26,6 +32,7 @@ export interface PartitionBacklogOptions {
   readonly partition: Partition;
   /** Only the limit may change during the life of an instance. See `countingRules`. */
   readonly settings: ShareGroupSettings;
+  readonly limit: () => BacklogSize;
   /** Called in the turn of the append. */
   readonly onAppended: (added: BacklogSize) => void;
   readonly onError: (cause: unknown, doing: string) => void;
@@ -66,7 +73,7 @@ export class PartitionBacklog {
     this.#run().catch(onFatal);
   }
 
-  /** False while `size` is only a lower bound. An outage of the object store must not stop writes, so the lower bound counts then. */
+  /** False while `size` is only a lower bound. An outage of the object store must not stop writes, so an estimate counts then. */
   get isCounted(): boolean {
     const indexer = this.#indexer;
     return indexer !== undefined && (indexer.isComplete || indexer.awaitsStore);
@@ -82,7 +89,18 @@ export class PartitionBacklog {
     if (indexer === undefined) return EMPTY_BACKLOG;
     const { size } = indexer.records.backlog;
     // Records that may be aborted need space, but must not displace others.
-    return this.#hasDeadLetters ? subtractSizes(size, indexer.undecided.size) : size;
+    if (this.#hasDeadLetters) return subtractSizes(size, indexer.undecided.size);
+    const records = this.assumedRecords;
+    if (records === 0) return size;
+    // Compressed records can have any size.
+    const { bytes } = this.#options.limit();
+    return addSizes(size, { records, bytes: bytes === Infinity ? 0 : bytes });
+  }
+
+  /** The offsets that cannot be read from the object store. They count as waiting records if the group rejects records, so that its limit holds. */
+  get assumedRecords(): number {
+    const indexer = this.#indexer;
+    return indexer?.awaitsStore === true && !this.#hasDeadLetters ? indexer.unreadCount : 0;
   }
 
   /** The producers whose open transactions hold the group back. */

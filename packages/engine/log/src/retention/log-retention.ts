@@ -13,7 +13,7 @@ import type { LogState } from '../log-state.ts';
 import type { TimeLookup } from '../read/time-lookup.ts';
 import { renameTransactionIndexes, renameToDeleted } from '../segment/segment-removal.ts';
 import type { Segment } from '../segment/segment.ts';
-import { isExpired } from './retention.ts';
+import { isExpired, type RetentionLimits } from './retention.ts';
 
 export interface ExpiredSegments {
   readonly sizeBytes: number;
@@ -45,8 +45,13 @@ export class LogRetention {
     return (await this.#countExpired(nowMs, highWatermark)) === segments.count;
   }
 
-  async expiredSegments(nowMs: number, highWatermark: number): Promise<ExpiredSegments> {
-    const count = await this.#countExpired(nowMs, highWatermark);
+  /** `limits` replace those of the log. A segment is then old only if both its records and its last write are. */
+  async expiredSegments(
+    nowMs: number,
+    highWatermark: number,
+    limits?: RetentionLimits,
+  ): Promise<ExpiredSegments> {
+    const count = await this.#countExpired(nowMs, highWatermark, limits);
     if (count === 0) return NOTHING_EXPIRED;
     const { segments, nextOffset } = this.#state;
     const expired = segments.all().slice(0, count);
@@ -115,10 +120,12 @@ export class LogRetention {
     this.#timers.clear();
   }
 
-  async #countExpired(nowMs: number, highWatermark: number): Promise<number> {
+  async #countExpired(nowMs: number, highWatermark: number, otherLimits?: RetentionLimits): Promise<number> {
     const { segments, config, logStartOffset, nextOffset } = this.#state;
     // A compacted log removes only segments below its start offset.
-    const limits = hasRetention(config) ? config : { retentionMs: NO_LIMIT, retentionBytes: NO_LIMIT };
+    const limits = hasRetention(config)
+      ? (otherLimits ?? config)
+      : { retentionMs: NO_LIMIT, retentionBytes: NO_LIMIT };
     let remainingBytes = segments.sizeBytes;
     let count = 0;
     for (const segment of segments.all()) segment.writtenBy(nowMs);
@@ -126,7 +133,8 @@ export class LogRetention {
       const endOffset = segments.endOffsetOf(index, nextOffset);
       const isTimed = limits.retentionMs !== NO_LIMIT;
       const recordMs = isTimed ? await this.#times.newestTime(segment) : nowMs;
-      const newestMs = config.isOffloaded === true ? Math.min(recordMs, segment.writtenMs) : recordMs;
+      const ownMs = config.isOffloaded === true ? Math.min(recordMs, segment.writtenMs) : recordMs;
+      const newestMs = otherLimits === undefined ? ownMs : Math.max(recordMs, segment.writtenMs);
       const candidate = { sizeBytes: segment.sizeBytes, endOffset, newestMs };
       const now = { nowMs, logStartOffset, highWatermark, remainingBytes };
       // Compaction may have emptied a segment. It is removed together with the next expired one.

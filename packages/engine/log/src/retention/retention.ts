@@ -4,6 +4,8 @@
 
 import type { LogConfig } from '../log-config.ts';
 
+export type RetentionLimits = Pick<LogConfig, 'retentionMs' | 'retentionBytes'>;
+
 export interface RetentionCandidate {
   readonly sizeBytes: number;
   readonly endOffset: number;
@@ -21,7 +23,7 @@ export interface RetentionState {
 
 export function isExpired(
   segment: RetentionCandidate,
-  limits: Pick<LogConfig, 'retentionMs' | 'retentionBytes'>,
+  limits: RetentionLimits,
   now: RetentionState,
 ): boolean {
   if (segment.endOffset > now.highWatermark) return false;

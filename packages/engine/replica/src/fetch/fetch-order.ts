@@ -17,16 +17,15 @@ export interface FetchPosition {
 /** What a response has for one partition that is read at `offset`. */
 export interface PartitionFetchProgress extends FetchPosition {
   readonly nextOffset: Offset;
-  /** The partition got less than its share; see `keepsFetchPriority`. */
+  /** The partition got less than its share; see `keepsFetchPriority` and `awaitsStore`. */
   readonly isWaiting: boolean;
 }
 
 /** A response in which partitions had to wait. */
 interface Response {
   readonly sequence: number;
-  /** The partition that came first, and the offset at which it was read. */
-  readonly first: string;
-  readonly firstOffset: Offset;
+  /** The first partition with records, and the offset at which it was read. Undefined if all waited for the object store. */
+  readonly first: { readonly name: string; readonly offset: Offset } | undefined;
   /** Where the reader continues in each partition that was served or had to wait. */
   readonly next: ReadonlyMap<string, Offset>;
   /** In the order of reading. */
@@ -54,7 +53,7 @@ export class FetchOrder {
     if (matches.size === 0) return positions;
     const offsets = new Map(positions.map((each) => [nameOf(each), each.offset]));
     const [best] = [...matches]
-      .filter(([{ first, firstOffset }]) => (offsets.get(first) ?? -1) > firstOffset)
+      .filter(([{ first }]) => first === undefined || (offsets.get(first.name) ?? -1) > first.offset)
       .sort(([one, oneCount], [other, otherCount]) => otherCount - oneCount || other.sequence - one.sequence);
     if (best === undefined) return positions;
     const [previous] = best;
@@ -71,11 +70,10 @@ export class FetchOrder {
   responded(progressList: readonly PartitionFetchProgress[]): void {
     if (!progressList.some(({ isWaiting }) => isWaiting)) return;
     const kept = progressList.slice(0, MAX_POSITIONS);
-    const first = kept[0]!;
+    const first = kept.find(({ offset, nextOffset }) => nextOffset > offset);
     const response: Response = {
       sequence: this.#nextSequence++,
-      first: nameOf(first),
-      firstOffset: first.offset,
+      first: first && { name: nameOf(first), offset: first.offset },
       next: new Map(kept.map((progress) => [nameOf(progress), progress.nextOffset])),
       waiting: kept.filter(({ isWaiting }) => isWaiting).map(nameOf),
     };

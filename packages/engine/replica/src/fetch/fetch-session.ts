@@ -25,6 +25,7 @@ import type {
   ReaderFilter,
   ReaderLocation,
 } from '../requests.ts';
+import { DownloadQueue } from './download-queue.ts';
 import type { PartitionWatcher } from './fetch-purgatory.ts';
 import { isFilteredOut } from './filtered-reader.ts';
 import { OffsetOutOfRangeCheck, isBeyondLogEnd, type ReadBarrier } from './offset-out-of-range-check.ts';
@@ -125,6 +126,7 @@ export class FetchSession {
   #ready = new Set<Entry>();
   /** Bytes known to be readable in ready entries; Infinity when unknown. */
   #readyBytes = 0;
+  readonly #downloads = new DownloadQueue<Entry>((entry) => this.#markReady(entry, Infinity));
   #held: Timer | undefined;
   #heldLongEnough = false;
   readonly #rejected: SessionPush[] = [];
@@ -293,6 +295,7 @@ export class FetchSession {
         maxBytes: Math.min(left, entry.request.maxBytes),
         atLeastOne: left === taken,
         isForClient: true,
+        earlierDownloads: this.#downloads.earlierDownloads(entry),
         lease,
       };
       let outcome = await this.#reader.read(entry.partition, range, entry.request.filter);
@@ -322,6 +325,7 @@ export class FetchSession {
 
   /** Moves the entry past a successful read. Returns what to push now. */
   #advance(entry: Entry, read: FetchOutcome): FetchOutcome | undefined {
+    this.#downloads.update(entry, read);
     if (read.download !== undefined && read.download !== entry.download) {
       entry.download = read.download;
       void read.download.then(() => {
@@ -359,6 +363,7 @@ export class FetchSession {
     if (entry === undefined) return;
     entry.partition.unwatch(entry);
     entry.progressTimer?.cancel();
+    this.#downloads.update(entry);
     this.#ready.delete(entry);
     const key = partitionKey(entry.partition);
     if (this.#entries.get(key) === entry) this.#entries.delete(key);

@@ -17,6 +17,7 @@ import type { FetchPurgatory } from './fetch-purgatory.ts';
 import { isFilteredOut } from './filtered-reader.ts';
 import { OffsetOutOfRangeCheck, isBeyondLogEnd, type ReadBarrier } from './offset-out-of-range-check.ts';
 import {
+  awaitsStore,
   readPastEmptyBatches,
   endsReading,
   hasMoreToRead,
@@ -214,10 +215,10 @@ export class FetchPath {
     const outcomes = missing.slice();
     const progressList: PartitionFetchProgress[] = [];
     let left = Math.min(maxBytes, this.#maxBytes);
+    let [hasRecords, earlierDownloads] = [false, 0];
     const beyondEnd = new OffsetOutOfRangeCheck(this.#readBarrier);
     for (const target of this.#order.sorted(found)) {
       const { request, partition, offset } = target;
-      const isFirst = progressList.length === 0;
       const range = {
         offset,
         currentLeaderEpoch: request.currentLeaderEpoch,
@@ -225,7 +226,8 @@ export class FetchPath {
         location,
         isolationLevel,
         maxBytes: Math.min(request.maxBytes, left),
-        atLeastOne: isFirst,
+        atLeastOne: !hasRecords,
+        earlierDownloads,
         isForClient: true,
         lease,
       };
@@ -236,7 +238,9 @@ export class FetchPath {
       if (isBeyondLogEnd(outcome, offset)) outcome = await beyondEnd.confirm(partition, outcome);
       outcomes[target.at] = outcome;
       const { sizeBytes, nextOffset } = outcome;
-      const isWaiting = keepsFetchPriority(range, request.maxBytes, outcome);
+      hasRecords ||= sizeBytes > 0;
+      if (outcome.download !== undefined) earlierDownloads += 1;
+      const isWaiting = awaitsStore(outcome) || keepsFetchPriority(range, request.maxBytes, outcome);
       if (sizeBytes > 0 || isWaiting) progressList.push({ partition, offset, nextOffset, isWaiting });
       left = Math.max(0, left - Math.max(sizeBytes, outcome.scannedBytes ?? 0));
     }

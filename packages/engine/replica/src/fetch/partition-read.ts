@@ -11,11 +11,11 @@ import {
   partitionName,
   TidemarkError,
 } from '@tidemark/core';
-import type { AbortedTransaction, CommittedResult, ReadResult } from '@tidemark/log';
+import type { AbortedTransaction, ReadResult } from '@tidemark/log';
 import { batchRecordCount } from '@tidemark/record';
 import { checkReadable } from '../access-mode.ts';
 import type { Partition } from '../partition.ts';
-import type { PendingRead } from '../remote-tier.ts';
+import type { DeferredResult } from '../remote-tier.ts';
 import type { FetchOutcome, PartitionAddress } from '../requests.ts';
 import { fetchedBatches } from './read-batches.ts';
 import { checkSameEpoch, checkServingReplica, type ReadPosition } from './serving-replica.ts';
@@ -31,6 +31,8 @@ export interface ReadRange extends ReadPosition {
   readonly isForClient?: boolean;
   /** The read does not wait for the object store: see `FetchOutcome.download`. Default: `isForClient`. */
   readonly mayDefer?: boolean;
+  /** See `UnifiedReadOptions`. */
+  readonly earlierDownloads?: number;
   /** See `ReadOptions`. */
   readonly lease?: BufferLease | undefined;
 }
@@ -123,9 +125,10 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     atLeastOne: range.atLeastOne,
     lease: range.lease,
     mayDefer: range.mayDefer ?? range.isForClient,
+    earlierDownloads: range.earlierDownloads,
   };
   const response = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);
-  const outcomeOf = (read: ReadResult | CommittedResult | PendingRead): FetchOutcome => {
+  const outcomeOf = (read: ReadResult | DeferredResult): FetchOutcome => {
     if (!isLeader) {
       // Only the leader's errors may make a consumer reset its position or stop.
       const moved =
@@ -134,6 +137,7 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     }
     if (!read.ok) return fetchFailure(named, partition.repair.readError(read), partition);
     if ('download' in read) return { ...empty, download: read.download };
+    if ('isPostponed' in read) return { ...empty, isPostponed: true };
     const { parts, sizeBytes, nextOffset } = read;
     invariant(sizeBytes === 0 || nextOffset <= endOffset, 'a read returns only committed records', {
       name: log.name,
@@ -168,10 +172,15 @@ export async function sizeOfBatchesAt(partition: Partition, offsets: readonly nu
   return sizeBytes;
 }
 
+/** Whether the outcome is empty because its records have yet to come from the object store. */
+export function awaitsStore({ download, isPostponed }: FetchOutcome): boolean {
+  return download !== undefined || isPostponed === true;
+}
+
 /** Whether the reader could read on at once after this outcome. */
 export function hasMoreToRead(outcome: FetchOutcome, isolationLevel: IsolationLevel | undefined): boolean {
   const endOffset = isolationLevel === 'read_committed' ? outcome.lastStableOffset : outcome.highWatermark;
-  return !endsReading(outcome) && outcome.download === undefined && outcome.nextOffset < endOffset;
+  return !endsReading(outcome) && !awaitsStore(outcome) && outcome.nextOffset < endOffset;
 }
 
 /**

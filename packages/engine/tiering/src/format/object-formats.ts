@@ -54,7 +54,7 @@ const block = struct({
     struct({ producerId: unsigned, firstOffset: unsigned, lastOffset: unsigned, lastStableOffset: unsigned }),
   ),
 });
-/** Whole batches of a segment that are downloaded together. */
+/** Whole batches of a segment with one CRC. A download has one or more consecutive blocks. */
 export type Block = CodecValue<typeof block>;
 
 export const topicDescriptionCodec = struct({

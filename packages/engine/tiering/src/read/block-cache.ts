@@ -1,30 +1,46 @@
-// Downloads blocks within the quota, checks their CRCs, and keeps them in memory. A cached block is found by its offsets, so that readers
-// need no manifest for it.
+// Downloads runs of consecutive blocks within the quota, checks their CRCs, and keeps them in memory. A cached run is found by its offsets,
+// so that readers need no manifest for it. Contract: no block is in two runs.
 
 import { Semaphore } from '@tidemark/async';
 import { type BufferPool, type Clock, type ObjectStore, releaseBytes, unpoolBytes } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
+import { joinRanges } from '../format/extents.ts';
+import type { Block } from '../format/object-formats.ts';
 import type { TransferQuota } from '../transfer-quota.ts';
 import { DownloadCache } from './download-cache.ts';
 import { DamagedObjectError } from './read-errors.ts';
 import type { LocatedBlock } from './remote-catalog.ts';
 
-export interface LoadedBlock extends LocatedBlock {
+/** Consecutive blocks of one segment, which take one request. */
+interface Run extends Pick<LocatedBlock, 'baseOffset' | 'endOffset' | 'key' | 'position' | 'sizeBytes'> {
+  /** The key in the cache. */
+  readonly id: string;
   /** Identifies the remote log. */
   readonly logId: string;
+}
+
+export interface LoadedRun extends Run, Pick<Block, 'aborted'> {
   /** From the pool. Invalid once `isEvicted`, which another reader can cause between `load` and its continuation. */
   readonly bytes: Uint8Array;
   isEvicted: boolean;
   hasPrefetched: boolean;
 }
 
-const CONCURRENT_DOWNLOADS = 8;
-/** Time for a consumer to fetch a block after its download, in ms. */
-const HOLD_MS = 2_000;
-/** Bounds the linear searches. */
-const MAX_BLOCKS = 2_048;
+interface Download {
+  readonly run: Run;
+  readonly loading: Promise<LoadedRun>;
+  loaded: LoadedRun | undefined;
+}
 
-const cacheKey = (logId: string, { key, position }: LocatedBlock): string => `${logId} ${key} ${position}`;
+export const CONCURRENT_DOWNLOADS = 16;
+/** Time for a consumer to fetch a run after its download, in ms. After that, a reader that waits may evict it. */
+const HOLD_MS = 2_000;
+/** After this further time, in ms, an unread run counts as abandoned, and downloads in advance may evict it, too. */
+const ABANDONED_MS = 30_000;
+/** A new run takes the buffer of an older finished one. Filling the cache with new buffers would cause full garbage collections. */
+const MAX_FINISHED_BYTES = 16 * 1024 * 1024;
+/** Bounds the linear searches. */
+const MAX_RUNS = 2_048;
 
 interface Watcher {
   readonly offset: number;
@@ -35,22 +51,29 @@ export class BlockCache {
   readonly buffers: BufferPool;
   readonly #store: ObjectStore;
   readonly #quota: TransferQuota;
-  readonly #cache: DownloadCache<LoadedBlock>;
-  readonly #minBlockBytes: number;
-  readonly #downloads = new Semaphore(CONCURRENT_DOWNLOADS);
-  readonly #byLog = new Map<string, Set<LoadedBlock>>();
+  readonly #cache: DownloadCache<LoadedRun>;
+  readonly #maxBytes: number;
+  readonly #slots = new Semaphore(CONCURRENT_DOWNLOADS);
+  /** The running and the finished downloads of each log, by the ID of their run. */
+  readonly #byLog = new Map<string, Map<string, Download>>();
   readonly #watchers = new Map<string, Set<Watcher>>();
+  #runCount = 0;
 
   constructor(store: ObjectStore, clock: Clock, maxBytes: number, quota: TransferQuota, buffers: BufferPool) {
     this.buffers = buffers;
     this.#store = store;
     this.#quota = quota;
-    this.#minBlockBytes = Math.ceil(maxBytes / MAX_BLOCKS);
+    this.#maxBytes = maxBytes;
     this.#cache = new DownloadCache({
       clock,
       maxBytes,
       holdMs: HOLD_MS,
-      onEvicted: (block) => this.#forget(block),
+      maxReleasedBytes: MAX_FINISHED_BYTES,
+      onEvicted: (run) => {
+        run.isEvicted = true;
+        releaseBytes(run.bytes);
+        this.#forget(run);
+      },
     });
   }
 
@@ -58,28 +81,43 @@ export class BlockCache {
     return this.#cache.usedBytes;
   }
 
-  find(logId: string, offset: number): LoadedBlock | undefined {
-    for (const block of this.#byLog.get(logId) ?? []) {
-      if (offset < block.baseOffset || offset >= block.endOffset) continue;
-      this.#cache.touch(cacheKey(logId, block));
-      return block;
+  find(logId: string, offset: number): LoadedRun | undefined {
+    for (const { loaded } of this.#byLog.get(logId)?.values() ?? []) {
+      if (loaded === undefined || offset < loaded.baseOffset || offset >= loaded.endOffset) continue;
+      this.#cache.touch(loaded.id);
+      return loaded;
     }
     return undefined;
   }
 
-  /** Rejects with ObjectStoreError. */
-  load(logId: string, block: LocatedBlock, isPrefetch = false): Promise<LoadedBlock> {
-    const download = (): Promise<LoadedBlock> =>
-      this.#downloads.run(() => this.#download(logId, block), { isUrgent: !isPrefetch });
-    const sizeBytes = Math.max(block.sizeBytes, this.#minBlockBytes);
-    return this.#cache.get(cacheKey(logId, block), sizeBytes, download).then((loaded) => {
-      for (const { offset, onLoaded } of this.#watchers.get(logId) ?? [])
-        if (offset >= block.baseOffset && offset < block.endOffset) onLoaded();
-      return loaded;
-    });
+  /** Whether the block is in memory or on its way. */
+  has(logId: string, block: LocatedBlock): boolean {
+    return this.#downloadWith(logId, block) !== undefined;
   }
 
-  /** Calls `onLoaded` when the block with the offset has been loaded, for any reader or in advance. Returns a function that ends the watch. */
+  /**
+   * Resolves with the run that has the first of `blocks`, which are consecutive in one segment. A new run also has as many of the others as fit
+   * into `maxBytes`. Rejects with ObjectStoreError.
+   */
+  load(
+    logId: string,
+    blocks: readonly LocatedBlock[],
+    maxBytes: number,
+    isPrefetch = false,
+  ): Promise<LoadedRun> {
+    const first = blocks[0]!;
+    const known = this.#downloadWith(logId, first);
+    if (known !== undefined) {
+      this.#cache.touch(known.run.id);
+      return known.loading;
+    }
+    const isLeftOut = (block: LocatedBlock): boolean =>
+      block.position + block.sizeBytes - first.position > maxBytes || this.has(logId, block);
+    const count = blocks.findIndex((block) => block !== first && isLeftOut(block));
+    return this.#start(logId, count < 0 ? blocks : blocks.slice(0, count), isPrefetch);
+  }
+
+  /** Calls `onLoaded` when the run with the offset has been loaded, for any reader or in advance. Returns a function that ends the watch. */
   watch(logId: string, offset: number, onLoaded: () => void): () => void {
     const watcher = { offset, onLoaded };
     const watchers = this.#watchers.get(logId) ?? new Set<Watcher>();
@@ -89,44 +127,73 @@ export class BlockCache {
     };
   }
 
-  canPrefetch(logId: string, block: LocatedBlock): boolean {
-    return this.#cache.canPrefetch(cacheKey(logId, block), block.sizeBytes);
+  /** Whether a download may be made in advance. Half of the cache is left for readers that have nothing else to read. */
+  hasRoomFor(sizeBytes: number): boolean {
+    return this.#cache.unreleasedBytes(ABANDONED_MS) + sizeBytes <= this.#maxBytes / 2;
   }
 
-  /** Called when a reader is finished with the block. */
-  release(block: LoadedBlock): void {
-    this.#cache.release(cacheKey(block.logId, block));
+  /** Called when a reader is finished with the run. */
+  release({ id }: LoadedRun): void {
+    this.#cache.release(id);
   }
 
   close(): void {
     this.#cache.close();
   }
 
-  async #download(logId: string, block: LocatedBlock): Promise<LoadedBlock> {
-    const { key, position, sizeBytes, crc } = block;
+  #downloadWith(logId: string, { key, position }: LocatedBlock): Download | undefined {
+    for (const download of this.#byLog.get(logId)?.values() ?? []) {
+      const { run } = download;
+      if (position >= run.position && position < run.position + run.sizeBytes && key === run.key)
+        return download;
+    }
+    return undefined;
+  }
+
+  #start(logId: string, blocks: readonly LocatedBlock[], isPrefetch: boolean): Promise<LoadedRun> {
+    const { key, position } = blocks[0]!;
+    const run = { ...joinRanges(blocks), id: String(++this.#runCount), logId, key, position };
+    const chargedBytes = Math.max(run.sizeBytes, Math.ceil(this.#maxBytes / MAX_RUNS));
+    const fetch = async (): Promise<LoadedRun> =>
+      (download.loaded = await this.#slots.run(() => this.#download(run, blocks), { isUrgent: !isPrefetch }));
+    const loading = this.#cache.get(run.id, chargedBytes, fetch).then((loaded) => {
+      for (const { offset, onLoaded } of this.#watchers.get(logId) ?? [])
+        if (offset >= run.baseOffset && offset < run.endOffset) onLoaded();
+      return loaded;
+    });
+    const download: Download = { run, loading, loaded: undefined };
+    this.#byLog.set(logId, (this.#byLog.get(logId) ?? new Map<string, Download>()).set(run.id, download));
+    return loading;
+  }
+
+  async #download(run: Run, blocks: readonly LocatedBlock[]): Promise<LoadedRun> {
+    const { key, position, sizeBytes } = run;
     await this.#quota.acquire(sizeBytes);
     const bytes = this.buffers.acquireUnshared(sizeBytes);
     try {
       await this.#store.get(key, position, sizeBytes, bytes);
-      if (crc32c(bytes) !== crc) {
-        const detail = `offsets ${block.baseOffset} to ${block.endOffset - 1} do not match their CRC`;
-        throw new DamagedObjectError(key, detail);
-      }
+      for (const block of blocks) checkBlock(block, bytes.subarray(block.position - position));
     } catch (cause) {
       unpoolBytes(bytes);
       releaseBytes(bytes);
+      this.#forget(run);
       throw cause;
     }
-    const loaded = { ...block, logId, bytes, isEvicted: false, hasPrefetched: false };
-    this.#byLog.set(logId, (this.#byLog.get(logId) ?? new Set<LoadedBlock>()).add(loaded));
-    return loaded;
+    // A transaction is listed in each block that it spans.
+    const byMarker = new Map(blocks.flatMap(({ aborted }) => aborted).map((each) => [each.lastOffset, each]));
+    const aborted = [...byMarker.values()].sort((one, other) => one.lastOffset - other.lastOffset);
+    return { ...run, aborted, bytes, isEvicted: false, hasPrefetched: false };
   }
 
-  #forget(block: LoadedBlock): void {
-    const blocks = this.#byLog.get(block.logId)!;
-    block.isEvicted = true;
-    releaseBytes(block.bytes);
-    blocks.delete(block);
-    if (blocks.size === 0) this.#byLog.delete(block.logId);
+  #forget({ logId, id }: Run): void {
+    const downloads = this.#byLog.get(logId)!;
+    downloads.delete(id);
+    if (downloads.size === 0) this.#byLog.delete(logId);
   }
+}
+
+/** `bytes` begin with the block. */
+function checkBlock({ key, baseOffset, endOffset, sizeBytes, crc }: LocatedBlock, bytes: Uint8Array): void {
+  if (crc32c(bytes, 0, sizeBytes) !== crc)
+    throw new DamagedObjectError(key, `offsets ${baseOffset} to ${endOffset - 1} do not match their CRC`);
 }

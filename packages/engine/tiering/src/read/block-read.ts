@@ -1,11 +1,11 @@
-// Selects the batches of a downloaded block, with the rules of a read from the local log.
+// Selects the batches of downloaded blocks, with the rules of a read from the local log.
 
 import { type BufferLease, type BufferPool, type Offset, releaseBytes } from '@tidemark/core';
 import type { CommittedBatches, ReadOptions } from '@tidemark/log';
 import { batchLastOffset, batchSizeBytes } from '@tidemark/record';
-import type { LoadedBlock } from './block-cache.ts';
+import type { LoadedRun } from './block-cache.ts';
 
-/** Batches that are less than one part in this many of their block are copied, because a response keeps all of it in memory. */
+/** Batches that are less than one part in this many of their run are copied, because a response keeps all of it in memory. */
 const MAX_SHARED_FRACTION = 8;
 
 export const emptyRead = (offset: Offset): CommittedBatches => ({
@@ -16,9 +16,9 @@ export const emptyRead = (offset: Offset): CommittedBatches => ({
   aborted: [],
 });
 
-/** The block must contain `offset`. */
-export function readBlock(
-  { bytes, aborted }: LoadedBlock,
+/** The run must contain `offset`. */
+export function readRun(
+  { bytes, aborted }: LoadedRun,
   offset: Offset,
   { maxBytes, upTo, atLeastOne, lease }: ReadOptions,
   buffers: BufferPool,

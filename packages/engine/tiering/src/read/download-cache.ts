@@ -8,6 +8,8 @@ export interface DownloadCacheOptions<V> {
   readonly maxBytes: number;
   /** A new entry stays for this long, or until `release`. Otherwise many readers could evict each other's data before any of it is read. */
   readonly holdMs: number;
+  /** Released entries beyond this size make way for a new one, even if the cache has room. Default: no limit. */
+  readonly maxReleasedBytes?: number;
   readonly onEvicted?: (value: V) => void;
 }
 
@@ -62,13 +64,17 @@ export class DownloadCache<V> {
     return loading;
   }
 
-  /** Whether `get` would neither wait nor take the half of the cache that is left for readers that are waiting already. */
-  canPrefetch(key: string, sizeBytes: number): boolean {
-    if (this.#entries.has(key)) return true;
-    const nowMs = this.#options.clock.monotonicMs();
-    let heldBytes = sizeBytes;
-    for (const entry of this.#entries.values()) if (entry.heldUntilMs > nowMs) heldBytes += entry.sizeBytes;
-    return heldBytes <= this.#options.maxBytes / 2;
+  /** The size of the entries that are being downloaded, or that no reader has released and whose hold ended less than `sinceMs` ago. */
+  unreleasedBytes(sinceMs: number): number {
+    const fromMs = this.#options.clock.monotonicMs() - sinceMs;
+    let bytes = 0;
+    for (const entry of this.#entries.values()) if (entry.heldUntilMs > fromMs) bytes += entry.sizeBytes;
+    return bytes;
+  }
+
+  /** Undefined unless the value is in memory. */
+  peek(key: string): V | undefined {
+    return this.#entries.get(key)?.value;
   }
 
   touch(key: string): void {
@@ -108,6 +114,7 @@ export class DownloadCache<V> {
   /** Returns whether the bytes fit afterwards. Released entries go first. */
   #evictFor(sizeBytes: number): boolean {
     const { clock, maxBytes } = this.#options;
+    this.#trimReleased();
     const fits = (): boolean => this.#usedBytes === 0 || this.#usedBytes + sizeBytes <= maxBytes;
     for (const untilMs of [-Infinity, clock.monotonicMs()]) {
       for (const [key, entry] of this.#entries) {
@@ -116,6 +123,16 @@ export class DownloadCache<V> {
       }
     }
     return fits();
+  }
+
+  #trimReleased(): void {
+    let { maxReleasedBytes: leftBytes = Infinity } = this.#options;
+    if (leftBytes === Infinity) return;
+    for (const [key, entry] of [...this.#entries].reverse()) {
+      if (entry.heldUntilMs !== -Infinity) continue;
+      if (leftBytes <= 0) this.#remove(key, entry);
+      leftBytes -= entry.sizeBytes;
+    }
   }
 
   #remove(key: string, { sizeBytes, value }: Entry<V>): void {

@@ -45,6 +45,11 @@ export class RemoteCatalog {
     return this.#load(manifestCodec, key, 0, sizeBytes);
   }
 
+  /** Undefined if it would have to be downloaded. */
+  cachedManifest({ key }: ObjectReference): Manifest | undefined {
+    return this.#cache.peek(key) as Manifest | undefined;
+  }
+
   /** Saves the download of a manifest that this broker has written. It replaces the one with the key `previous`. */
   remember({ key, sizeBytes }: ObjectReference, manifest: Manifest, previous: string | undefined): void {
     if (previous !== undefined) this.#cache.release(previous);
@@ -67,16 +72,16 @@ export class RemoteCatalog {
     }
   }
 
-  /** Like `walk`, down to the blocks. */
+  /** Like `walk`, down to the blocks. Yields the wanted ones of each segment that has any. */
   async *blocks(
     manifest: ObjectReference,
     isWanted: (range: Block | Extent) => boolean,
-  ): AsyncGenerator<LocatedBlock> {
+  ): AsyncGenerator<readonly LocatedBlock[]> {
     const { extents } = await this.manifest(manifest);
     for await (const { level, key, sizeBytes, indexBytes } of this.walk(extents, isWanted)) {
       if (level > 0) continue;
-      for (const block of await this.#load(indexCodec, key, sizeBytes, indexBytes))
-        if (isWanted(block)) yield { ...block, key };
+      const blocks = (await this.#load(indexCodec, key, sizeBytes, indexBytes)).filter(isWanted);
+      if (blocks.length > 0) yield blocks.map((block) => ({ ...block, key }));
     }
   }
 

@@ -21,11 +21,17 @@ import {
   type TimestampedOffset,
 } from '@tidemark/log';
 import { batchBaseOffset, batchLastOffset, batchMaxTimestamp, type Codecs } from '@tidemark/record';
-import { fetchedBatches, type PendingRead } from '@tidemark/replica';
+import {
+  fetchedBatches,
+  type DeferredResult,
+  type PendingRead,
+  type UnifiedReadOptions,
+} from '@tidemark/replica';
 import type { Block, Extent } from '../format/object-formats.ts';
-import type { BlockCache, LoadedBlock } from './block-cache.ts';
-import { emptyRead, readBlock } from './block-read.ts';
+import { type BlockCache, CONCURRENT_DOWNLOADS, type LoadedRun } from './block-cache.ts';
+import { emptyRead, readRun } from './block-read.ts';
 import { readFailure } from './read-errors.ts';
+import { ReadPace } from './read-pace.ts';
 import { ignoreStoreError, type LocatedBlock, type RemoteCatalog } from './remote-catalog.ts';
 
 export interface RemoteReaderOptions {
@@ -33,6 +39,8 @@ export interface RemoteReaderOptions {
   readonly codecs: Codecs;
   readonly catalog: RemoteCatalog;
   readonly blocks: BlockCache;
+  /** The largest download, unless a single block is larger. */
+  readonly maxRunBytes: number;
   readonly image: () => MetadataImage;
   readonly onError: (cause: ObjectStoreError) => void;
   readonly onFatal: (cause: unknown) => void;
@@ -46,7 +54,8 @@ const ERROR_LIFETIME_MS = 2_000;
 const MAX_WAIT_MS = 10_000;
 /** Further reads fail. */
 const MAX_PENDING_READS = 10_000;
-const PREFETCHED_BLOCKS = 4;
+/** Downloads in advance begin within this many of the largest runs. */
+const PREFETCHED_RUNS = 3;
 
 const storageFailure = (message: string): Failure => failure('KAFKA_STORAGE_ERROR', message);
 const OVERLOADED = storageFailure(
@@ -57,38 +66,52 @@ const SLOW = storageFailure(
 );
 
 /** Resolves with undefined if the block is no longer needed. */
-type DeferredLoad = (isAwaited: () => boolean) => Promise<Failure | LoadedBlock | undefined>;
+type DeferredLoad = (isAwaited: () => boolean) => Promise<Failure | LoadedRun | undefined>;
+
+const deferredKey = (logId: string, offset: Offset): string => `${logId} ${offset}`;
 
 export class RemoteReader {
   readonly #options: RemoteReaderOptions;
   /** The downloads of `tryRead` and their errors, by log and offset. */
   readonly #deferred = new Map<string, Promise<void> | Failure>();
+  readonly #pace: ReadPace;
   #pendingReads = 0;
 
   constructor(options: RemoteReaderOptions) {
     this.#options = options;
+    this.#pace = new ReadPace(options.sleeper.clock);
   }
 
   async read(log: RemotePartition, offset: Offset, options: ReadOptions): Promise<CommittedResult> {
     const { blocks } = this.#options;
     const logId = this.#idOf(log);
-    const block =
-      blocks.find(logId, offset) ?? (await this.#withinDeadline(() => this.#load(logId, log, offset)));
-    if (isFailure(block)) return block;
-    if (block.isEvicted) return this.read(log, offset, options);
-    const read = this.#serve(log, block, offset, options);
-    blocks.release(block);
+    const load = async (): Promise<LoadedRun> =>
+      blocks.load(logId, await this.#locate(logId, log, offset), this.#runBytes(logId, options.maxBytes));
+    const run = blocks.find(logId, offset) ?? (await this.#withinDeadline(load));
+    if (isFailure(run)) return run;
+    if (run.isEvicted) return this.read(log, offset, options);
+    const read = this.#serve(log, run, offset, options);
+    blocks.release(run);
     return read;
   }
 
-  tryRead(log: RemotePartition, offset: Offset, options: ReadOptions): CommittedResult | PendingRead {
+  tryRead(log: RemotePartition, offset: Offset, options: UnifiedReadOptions): DeferredResult {
+    const { blocks } = this.#options;
     const logId = this.#idOf(log);
-    const block = this.#options.blocks.find(logId, offset);
-    if (block !== undefined) return this.#serve(log, block, offset, options);
+    const run = blocks.find(logId, offset);
+    if (run !== undefined) return this.#serve(log, run, offset, options);
+    const { earlierDownloads = 0, maxBytes } = options;
+    const runBytes = this.#runBytes(logId, maxBytes);
+    // A slow reader of many partitions would not come back for all their downloads before the cache evicts them.
+    const mayDownload =
+      earlierDownloads === 0 ||
+      this.#deferred.has(deferredKey(logId, offset)) ||
+      (earlierDownloads < CONCURRENT_DOWNLOADS && blocks.hasRoomFor(runBytes));
+    if (!mayDownload) return { ...emptyRead(offset), isPostponed: true };
     return this.#deferredRead(logId, offset, (isAwaited) =>
       this.#attempt(async () => {
         const located = await this.#locate(logId, log, offset);
-        return isAwaited() ? this.#options.blocks.load(logId, located) : undefined;
+        return isAwaited() ? blocks.load(logId, located, runBytes) : undefined;
       }),
     );
   }
@@ -146,29 +169,41 @@ export class RemoteReader {
     return `${this.#options.image().remoteTopic(topicId)?.prefix ?? topicId}${partition}`;
   }
 
-  #serve(log: RemotePartition, block: LoadedBlock, offset: Offset, options: ReadOptions): CommittedResult {
-    const { blocks, onFatal } = this.#options;
-    const read = readBlock(block, offset, options, blocks.buffers);
-    const isFinished = read.nextOffset === block.endOffset;
-    // A reader that only looks at a few records causes no further downloads.
-    if (
-      !block.hasPrefetched &&
-      (isFinished || blocks.find(block.logId, block.baseOffset - 1) !== undefined)
-    ) {
-      block.hasPrefetched = true;
-      this.#prefetch(log, block).catch(ignoreStoreError).catch(onFatal);
+  /** The size of a download for a read of `maxBytes`, which can be just the rest of a response. */
+  #runBytes(logId: string, maxBytes: number): number {
+    const { maxRunBytes } = this.#options;
+    return Math.min(Math.max(maxBytes, this.#pace.recentBytes(logId), maxRunBytes / 4), maxRunBytes);
+  }
+
+  #serve(log: RemotePartition, run: LoadedRun, offset: Offset, options: UnifiedReadOptions): CommittedResult {
+    const { blocks, maxRunBytes, onFatal } = this.#options;
+    const read = readRun(run, offset, options, blocks.buffers);
+    // Without this read, so that a reader that comes rarely, or only looks at a few records, causes no further downloads.
+    const aheadBytes = Math.min(this.#pace.recentBytes(run.logId), PREFETCHED_RUNS * maxRunBytes);
+    this.#pace.add(run.logId, read.sizeBytes);
+    // Otherwise, this partition would keep its turn while others of the reader wait for theirs.
+    const mayPrefetch = !run.hasPrefetched && (options.earlierDownloads ?? 0) < CONCURRENT_DOWNLOADS;
+    if (mayPrefetch && aheadBytes >= Math.min(run.sizeBytes, maxRunBytes) / 2) {
+      run.hasPrefetched = true;
+      this.#prefetch(log, run, aheadBytes).catch(ignoreStoreError).catch(onFatal);
     }
-    if (isFinished) blocks.release(block);
+    if (read.nextOffset === run.endOffset) blocks.release(run);
     return read;
   }
 
-  async #prefetch(log: RemotePartition, { logId, endOffset }: LoadedBlock): Promise<void> {
+  /** Downloads the blocks that lie within `aheadBytes` after the run. */
+  async #prefetch(log: RemotePartition, { logId, endOffset }: LoadedRun, aheadBytes: number): Promise<void> {
     const { blocks, onFatal } = this.#options;
-    let left = PREFETCHED_BLOCKS;
-    for await (const next of this.#blocksFrom(log, endOffset)) {
-      if (!blocks.canPrefetch(logId, next)) return;
-      blocks.load(logId, next, true).catch(ignoreStoreError).catch(onFatal);
-      if (--left === 0) return;
+    const runBytes = this.#runBytes(logId, 0);
+    let leftBytes = aheadBytes;
+    for await (const segment of this.#blocksFrom(log, endOffset)) {
+      for (const [at, block] of segment.entries()) {
+        leftBytes -= block.sizeBytes;
+        if (leftBytes < 0) return;
+        if (blocks.has(logId, block)) continue;
+        if (!blocks.hasRoomFor(Math.max(runBytes, block.sizeBytes))) return;
+        blocks.load(logId, segment.slice(at), runBytes, true).catch(ignoreStoreError).catch(onFatal);
+      }
     }
   }
 
@@ -176,20 +211,17 @@ export class RemoteReader {
     { state }: RemotePartition,
     offset: number,
     isWanted?: (range: Block | Extent) => boolean,
-  ): AsyncGenerator<LocatedBlock> {
+  ): AsyncGenerator<readonly LocatedBlock[]> {
     return this.#options.catalog.blocks(
       state.manifest!,
       (range) => range.endOffset > offset && (isWanted?.(range) ?? true),
     );
   }
 
-  async #load(logId: string, log: RemotePartition, offset: Offset): Promise<LoadedBlock> {
-    return this.#options.blocks.load(logId, await this.#locate(logId, log, offset));
-  }
-
-  async #locate(logId: string, log: RemotePartition, offset: Offset): Promise<LocatedBlock> {
+  /** The block with the offset, and the later ones of its segment. */
+  async #locate(logId: string, log: RemotePartition, offset: Offset): Promise<readonly LocatedBlock[]> {
     const first = await this.#blocksFrom(log, offset).next();
-    invariant(first.done !== true && first.value.baseOffset <= offset, 'a manifest has no gaps', {
+    invariant(first.done !== true && first.value[0]!.baseOffset <= offset, 'a manifest has no gaps', {
       logId,
       offset,
     });
@@ -204,24 +236,24 @@ export class RemoteReader {
   ): AsyncGenerator<readonly Uint8Array[]> {
     const { blocks } = this.#options;
     const [logId, { startOffset }] = [this.#idOf(log), log.state];
-    for await (const located of this.#blocksFrom(
-      log,
-      startOffset,
-      (range) => range.baseOffset < upTo && isWanted(range),
-    )) {
-      let block = await blocks.load(logId, located);
-      while (block.isEvicted) block = await blocks.load(logId, located);
-      unpoolBytes(block.bytes);
-      blocks.release(block);
-      yield [...fetchedBatches({ parts: [block.bytes] })].filter(
-        (batch) => batchLastOffset(batch) >= startOffset && batchBaseOffset(batch) < upTo,
-      );
+    const isNeeded = (range: Block | Extent): boolean => range.baseOffset < upTo && isWanted(range);
+    for await (const segment of this.#blocksFrom(log, startOffset, isNeeded)) {
+      for (const block of segment) {
+        let run = await blocks.load(logId, [block], 0);
+        while (run.isEvicted) run = await blocks.load(logId, [block], 0);
+        unpoolBytes(run.bytes);
+        blocks.release(run);
+        const bytes = run.bytes.subarray(block.position - run.position).subarray(0, block.sizeBytes);
+        yield [...fetchedBatches({ parts: [bytes] })].filter(
+          (batch) => batchLastOffset(batch) >= startOffset && batchBaseOffset(batch) < upTo,
+        );
+      }
     }
   }
 
   /** The download that is running or is started for the offset, or its error. */
   #deferredRead(logId: string, offset: Offset, load: DeferredLoad): PendingRead | Failure {
-    const key = `${logId} ${offset}`;
+    const key = deferredKey(logId, offset);
     const download = this.#deferred.get(key) ?? this.#defer(key, logId, offset, load);
     if (download instanceof Promise) return { ...emptyRead(offset), download };
     this.#deferred.delete(key);
@@ -234,7 +266,7 @@ export class RemoteReader {
     const { blocks, sleeper, onFatal } = this.#options;
     const isAwaited = (): boolean => this.#deferred.get(key) === download;
     const download = new Promise<void>((resolve) => {
-      const end = (result?: Failure | LoadedBlock): void => {
+      const end = (result?: Failure | LoadedRun): void => {
         unwatch();
         resolve();
         if (!isAwaited()) return;

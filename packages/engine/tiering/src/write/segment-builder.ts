@@ -41,7 +41,7 @@ export const scheduledEndOffsetOf = (
   uploaded.reduce((end, each) => Math.max(end, each.scheduledEndOffset), previous?.scheduledEndOffset ?? 0);
 
 /** The tail cache returns a part for each append. Beyond this number, a copy is cheaper than their writes. */
-const MAX_PARTS = 64;
+const MAX_PARTS = 8;
 /** The limit of the format. Records can have later timestamps, which lose precision in a number anyway. */
 const MAX_TIMESTAMP_MS = Number.MAX_SAFE_INTEGER - 1;
 

@@ -36,7 +36,7 @@ export const tieringSpecs = {
     min: 1_024,
     max: 256 * MIB,
     unit: 'bytes',
-    doc: 'The size of a full object in the store. Uploads take twice this memory. Readers download an eighth of an object at a time.',
+    doc: 'The size of a full object in the store. Uploads take twice this memory.',
   }),
   'remote.log.cache.bytes': long(128 * MIB, {
     own: true,
