@@ -141,7 +141,8 @@ export class Announcements {
 
   #ended(job: IdentifiedJobEvent): void {
     this.#open.delete(announcementKey(job.event));
-    if (this.#recent.add(jobKey(job)).size > MAX_RECENT) this.#recent.delete(this.#recent.values().next().value!);
+    if (this.#recent.add(jobKey(job)).size > MAX_RECENT)
+      this.#recent.delete(this.#recent.values().next().value!);
   }
 
   async #write(keys: readonly string[]): Promise<Failure | undefined> {
