@@ -3,7 +3,7 @@
 // Contract: a positive response is used for `FRESH_MS`, and longer while the coordinator cannot be reached.
 
 import { struct, text } from '@tidemark/codec';
-import { failure, OFFSETS_TOPIC, type Failure } from '@tidemark/core';
+import { failure, OFFSETS_TOPIC, RecentMap, type Failure } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import {
   batchedCalls,
@@ -34,8 +34,11 @@ const codec = struct<Membership>({ groupId: text, memberId: text });
 export class ShareMemberVerifier {
   readonly #options: ShareMemberVerifierOptions;
   readonly #calls: BrokerCalls<Membership, undefined>;
-  /** When each member was confirmed last, on the monotonic clock, in this order. */
-  readonly #confirmedMs = new Map<string, number>();
+  /** When each member was confirmed last, on the monotonic clock. */
+  readonly #confirmedMs = new RecentMap<string, number>(
+    MAX_KNOWN,
+    (confirmedMs) => this.#options.clock.monotonicMs() - confirmedMs >= TRUSTED_MS,
+  );
 
   constructor(options: ShareMemberVerifierOptions) {
     const { check } = options;
@@ -62,8 +65,6 @@ export class ShareMemberVerifier {
     if (isUnknown) return noCoordinator(groupId, failed.message);
     if (failed !== undefined) return failed;
     this.#confirmedMs.set(key, nowMs);
-    const [oldest] = this.#confirmedMs.keys();
-    if (this.#confirmedMs.size > MAX_KNOWN) this.#confirmedMs.delete(oldest!);
     return undefined;
   }
 }

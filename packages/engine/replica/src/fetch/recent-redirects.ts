@@ -1,7 +1,7 @@
 // Remembers at which offset a leader has redirected a consumer. If the consumer returns with the same offset, it could not read from the follower,
 // for a reason that the leader may not know: a damaged batch, outdated metadata, or an address that the consumer cannot reach.
 
-import type { Clock, Offset } from '@tidemark/core';
+import { RecentMap, type Clock, type Offset } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
 import type { ReaderLocation } from '../requests.ts';
 
@@ -13,8 +13,10 @@ const MAX_KEY_LENGTH = 256;
 
 export class RecentRedirects {
   readonly #clock: Clock;
-  /** Oldest first. */
-  readonly #entries = new Map<string, { readonly offset: Offset; readonly atMs: number }>();
+  readonly #entries = new RecentMap<string, { readonly offset: Offset; readonly atMs: number }>(
+    MAX_ENTRIES,
+    ({ atMs }) => this.#clock.monotonicMs() - atMs >= EXPIRY_MS,
+  );
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -32,9 +34,7 @@ export class RecentRedirects {
     const atMs = this.#clock.monotonicMs();
     const last = this.#entries.get(key);
     if (last?.offset === offset && atMs - last.atMs < EXPIRY_MS) return false;
-    this.#entries.delete(key);
     this.#entries.set(key, { offset, atMs });
-    if (this.#entries.size > MAX_ENTRIES) this.#entries.delete(this.#entries.keys().next().value!);
     return true;
   }
 }

@@ -11,6 +11,7 @@ import type { MetadataImage } from '@tidemark/controller';
 import {
   failure,
   partitionName,
+  RecentMap,
   type Clock,
   type Failure,
   type ProducerId,
@@ -45,7 +46,7 @@ const MAX_ENTRIES = 10_000;
 
 export class FirstSequenceValidator {
   readonly #clock: Clock;
-  readonly #rejected = new Map<string, Rejected>();
+  readonly #rejected = new RecentMap<string, Rejected>(MAX_ENTRIES, (rejected) => this.#isExpired(rejected));
   readonly #image: () => MetadataImage;
 
   constructor(clock: Clock, image: () => MetadataImage) {
@@ -89,7 +90,7 @@ export class FirstSequenceValidator {
     if (producerId < 0 || baseSequence < 0 || partition?.log.producers.get(producerId) !== undefined) return;
     const key = producerKey(address, producerId, batchProducerEpoch(bytes));
     if (baseSequence > (this.#recent(key)?.baseSequence ?? Infinity)) return;
-    setNewest(this.#rejected, key, { baseSequence, atMs: this.#clock.monotonicMs() });
+    this.#rejected.set(key, { baseSequence, atMs: this.#clock.monotonicMs() });
   }
 
   /** The sequence of a rejected batch that must be appended before this one. */
@@ -109,8 +110,11 @@ export class FirstSequenceValidator {
 
   #recent(key: string): Rejected | undefined {
     const rejected = this.#rejected.get(key);
-    const isRecent = rejected !== undefined && this.#clock.monotonicMs() - rejected.atMs < REMEMBERED_MS;
-    return isRecent ? rejected : undefined;
+    return rejected === undefined || this.#isExpired(rejected) ? undefined : rejected;
+  }
+
+  #isExpired({ atMs }: Rejected): boolean {
+    return this.#clock.monotonicMs() - atMs >= REMEMBERED_MS;
   }
 }
 
@@ -121,11 +125,4 @@ function producerKey(
   epoch: number,
 ): string {
   return `${topic ?? topicId}-${partition} ${producerId} ${epoch}`;
-}
-
-function setNewest<K, V>(map: Map<K, V>, key: K, value: V): void {
-  map.delete(key);
-  map.set(key, value);
-  const [oldest] = map.keys();
-  if (map.size > MAX_ENTRIES) map.delete(oldest!);
 }

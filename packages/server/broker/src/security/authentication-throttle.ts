@@ -3,7 +3,7 @@
 // single client with an old password would lock out the others.
 
 import { sleep } from '@tidemark/async';
-import type { Clock } from '@tidemark/core';
+import { RecentMap, type Clock } from '@tidemark/core';
 
 const WINDOW_MS = 60_000;
 const MAX_FAILURES = 30;
@@ -23,7 +23,10 @@ export class AuthenticationThrottle {
   readonly #clock: Clock;
   readonly #delayMs: number;
   readonly #credentialsOf: (user: string) => readonly unknown[];
-  readonly #windows = new Map<string, Window>();
+  readonly #windows = new RecentMap<string, Window>(
+    MAX_WINDOWS,
+    ({ endsAtMs }) => endsAtMs <= this.#clock.monotonicMs(),
+  );
 
   /**
    * `credentialsOf` returns the credentials currently accepted for the user, as a list of constant length with undefined for missing ones.
@@ -53,9 +56,7 @@ export class AuthenticationThrottle {
       failures: 0,
     };
     window.failures += 1;
-    this.#windows.delete(key);
     this.#windows.set(key, window);
-    if (this.#windows.size > MAX_WINDOWS) this.#windows.delete(this.#windows.keys().next().value!);
     return sleep(this.#clock, this.#delayMs);
   }
 

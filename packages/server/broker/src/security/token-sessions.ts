@@ -4,7 +4,7 @@
 
 import { createHash, randomBytes } from 'node:crypto';
 import type { ScramCredential } from '@tidemark/controller';
-import type { Clock } from '@tidemark/core';
+import { RecentMap, type Clock } from '@tidemark/core';
 
 export interface TokenSession {
   readonly principal: string;
@@ -33,7 +33,7 @@ const hashToken = (token: string): string => createHash('sha256').update(token).
 export class TokenSessions {
   readonly #options: TokenSessionsOptions;
   /** Ordered by last use. */
-  readonly #sessions = new Map<string, TokenSession>();
+  readonly #sessions = new RecentMap<string, TokenSession>(MAX_SESSIONS, (session) => !this.isGood(session));
 
   constructor(options: TokenSessionsOptions) {
     this.#options = options;
@@ -62,7 +62,6 @@ export class TokenSessions {
   /** Makes a session available to `find`. */
   remember(token: string, session: TokenSession): void {
     this.#sessions.set(hashToken(token), session);
-    if (this.#sessions.size > MAX_SESSIONS) this.#sessions.delete(this.#sessions.keys().next().value!);
   }
 
   /** How long the session is still valid in ms, as reported to clients: 0 means no limit. */
@@ -76,8 +75,10 @@ export class TokenSessions {
     const key = hashToken(token);
     const session = this.#sessions.get(key);
     if (session === undefined) return undefined;
-    this.#sessions.delete(key);
-    if (!this.isGood(session)) return undefined;
+    if (!this.isGood(session)) {
+      this.#sessions.delete(key);
+      return undefined;
+    }
     this.#sessions.set(key, session);
     return session;
   }
