@@ -60,6 +60,14 @@ describe('TrafficTable', () => {
     expect([...table.entries()]).to.have.length(table.size);
   });
 
+  it('does not grow with topics that come and go', () => {
+    const table = new TrafficTable<number>(10_000);
+    for (let nowMs = 0; nowMs < 3_600_000; nowMs += 10_000)
+      for (const topic of ['orders', `replies-${nowMs}`]) table.window(topic, 0, nowMs)!.addIn(1, 1, nowMs);
+    expect(table.size).to.be.below(15);
+    expect(table.window('orders', 0, 3_600_000)!.bytes(3_600_000)).to.equal(6);
+  });
+
   it('replaces the least busy entry with a new one when it is full', () => {
     const table = new TrafficTable<number>(4);
     for (const partition of [0, 1, 2, 3]) table.window('old', partition, 0)!.addIn(partition, 1, 0);
