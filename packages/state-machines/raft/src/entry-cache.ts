@@ -15,6 +15,10 @@ export class EntryCache {
     return this.#head === this.#entries.length;
   }
 
+  get count(): number {
+    return this.#entries.length - this.#head;
+  }
+
   /** Total size of the payloads. */
   get bytes(): number {
     return this.#bytes;

@@ -14,7 +14,7 @@ import {
   type FieldCodec,
   uuid,
 } from '@tidemark/codec';
-import { failure, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
+import { failure, isSparseView, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
 import type { Entry, EntryKind, LogPosition } from './entry.ts';
 import type { AppendRequest, AppendResponse, RaftMessage, SnapshotId } from './message.ts';
 import type { ReplicaKey } from './replica.ts';
@@ -61,7 +61,9 @@ const entry: FieldCodec<Entry> = {
     if (width === 0 || !Number.isSafeInteger(endOffset)) {
       throw new MalformedRecord('has an entry without offsets');
     }
-    const payload = byteString.read(reader);
+    const view = byteString.read(reader);
+    // The log keeps the entry, and a view would keep the whole receive buffer.
+    const payload = isSparseView(view) ? new Uint8Array(view) : view;
     // A replica could not process such an entry once it is in the log, so reject the message.
     if (kind !== 'data' && width !== 1)
       throw new MalformedRecord(`has a ${kind} entry with ${width} offsets`);

@@ -8,6 +8,9 @@ import { invariant, type Offset, type Term } from '@tidemark/core';
 import { EntryCache } from './entry-cache.ts';
 import { EMPTY_LOG_POSITION, type Entry, type LogPosition } from './entry.ts';
 
+/** A small entry with its buffer takes about ten times the size of its payload, so a limit on payloads alone would allow far more memory. */
+const MAX_CACHED_ENTRIES = 1_024;
+
 /** The offset at which a term begins. */
 export interface TermStart {
   readonly term: Term;
@@ -193,9 +196,11 @@ export class RaftLog {
     return found;
   }
 
-  /** Drops the oldest cached entries below `below` while the cache exceeds `keepBytes`. */
+  /** Drops the oldest cached entries below `below` while the cache exceeds `keepBytes` or `MAX_CACHED_ENTRIES`. */
   forget(below: Offset, keepBytes: number): void {
-    while (this.#cache.bytes > keepBytes && this.#cache.first!.endOffset <= below) this.#cache.shift();
+    const cache = this.#cache;
+    while ((cache.bytes > keepBytes || cache.count > MAX_CACHED_ENTRIES) && cache.first!.endOffset <= below)
+      cache.shift();
   }
 
   #termBefore(offset: Offset): Term {
