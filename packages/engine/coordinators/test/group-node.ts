@@ -62,6 +62,8 @@ export class GroupNode extends ReplicaNode {
       limits: this.limits,
       retentionCheckMs: CHECK_MS,
       image: () => this.replicas.image,
+      currentImage: () => Promise.resolve(this.replicas.image),
+      cleaningMs: CHECK_MS,
       onError: (cause, doing) => this.errors.push(`${doing}: ${messageOf(cause)}`),
       onFatal: (cause) => this.bugs.push(cause),
     });

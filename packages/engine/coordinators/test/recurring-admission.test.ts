@@ -51,6 +51,8 @@ class DeliveringNode extends ReplicaNode {
       limits: defaultCoordinatorLimits,
       commitTimeout: { ms: 5_000, setting: 'offsets.commit.timeout.ms' },
       settings: { aheadMs: 20, maxDeliveryBytes: 262_144, maxDeliveryRecords: 1_000 },
+      currentImage: () => Promise.resolve(this.replicas.image),
+      cleaningMs: 600_000,
       newProducerId: () => Promise.resolve(7 as ProducerId),
       onPaused: ({ error }, message) => this.logged.push(`${message}: ${error}`),
       onError: (cause, doing) => this.errors.push(`${doing}: ${String(cause)}`),

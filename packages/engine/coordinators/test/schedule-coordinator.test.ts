@@ -34,6 +34,8 @@ class ScheduleNode extends ReplicaNode {
         maxDeliveryRecords: 1_000,
       },
       image: () => this.replicas.image,
+      currentImage: () => Promise.resolve(this.replicas.image),
+      cleaningMs: 600_000,
       newProducerId: () => Promise.resolve(7 as ProducerId),
       onPaused: () => undefined,
       producer: {

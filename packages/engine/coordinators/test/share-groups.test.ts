@@ -116,6 +116,24 @@ describe('the coordinator of a share group', () => {
     expect(node.groups.checkShareMember('workers', 'b')?.error).to.equal('UNKNOWN_MEMBER_ID');
   });
 
+  for (const [what, isDeleted, hasMember] of [
+    ['deletes it when its topic is deleted and it has no members', true, false],
+    ['keeps it without members while its topic exists', false, false],
+    ['keeps it without a topic while it has a member', true, true],
+  ] as const) {
+    it(what, async () => {
+      node = await started(new FakeStates());
+      beat(node, 0);
+      // The session of the member expires before the first cleaning, unless it joins again.
+      await node.clock.advance(590_000);
+      if (hasMember) beat(node, 0);
+      await node.clock.advance(10);
+      if (isDeleted) node.change({ type: 'removeTopic', topicId: node.replicas.image.topicByName('t')!.id });
+      await node.clock.advance(15_000);
+      expect(node.groups.describe(groupId).ok).to.equal(!isDeleted || hasMember);
+    });
+  }
+
   it('creates the remaining share states after a restart', async () => {
     const states = new FakeStates();
     [0, 1, 2].forEach((partition) => states.failing.add(partition));

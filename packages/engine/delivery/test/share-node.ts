@@ -98,6 +98,8 @@ export class ShareNode extends ReplicaNode {
       maxActive: () => this.settings.maxActive,
       limits: defaultCoordinatorLimits,
       pageBatches: 256,
+      currentImage: () => Promise.resolve(this.replicas.image),
+      cleaningMs: 600_000,
       commitTimeout: { ms: 600_000, setting: 'share.coordinator.write.timeout.ms' },
     });
     this.#coordinator.follow({ followLeaderships: (listener) => this.replicas.followLeaderships(listener) });

@@ -322,7 +322,6 @@ describe('the leader of a partition with a share group', () => {
     const id = { groupId: 'g', topicId: node.topicId, partition: 0 as PartitionIndex };
     const summary = async (): Promise<boolean> => (await node.clock.settle(node.states.summary(id))).ok;
     node.change({ type: 'removeTopic', topicId: node.topicId });
-    await node.clock.advance(600_000);
     expect(await summary()).equal(true);
     await node.clock.advance(600_000);
     expect(await summary()).equal(false);

@@ -435,7 +435,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
       const left = maxRecords - context.records.length;
       if (left <= 0) break;
       const consumers = this.#consumers.find(groupId)?.state;
-      // Share groups have no offsets, and exist until they are deleted.
+      // Share groups have no offsets, and exist until they or their topics are deleted.
       if (consumers?.isShare ?? !this.#classic.isStored(groupId)) continue;
       const owner = consumers === undefined ? this.#classic.find(groupId, time)! : offsetsOwner(consumers);
       const offsets = this.#offsets.latest(groupId);

@@ -8,29 +8,27 @@ export interface DeletedTopicCleanerOptions {
   readonly clock: Clock;
   /** The metadata image that the local partitions have applied. */
   readonly image: () => MetadataImage;
+  /** An image with every change that was committed before the call. Undefined if no controller responds. */
+  readonly currentImage: () => Promise<MetadataImage | undefined>;
+  /** Time between two cleanings: `offsets.retention.check.interval.ms`. */
+  readonly cleaningMs: number;
   readonly onError: (cause: unknown, doing: string) => void;
 }
 
-const CLEANING_MS = 600_000;
+type Remove = (exists: (topicId: TopicId) => boolean) => Promise<void>;
 
 export class DeletedTopicCleaner {
-  readonly #image: () => MetadataImage;
+  readonly #options: DeletedTopicCleanerOptions;
   readonly #task: PeriodicTask;
-  /** Topics that did not exist at the last cleaning. */
-  #missing: ReadonlySet<TopicId> = new Set();
 
   /** `remove` deletes everything about topics that do not exist. `doing` describes it in errors. */
-  constructor(
-    { clock, image, onError }: DeletedTopicCleanerOptions,
-    doing: string,
-    remove: (exists: (topicId: TopicId) => boolean) => Promise<void>,
-  ) {
-    this.#image = image;
+  constructor(options: DeletedTopicCleanerOptions, doing: string, remove: Remove) {
+    this.#options = options;
     this.#task = new PeriodicTask(
-      clock,
-      CLEANING_MS,
+      options.clock,
+      options.cleaningMs,
       () => this.#clean(remove),
-      (cause) => onError(cause, doing),
+      (cause) => options.onError(cause, doing),
     );
   }
 
@@ -38,15 +36,16 @@ export class DeletedTopicCleaner {
     return this.#task.close();
   }
 
-  /** The image may be older than the first record of a new topic, so a topic must be missing twice. */
-  async #clean(remove: (exists: (topicId: TopicId) => boolean) => Promise<void>): Promise<void> {
-    const before = this.#missing;
+  /** The local image may be older than the first record of a new topic. So the first pass only collects topics for the controller to confirm. */
+  async #clean(remove: Remove): Promise<void> {
+    const { image, currentImage } = this.#options;
     const missing = new Set<TopicId>();
     await remove((topicId) => {
-      if (this.#image().topicById(topicId) !== undefined) return true;
-      missing.add(topicId);
-      return !before.has(topicId);
+      if (image().topicById(topicId) === undefined) missing.add(topicId);
+      return true;
     });
-    this.#missing = missing;
+    const current = missing.size === 0 ? undefined : await currentImage();
+    if (current === undefined) return;
+    await remove((topicId) => !missing.has(topicId) || current.topicById(topicId) !== undefined);
   }
 }

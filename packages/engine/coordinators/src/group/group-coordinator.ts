@@ -30,6 +30,10 @@ import type { LeadershipListener, TransactionMarker } from '@tidemark/replica';
 import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatorOptions, KeyAdmission } from '../coordinator/coordinator-options.ts';
 import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
+import {
+  DeletedTopicCleaner,
+  type DeletedTopicCleanerOptions,
+} from '../coordinator/deleted-topic-cleaner.ts';
 import { immediateResponse, type PendingResponse } from '../coordinator/pending-requests.ts';
 import { GroupPartition } from './group-partition.ts';
 import type { ResolvedOffsets } from './offset-topics.ts';
@@ -38,14 +42,13 @@ import type { UninitializedPartition } from './share-initializer.ts';
 import type { ResolvedStartOffset } from './share-start-offset-resolver.ts';
 import type { SharePartitionRef, ShareStatePort } from './share-state-port.ts';
 
-export interface GroupCoordinatorOptions extends Omit<CoordinatorOptions, 'commitTimeout'> {
+export interface GroupCoordinatorOptions
+  extends Omit<CoordinatorOptions, 'commitTimeout'>, DeletedTopicCleanerOptions {
   readonly self: BrokerId;
   readonly prng: Prng;
   readonly settings: GroupSettings;
   /** `offsets.retention.check.interval.ms` */
   readonly retentionCheckMs: number;
-  /** The metadata image that the local partitions have applied. */
-  readonly image: () => MetadataImage;
   /** Finds where a share group starts in a partition, and where the partition ends for it. Default: 0 for all. */
   readonly shareOffsets?: {
     readonly start: (partition: UninitializedPartition) => Promise<ResolvedStartOffset | Failure>;
@@ -80,6 +83,7 @@ export class GroupCoordinator {
   #shareStates: ShareStatePort | undefined;
   #admit: KeyAdmission | undefined;
   #stopListening: (() => void) | undefined;
+  #cleaning: DeletedTopicCleaner | undefined;
   #expiry: PeriodicTask | undefined;
 
   constructor(options: GroupCoordinatorOptions) {
@@ -129,6 +133,13 @@ export class GroupCoordinator {
         for (const served of this.#coordinator.partitions) await served.expireOffsets();
       },
       (cause) => onError(cause, 'removing expired offsets'),
+    );
+    this.#cleaning = new DeletedTopicCleaner(
+      this.#options,
+      'removing the share groups of deleted topics',
+      async (exists) => {
+        for (const served of this.#coordinator.partitions) await served.deleteUnusedShareGroups(exists);
+      },
     );
   }
 
@@ -286,7 +297,7 @@ export class GroupCoordinator {
   async close(): Promise<void> {
     this.#stopListening?.();
     this.#coordinator.close();
-    await this.#expiry?.close();
+    await Promise.all([this.#expiry?.close(), this.#cleaning?.close()]);
   }
 
   /** The partition of a group that exists or may be created. */

@@ -192,6 +192,21 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     await this.#remove((time, max) => this.#shard.expireOffsets(time, max));
   }
 
+  /** Deletes share groups that have no members, queue or topics, such as that of a queue that was deleted while its workers ran. */
+  async deleteUnusedShareGroups(exists: (topicId: TopicId) => boolean): Promise<void> {
+    for (const groupId of this.#shard.groupIds()) {
+      const shared = this.#shard.sharedPartitions(groupId);
+      if (shared === undefined || this.#image().queue(groupId) !== undefined) continue;
+      const topics = [...shared.initializing, ...shared.initialized, ...shared.deleting];
+      // Not `some`, because the cleaner must learn of all missing topics in one pass.
+      if (topics.filter(({ topicId }) => exists(topicId)).length > 0) continue;
+      const described = this.describe(groupId);
+      // After an error, the next cleaning tries again.
+      if (described.ok && described.group.members.length === 0)
+        await this.send({ type: 'deleteGroup', groupId }).response;
+    }
+  }
+
   /** Assigns new partitions to the consumers of these topics, and takes deleted ones from them. */
   topicsChanged(image: MetadataImage, names: ReadonlySet<string>): void {
     this.#shard.useTopics(topicsOfImage(image, this.options.clock), names);

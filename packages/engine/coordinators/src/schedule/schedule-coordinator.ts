@@ -1,7 +1,6 @@
 // The scheduled records that this broker coordinates, in its partitions of `__schedules`.
 
 import { ByteBudget } from '@tidemark/async';
-import type { MetadataImage } from '@tidemark/controller';
 import {
   type BrokerId,
   type ErrorName,
@@ -28,7 +27,10 @@ import {
 import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatorOptions } from '../coordinator/coordinator-options.ts';
 import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
-import { DeletedTopicCleaner } from '../coordinator/deleted-topic-cleaner.ts';
+import {
+  DeletedTopicCleaner,
+  type DeletedTopicCleanerOptions,
+} from '../coordinator/deleted-topic-cleaner.ts';
 import { CoordinatedSchedules, type CoordinatedSchedulesOptions } from './coordinated-schedules.ts';
 import { RecurringAdmission, type RecurringAdmissionOptions } from './recurring-admission.ts';
 import { listSchedules, type ScheduleListing, type ScheduleSelection } from './schedule-listing.ts';
@@ -37,11 +39,10 @@ import type { ScheduleCallResponse, ScheduleCallRequest, ScheduleCall } from './
 export interface ScheduleCoordinatorOptions
   extends
     CoordinatorOptions,
+    DeletedTopicCleanerOptions,
     Omit<CoordinatedSchedulesOptions, 'admission' | 'budget' | 'isQueueTopic'>,
     Pick<RecurringAdmissionOptions, 'onPaused'> {
   readonly self: BrokerId;
-  /** The metadata image that the local partitions have applied. */
-  readonly image: () => MetadataImage;
 }
 
 type Request = ScheduleShardTypes['request'];

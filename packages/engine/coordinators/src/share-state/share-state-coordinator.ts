@@ -18,14 +18,15 @@ import type { LeadershipListener } from '@tidemark/replica';
 import { CoordinatedPartition, type WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatedPartitionOptions, CoordinatorOptions } from '../coordinator/coordinator-options.ts';
 import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
-import { DeletedTopicCleaner } from '../coordinator/deleted-topic-cleaner.ts';
+import {
+  DeletedTopicCleaner,
+  type DeletedTopicCleanerOptions,
+} from '../coordinator/deleted-topic-cleaner.ts';
 import { ActiveLimiter } from './active-limiter.ts';
 import { RateLimiter } from './rate-limiter.ts';
 
-export interface ShareStateCoordinatorOptions extends CoordinatorOptions {
+export interface ShareStateCoordinatorOptions extends CoordinatorOptions, DeletedTopicCleanerOptions {
   readonly self: BrokerId;
-  /** The metadata image that the local partitions have applied. */
-  readonly image: () => MetadataImage;
   /** The current rate limit of a group. */
   readonly rateLimit: (groupId: string) => RateLimit | undefined;
   /** The current `share.max.active.records` of a group. */

@@ -33,6 +33,15 @@ export interface Feature<Services> {
 }
 
 /** The options that all coordinators have in common. They follow the image that the replicas have applied. */
-export function coordinatorContext({ calls, clock, codecs, onError, replicas }: FeatureContext) {
-  return { self: calls.self, clock, codecs, onError, image: () => replicas.image };
+export function coordinatorContext(context: FeatureContext) {
+  const { calls, clock, codecs, config, metadata, onError, readBarrier, replicas } = context;
+  return {
+    self: calls.self,
+    clock,
+    codecs,
+    onError,
+    image: () => replicas.image,
+    currentImage: async () => ((await readBarrier()).ok ? metadata.image : undefined),
+    cleaningMs: config.get('offsets.retention.check.interval.ms'),
+  };
 }

@@ -80,7 +80,7 @@ export const groupSpecs = {
     min: 1,
     max: 2 ** 31 - 1,
     unit: 'ms',
-    doc: 'How often to check for expired offsets.',
+    doc: 'How often to remove expired offsets, and the scheduled records, share states and share groups of deleted topics.',
   }),
   'offsets.commit.timeout.ms': int(5_000, {
     min: 1,

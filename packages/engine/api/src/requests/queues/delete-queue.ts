@@ -58,7 +58,7 @@ function checkNotDenied(
   return failure('TOPIC_AUTHORIZATION_FAILED', authorizationErrorMessage(caller, 'delete', 'topic', denied));
 }
 
-/** The group stays while workers run. It gets no records, and `DeleteGroups` or the next queue with its name takes care of it. */
+/** The group stays while workers run. It gets no records, and its coordinator deletes it later unless it has read a topic that still exists. */
 async function removeGroup(context: NodeContext, { name, id }: QueueImage, call: ApiCall): Promise<void> {
   if (!isBrokerContext(context) || (await context.removeQueueGroup({ name, id })) !== undefined) return;
   if (context.metadata.image.boundTopics(name).length > 0)
