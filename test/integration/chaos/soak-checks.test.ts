@@ -73,6 +73,11 @@ describe('the growth check of the soak test', () => {
     ]);
   });
 
+  it('finds a metadata log that does not shrink', () => {
+    expect(growthOf('__cluster_metadata', 'node 1', (minute) => 18 * minute)).to.have.length(1);
+    expect(growthOf('__cluster_metadata', 'node 1', (minute) => 18 * (minute % 60))).to.deep.equal([]);
+  });
+
   it('accepts a warm-up, peaks, a single step and the warm-up of a restarted node', () => {
     expect(growthOf('heap', 'node 1', (minute) => Math.min(minute, 60))).to.deep.equal([]);
     expect(growthOf('heap', 'node 1', (minute) => 50 + (minute % 4 === 0 ? minute : 0))).to.deep.equal([]);

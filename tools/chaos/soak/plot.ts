@@ -12,8 +12,8 @@ export function soakPlotScript(samples: readonly Sample[], path: string): string
     `set terminal svg size ${480 * COLUMNS},${240 * rows} font "sans-serif,12" noenhanced background "white"`,
     `set output ${JSON.stringify(path)}`,
     `set multiplot layout ${rows},${COLUMNS}`,
-    'set border 3; set tics nomirror; set grid ytics; set lmargin 8; set xlabel "minutes" offset 0,0.7',
-    'set key below horizontal samplen 1 font ",10"',
+    'set border 3; set tics nomirror; set grid ytics; set lmargin 8; set format x "%g min"',
+    'set key below horizontal samplen 1 width -1 font ",10"',
     `set xrange [0:${samples.at(-1)!.minute}]`,
     `set object rectangle from ${samples[samples.length >> 1]!.minute},graph 0 to graph 1,1 behind fillcolor "#f2f2f2" fillstyle solid noborder`,
     ...figures.flatMap(([figure, { title, isLogarithmic }]) => {

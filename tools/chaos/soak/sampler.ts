@@ -10,6 +10,7 @@ import type { Workload } from './workload.ts';
 const KIB = 1_024;
 const MIB = 2 ** 20;
 const METADATA = '__cluster_metadata';
+const SNAPSHOTS = 'metadata/';
 /** The other ledgers wait for more than one request. */
 const TIMED_LEDGERS = ['records', 'kafka', 'transactions', 'jobs', 'flows'];
 
@@ -66,7 +67,8 @@ export class Sampler {
     })
       .then((response) => (response.ok ? response.text() : undefined))
       .catch(() => undefined);
-    if (page === undefined) return {};
+    // The page of a starting node has no figures yet.
+    if (page?.includes('tidemark_timers') !== true) return {};
     const lines = page.split('\n').filter((line) => /^\w/.test(line));
     const sum = (name: RegExp): number =>
       lines.reduce(
@@ -74,8 +76,8 @@ export class Sampler {
         0,
       );
     return {
-      // The young generation has the garbage of this scrape.
-      heap: sum(/^nodejs_heap_space_size_used_bytes\{space="(?!new)/) / MIB,
+      // The young generation has the garbage of this scrape, and the compiler adds code for a long time.
+      heap: sum(/^nodejs_heap_space_size_used_bytes\{space="(?!new|code)/) / MIB,
       external: sum(/^nodejs_external_memory_bytes /) / MIB,
       rss: sum(/^process_resident_memory_bytes /) / MIB,
       descriptors: sum(/^process_open_fds /),
@@ -97,10 +99,11 @@ export class Sampler {
 
 function diskFigures({ server }: ClusterNode): Values {
   const entries = entriesIn(server.dataDirectory);
-  const sizeOf = (topic: string): number =>
-    kibibytes(entries.filter(({ path }) => path.includes(`/${topic}`)));
+  const sizeOf = (folder: string): number =>
+    kibibytes(entries.filter(({ path }) => path.includes(`/data/${folder}`)));
   return {
-    disk: kibibytes(entries) - sizeOf(METADATA),
+    disk: kibibytes(entries) - sizeOf(METADATA) - sizeOf(SNAPSHOTS),
+    snapshots: sizeOf(SNAPSHOTS),
     files: entries.length,
     ...Object.fromEntries([METADATA, ...INTERNAL_TOPICS].map((topic) => [topic, sizeOf(topic)])),
   };

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
-import type { Admin } from '@tidemark/client/admin';
+import type { AclEntry, Admin } from '@tidemark/client/admin';
 import { S3Server, type RunContext } from '@tidemark/harness';
 import { freePorts, PeerProxies } from '@tidemark/launcher';
 import { Authority } from '../../../test/integration/certificates.ts';
@@ -31,6 +31,7 @@ const STEADY_STATE = {
   'remote.log.cleanup.delay.ms': 60_000,
   // Caches must be full before the second half of the run.
   'remote.log.cache.bytes': 2 ** 20,
+  'log.tail.bytes': 2 ** 20,
   'producer.id.expiration.ms': RETENTION_MS,
   'transactional.id.expiration.ms': RETENTION_MS,
   'transaction.remove.expired.transaction.cleanup.interval.ms': CHECK_MS,
@@ -88,6 +89,7 @@ export async function startSoakCluster({ folder, signal }: RunContext): Promise<
     settings: {
       ...Object.fromEntries(Object.entries(STEADY_STATE).map(([name, value]) => [name, `${value}`])),
       ...store.settings,
+      'remote.backup.secret': 'the secret of the soak test',
       'listener.security.protocol.map': 'CLIENT:SSL,CLIENT_APP:SASL_SSL,KAFKA:SASL_SSL,PEER:SSL',
       'ssl.keystore.location': identity.certificate,
       'ssl.keystore.key.location': identity.key,
@@ -112,7 +114,8 @@ export async function startSoakCluster({ folder, signal }: RunContext): Promise<
     votersSeenBy: (id, ports) => links.votersSeenBy(id, ports),
   });
   const admin = cluster.admin();
-  await createUser(admin);
+  await admin.security.upsertCredential({ user: USER.username, password: USER.password });
+  await admin.security.createAcls(applicationAcls(USER.username));
   return {
     cluster,
     spared: cluster.node(1),
@@ -146,21 +149,20 @@ async function nodeSpec(id: number, released: AbortSignal) {
   };
 }
 
-export const allowAll = (user: string, resourceType: string, prefix: string) => ({
-  resourceType,
-  resourceName: prefix,
-  patternType: 'prefixed',
-  principal: `User:${user}`,
-  host: '*',
-  operation: 'all',
-  permission: 'allow',
-});
-
-async function createUser({ security }: Admin): Promise<void> {
-  const { username: user, password } = USER;
-  await security.upsertCredential({ user, password });
-  await security.createAcls([
-    ...['topic', 'group', 'transactional-id'].map((type) => allowAll(user, type, 'soak-')),
-    allowAll(user, 'transactional-id', 'tidemark-'),
-  ]);
+export function applicationAcls(user: string): AclEntry[] {
+  const allowAll = (resourceType: string, resourceName = 'soak-'): AclEntry => ({
+    resourceType,
+    resourceName,
+    patternType: 'prefixed',
+    principal: `User:${user}`,
+    host: '*',
+    operation: 'all',
+    permission: 'allow',
+  });
+  return [
+    allowAll('topic'),
+    allowAll('group'),
+    allowAll('transactional-id'),
+    allowAll('transactional-id', 'tidemark-'),
+  ];
 }

@@ -52,14 +52,14 @@ export class Workload {
     return ledger;
   }
 
-  /** Calls `write` with pauses in between, until `drain`. */
-  every(pauseMs: number, write: () => Promise<unknown>): void {
-    void this.#repeat(pauseMs, write, () => this.#isWriting);
+  /** Calls `write` at most once in each period, until `drain`. */
+  every(periodMs: number, write: () => Promise<unknown>): void {
+    void this.#repeat(periodMs, write, () => this.#isWriting);
   }
 
-  /** Calls `read` with pauses in between, until the process ends. */
-  forever(pauseMs: number, read: () => Promise<unknown>): void {
-    void this.#repeat(pauseMs, read, () => true);
+  /** Calls `read` at most once in each period, until the process ends. */
+  forever(periodMs: number, read: () => Promise<unknown>): void {
+    void this.#repeat(periodMs, read, () => true);
   }
 
   /** Reports each committed record of the topic to the ledger that it names. */
@@ -88,10 +88,10 @@ export class Workload {
     } while ([...this.ledgers.values()].some(({ outstanding }) => outstanding > 0));
   }
 
-  async #repeat(pauseMs: number, action: () => Promise<unknown>, continues: () => boolean): Promise<void> {
+  async #repeat(periodMs: number, action: () => Promise<unknown>, continues: () => boolean): Promise<void> {
     while (continues()) {
-      await action().catch(this.onError);
-      await pause(pauseMs);
+      // A constant rate keeps the sizes of the topics independent of the latency.
+      await Promise.all([action().catch(this.onError), pause(periodMs)]);
     }
   }
 }

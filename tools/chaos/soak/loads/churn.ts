@@ -1,7 +1,8 @@
 // Things that come and go, each with a name that is never used again: users, ACLs, quotas, connections, topics, queues, groups, producers and
 // transactional IDs. What has no retention time is deleted, and the rest is left to expire.
+import { setTimeout as pause } from 'node:timers/promises';
 import { connect, Consumer, Producer, UnrecoverableError } from '@tidemark/client';
-import { allowAll, TIERED, USER, type SoakCluster } from '../soak-cluster.ts';
+import { applicationAcls, TIERED, USER, type SoakCluster } from '../soak-cluster.ts';
 import type { Workload } from '../workload.ts';
 import { TABLE } from './compaction.ts';
 import { QUEUE_OPTIONS } from './jobs.ts';
@@ -14,10 +15,10 @@ type Client = SoakCluster['client'];
 export function startChurn(load: Workload): void {
   const { soak } = load.options;
   const ledger = load.ledger('churn');
-  load.every(15_000, () =>
+  load.every(20_000, () =>
     ledger.write(async (number) => {
       const name = `${PREFIX}${number}`;
-      const config = { ...soak.client.config, 'client.id': name };
+      const config = { ...soak.client.config, 'sasl.username': name, 'client.id': name };
       const client = { ...soak.client, config };
       await deleteLeftovers(soak);
       await createUser(soak, name);
@@ -30,8 +31,10 @@ export function startChurn(load: Workload): void {
 
 async function createUser({ admin: { security } }: SoakCluster, user: string): Promise<void> {
   await security.upsertCredential({ user, password: USER.password });
-  await security.createAcls([allowAll(user, 'topic', user)]);
+  await security.createAcls(applicationAcls(user));
   await security.alterQuotas({ clientId: user }, { producer_byte_rate: 1e6, consumer_byte_rate: 1e6 });
+  // A broker rejects the user until it has applied these changes.
+  await pause(1_000);
 }
 
 async function useTopic({ admin }: SoakCluster, client: Client, name: string, number: number): Promise<void> {
@@ -78,8 +81,8 @@ async function deleteLeftovers({ admin: { queues, topics, security } }: SoakClus
   const isTemporary = (name: string | undefined): boolean => name?.includes(PREFIX) === true;
   for (const { name } of await queues.list()) if (isTemporary(name)) await queues.delete(name);
   for (const name of await topics.listNames()) if (isTemporary(name)) await topics.delete(name);
-  for (const acl of await security.describeAcls())
-    if (isTemporary(acl.principal)) await security.deleteAcls(acl);
+  for (const principal of new Set((await security.describeAcls()).map((acl) => acl.principal)))
+    if (isTemporary(principal)) await security.deleteAcls({ principal });
   for (const { user, mechanism } of await security.describeCredentials())
     if (isTemporary(user)) await security.deleteCredential(user, mechanism);
   for (const { clientId } of await security.describeQuotas())

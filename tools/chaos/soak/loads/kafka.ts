@@ -28,7 +28,7 @@ export async function startKafka(load: Workload): Promise<void> {
     producer = undefined;
     try {
       if (isNew) await used.connect();
-      // Without a partition, kafkajs chooses another one for each retry, and the record is stored twice.
+      // Without a partition, kafkajs chooses another one for each retry, which stores the record twice and loses a later one.
       await used.send({
         topic: TOPIC,
         messages: [{ partition: number % PARTITIONS.length, value: `${number}` }],

@@ -25,7 +25,7 @@ export async function startTransactions(load: Workload): Promise<void> {
       throw error;
     }
   };
-  load.every(2_500, () => ledger.write(send));
+  load.every(3_000, () => ledger.write(send));
 
   const tidemark = connect(client.brokers, { config: client.config, onError });
   const effects = tidemark.topic<Effect>(EFFECTS);
