@@ -9,6 +9,8 @@ export const QUEUE_OPTIONS = {
   deduplicationWindow: RETENTION_MS,
   keepFinished: { age: RETENTION_MS },
 };
+/** On a busy machine, workers would otherwise fall behind until jobs miss their deadline. */
+const MAX_BACKLOG = 8;
 const OPTIONS = { ...QUEUE_OPTIONS, partitions: PARTITIONS.length };
 
 export async function startJobs(load: Workload): Promise<void> {
@@ -24,18 +26,21 @@ function addJobs(load: Workload, tidemark: Tidemark): void {
   const effects = tidemark.topic<Effect>(EFFECTS);
   /** Jobs that are going to be dead once. */
   const doomed = new Set<number>();
-  load.every(1_500, () =>
-    ledger.write((number) => {
-      if (number % 50 === 49) doomed.add(number);
-      const kinds = [
-        {},
-        { id: `job-${number}` },
-        { key: `key-${number >> 4}` },
-        { delay: 3_000 },
-        { priority: 9 },
-      ];
-      return jobs.add({ ledger: ledger.name, number }, kinds[number % kinds.length]);
-    }),
+  load.every(
+    1_500,
+    async () =>
+      ledger.outstanding < MAX_BACKLOG &&
+      ledger.write((number) => {
+        if (number % 50 === 49) doomed.add(number);
+        const kinds = [
+          {},
+          { id: `job-${number}` },
+          { key: `key-${number >> 4}` },
+          { delay: 3_000 },
+          { priority: 9 },
+        ];
+        return jobs.add({ ledger: ledger.name, number }, kinds[number % kinds.length]);
+      }),
   );
   jobs.process(
     async (job) => {
@@ -56,15 +61,18 @@ function addFlows(load: Workload, tidemark: Tidemark): void {
   const parents = tidemark.queue<Effect>('soak-parents', QUEUE_OPTIONS);
   const children = tidemark.queue<number, number>('soak-children', OPTIONS);
   const effects = tidemark.topic<Effect>(EFFECTS);
-  load.every(6_000, () =>
-    ledger.write((number) =>
-      tidemark.addFlow({
-        queue: parents,
-        id: `flow-${number}`,
-        data: { ledger: ledger.name, number },
-        children: [number, number + 1].map((data) => ({ queue: children, data })),
-      }),
-    ),
+  load.every(
+    6_000,
+    async () =>
+      ledger.outstanding < MAX_BACKLOG &&
+      ledger.write((number) =>
+        tidemark.addFlow({
+          queue: parents,
+          id: `flow-${number}`,
+          data: { ledger: ledger.name, number },
+          children: [number, number + 1].map((data) => ({ queue: children, data })),
+        }),
+      ),
   );
   children.process((job) => job.data);
   parents.process(async (job) => {
