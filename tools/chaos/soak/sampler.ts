@@ -63,7 +63,7 @@ export class Sampler {
 
   async #processFigures(node: ClusterNode): Promise<Values> {
     const page = await fetch(`http://${node.server.listeners.HTTP!}/metrics`, {
-      signal: AbortSignal.timeout(3_000),
+      signal: AbortSignal.timeout(10_000),
     })
       .then((response) => (response.ok ? response.text() : undefined))
       .catch(() => undefined);

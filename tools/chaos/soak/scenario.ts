@@ -83,6 +83,11 @@ async function run(values: OptionValues<typeof OPTIONS>, context: RunContext): P
   };
   const [faultCount] = await Promise.all([injectFaults(load.options, values.seed, endMs), watch()]);
   drawPlot(soakPlotScript(samples, join(output, 'soak.svg')));
+  const measured = samples.filter(
+    (sample) => sample.values['heap']?.[seriesOfNode(soak.spared)] !== undefined,
+  );
+  if (measured.length < samples.length / 2)
+    report(`no-metrics: the spared node answered ${measured.length} of ${samples.length} scrapes`);
   await load.drain();
 
   for (const { name, counts } of load.ledgers.values())
