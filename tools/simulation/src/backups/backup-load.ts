@@ -136,7 +136,7 @@ export class BackupLoad extends ApplicationLoad {
       await tidemark.addFlow({
         queue: JOBS,
         data: first,
-        children: others.map((data) => ({ queue: JOBS, data })),
+        children: others.map((data) => ({ queue: JOBS, data, delay })),
       });
     } else if (others.length > 0) {
       await tidemark.transaction((transaction) =>

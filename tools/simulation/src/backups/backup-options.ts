@@ -17,6 +17,8 @@ export interface BackupScenario {
   /** `remote.upload.interval.ms` of each of `TOPICS`. They differ, so that the uploads end at different moments. */
   readonly uploadIntervalsMs: readonly number[];
   readonly objectBytes: number;
+  /** The loss waits for the next manifest, so that the bucket has nothing that came later. */
+  readonly isLostAtManifest: boolean;
   /** One for each cluster. Each but the last loses all disks when its faults end, and the next is restored from the bucket. */
   readonly clusters: readonly FaultSchedule[];
 }
@@ -58,5 +60,6 @@ export function drawBackupScenario(seed: number): BackupScenario {
     uploadIntervalsMs: TOPICS.map(() => prng.pick([100, 100, 300, 60_000])),
     objectBytes: prng.pick([2_000, 100_000]),
     clusters: [...lost, schedule(500)],
+    isLostAtManifest: seed % 4 === 0,
   };
 }

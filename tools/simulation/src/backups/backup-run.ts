@@ -42,6 +42,7 @@ export async function runBackups(seed: number, scenario = drawBackupScenario(see
 
 class ClusterLife {
   readonly world: SimWorld;
+  readonly #scenario: BackupScenario;
   readonly #history: WorkHistory;
   readonly #load: BackupLoad;
   readonly #isFirst: boolean;
@@ -77,6 +78,7 @@ class ClusterLife {
     const { clock, violations } = this.world;
     this.#history = new WorkHistory(predecessor && predecessor.#history, violations.report, clock.wallMs());
     this.#load = new BackupLoad(this.world, scenario, this.#history);
+    this.#scenario = scenario;
     this.#isFirst = predecessor === undefined;
   }
 
@@ -95,12 +97,13 @@ class ClusterLife {
       if (storePrng.chance(6)) changeStoreFaults(objectStore, storePrng, 4);
       return false;
     });
-    const hasBackup = (): boolean => objectStore.bucket.keys().some((key) => key.endsWith('/manifest'));
-    if (!isLast && hasBackup()) return;
+    const manifests = (): string[] => objectStore.bucket.keys().filter((key) => key.endsWith('/manifest'));
+    const known = new Set(manifests());
+    if (!isLast && known.size > 0 && !this.#scenario.isLostAtManifest) return;
     nemesis.heal();
     objectStore.clearFaults();
     if (!isLast) {
-      if (!(await this.#advance(HEALING_MS, hasBackup)))
+      if (!(await this.#advance(HEALING_MS, () => manifests().some((key) => !known.has(key)), 5)))
         violations.report('liveness', 'the cluster takes no backup');
       return;
     }
@@ -127,10 +130,10 @@ class ClusterLife {
   }
 
   /** Resolves with false after `ms`, or after a violation. */
-  async #advance(ms: number, isDone: () => boolean): Promise<boolean> {
+  async #advance(ms: number, isDone: () => boolean, sliceMs = SLICE_MS): Promise<boolean> {
     const { clock, violations } = this.world;
-    for (let leftMs = ms; leftMs > 0 && violations.first === undefined; leftMs -= SLICE_MS) {
-      await clock.advance(Math.min(SLICE_MS, leftMs));
+    for (let leftMs = ms; leftMs > 0 && violations.first === undefined; leftMs -= sliceMs) {
+      await clock.advance(Math.min(sliceMs, leftMs));
       if (isDone()) return true;
     }
     return false;
