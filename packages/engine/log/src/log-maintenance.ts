@@ -112,8 +112,10 @@ export class LogMaintenance {
 
   async checkActiveSegment(): Promise<void> {
     const { segments, truncations } = this.#state;
+    // A full truncation leaves the log without segments for a moment.
+    if (this.#writer.admission.isTruncating) return;
     const { active } = segments;
-    if (!active.isCreated || this.#writer.admission.isTruncating) return;
+    if (!active.isCreated) return;
     await this.#files.attempt('The active segment', async () => {
       if ((await this.#context.disk.stat(active.path)) !== undefined) return;
       const isStable = !this.#writer.admission.isClosed && !this.#writer.admission.isTruncating;
