@@ -57,6 +57,17 @@ describe('probeAddress', () => {
       Buffer.concat([Buffer.from([0, 0, 0, 10]), request.subarray(8, 12), Buffer.alloc(6)]),
     );
 
+  it('does not take a server that stops during the probe for one with another protocol', async () => {
+    const server = createServer((socket) => {
+      server.close();
+      socket.destroy();
+    });
+    expect(await probeAddress(await listen(server))).to.deep.equal({
+      state: 'unreachable',
+      cause: 'connection refused',
+    });
+  });
+
   it('reports a port that refuses connections', async () => {
     const server = createServer();
     const address = await listen(server);

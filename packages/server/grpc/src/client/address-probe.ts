@@ -103,8 +103,9 @@ class Probe {
       return mismatch('expects TLS: set security.protocol to SSL or SASL_SSL');
     }
     const socket = await this.#open();
-    const isKafka =
-      socket instanceof Socket && (await this.#greet(socket, KAFKA_REQUEST, kafkaResponse)) === 'kafka';
+    // The first connection reached a server that was just stopping, which says nothing about its protocol.
+    if (!(socket instanceof Socket)) return socket;
+    const isKafka = (await this.#greet(socket, KAFKA_REQUEST, kafkaResponse)) === 'kafka';
     return mismatch(
       isKafka
         ? `is a Kafka broker, or a listener of Tidemark for Kafka clients: ${WRONG_LISTENER_HINT}`
