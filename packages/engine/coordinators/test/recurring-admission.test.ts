@@ -72,6 +72,8 @@ describe('the delivery of a recurring record', () => {
     await node.open();
     await node.createTopic(SCHEDULES_TOPIC, { configs: schedulesTopicSettings(config).configs });
     destination = { topicId: await node.createTopic('t'), partition };
+    // With a fraction of a millisecond, a retry could fall just behind the next time, and serve that, too.
+    await node.clock.advance(Math.ceil(node.clock.monotonicMs()) - node.clock.monotonicMs());
     // Half a second after a time of the records.
     await node.clock.advance(1_500 - (node.clock.wallMs() % 1_000));
   });
