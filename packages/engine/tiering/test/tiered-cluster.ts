@@ -170,6 +170,7 @@ export class TieredCluster {
     const metadata = this.#disks.get(id)!.metadata.fork('all', new SimPrng(1), { clock: this.clock });
     const putBack = async (disk: SimDisk): Promise<void> => {
       await disk.removeFile('recovery-point-offset-checkpoint');
+      await disk.removeFile('flushed-offset-checkpoint');
       await disk.removeTree(folder);
       await disk.makeDirectory(folder);
       for (const [path, bytes] of files) {
