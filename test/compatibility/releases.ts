@@ -18,7 +18,16 @@ export const EXPORT_REPORTS = {
 export type Archive = 'bucket' | 'data';
 
 export function pack(name: Archive, folder: string, fixtures: string): void {
-  execFileSync('tar', ['--numeric-owner', '-czf', join(fixtures, `${name}.tgz`), '-C', folder, name]);
+  // The reserve of a data directory is a megabyte of noise, which a node writes again.
+  execFileSync('tar', [
+    '--numeric-owner',
+    '--exclude=.reserve',
+    '-czf',
+    join(fixtures, `${name}.tgz`),
+    '-C',
+    folder,
+    name,
+  ]);
 }
 
 export function unpack(name: Archive, fixtures: string, folder: string): void {
