@@ -119,7 +119,8 @@ export class RecordTransitions {
       (type === 'accept' ? this.#states : this.#policies).eachRun(first, last, (run) => {
         // The record was cancelled.
         if (run.state !== ACQUIRED) return;
-        if ((progress ?? logs) !== undefined && !this.#cancelledLocks.has(run.first))
+        // The final event of a pinned or cancelled job can be in the event log already.
+        if ((progress ?? logs) !== undefined && !this.isPinned(run) && !this.#cancelledLocks.has(run.first))
           this.#outcomes.add(run, { type: 'report', progress, logs: logs ?? [], isLast: !keepsLock(type) });
         if (type === 'report') return;
         if (this.isPinned(run))
