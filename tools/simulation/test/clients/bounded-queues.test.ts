@@ -419,9 +419,15 @@ describe('a queue that dead-letters its oldest jobs', () => {
   it(
     'does not pass them around a cycle of full queues @extended',
     scenario({ jobs: 1, overflow }, 1, async (q, fixture) => {
-      const other = q.tidemark.queue('other', { maxBacklog: { jobs: 1, overflow } });
-      await other.bind('jobs-dead', { type: 'fanout' });
+      await fixture.admin.topics.create({ name: 'other-dead', partitions: 1 });
       await q.queue.bind('other-dead', { type: 'fanout' });
+      // Only a group that is no queue can close such a cycle.
+      await fixture.admin.groups.bind('other', 'jobs-dead', { type: 'fanout' });
+      await fixture.configureGroup('other', {
+        'errors.deadletterqueue.topic.name': 'other-dead',
+        'share.backlog.max.records': '1',
+        'share.backlog.overflow': overflow,
+      });
       await q.send([1, 2, 3]);
       expect(await q.jobs('waiting')).to.deep.equal([3]);
       await fixture.pause(3_000);
