@@ -112,6 +112,11 @@ export class ClientFixture {
     for (const other of this.hosts) this.#world.network.setLink(id, other.id, { lostLane: 'bulk' });
   }
 
+  /** Messages from one broker to another take `delayFactor` times as long. */
+  slowDown(from: SimHost, to: SimHost, delayFactor: number): void {
+    this.#world.network.setLink(from.id, to.id, { delayFactor });
+  }
+
   /** Kills all brokers at once, and starts them again. */
   async restartBrokers(): Promise<void> {
     for (const host of this.#world.hosts) host.end('kill');

@@ -1,5 +1,6 @@
 // Taking, choosing and deleting the backups of a cluster, and restores that go wrong.
 import { expect } from 'chai';
+import { Producer } from '@tidemark/client';
 import { failureOf } from './client-fixture.ts';
 import { BackedUpCluster } from './lost-cluster.ts';
 
@@ -94,6 +95,22 @@ describe('the backups of a cluster', () => {
 });
 
 describe('the backups of a cluster @extended', () => {
+  it('have no record without those that were acknowledged before it, also if a broker is far away', () =>
+    BackedUpCluster.run(async (cluster) => {
+      const { admin, fixture } = cluster;
+      await admin.topics.create({ name: 'chain', partitions: 3, replicationFactor: 1 });
+      fixture.slowDown(fixture.hosts[0]!, fixture.hosts[2]!, 30);
+      await cluster.setInterval(1);
+      const producer = new Producer({ ...fixture.main.options, config: { 'linger.ms': 0 } });
+      for (let sent = 0; cluster.backups.length < 5; sent++)
+        await producer.send({ topic: 'chain', partition: sent % 3, value: 'x' });
+      for (const key of cluster.backups) {
+        const ends = cluster.manifest(key).partitions.map(({ highWatermark }) => highWatermark);
+        const sent = ends.reduce((sum, end) => sum + end);
+        expect(ends).to.deep.equal([0, 1, 2].map((partition) => Math.ceil((sent - partition) / 3) || 0));
+      }
+    }));
+
   it('leave out passwords without a secret, and say so', async () => {
     const lost = await BackedUpCluster.run(async (cluster) => {
       await withUser(cluster);
