@@ -28,6 +28,7 @@ export class LogCleanup implements BackgroundWork {
   readonly #writer: LogWriter;
   readonly #maintenance: LogMaintenance;
   readonly #times: TimeLookup;
+  readonly #files: LogFiles;
   readonly #retention: LogRetention;
 
   constructor(context: LogContext, state: LogState, { writer, maintenance, times, files }: LogParts) {
@@ -36,6 +37,7 @@ export class LogCleanup implements BackgroundWork {
     this.#writer = writer;
     this.#maintenance = maintenance;
     this.#times = times;
+    this.#files = files;
     this.#retention = new LogRetention(context, state, times, files);
     this.compaction = new LogCompaction(context, state, {
       ...maintenance.host,
@@ -76,7 +78,8 @@ export class LogCleanup implements BackgroundWork {
       if (this.#maintenance.isStopped) return 0;
       // Monotonic, because a producer that is forgotten after a jump of the wall clock could skip or repeat records.
       const monotonicMs = this.#context.clock.monotonicMs();
-      this.#state.producers.expire(monotonicMs, this.#state.config.producerIdExpirationMs);
+      if (this.#state.producers.expire(monotonicMs, this.#state.config.producerIdExpirationMs))
+        this.#files.outdateProducers();
       // Kafka uses the high watermark, and so can delete a part of a transaction that is committed later.
       const stable = lastStableOffset(this.#state, highWatermark);
       const limit = Math.min(stable, this.#writer.acknowledgeable, this.#state.flushedOffset);

@@ -177,6 +177,12 @@ export class LogFiles {
     };
   }
 
+  /** Call this after producers have expired. Without a new snapshot, recovery would find them again in the end of the log. */
+  outdateProducers(): void {
+    this.#saved = undefined;
+    this.#snapshotOffset = -1;
+  }
+
   /** Infinity if the files lack more than appends to the active segment. */
   #unsavedBytes({ segment, sizeBytes, truncations }: LogPosition): number {
     const { segments, manifest } = this.#state;

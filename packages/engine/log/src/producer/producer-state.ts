@@ -305,14 +305,17 @@ export class ProducerState {
 
   /**
    * Removes producers that were inactive for longer than `expirationMs`. Unlike Kafka, this does not use record timestamps: a producer of
-   * old records would expire while it is active, and its next retry would be appended twice. `nowMs` is monotonic.
+   * old records would expire while it is active, and its next retry would be appended twice. `nowMs` is monotonic. Returns whether
+   * any was removed.
    */
-  expire(nowMs: number, expirationMs: number): void {
+  expire(nowMs: number, expirationMs: number): boolean {
+    const before = this.#idle.size;
     for (const entry of this.#idle.values()) {
       if (entry.producerId === SCHEDULED_PRODUCER_ID) continue;
       entry.silentSinceMs ??= nowMs;
       if (nowMs - entry.silentSinceMs >= expirationMs) this.#forget(entry.producerId);
     }
+    return this.#idle.size < before;
   }
 
   clear(): void {
