@@ -21,12 +21,17 @@ interface Entry<V> {
   heldUntilMs: number;
 }
 
+/** How long the cache counts as contended after a wait, in ms. */
+const CONTENDED_MS = 1_000;
+
 export class DownloadCache<V> {
   readonly #options: DownloadCacheOptions<V>;
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry<V>>();
   readonly #waiting: { readonly sizeBytes: number; readonly start: () => void }[] = [];
   #usedBytes = 0;
+  /** Monotonic. */
+  #lastWaitMs = -Infinity;
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -72,6 +77,11 @@ export class DownloadCache<V> {
     return bytes;
   }
 
+  /** Whether a download has lately had to wait for room. */
+  get isContended(): boolean {
+    return this.#options.clock.monotonicMs() - this.#lastWaitMs < CONTENDED_MS;
+  }
+
   /** Undefined unless the value is in memory. */
   peek(key: string): V | undefined {
     return this.#entries.get(key)?.value;
@@ -105,6 +115,7 @@ export class DownloadCache<V> {
       this.#usedBytes += sizeBytes;
       start();
     }
+    if (this.#waiting.length > 0) this.#lastWaitMs = clock.monotonicMs();
     this.#timer?.cancel();
     if (this.#isClosed)
       for (const [key, entry] of this.#entries) if (entry.value !== undefined) this.#remove(key, entry);

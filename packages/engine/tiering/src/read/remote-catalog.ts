@@ -41,6 +41,11 @@ export class RemoteCatalog {
     return this.#cache.usedBytes;
   }
 
+  /** Whether lookups compete for room in the cache. A further one would delay them. */
+  get isContended(): boolean {
+    return this.#cache.isContended;
+  }
+
   manifest({ key, sizeBytes }: ObjectReference): Promise<Manifest> {
     return this.#load(manifestCodec, key, 0, sizeBytes);
   }

@@ -75,6 +75,8 @@ export class RemoteReader {
   /** The downloads of `tryRead` and their errors, by log and offset. */
   readonly #deferred = new Map<string, Promise<void> | Failure>();
   readonly #pace: ReadPace;
+  /** The logs in which `#prefetch` is looking for blocks. More walks through one log would take the catalog's cache from its readers. */
+  readonly #prefetching = new Set<string>();
   #pendingReads = 0;
 
   constructor(options: RemoteReaderOptions) {
@@ -176,24 +178,29 @@ export class RemoteReader {
   }
 
   #serve(log: RemotePartition, run: LoadedRun, offset: Offset, options: UnifiedReadOptions): CommittedResult {
-    const { blocks, maxRunBytes, onFatal } = this.#options;
+    const { blocks, catalog, maxRunBytes, onFatal } = this.#options;
     const read = readRun(run, offset, options, blocks.buffers);
     // Without this read, so that a reader that comes rarely, or only looks at a few records, causes no further downloads.
     const aheadBytes = Math.min(this.#pace.recentBytes(run.logId), PREFETCHED_RUNS * maxRunBytes);
     this.#pace.add(run.logId, read.sizeBytes);
     // Otherwise, this partition would keep its turn while others of the reader wait for theirs.
     const mayPrefetch = !run.hasPrefetched && (options.earlierDownloads ?? 0) < CONCURRENT_DOWNLOADS;
-    if (mayPrefetch && aheadBytes >= Math.min(run.sizeBytes, maxRunBytes) / 2) {
+    const isFast = aheadBytes >= Math.min(run.sizeBytes, maxRunBytes) / 2;
+    if (mayPrefetch && isFast && !catalog.isContended && !this.#prefetching.has(run.logId)) {
       run.hasPrefetched = true;
-      this.#prefetch(log, run, aheadBytes).catch(ignoreStoreError).catch(onFatal);
+      this.#prefetching.add(run.logId);
+      this.#prefetch(log, run, aheadBytes)
+        .finally(() => this.#prefetching.delete(run.logId))
+        .catch(ignoreStoreError)
+        .catch(onFatal);
     }
     if (read.nextOffset === run.endOffset) blocks.release(run);
     return read;
   }
 
-  /** Downloads the blocks that lie within `aheadBytes` after the run. */
+  /** Downloads the blocks that lie within `aheadBytes` after the run. Gives way to the lookups of readers. */
   async #prefetch(log: RemotePartition, { logId, endOffset }: LoadedRun, aheadBytes: number): Promise<void> {
-    const { blocks, onFatal } = this.#options;
+    const { blocks, catalog, onFatal } = this.#options;
     const runBytes = this.#runBytes(logId, 0);
     let leftBytes = aheadBytes;
     for await (const segment of this.#blocksFrom(log, endOffset)) {
@@ -204,6 +211,7 @@ export class RemoteReader {
         if (!blocks.hasRoomFor(Math.max(runBytes, block.sizeBytes))) return;
         blocks.load(logId, segment.slice(at), runBytes, true).catch(ignoreStoreError).catch(onFatal);
       }
+      if (catalog.isContended) return;
     }
   }
 
