@@ -27,15 +27,15 @@ export interface NewParent {
 const parentsCodec = struct({ logId: uuid<TopicId>(), bytes: byteString, transactionalId: text });
 type ParentsMessage = CodecValue<typeof parentsCodec>;
 /** An error of the call is transient, unlike this one. */
-const refusalCodec = struct({ refusal: optional(struct({ error: text, message: text })) });
-type Refusal = CodecValue<typeof refusalCodec>;
+const parentsResponseCodec = struct({ error: optional(struct({ error: text, message: text })) });
+type ParentsResponse = CodecValue<typeof parentsResponseCodec>;
 
 const TIMEOUT_MS = 10_000;
 
 export class FlowCalls {
   readonly #options: FlowCallsOptions;
   readonly #children: BrokerCalls<EndedChildren, undefined>;
-  readonly #parents: BrokerCalls<ParentsMessage, Refusal>;
+  readonly #parents: BrokerCalls<ParentsMessage, ParentsResponse>;
 
   constructor(options: FlowCallsOptions) {
     this.#options = options;
@@ -50,7 +50,7 @@ export class FlowCalls {
       kind: requestKinds.flowParents,
       timeoutMs: TIMEOUT_MS,
       request: parentsCodec,
-      response: () => refusalCodec,
+      response: () => parentsResponseCodec,
       handle: (message) => this.#receiveParents(message),
     });
   }
@@ -73,7 +73,7 @@ export class FlowCalls {
     const message = { logId, bytes, transactionalId: transaction.transactionalId };
     const response = await this.#parents.callLeader(this.#options.image().topicById(logId), 0, message);
     if (isFailure(response)) return failure('LEADER_NOT_AVAILABLE', response.message);
-    return response.refusal && failure(response.refusal.error as ErrorName, response.refusal.message);
+    return response.error && failure(response.error.error as ErrorName, response.error.message);
   }
 
   /** Makes one attempt. Children whose parents' queue was deleted are not reported. */
@@ -85,14 +85,14 @@ export class FlowCalls {
     return log && this.#children.callLeader(log, 0, ended);
   }
 
-  async #receiveParents({ logId, ...batch }: ParentsMessage): Promise<Refusal | Failure> {
+  async #receiveParents({ logId, ...batch }: ParentsMessage): Promise<ParentsResponse | Failure> {
     const { eventLogs, ledLog } = this.#options;
     const log = ledLog(logId);
     if (isFailure(log)) return log;
-    const refusal = log.parents.checkRoom();
-    if (refusal !== undefined) return { refusal };
+    const error = log.parents.checkRoom();
+    if (error !== undefined) return { error };
     const response = await eventLogs.call(logId, 'append', { batches: [batch] });
-    return isFailure(response) ? response : { refusal: response.results[0]!.error };
+    return isFailure(response) ? response : { error: response.results[0]!.error };
   }
 
   async #receiveChildren(ended: EndedChildren): Promise<Failure | undefined> {
