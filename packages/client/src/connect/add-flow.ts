@@ -90,7 +90,7 @@ export function addFlow(
 function writesOf(clients: SharedClients, root: Flow, format: FormatOptions<never>): BufferedWrite[] {
   const { random } = clients.options;
   const newToken = (): string => (random === undefined ? randomUUID() : newMemberId(random));
-  /** Those that the running attempt has stored. */
+  /** The parents that the running attempt has stored. */
   let parents: readonly FlowJob[] = [];
   const buffered: BufferedFlow = {
     storeJobs: async (store) => {

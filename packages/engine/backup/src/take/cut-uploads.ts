@@ -46,7 +46,7 @@ export class CutUploads {
     });
   }
 
-  /** Resolves with the uploaded partitions. Leaves out those that are not tiered, or stop uploading. Rejects with TidemarkError. */
+  /** Resolves with the uploaded partitions. Skips partitions that are not tiered or stop uploading. Rejects with TidemarkError. */
   async upload({ image, partitions, committingProducerIds }: ClusterCut): Promise<ReadonlySet<PartitionCut>> {
     const { clock, metadata, settings, sleeper } = this.#context;
     const endMs = clock.monotonicMs() + MAX_WAIT_MS;

@@ -81,7 +81,7 @@ export class StateReader implements RetentionHolder {
     return removal === 'compaction' ? (this.#heldOffset(partition) ?? Infinity) : Infinity;
   }
 
-  /** Yields the records of a partition below its cut, without some of those that later ones replace. Rejects with TidemarkError. */
+  /** Yields the records of a partition below its cut. May skip records that later ones replace. Rejects with TidemarkError. */
   async *read({ image }: ClusterCut, cut: PartitionCut): AsyncGenerator<readonly StateRecord[]> {
     for (let offset = cut.startOffset; offset < cut.highWatermark;) {
       const response = orThrow(

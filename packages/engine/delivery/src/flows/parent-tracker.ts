@@ -52,7 +52,7 @@ export class ParentTracker {
     return this.#parents.firstOffset;
   }
 
-  /** POLICY_VIOLATION if the queue must take no further parents. Those that it has still get the results of their children. */
+  /** POLICY_VIOLATION if the queue must take no further parents. Its existing parents still get the results of their children. */
   checkRoom(): Failure | undefined {
     const { image, partition } = this.#options;
     const maxBytes = Number(image().topicConfigs(partition.topic).get('retention.bytes'));
