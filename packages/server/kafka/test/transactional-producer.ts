@@ -109,12 +109,14 @@ export class TransactionalProducer {
     return named(topics[0]!.partitions[0]!.errorCode);
   }
 
+  /** Retries while the coordinator is committing an earlier change, as Kafka's clients do. */
   async end(outcome: 'abort' | 'commit'): Promise<string> {
     const version = this.#versions.end;
     const ended = await this.#client.send(messages.endTxn, version, {
       ...this.#self,
       committed: outcome === 'commit',
     });
+    if (named(ended.errorCode) === 'CONCURRENT_TRANSACTIONS') return this.end(outcome);
     if (ended.errorCode === 0 && version >= 5) {
       this.producerId = ended.producerId!;
       this.producerEpoch = ended.producerEpoch!;

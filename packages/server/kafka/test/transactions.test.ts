@@ -101,9 +101,7 @@ describe('transactions over the Kafka protocol', () => {
     });
     try {
       await second.transaction((tx) => tx.send({ topic, value: 'second' }));
-      let late = await first.end('commit');
-      while (late === 'CONCURRENT_TRANSACTIONS') late = await first.end('commit');
-      expect(late).to.equal('PRODUCER_FENCED');
+      expect(await first.end('commit')).to.equal('PRODUCER_FENCED');
       const third = new TransactionalProducer(client, 'mixed', 2);
       const replaced = second.transaction(async (tx) => {
         await tx.send({ topic, value: 'left open by the second' });
