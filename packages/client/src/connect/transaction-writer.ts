@@ -50,7 +50,7 @@ interface Commit {
   /** Aborted at the deadline, and when the client is closed. */
   readonly stop: AbortSignal;
   /** The topics that have refused a record. Further attempts write to them first, and to the others only if that succeeds. */
-  readonly refusals: Map<string, TidemarkError>;
+  readonly rejections: Map<string, TidemarkError>;
   /** Those of the last attempt. */
   readonly receipts: Map<BufferedWrite, Receipt>;
   /** The producer of the running attempt. */
@@ -93,7 +93,7 @@ const hasExpired = (error: unknown): boolean =>
   !(error instanceof TransactionOutcomeUnknown);
 
 /** The error is the cause of a REQUEST_TIMED_OUT if an earlier attempt of the record had no response. */
-const refusalIn = (error: unknown): TidemarkError | undefined =>
+const rejectionIn = (error: unknown): TidemarkError | undefined =>
   [error, (error as Error | undefined)?.cause].find(
     (each): each is TidemarkError =>
       each instanceof TidemarkError && each.error === 'THROTTLING_QUOTA_EXCEEDED',
@@ -176,7 +176,7 @@ export class TransactionWriter {
       consumed,
       timeoutMs,
       stop: stop.signal,
-      refusals: new Map(),
+      rejections: new Map(),
       receipts: new Map(),
       producer: undefined,
       isEnding: false,
@@ -259,7 +259,7 @@ async function storeAll(
   producer: Producer,
   transaction: Transaction<Bytes, Bytes>,
 ): Promise<StoredChecks> {
-  const { writes, consumed, refusals, stop } = commit;
+  const { writes, consumed, rejections, stop } = commit;
   const checks = new Map<NonNullable<BufferedWrite['onStored']>, Promise<Receipt>>();
   const store: StoreWrites = (some, headersOf) => {
     const receipts = some.map((write, at) => {
@@ -271,9 +271,9 @@ async function storeAll(
       const kept = receipt.then((stored) => (commit.receipts.set(write, stored), stored));
       return kept.catch((error: unknown) => {
         // The other records fail with an error that has this one as its cause.
-        const refusal =
-          (error as TidemarkError).error === 'TRANSACTION_ABORTABLE' ? undefined : refusalIn(error);
-        if (refusal !== undefined) refusals.set(record.topic, refusal);
+        const rejection =
+          (error as TidemarkError).error === 'TRANSACTION_ABORTABLE' ? undefined : rejectionIn(error);
+        if (rejection !== undefined) rejections.set(record.topic, rejection);
         throw error;
       });
     });
@@ -282,7 +282,7 @@ async function storeAll(
   };
   const flows = [...new Set(writes.flatMap(({ flow }) => flow ?? []))];
   const plain = flows.length === 0 ? writes : writes.filter((write) => !isInFlow(write));
-  const refused = new Set(refusals.keys());
+  const refused = new Set(rejections.keys());
   stop.throwIfAborted();
   if (refused.size > 0) await store(plain.filter(({ record }) => refused.has(record.topic)));
   await Promise.all([
@@ -308,16 +308,16 @@ function canRepeat({ writes, consumed }: Commit, error: unknown): boolean {
   const isOutdated = [error, (error as Error | undefined)?.cause].some(
     (each) => each instanceof PartitionsChanged,
   );
-  return isDeadlock || isOutdated || hasExpired(error) || refusalIn(error) !== undefined;
+  return isDeadlock || isOutdated || hasExpired(error) || rejectionIn(error) !== undefined;
 }
 
-function timeoutError({ isEnding, refusals }: Commit, { timeoutMs }: SendDeadline): TidemarkError {
+function timeoutError({ isEnding, rejections }: Commit, { timeoutMs }: SendDeadline): TidemarkError {
   const within = `within ${timeoutMs} ms (sendTimeout)`;
   if (isEnding) {
     const text = `the coordinator did not confirm the commit ${within}. It is unknown whether the transaction was committed`;
     return new TransactionOutcomeUnknown('REQUEST_TIMED_OUT', text);
   }
-  const [cause] = refusals.values();
+  const [cause] = rejections.values();
   const text = `the transaction was not committed, because its records were not stored ${within}`;
   return cause === undefined
     ? new TidemarkError('REQUEST_TIMED_OUT', text)

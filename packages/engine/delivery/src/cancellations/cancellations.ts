@@ -50,7 +50,7 @@ type OutcomeMessage = CodecValue<typeof outcomeCodec>;
 const TIMEOUT_MS = 5_000;
 const RETRY = { ...EVENT_LOG_RETRY, timeoutMs: 2_000, isRetriable: (): boolean => true };
 /** After other errors, a cancellation may still be stored. */
-const REFUSALS: readonly ErrorName[] = ['CONCURRENT_TRANSACTIONS', 'TOPIC_AUTHORIZATION_FAILED'];
+const REJECTIONS: readonly ErrorName[] = ['CONCURRENT_TRANSACTIONS', 'TOPIC_AUTHORIZATION_FAILED'];
 
 export class Cancellations {
   readonly #options: CancellationsOptions;
@@ -95,7 +95,7 @@ export class Cancellations {
     if (failed !== undefined)
       return failure('LEADER_NOT_AVAILABLE', `the event log of ${queue} is not available: ${failed.message}`);
     const result = await store();
-    if (isFailure(result) && !REFUSALS.includes(result.error)) return result;
+    if (isFailure(result) && !REJECTIONS.includes(result.error)) return result;
     const keys = cancellations.map(({ position }) => announcementKey(position));
     if (isFailure(result) || !isStored(result)) {
       // A repeated withdrawal could end the announcement of another caller.

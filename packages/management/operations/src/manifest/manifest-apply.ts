@@ -19,7 +19,7 @@ export async function applyChanges(
 }
 
 /**
- * Asks the brokers about the changes of queues and partition counts. Returns one line for each refusal. The brokers still apply the old limits of
+ * Asks the brokers about the changes of queues and partition counts. Returns one line for each rejection. The brokers still apply the old limits of
  * a namespace, so a POLICY_VIOLATION does not count in a namespace whose limits the plan changes first.
  */
 export async function refusedChanges(
@@ -27,7 +27,7 @@ export async function refusedChanges(
   changes: readonly ManifestChange[],
 ): Promise<readonly string[]> {
   const only = { validateOnly: true };
-  const refusals: string[] = [];
+  const rejections: string[] = [];
   const newTopics = new Set<string>();
   const withNewLimits = new Set<string>();
   for (const action of new Set(changes.map((change) => change.action))) {
@@ -44,12 +44,12 @@ export async function refusedChanges(
       if (!(error instanceof TidemarkError && /^(INVALID_|POLICY_)/.test(error.error) && 'name' in action))
         throw error;
       if (error.error === 'POLICY_VIOLATION' && withNewLimits.has(namespacePart(action.name))) continue;
-      refusals.push(
+      rejections.push(
         `${action.type === 'addPartitions' ? 'topic' : 'queue'} ${action.name}: ${error.message}`,
       );
     }
   }
-  return refusals;
+  return rejections;
 }
 
 async function applyAction(admin: Admin, action: ManifestAction): Promise<void> {
