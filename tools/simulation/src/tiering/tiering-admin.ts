@@ -57,6 +57,10 @@ export class TieringAdmin {
     });
   }
 
+  shortenInterval(name: string): void {
+    this.#alter(name, { 'remote.upload.interval.ms': 100 });
+  }
+
   change(name: string): void {
     const roll = this.#prng.below(12);
     if (roll === 0) void this.#anyNode()?.submit({ type: 'deleteTopics', topics: [{ name }] }, TIMEOUT_MS);

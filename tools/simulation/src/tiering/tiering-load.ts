@@ -59,6 +59,7 @@ export class TieringLoad {
   stop(): void {
     this.#isStopped = true;
     this.#world.objectStore.clearFaults();
+    this.#shortenIntervals();
   }
 
   observe(): void {
@@ -91,7 +92,7 @@ export class TieringLoad {
     const { log, lastStableOffset, settings } = leader;
     const from = Math.max(log.remoteEndOffset, log.localLogStartOffset);
     if (settings.tiering?.isCopyDisabled === true || from >= lastStableOffset) return undefined;
-    return `the upload of ${log.name} from ${from} to ${lastStableOffset}`;
+    return `the upload of ${log.name} from ${from} to ${lastStableOffset}, due every ${settings.tiering?.uploadIntervalMs} ms`;
   }
 
   #startClients({ name, pauseMs, deletePauseMs, changePauseMs }: TieredTopicOptions): void {
@@ -114,6 +115,15 @@ export class TieringLoad {
     for (const { id, name } of image.topics())
       if ((name === RECORD_TOPIC || isClientTopic(name)) && image.remoteTopic(id) === undefined)
         this.#admin.enable(name);
+  }
+
+  /** The events and dead letters of a queue are tiered with its jobs, but with the default interval, which is longer than a run. */
+  #shortenIntervals(): void {
+    const image = this.#image;
+    for (const { id, name, configs } of image?.topics() ?? [])
+      if (image?.remoteTopic(id) !== undefined && !configs.has('remote.upload.interval.ms'))
+        this.#admin.shortenInterval(name);
+    this.#world.clock.after(ADMIN_PAUSE_MS, () => this.#shortenIntervals());
   }
 
   /** An older image counts, too: it can show a commit that faster nodes have applied together with the end of its prefix. */
