@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
+import { Kafka, logLevel, type Consumer } from 'kafkajs';
 import { connect } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
 import { freePorts } from '@tidemark/launcher';
@@ -72,6 +73,7 @@ const within = (ids: readonly string[], others: readonly string[]): string[] =>
 describe('a restore drill @extended', () => {
   const released = new AbortController();
   const shops: Shop[] = [];
+  let survivor: Consumer | undefined;
   let bucket: string;
   let cluster: Cluster;
   let addresses: readonly string[];
@@ -116,12 +118,31 @@ describe('a restore drill @extended', () => {
 
   after(async () => {
     await Promise.all(shops.map((shop) => shop.kill()));
+    await survivor?.disconnect();
     await cluster.dispose();
     released.abort();
     await rm(bucket, { recursive: true });
   });
 
   const startShop = (): Shop => (shops[shops.length] = new Shop(addresses));
+
+  /** Starts a Kafka consumer that runs through the loss and the restore. Returns the orders that it has read so far. */
+  async function startSurvivor(): Promise<readonly string[]> {
+    const read: string[] = [];
+    survivor = new Kafka({
+      brokers: addresses[1]!.split(','),
+      sasl: { mechanism: 'scram-sha-256', username: 'shop', password: 'the password of the shop' },
+      logLevel: logLevel.NOTHING,
+      retry: { maxRetryTime: 1_000 },
+    }).consumer({ groupId: 'shop-survivor', maxWaitTimeInMs: 200 });
+    await survivor.connect();
+    await survivor.subscribe({ topic: 'shop-orders', fromBeginning: true });
+    await survivor.run({
+      eachMessage: ({ message }) =>
+        Promise.resolve(void read.push(JSON.parse(String(message.value)) as string)),
+    });
+    return read;
+  }
 
   async function run(command: string): Promise<string> {
     const { code, stdout, stderr } = await cluster.cli(command.split(' '));
@@ -213,6 +234,7 @@ describe('a restore drill @extended', () => {
       .cron('tick', '* * * ? * *', null)
       .finally(() => operator.close());
 
+    const survivorOrders = await startSurvivor();
     const before = startShop();
     const finished = await before.placeOrders(ORDERS);
     await expectResults(finished, finished);
@@ -243,6 +265,7 @@ describe('a restore drill @extended', () => {
     await after.stopOrders();
     const orders = await valuesOf('shop-orders');
     expect(orders).to.include.members([...inBucket, ...after.ids('placed')]);
+    await after.until(() => without(orders, survivorOrders).length === 0);
     await after.hasDone('audited', without(orders, keptInvoices));
     expect(await valuesOf('shop-invoices')).to.have.members(orders);
     expect(after.ids('audited'), 'a Kafka client skips what was rolled back').to.have.length(

@@ -11,6 +11,7 @@ import {
   type TieringProblem,
 } from '@tidemark/tiering';
 import type { BackupContext, BackupOptions } from './backup-context.ts';
+import { AwaitedRestore } from './restore/awaited-restore.ts';
 import { restoreCluster } from './restore/cluster-restore.ts';
 import type { ClusterRestoreReport, ClusterRestoreRequest } from './restore/restore-types.ts';
 import { StateWriter } from './restore/state-writer.ts';
@@ -25,6 +26,7 @@ import { takeBackup, usersOf, type BackupSources } from './take/take-backup.ts';
 const GRACE_MS = 60_000;
 
 export class BackupManager {
+  readonly awaitedRestore: AwaitedRestore;
   readonly #context: BackupContext;
   readonly #sources: BackupSources;
   readonly #writer: StateWriter;
@@ -49,6 +51,7 @@ export class BackupManager {
     replicas.floors.add(retention);
     replicas.followLeaderships(cuts);
     this.#sources = { cuts, states, uploads: new CutUploads(context) };
+    this.awaitedRestore = new AwaitedRestore(context);
     this.#writer = new StateWriter(context);
     this.#restores = new RepeatedRequests(clock, 'restores');
     this.#backup = new RetriedTask(context, {
@@ -109,6 +112,8 @@ export class BackupManager {
   }
 
   *problems(): Iterable<TieringProblem> {
+    const awaited = this.awaitedRestore.cause;
+    if (awaited !== undefined) yield { activity: 'restore', topic: '', cause: awaited };
     if (this.#sinceMs === undefined) return;
     const { cipher, metadata } = this.#context;
     if (this.#overdueMs > GRACE_MS) {

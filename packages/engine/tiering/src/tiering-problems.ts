@@ -5,7 +5,16 @@ import { isFailure, type BrokerId } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, callPeer, type CallContext } from '@tidemark/replica';
 
-const ACTIVITIES = ['upload', 'read', 'deletion', 'ownership', 'inventory', 'backup', 'credentials'] as const;
+const ACTIVITIES = [
+  'upload',
+  'read',
+  'deletion',
+  'ownership',
+  'inventory',
+  'backup',
+  'credentials',
+  'restore',
+] as const;
 
 export interface TieringProblem {
   readonly activity: (typeof ACTIVITIES)[number];

@@ -1,5 +1,8 @@
 // The settings and metrics of a broker's object store.
-import { rmSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { Producer } from '@tidemark/client';
@@ -18,6 +21,15 @@ const UNREACHABLE = {
   'remote.backup.secret': 'hunter2 is too short alone',
 };
 const open = (settings: Readonly<Record<string, string>>) => brokerObjectStore(testConfig('/data', settings));
+
+/** Whether the broker responds to ApiVersions. */
+async function servesKafka({ broker }: TestBroker): Promise<boolean> {
+  const socket = connect(broker.ports.get('KAFKA')!, '127.0.0.1');
+  socket.write(Buffer.from('0000000a00120000000000010000', 'hex'));
+  return Promise.race([once(socket, 'data').then(() => true), once(socket, 'end').then(() => false)])
+    .catch(() => false)
+    .finally(() => socket.destroy());
+}
 
 describe('the object store of a broker', () => {
   it('is absent without a URL, if it is disabled, and on a controller', async () => {
@@ -73,6 +85,33 @@ describe('the object store of a broker', () => {
     } finally {
       await Promise.all([producer.close(), admin.close()]);
       await broker.stop();
+      rmSync(folder, { recursive: true });
+    }
+  });
+
+  it('keeps Kafka clients away from an empty cluster that has a backup, until it has a topic', async () => {
+    const folder = temporaryFolder();
+    mkdirSync(join(folder, 'lost/backups=a/1-b'), { recursive: true });
+    writeFileSync(join(folder, 'lost/backups=a/1-b/manifest'), 'x');
+    const start = (clusterId: string) =>
+      TestBroker.start({
+        listeners: 'CLIENT://127.0.0.1:0,PEER://127.0.0.1:0,KAFKA://127.0.0.1:0',
+        'cluster.id': clusterId,
+        'remote.log.storage.url': pathToFileURL(folder).href,
+      });
+    const [lost, other] = await Promise.all([start('lost'), start('other')]);
+    const admin = new Admin({ brokers: [`127.0.0.1:${lost.port}`] });
+    const problems = async () => (await admin.cluster.health()).reasons.map(({ what }) => what);
+    try {
+      expect(await servesKafka(other)).to.equal(true);
+      await until(async () => (await problems()).includes('awaited-restore'));
+      expect(await servesKafka(lost)).to.equal(false);
+      await lost.createTopic('orders');
+      await until(() => servesKafka(lost));
+      expect(await problems()).not.to.include('awaited-restore');
+    } finally {
+      await admin.close();
+      await Promise.all([lost.stop(), other.stop()]);
       rmSync(folder, { recursive: true });
     }
   });

@@ -142,8 +142,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   );
   try {
     options.onListening?.(listeners.addresses);
-    const storage = new StorageMetrics();
-    const replication = new ReplicationMetrics();
+    const [storage, replication] = [new StorageMetrics(), new ReplicationMetrics()];
     const tracing = new Tracing(() => options.tracer ?? registeredTracer(), clock);
     const folder = resolve(config.get('log.dirs')[0]!);
     const peerCalls = new PeerCalls({ config, clock, listeners });
@@ -194,6 +193,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       folder,
     });
     followConnectionLimits(config, node, listeners);
+    if (objectStore !== undefined) await node.broker?.backups.awaitedRestore.detect(node.clusterId);
     server.serve(listeners, health);
     await serveConsole(server, listeners);
     const lifecycle = node.broker?.lifecycle;

@@ -32,8 +32,10 @@ export interface KafkaService {
   readonly principalOf: (peer: PeerConnection) => string | undefined;
   /** Undefined if the listener has no SASL. */
   readonly sasl: SaslMechanisms | undefined;
+  /** Why new connections are closed at present, if they are. Clients retry that, but not a rejected login. */
+  readonly refusal?: () => string | undefined;
   readonly onDenied: OnDenied;
-  /** A connection was closed because of what the client sent. */
+  /** A connection was refused, or closed because of what the client sent. */
   readonly onClosed: (remoteAddress: string, cause: string) => void;
   /** A bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
@@ -69,8 +71,9 @@ export class KafkaServer {
     const host = normalizeIpAddress(peer.remoteAddress);
     const onMalformed = (cause: string): void => service.onClosed(host, cause);
     const principal = service.principalOf(peer);
-    if (principal === undefined) {
-      onMalformed('no rule in ssl.principal.mapping.rules matches the certificate');
+    const refusal = service.refusal?.();
+    if (principal === undefined || refusal !== undefined) {
+      onMalformed(refusal ?? 'no rule in ssl.principal.mapping.rules matches the certificate');
       stream.destroy();
       return;
     }

@@ -29,6 +29,7 @@ export type HealthProblem =
   | 'missing-objects'
   | 'overdue-backup'
   | 'users-not-backed-up'
+  | 'awaited-restore'
   | 'unfinished-restore';
 
 export interface HealthReason {
@@ -304,6 +305,12 @@ const TIERING_REASONS = [
     what: 'users-not-backed-up',
     summary: () => 'backups leave out the passwords of users',
     remedy: 'set remote.backup.secret on all brokers, and keep a copy of it outside of the cluster',
+  },
+  {
+    activity: 'restore',
+    what: 'awaited-restore',
+    summary: () => 'Kafka clients are disconnected',
+    remedy: 'restore the cluster, after which they continue (docs/operations/restore.md)',
   },
   {
     activity: 'read',
