@@ -242,6 +242,25 @@ describe('a restored cluster @extended', () => {
     });
   });
 
+  it('makes a parent dead whose children were in a queue that was not tiered', async () => {
+    const add = ({ tidemark }: BackedUpCluster, id: string) =>
+      tidemark.addFlow({ queue: 'uploads', id, children: [{ queue: 'resize', data: id }] });
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      await cluster.createQueue('uploads');
+      await cluster.admin.queues.create('resize', { partitions: 1 });
+      await add(cluster, 'old');
+      await cluster.backUp();
+    });
+    await lost.restored(async (cluster) => {
+      const uploads = cluster.tidemark.queue('uploads');
+      for (const name of ['uploads', 'resize']) cluster.tidemark.queue(name).process(() => 'done');
+      await add(cluster, 'new');
+      expect(await uploads.wait('new')).to.equal('done');
+      await cluster.fixture.until(async () => (await uploads.find('old'))?.state === 'dead');
+      expect((await uploads.find('old'))!.lastError).to.contain('restored without its jobs');
+    });
+  });
+
   it('keeps its rollbacks when it is lost and restored again', async () => {
     const first = await BackedUpCluster.run(async (cluster) => {
       await cluster.createTopics(['orders', 'debits', 'credits']);

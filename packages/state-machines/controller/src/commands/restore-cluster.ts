@@ -23,6 +23,7 @@ import { automaticPlacement, partitionRecord } from '../partitions/replica-assig
 import { remoteLogStateCodec, restoreSourceCodec } from '../tiering/remote-tables.ts';
 import { newRemoteTopicRecord } from '../tiering/tiering-rules.ts';
 import { commandResult, defineCommand, type CommandContext } from './command.ts';
+import { generateTopicId } from './create-topics.ts';
 import { checkNotOwned } from './restore-topic.ts';
 
 /** The lost cluster has used further leader epochs and producer IDs after its backup, and clients may still know them. */
@@ -67,7 +68,9 @@ export const restoreCluster = defineCommand({
     if (isFailure(definitions)) return definitions;
     const created: (readonly MetadataRecord[])[] = [];
     for (const topic of topics) {
-      const records = topicRecords(context, source.topicById(topic.topicId)!, topic);
+      const former = source.topicById(topic.topicId)!;
+      const id = isLogOfLostJobs(source, former) ? generateTopicId(context.prng, source) : former.id;
+      const records = topicRecords(context, { ...former, id }, topic);
       if (isFailure(records)) return records;
       created.push(records);
     }
@@ -153,6 +156,13 @@ const clusterConfigRecords = (image: MetadataImage, source: MetadataImage): read
   [...source.brokerConfigs('')]
     .filter(([name]) => !image.brokerConfigs('').has(name))
     .map(([name, value]) => ({ type: 'brokerConfig', brokerId: null, name, value }));
+
+/** Such an event log gets a new ID. Parents know their children by it, and then stop waiting, as after the deletion of the queue. */
+function isLogOfLostJobs(source: MetadataImage, { name }: TopicImage): boolean {
+  const owner = source.queueOwning(name);
+  const jobs = owner?.role === 'job-events' ? source.topicByName(owner.queue.name) : undefined;
+  return jobs !== undefined && source.remoteTopic(jobs.id) === undefined;
+}
 
 function topicRecords(
   context: CommandContext,

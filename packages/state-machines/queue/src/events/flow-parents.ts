@@ -197,7 +197,7 @@ export class FlowParents {
 
 const rejectionOf = (queue: string, { id, reason }: ChildOutcome): string =>
   reason === QUEUE_DELETED
-    ? `the queue ${queue} was deleted with an unfinished child of this job`
+    ? `the queue ${queue} was deleted, or restored without its jobs, while a child of this job was unfinished`
     : `its child ${id} in the queue ${queue} was ${reason}`;
 
 /** FNV-1a */
