@@ -8,11 +8,12 @@ import {
   RepeatedRequests,
   RetriedTask,
   toFailure,
+  type Generation,
   type TieringProblem,
 } from '@tidemark/tiering';
 import type { BackupContext, BackupOptions } from './backup-context.ts';
 import { AwaitedRestore } from './restore/awaited-restore.ts';
-import { restoreCluster } from './restore/cluster-restore.ts';
+import { isAfterBackup, restoreCluster } from './restore/cluster-restore.ts';
 import type { ClusterRestoreReport, ClusterRestoreRequest } from './restore/restore-types.ts';
 import { StateWriter } from './restore/state-writer.ts';
 import { BackupRetention } from './take/backup-retention.ts';
@@ -99,6 +100,11 @@ export class BackupManager {
     return this.#restores.run(id, waitMs, () =>
       restoreCluster(this.#context, this.#writer, request).catch(toFailure),
     );
+  }
+
+  /** Whether this cluster was restored from a backup that is older than this topic of its source. */
+  isAfterBackup(generation: Generation): Promise<boolean> {
+    return isAfterBackup(this.#context, generation);
   }
 
   /** Only on the broker that takes the backups. Before the first one, the age is the time for which this broker has waited for it. */

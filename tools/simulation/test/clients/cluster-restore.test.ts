@@ -1,7 +1,7 @@
 // What applications find after a cluster has lost all its disks and was restored from its bucket.
 import { expect } from 'chai';
 import { Consumer, Producer, stringDeserializer, UnrecoverableError } from '@tidemark/client';
-import { BackedUpCluster } from './lost-cluster.ts';
+import { BackedUpCluster, TIERED } from './lost-cluster.ts';
 
 const producerOf = ({ fixture }: BackedUpCluster, transactionalId?: string) =>
   new Producer({
@@ -258,6 +258,49 @@ describe('a restored cluster @extended', () => {
       expect(await uploads.wait('new')).to.equal('done');
       await cluster.fixture.until(async () => (await uploads.find('old'))?.state === 'dead');
       expect((await uploads.find('old'))!.lastError).to.contain('restored without its jobs');
+    });
+  });
+
+  it('rolls back the transactions in a topic that is newer than the backup, but not in a copy of it', async () => {
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      await cluster.createTopics(['orders', 'debits']);
+      await send(cluster, 'orders', 'a');
+      await cluster.backUp();
+      await cluster.createTopics(['credits']);
+      await send(cluster, 'credits', 'plain');
+      await bill(cluster, 1);
+      const headers = { 'tidemark.delay.ms': '8000' };
+      await producerOf(cluster).send({ topic: 'credits', value: 'scheduled', headers });
+      await cluster.upload();
+    });
+    await lost.restored(async (cluster) => {
+      const { admin, fixture } = cluster;
+      const { sourceCluster } = await admin.topics.listStored();
+      await admin.topics.restore('credits', { sourceCluster, as: 'copy' });
+      const { warnings } = await admin.topics.restore('credits', { sourceCluster });
+      await bill(cluster, 1);
+      await fixture.pause(10_000);
+      expect(await fixture.values('credits')).to.have.members(['plain', 'a', 'scheduled']);
+      expect(await fixture.values('copy')).to.deep.equal(['plain', 'a']);
+      expect(warnings.join()).to.contain('its transactions are rolled back');
+    });
+  });
+
+  it('keeps the transactions of an older topic that is restored again as a single one', async () => {
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      await cluster.createTopics(['orders', 'debits']);
+      await cluster.createTopics(['credits'], {});
+      await send(cluster, 'orders', 'a');
+      await bill(cluster, 1);
+      await cluster.backUp();
+      await cluster.fixture.configureTopic('credits', TIERED);
+      await cluster.upload();
+    });
+    await lost.restored(async ({ admin, fixture }) => {
+      const { sourceCluster } = await admin.topics.listStored();
+      await admin.topics.delete('credits');
+      await admin.topics.restore('credits', { sourceCluster });
+      expect(await fixture.values('credits')).to.deep.equal(['a']);
     });
   });
 

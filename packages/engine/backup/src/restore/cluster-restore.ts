@@ -12,7 +12,13 @@ import {
   type MetadataImage,
 } from '@tidemark/controller';
 import { isInternalTopic, TidemarkError, type KeyValueEntry } from '@tidemark/core';
-import { CONTROLLER_TIMEOUT_MS, currentImage, decodeObject, orThrow } from '@tidemark/tiering';
+import {
+  CONTROLLER_TIMEOUT_MS,
+  currentImage,
+  decodeObject,
+  orThrow,
+  type Generation,
+} from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import { STATE_TOPICS, type BackupManifest } from '../backup-format.ts';
 import type { BackupContents, ClusterRestoreReport, ClusterRestoreRequest } from './restore-types.ts';
@@ -109,6 +115,21 @@ export async function restoreCluster(
   });
   if (!validateOnly) await restoreStates(context, writer, backup);
   return { ...report, result: 'restored' };
+}
+
+/** False in case of doubt, because the transactions of such a topic are rolled back. Rejects with ObjectStoreError or TidemarkError. */
+export async function isAfterBackup(
+  { metadata, scanner }: BackupContext,
+  { prefix, topic, writtenMs }: Generation,
+): Promise<boolean> {
+  const restored = metadata.image.clusterRestore?.prefix;
+  // A topic that the source has itself restored has older records.
+  const isOriginal = topic.prefixes.length + topic.borrowedPrefixes.length === 1;
+  if (!isOriginal || restored?.startsWith(`${prefix.split('/')[0]}/`) !== true) return false;
+  const manifest = (await readBackup(scanner.store, restored))?.manifest;
+  if (manifest === undefined || writtenMs < manifest.takenMs) return false;
+  const source = orThrow(imageFromEntries(manifest.entries));
+  return source.topicByName(topic.name) === undefined && !source.retiredPrefixes().includes(prefix);
 }
 
 const isRequested = (prefix: string, { sourceCluster, backup }: ClusterRestoreRequest): boolean =>

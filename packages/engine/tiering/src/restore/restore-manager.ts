@@ -17,7 +17,7 @@ import { resolveDoubtfulObjects } from './doubtful-objects.ts';
 import { RepeatedRequests } from './repeated-requests.ts';
 import { toFailure, type RestoreContext } from './restore-context.ts';
 import type { DoubtfulReport, DoubtfulRequest, RestoreReport, RestoreRequest } from './restore-types.ts';
-import { TopicRestore } from './topic-restore.ts';
+import { TopicRestore, type IsAfterBackup } from './topic-restore.ts';
 
 export interface StoredTopicPage {
   readonly sourceCluster: string;
@@ -47,10 +47,13 @@ export class RestoreManager {
     id: string,
     request: RestoreRequest,
     waitMs: number,
+    isAfterBackup: IsAfterBackup = () => Promise.resolve(false),
   ): Promise<RestoreReport | Failure | undefined> {
     return (
       this.#validate(request) ??
-      this.#restores.run(id, waitMs, () => new TopicRestore(this.context, request).run().catch(toFailure))
+      this.#restores.run(id, waitMs, () =>
+        new TopicRestore(this.context, request, isAfterBackup).run().catch(toFailure),
+      )
     );
   }
 

@@ -7,6 +7,7 @@ import {
   type ControllerCommand,
   type MetadataImage,
   type RemoteTopic,
+  type RestoredPartition,
   type RestoreSource,
 } from '@tidemark/controller';
 import { ObjectStoreError, TidemarkError, type TopicId } from '@tidemark/core';
@@ -33,25 +34,35 @@ import {
 /** For all partitions together, because they share one metadata batch. Each keeps its latest ones. */
 const MAX_EPOCHS = 65_536;
 
+/** Whether the source has created this topic after the backup from which this cluster was restored. */
+export type IsAfterBackup = (generation: Generation) => Promise<boolean>;
+
 export class TopicRestore {
   readonly #context: RestoreContext;
   readonly #request: RestoreRequest;
+  readonly #isAfterBackup: IsAfterBackup;
   readonly #warnings: string[] = [];
   readonly #awaitedTopics: string[] = [];
 
-  constructor(context: RestoreContext, request: RestoreRequest) {
+  constructor(context: RestoreContext, request: RestoreRequest, isAfterBackup: IsAfterBackup) {
+    this.#isAfterBackup = isAfterBackup;
     this.#context = context;
     this.#request = request;
   }
 
   /** Rejects with ObjectStoreError or TidemarkError. */
   async run(): Promise<RestoreReport> {
-    const { topic, detach, takeOver } = this.#request;
+    const { topic, storedTopic, detach, takeOver } = this.#request;
     const image = await currentImage(this.#context);
     const existing = image.topicByName(topic);
     const remote = existing && image.remoteTopic(existing.id);
     if (detach) return this.#detach(remote);
-    if (existing === undefined) return this.#create(await this.#finishUploads(await this.#findGeneration()));
+    if (existing === undefined) {
+      const generation = await this.#findGeneration();
+      // A copy with another name is for the operator, who wants to see all records.
+      const isRepeated = topic === storedTopic && (await this.#isAfterBackup(generation));
+      return this.#create(await this.#finishUploads(generation), isRepeated);
+    }
     if (remote?.source === undefined || !this.#isRequested(remote.source.prefixes[0]!))
       return this.#report('exists', '', false);
     const prefix = remote.source.prefixes[0]!;
@@ -116,7 +127,11 @@ export class TopicRestore {
     return (await scanner.generations([prefix]))[0] ?? generation;
   }
 
-  async #create({ prefix, topic, partitionCount, fingerprint }: Generation): Promise<RestoreReport> {
+  /** `isRepeated`: the cluster was restored to a moment before the first record, and does the work since then again. */
+  async #create(
+    { prefix, topic, partitionCount, fingerprint }: Generation,
+    isRepeated: boolean,
+  ): Promise<RestoreReport> {
     const { clock, scanner, metadata } = this.#context;
     const { topic: name, takeOver, allowIncomplete, validateOnly } = this.#request;
     const { configs, replicationFactor, queues, warnings } = orThrow(
@@ -131,7 +146,11 @@ export class TopicRestore {
     const reports = inspected.map(({ report }) => report);
     if (!allowIncomplete && reports.some(({ damage }) => damage !== ''))
       return { ...this.#report('incomplete', prefix, false), partitions: reports };
-    await this.#checkTransactions(inspected);
+    if (!isRepeated) await this.#checkTransactions(inspected);
+    else if (inspected.some(({ transactions }) => (transactions?.latestMs ?? -1) >= 0))
+      this.#warnings.push(
+        `${name} is newer than the backup, so its transactions are rolled back. To see their records, restore it with --as NAME before a take-over.`,
+      );
     this.#checkQueues(queues, reports);
     const source = { prefixes: topic.prefixes, borrowedPrefixes: topic.borrowedPrefixes, fingerprint };
     const unused = await this.#findUnused(source, configs, (partition) => inspected[partition]?.state).catch(
@@ -144,8 +163,9 @@ export class TopicRestore {
     if (takeOver)
       this.#warnings.push(...(await checkTakeOver(this.#context, this.#request, source, unused, true)));
     else this.#warnOfUnused(unused);
-    const partitions = inspected.map(({ leaderEpoch, state }) => ({
+    const partitions = inspected.map(({ leaderEpoch, state, scheduledEndOffset = 0 }) => ({
       leaderEpoch,
+      restored: isRepeated ? onlyTail(state.endOffset, scheduledEndOffset) : undefined,
       state: { ...state, epochs: state.epochs.slice(-Math.ceil(MAX_EPOCHS / partitionCount)) },
     }));
     await this.#submit({
@@ -326,3 +346,10 @@ export class TopicRestore {
     };
   }
 }
+
+/** A partition that was empty at the moment of the backup. */
+const onlyTail = (endOffset: number, scheduledEndOffset: number): RestoredPartition => ({
+  minEndOffset: 0,
+  tails: [{ fromOffset: 0, cutOffset: 0, endOffset, undecided: [], isProgress: false, scheduledEndOffset }],
+  internalBatches: [],
+});

@@ -1,9 +1,10 @@
 // Commands for topics whose records are already in the object store. All of them can be repeated.
 // Contract: if a topic owns a prefix, or the prefix is retired, no other topic of the cluster lists objects below it.
 
-import { flag, listOf, struct, text, uuid } from '@tidemark/codec';
+import { flag, listOf, optional, struct, text, uuid } from '@tidemark/codec';
 import { REMOTE_STORAGE_CONFIG } from '@tidemark/config';
 import { failure, type Failure, type LeaderEpoch, type TopicId } from '@tidemark/core';
+import { restoredPartitionFields } from '../backups/backup-tables.ts';
 import { int32, int64, signedVarint, textMap } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
@@ -27,7 +28,13 @@ export const restoreTopic = defineCommand({
     replicationFactor: signedVarint,
     configs: textMap,
     source: restoreSourceCodec,
-    partitions: listOf(struct({ leaderEpoch: int32<LeaderEpoch>(), state: remoteLogStateCodec })),
+    partitions: listOf(
+      struct({
+        leaderEpoch: int32<LeaderEpoch>(),
+        state: remoteLogStateCodec,
+        restored: optional(struct(restoredPartitionFields)),
+      }),
+    ),
     takeOver: flag,
     validateOnly: flag,
   },
@@ -55,11 +62,17 @@ export const restoreTopic = defineCommand({
     if (!created.ok) return created;
     const result = created.response.topics[0]!;
     if (!result.ok) return failure(result.error, result.message);
-    const records = created.records.map((record): MetadataRecord => {
+    const records = created.records.flatMap((record): MetadataRecord | MetadataRecord[] => {
       if (record.type === 'remoteTopic') return { ...record, adoptedPrefixes, source };
       if (record.type === 'remoteLog') return { ...record, state: partitions[record.partition]!.state };
       if (record.type !== 'partition') return record;
-      return { ...record, leaderEpoch: partitions[record.partition]!.leaderEpoch };
+      const { topicId, partition } = record;
+      const { leaderEpoch, restored } = partitions[partition]!;
+      if (restored === undefined) return { ...record, leaderEpoch };
+      return [
+        { ...record, leaderEpoch },
+        { type: 'restoredPartition', topicId, partition, ...restored },
+      ];
     });
     return commandResult({}, records);
   },

@@ -23,7 +23,12 @@ export const restoreTopic = defineRequest({
     { maxWaitMs, ...request }: RestoreTopicRequestOutput,
   ): Promise<RestoreTopicResponse> {
     if (!isBrokerContext(context)) return { error: failureDetail(NOT_A_BROKER) };
-    const outcome = await context.restores.restore(request.requestId, request, limitWait(maxWaitMs));
+    const outcome = await context.restores.restore(
+      request.requestId,
+      request,
+      limitWait(maxWaitMs),
+      (generation) => context.backups.isAfterBackup(generation),
+    );
     return isFailure(outcome) ? { error: failureDetail(outcome) } : (outcome ?? { result: 'running' });
   },
 });
