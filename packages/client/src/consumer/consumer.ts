@@ -453,6 +453,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
    * Idempotent.
    */
   close({ timeoutMs = CLOSE_TIMEOUT_MS, leaveGroup = false }: ConsumerCloseOptions = {}): Promise<void> {
+    this.#group?.callbacks.releaseCaller();
     this.#closing ??= this.#close(timeoutMs, leaveGroup);
     return this.#closing;
   }

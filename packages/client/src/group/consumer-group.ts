@@ -26,11 +26,7 @@ import { NO_MEMBER, type MemberIdentity } from './member-identity.ts';
 import { OffsetCommits, type CommitOptions, type Committer, type OffsetToCommit } from './offset-commits.ts';
 import { OffsetRefresh } from './offset-refresh.ts';
 import { PollInterval } from './poll-interval.ts';
-import {
-  invokeRebalanceListener,
-  type RebalanceCallback,
-  type RebalanceListener,
-} from './rebalance-listener.ts';
+import { RebalanceCallbacks, type RebalanceCallback, type RebalanceListener } from './rebalance-listener.ts';
 import { Subscription } from './subscription.ts';
 import { TransactionalOffsets } from './transactional-offsets.ts';
 
@@ -56,6 +52,7 @@ export interface ConsumerGroupOptions {
 
 export class ConsumerGroup implements AssignmentHandler, Committer {
   readonly inFlight = new InFlightRecords();
+  readonly callbacks: RebalanceCallbacks;
   readonly #options: ConsumerGroupOptions;
   readonly #settings: GroupSettings;
   readonly #calls: CoordinatorCalls;
@@ -70,6 +67,7 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
   readonly #stopListening: () => void;
   #autoCommit: AutoCommit | undefined;
   #membership: GroupMembership | undefined;
+  #leaving: Promise<void> | undefined;
   #listener: RebalanceListener = {};
   /** Errors for the application's next read. `#failure` is thrown by every read, each error in `#thrown` only once. */
   #failure: TidemarkError | undefined;
@@ -80,6 +78,15 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
     this.#settings = options.settings.group;
     const { clock, random } = options.wiring;
     const { groupId, requestTimeoutMs, retryBackoff } = this.#settings;
+    this.callbacks = new RebalanceCallbacks({
+      clock,
+      timeoutMs: this.#settings.maxPollIntervalMs,
+      onError: (error) => {
+        options.onError(error);
+        this.#thrown.push(error);
+        options.onUpdate();
+      },
+    });
     this.#calls = new CoordinatorCalls({
       groupId,
       transport: options.transport ?? transportOf(options.wiring),
@@ -336,7 +343,10 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
   async unsubscribe(reason: string, timeoutMs: number, isFinal: boolean): Promise<void> {
     const membership = this.#membership;
     if (membership === undefined) return;
-    await membership.close(reason, timeoutMs, isFinal);
+    // If leaving the group has invoked the callback, leaving again would invoke it again.
+    if (!this.callbacks.releaseCaller() || !membership.isClosing)
+      this.#leaving = membership.close(reason, timeoutMs, isFinal);
+    await this.#leaving;
     if (this.#membership !== membership) return;
     this.#pollInterval.stop();
     this.#autoCommit?.stop();
@@ -439,16 +449,7 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
   }
 
   async #callBack(name: RebalanceCallback, partitions: readonly TopicPartition[]): Promise<void> {
-    const { wiring, onError, onUpdate } = this.#options;
-    await invokeRebalanceListener(this.#listener, name, partitions, {
-      clock: wiring.clock,
-      timeoutMs: this.#settings.maxPollIntervalMs,
-      onError: (error) => {
-        onError(error);
-        this.#thrown.push(error);
-        onUpdate();
-      },
-    });
+    await this.callbacks.invoke(this.#listener, name, partitions);
   }
 
   #startAutoCommit(): void {

@@ -1,9 +1,11 @@
 // The application's rebalance callbacks. The rebalance waits for each callback up to a time limit. Errors do not stop it; the next poll
 // throws them.
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { HandlerResult } from '../handler-outcome.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 
+/** The rebalance waits for each callback, until it returns or calls `close` or `unsubscribe` of its consumer. */
 export interface RebalanceListener {
   /** Called with new partitions before any of their records are delivered. The callback can use `seek` to set the start position. */
   readonly onAssigned?: (partitions: readonly TopicPartition[]) => HandlerResult;
@@ -21,31 +23,55 @@ export interface RebalanceCallbackOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** Calls one of the callbacks. Never rejects. */
-export async function invokeRebalanceListener(
-  listener: RebalanceListener,
-  name: RebalanceCallback,
-  partitions: readonly TopicPartition[],
-  { clock, timeoutMs, onError }: RebalanceCallbackOptions,
-): Promise<void> {
-  const callback = name === 'onLost' ? (listener.onLost ?? listener.onRevoked) : listener[name];
-  if (callback === undefined) return;
-  await new Promise<void>((resolve) => {
-    const timer = clock.setTimer(timeoutMs, () => {
-      const text = `the callback ${name} has not returned within ${timeoutMs} ms; the rebalance continues without it`;
-      onError(new TidemarkError('REQUEST_TIMED_OUT', text));
-      resolve();
-    });
-    const run = async (): Promise<void> => {
-      try {
-        await callback.call(listener, partitions);
-      } catch (error) {
-        onError(error);
-      } finally {
+export class RebalanceCallbacks {
+  readonly #options: RebalanceCallbackOptions;
+  /** The latest call. Its store ends the wait for it. */
+  #context: AsyncLocalStorage<() => void> | undefined;
+
+  constructor(options: RebalanceCallbackOptions) {
+    this.#options = options;
+  }
+
+  /** Calls one of the callbacks. Never rejects. */
+  async invoke(
+    listener: RebalanceListener,
+    name: RebalanceCallback,
+    partitions: readonly TopicPartition[],
+  ): Promise<void> {
+    const { clock, timeoutMs, onError } = this.#options;
+    const callback = name === 'onLost' ? (listener.onLost ?? listener.onRevoked) : listener[name];
+    if (callback === undefined) return;
+    const context = new AsyncLocalStorage<() => void>();
+    this.#context = context;
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
         timer.cancel();
+        // Before Node 24, an enabled context slows down all promises of the process.
+        context.disable();
         resolve();
-      }
-    };
-    void run();
-  });
+      };
+      const timer = clock.setTimer(timeoutMs, () => {
+        const text = `the callback ${name} has not returned within ${timeoutMs} ms; the rebalance continues without it`;
+        onError(new TidemarkError('REQUEST_TIMED_OUT', text));
+        end();
+      });
+      const run = async (): Promise<void> => {
+        try {
+          await context.run(end, () => callback.call(listener, partitions));
+        } catch (error) {
+          onError(error);
+        } finally {
+          end();
+        }
+      };
+      void run();
+    });
+  }
+
+  /** Stops waiting for the running callback if it is the caller, because it is about to wait for the rebalance. Returns whether it is. */
+  releaseCaller(): boolean {
+    const end = this.#context?.getStore();
+    end?.();
+    return end !== undefined;
+  }
 }

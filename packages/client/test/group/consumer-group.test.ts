@@ -351,6 +351,50 @@ describe('consumer group member', () => {
     expect(valuesOf(await polling)).to.deep.equal(['v3', 'v4']);
   });
 
+  for (const [protocol, config] of Object.entries({ classic, default: {} }))
+    for (const method of ['close', 'unsubscribe'] as const)
+      for (const cause of ['assignment', 'rebalance', 'close', 'unsubscribe'] as const) {
+        if (cause === 'close' && method === 'unsubscribe') continue;
+        it(`lets a callback await ${method}() during ${cause} (${protocol} protocol)`, async () => {
+          const one = scenario.member(config);
+          const steps: string[] = [];
+          const callback = async (): Promise<void> => {
+            steps.push('called');
+            await quiet();
+            await one[method]({ timeoutMs: 1_000_000 });
+            steps.push('returned');
+          };
+          one.subscribe(
+            ['orders'],
+            cause === 'assignment' ? { onAssigned: callback } : { onRevoked: callback },
+          );
+          if (cause !== 'assignment') await scenario.settles(one);
+          if (cause === 'rebalance') scenario.member(config).subscribe(['orders']);
+          else if (cause !== 'assignment') void one[cause]({ timeoutMs: 1_000_000 });
+          await scenario.pass(10_000);
+          // A member that gives up some partitions is called again for the others.
+          const calls = steps.filter((step) => step === 'called').length;
+          expect(calls).to.be.within(1, cause === 'rebalance' ? 2 : 1);
+          await until(() => steps.length === 2 * calls);
+          expect(one.assignment).to.deep.equal([]);
+          expect(fixture.coordinator.describe('billing')?.members).to.have.length(
+            cause === 'rebalance' ? 1 : 0,
+          );
+        });
+      }
+
+  it('waits for a running callback if other code closes the consumer', async () => {
+    let finish: (() => void) | undefined;
+    const one = scenario.member();
+    one.subscribe(['orders'], { onAssigned: () => new Promise<void>((resolve) => (finish = resolve)) });
+    await until(() => finish !== undefined);
+    const closed = one.close();
+    await scenario.pass(3000);
+    expect(fixture.coordinator.describe('billing')?.members).to.have.length(1);
+    finish!();
+    await closed;
+  });
+
   it('limits the time of a callback, and reports its errors', async () => {
     const one = scenario.member({ 'max.poll.interval.ms': 30_000 });
     one.subscribe(['orders'], { onAssigned: () => new Promise(() => undefined) });
