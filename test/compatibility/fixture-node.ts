@@ -1,5 +1,6 @@
 // A node that writes or reads the fixtures of a release, with its clients. All of them run at a given date instead of today's, so retention,
 // expiry and schedules do the same whenever a test runs.
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { connect, Consumer, Producer, stringDeserializer } from '@tidemark/client';
@@ -68,6 +69,7 @@ export class FixtureNode {
   static async start(folder: string, nowMs: number, settings: ServerSettings = {}): Promise<FixtureNode> {
     const offsetMs = nowMs - Date.now();
     const [client, sasl] = await freePorts(2);
+    await mkdir(join(folder, 'bucket'), { recursive: true });
     const server = new ServerProcess(folder, {
       nodeOptions: ['--import', new URL('shift-clock.js', import.meta.url).href],
       environment: { CLOCK_OFFSET_MS: `${offsetMs}` },

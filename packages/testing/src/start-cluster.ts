@@ -1,4 +1,5 @@
 // `startCluster` starts real brokers for tests, each in its own process with a free port and a temporary folder.
+import { mkdir } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -99,6 +100,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
       onSpawn: (pid) => cluster.broker(id).onSpawn(pid),
       onListening: (listeners) => cluster.broker(id).onListening(listeners),
     });
+    const objects = join(guard.folder, 'objects');
+    await mkdir(objects, { recursive: true });
     const { nodes } = await LocalCluster.create({
       command: [command],
       directory: guard.folder,
@@ -106,7 +109,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
       nodes: Array.from({ length: count }, (_, at) => specOf(at + 1)),
       settings: {
         ...testSettings,
-        'remote.log.storage.url': pathToFileURL(join(guard.folder, 'objects')).href,
+        'remote.log.storage.url': pathToFileURL(objects).href,
         'remote.backup.secret': 'only-for-development',
         ...settings,
       },

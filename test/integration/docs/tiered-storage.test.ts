@@ -1,5 +1,5 @@
 // Runs the commands of docs/operations/tiered-storage.md on a broker whose store is a folder.
-import { mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -15,6 +15,7 @@ describe('docs/operations/tiered-storage.md @extended', () => {
 
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'tidemark-tiers-'));
+    await mkdir(join(folder, 'store'));
     server = await startServer({
       settings: {
         'remote.log.storage.url': `file://${folder}/store`,

@@ -14,7 +14,8 @@ describe('FolderStore', () => {
   const connect = (): FolderStore => new FolderStore({ root, timeoutMs: 30_000, pageEntries });
   beforeEach(async () => {
     parent = await mkdtemp(join(tmpdir(), 'tidemark-objects-'));
-    root = join(parent, 'new', 'objects');
+    root = join(parent, 'objects');
+    await mkdir(root);
   });
   afterEach(() => rm(parent, { recursive: true, maxRetries: 3 }));
 
@@ -55,6 +56,16 @@ describe('FolderStore', () => {
     const calls = [store.get('a', 0, 1), store.list(''), store.put('b', parts), store.delete('a')];
     for (const outcome of await Promise.all(calls.map(outcomeOf)))
       expect(outcome).to.match(/^rejected.*mount/);
+  });
+
+  it('does not create a missing root, and works once it is mounted', async () => {
+    await rm(root, { recursive: true });
+    const store = connect();
+    for (const call of [() => store.list(''), () => store.put('a/b', parts), () => store.get('a', 0, 1)])
+      expect(await outcomeOf(call())).to.match(/^rejected.*mount/);
+    expect(await readdir(parent)).to.deep.equal([]);
+    await mkdir(root);
+    await store.put('a/b', parts);
   });
 
   it('rejects keys outside the root', async () => {

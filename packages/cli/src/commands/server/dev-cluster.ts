@@ -1,5 +1,6 @@
 // Implements `tidemark dev --brokers N`: runs a cluster of N server processes and restarts any that exit. The ports start at `--port` in
 // steps of 10, those for Kafka clients at `--kafka-port`. The data of node k is in `<folder>/nk`.
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -20,16 +21,22 @@ const START_MS = 60_000;
 /** Delay before a restart, in ms, so that the failure is visible in the cluster. */
 const RESTART_MS = 2_000;
 
-/** Settings for all development servers. `data` is an absolute path. */
-export const devSettings = (data: string): Readonly<Record<string, string>> => ({
-  // Assigns partitions to the first member of a group without delay.
-  'group.initial.rebalance.delay.ms': '0',
-  // As in Kafka. Many examples for Kafka clients rely on it.
-  'auto.create.topics.enable': 'true',
-  'remote.log.storage.url': pathToFileURL(join(data, 'objects')).href,
-  // The store is beside the data, which has the same password hashes, so a real secret would protect nothing.
-  'remote.backup.secret': 'only-for-development',
-});
+/** Creates the folder of the object store, and returns the settings for all development servers. `data` is an absolute path. */
+export async function prepareDevSettings(data: string): Promise<Readonly<Record<string, string>>> {
+  const objects = join(data, 'objects');
+  await mkdir(objects, { recursive: true }).catch((cause: unknown) => {
+    throw new CommandFailure(`${(cause as Error).message}; use another --dir`, { cause });
+  });
+  return {
+    // Assigns partitions to the first member of a group without delay.
+    'group.initial.rebalance.delay.ms': '0',
+    // As in Kafka. Many examples for Kafka clients rely on it.
+    'auto.create.topics.enable': 'true',
+    'remote.log.storage.url': pathToFileURL(objects).href,
+    // The store is beside the data, which has the same password hashes, so a real secret would protect nothing.
+    'remote.backup.secret': 'only-for-development',
+  };
+}
 
 /** The default port of Kafka, which Kafka clients try first. */
 export const KAFKA_PORT = 9092;
@@ -143,7 +150,7 @@ async function createCluster({ brokers, port, kafkaPorts, data }: DevClusterOpti
     nodes: await Promise.all(nodes),
     directory: data,
     listeners: ['CLIENT', 'PEER', 'HTTP', 'KAFKA', 'CONSOLE'],
-    settings: { 'cluster.id': 'dev', 'logging.level': 'error', ...devSettings(data) },
+    settings: { 'cluster.id': 'dev', 'logging.level': 'error', ...(await prepareDevSettings(data)) },
     environment: process.env,
     stderr: 'inherit',
   });

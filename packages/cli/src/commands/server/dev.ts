@@ -8,7 +8,13 @@ import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/config
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, usageFailure } from '../../exit.ts';
 import { parseCount } from '../../output/quantity.ts';
-import { devConsolePort, devKafkaPorts, devSettings, KAFKA_PORT, runDevCluster } from './dev-cluster.ts';
+import {
+  devConsolePort,
+  devKafkaPorts,
+  KAFKA_PORT,
+  prepareDevSettings,
+  runDevCluster,
+} from './dev-cluster.ts';
 
 interface DevOptions {
   readonly brokers: string;
@@ -81,7 +87,7 @@ export async function runDev(
       listeners: devListeners(port, kafka, await devConsolePort(port, [kafka])),
       'log.dirs': data,
       'logging.level': 'warn',
-      ...devSettings(data),
+      ...(await prepareDevSettings(data)),
     },
   });
   if (!resolved.ok) throw new CommandFailure(describeProblems(resolved.problems));

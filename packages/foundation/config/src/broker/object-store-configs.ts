@@ -19,7 +19,7 @@ export const objectStoreSpecs = {
       'is not the URL of a bucket or a folder',
       'Use s3://bucket, s3://bucket/prefix (letters, digits and . _ - = /) or file:///absolute/path. The address of the store belongs in remote.log.storage.s3.endpoint.',
     ),
-    doc: 'The object store for tiered storage: `s3://bucket/prefix` with an optional prefix, or `file:///path` for a folder that all brokers share. It must be the same store on all brokers.',
+    doc: 'The object store for tiered storage: `s3://bucket/prefix` with an optional prefix, or `file:///path` for an existing folder that all brokers share. It must be the same store on all brokers.',
   }),
   'remote.backup.secret': password('', {
     own: true,

@@ -11,7 +11,7 @@ import { StoreFailure } from '../store-failure.ts';
 import { FolderTree, hasCode, isDenied, unless } from './folder-tree.ts';
 
 export interface FolderStoreOptions {
-  /** Created by the first call. */
+  /** Never created, because a file system that is not mounted would then look like an empty store. */
   readonly root: string;
   readonly timeoutMs: number;
   /** Default: 1,000. */
@@ -96,7 +96,7 @@ export class FolderStore implements ObjectStore {
   ): Promise<T> {
     const attempt = async (call: Call): Promise<T> => {
       try {
-        await this.#tree.prepare();
+        await this.#tree.sweep();
         call.signal.throwIfAborted();
         return await work(this.#tree.pathOf(key), call);
       } catch (error) {

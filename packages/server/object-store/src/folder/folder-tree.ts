@@ -29,20 +29,14 @@ export async function unless<T>(codes: readonly string[], work: Promise<T>): Pro
 
 export class FolderTree {
   readonly root: string;
-  #isCreated = false;
   #nextSweepMs = 0;
 
   constructor(root: string) {
     this.root = resolve(root);
   }
 
-  /** Creates the root at the first use, and removes stale temporary files from time to time. */
-  async prepare(): Promise<void> {
-    if (!this.#isCreated) {
-      const first = await mkdir(this.root, { recursive: true });
-      if (first !== undefined) await syncParents(this.root, dirname(first));
-      this.#isCreated = true;
-    }
+  /** Removes stale temporary files from time to time. */
+  async sweep(): Promise<void> {
     if (performance.now() < this.#nextSweepMs) return;
     this.#nextSweepMs = performance.now() + STALE_MS;
     for (const name of await readdir(this.root)) {
@@ -57,7 +51,10 @@ export class FolderTree {
   /** Without the root, a missing file does not prove that an object is gone. */
   async requireRoot(): Promise<void> {
     if ((await unless(['ENOENT'], stat(this.root))) === undefined)
-      throw new StoreFailure('rejected', `the folder ${this.root} no longer exists; mount or restore it`);
+      throw new StoreFailure(
+        'rejected',
+        `the folder ${this.root} does not exist; mount its file system, or create it for a new cluster`,
+      );
   }
 
   pathOf(name: string): string {
