@@ -37,16 +37,14 @@ export function declareReassignCommands(host: ProgramHost, program: Command): vo
     withClusterOptions(group.command('status'), FORMATS)
       .description('Show the progress of moves; exit code 3 while any is incomplete')
       .addArgument(new Argument('[file]', '- for standard input (default: all moves in progress)'))
-      .option('--wait', 'wait until all moves in the cluster are complete, up to Ctrl-C')
-      .option('--preserve-throttles', 'keep the throttles when all moves are complete'),
+      .option('--wait', 'wait until all moves in the cluster are complete, up to Ctrl-C'),
     async () => (await load()).reassignmentStatus,
   );
   setLazyAction(
     host,
     withClusterOptions(group.command('cancel'), FORMATS)
       .description('Cancel the unfinished moves in a file')
-      .addArgument(new Argument('<file>', '- for standard input'))
-      .option('--preserve-throttles', 'keep the throttles'),
+      .addArgument(new Argument('<file>', '- for standard input')),
     async () => (await load()).cancelReassignment,
   );
 }

@@ -3,10 +3,11 @@
 
 import type { BrokerConfig } from '@tidemark/config';
 import { failure, invariant, METADATA_VERSION_LEVEL } from '@tidemark/core';
-import type { CommandInput, CommandResult } from './commands/command.ts';
+import { commandResult, type CommandInput, type CommandResult } from './commands/command.ts';
 import { commandSchemaOf, type ControllerCommand, type ResponseTo } from './controller-command.ts';
 import { recordSchemaOf } from './metadata-record.ts';
 import { findUnsupportedFormat, metadataVersionTooLowMessage } from './metadata-version.ts';
+import { finishedThrottleRecords } from './partitions/finished-throttles.ts';
 
 export class Controller {
   /** The highest level of `metadata.version` that this node supports. Tests use one that no release has. */
@@ -34,11 +35,14 @@ export class Controller {
       config: this.#config,
       highestLevel: this.highestLevel,
     });
-    for (const record of result.ok ? result.records : []) {
+    if (!result.ok) return result;
+    // Many commands can complete a reassignment.
+    const records = [...result.records, ...finishedThrottleRecords(input.image, result.records)];
+    for (const record of records) {
       // Once committed, such a record would stop every node of the previous version.
       const format = findUnsupportedFormat(level, recordSchemaOf(record.type), record);
       invariant(format === undefined, 'a record is allowed by metadata.version', { format, level });
     }
-    return result as CommandResult<ResponseTo<C>>;
+    return commandResult<unknown>(result.response, records) as CommandResult<ResponseTo<C>>;
   }
 }

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { THROTTLED_RATE_CONFIGS, THROTTLED_REPLICAS_CONFIGS } from '@tidemark/config';
 import { listReassignments, originalReplicas, targetReplicas } from '@tidemark/controller';
 import type { BrokerId } from '@tidemark/core';
 import { TestCluster } from './cluster.ts';
@@ -177,5 +178,58 @@ describe('reassigning a partition (rule 18, KIP-455)', () => {
     expect(errors.slice(9999)).to.deep.equal(['ok', 'OPERATION_NOT_ATTEMPTED', 'OPERATION_NOT_ATTEMPTED']);
     expect(cluster.records).to.have.length(10_000);
     expect(listReassignments(cluster.image)).to.have.length(10_000);
+  });
+});
+
+describe('the throttle of a reassignment', () => {
+  const [LEADERS, FOLLOWERS] = THROTTLED_REPLICAS_CONFIGS;
+  const [RATE] = THROTTLED_RATE_CONFIGS;
+
+  /** Two partitions on broker 1, with a throttle for their moves to broker 2. */
+  function throttled(leaders = '0:1,1:1', followers = '0:2,1:2'): TestCluster {
+    const cluster = withTopic(2, [1], [1]);
+    const lists = [
+      { name: LEADERS, value: leaders },
+      { name: FOLLOWERS, value: followers },
+    ];
+    const resources = [
+      { resource: { type: 'topic', name: 'a' }, changes: lists },
+      { resource: { type: 'broker', name: '1' }, changes: [{ name: RATE, value: '1000' }] },
+    ] as const;
+    cluster.must({ type: 'alterConfigs', resources, validateOnly: false });
+    return cluster;
+  }
+
+  const throttleOf = ({ image }: TestCluster) => [
+    ...THROTTLED_REPLICAS_CONFIGS.map((name) => image.topicByName('a')!.configs.get(name)),
+    image.brokerConfigs(1 as BrokerId).get(RATE),
+  ];
+
+  it('ends with the last move of the topic', () => {
+    const cluster = throttled();
+    for (const partition of [0, 1]) reassign(cluster, [2], { partition });
+    inSync(cluster, 1, 2);
+    expect(throttleOf(cluster)).to.deep.equal(['0:1,1:1', '0:2,1:2', '1000']);
+    reassign(cluster, undefined, { partition: 1 });
+    expect(throttleOf(cluster)).to.deep.equal([undefined, undefined, undefined]);
+  });
+
+  it('ends for a cancelled move while others continue', () => {
+    const cluster = throttled();
+    for (const partition of [0, 1]) reassign(cluster, [2], { partition });
+    reassign(cluster, undefined, { partition: 1 });
+    expect(throttleOf(cluster)).to.deep.equal(['0:1', '0:2', '1000']);
+    inSync(cluster, 1, 2);
+    expect(throttleOf(cluster)).to.deep.equal([undefined, undefined, undefined]);
+  });
+
+  it('stays for a move that has not begun, and for all replicas', () => {
+    const [listed, all] = [throttled(), throttled('*', '*')];
+    for (const cluster of [listed, all]) {
+      reassign(cluster, [2]);
+      inSync(cluster, 1, 2);
+    }
+    expect(throttleOf(listed)).to.deep.equal(['1:1', '1:2', '1000']);
+    expect(throttleOf(all)).to.deep.equal(['*', '*', '1000']);
   });
 });

@@ -105,11 +105,6 @@ export async function applyReassignment(
   await show(context, rowsOf(plan, outcomes, 'begun'), throttle);
   const error = outcomes.find(({ error }) => error !== undefined)?.error;
   if (error !== undefined) throw error;
-  if (throttle !== '') {
-    context.io.stderr.write(
-      'the throttles remain until `tidemark reassign status FILE` reports that all moves are complete\n',
-    );
-  }
   return undefined;
 }
 
@@ -120,27 +115,21 @@ export async function applyReassignment(
 export async function reassignmentStatus(
   context: CommandContext,
   [path]: readonly string[],
-  {
-    preserveThrottles = false,
-    wait = false,
-  }: { readonly preserveThrottles?: boolean; readonly wait?: boolean },
+  { wait = false }: { readonly wait?: boolean },
 ): Promise<number | undefined> {
-  if (wait && !(await waitForMoves(context, preserveThrottles))) return exitCodes.unhealthy;
+  if (wait && !(await waitForMoves(context))) return exitCodes.unhealthy;
   if (path === undefined) return showOngoing(context);
   const plan = await readPlan(context, path);
-  const { rows, throttle } = await withAdmin(context.cluster, (admin) =>
-    verifyReassignment(admin, plan, { preserveThrottles }),
-  );
+  const { rows, throttle } = await withAdmin(context.cluster, (admin) => verifyReassignment(admin, plan));
   await show(context, rows, throttle);
   return rows.every(({ status }) => status === 'complete') ? undefined : exitCodes.unhealthy;
 }
 
 /** Returns false if the command was interrupted. */
-async function waitForMoves(context: CommandContext, preserveThrottles: boolean): Promise<boolean> {
+async function waitForMoves(context: CommandContext): Promise<boolean> {
   return withAdmin(context.cluster, async (admin) => {
     const ongoing = await admin.cluster.listPartitionReassignments();
     if (!(await watchMoves(context, admin, ongoing.length))) return false;
-    if (preserveThrottles) return true;
     const topics = (await admin.topics.list()).map(({ name }) => name);
     context.io.stderr.write(`${await removeThrottle(admin, topics)}\n`);
     return true;
@@ -163,13 +152,10 @@ async function showOngoing(context: CommandContext): Promise<undefined> {
 export async function cancelReassignment(
   context: CommandContext,
   [path]: readonly string[],
-  { preserveThrottles = false }: { readonly preserveThrottles?: boolean },
 ): Promise<undefined> {
   const plan = await readPlan(context, path);
-  const { moving, outcomes, throttle } = await withAdmin(context.cluster, (admin) =>
-    cancelMoves(admin, plan, { preserveThrottles }),
-  );
-  await show(context, rowsOf(moving, outcomes, 'cancelled'), throttle);
+  const { moving, outcomes } = await withAdmin(context.cluster, (admin) => cancelMoves(admin, plan));
+  await show(context, rowsOf(moving, outcomes, 'cancelled'), '');
   const error = outcomes.find(({ error }) => error !== undefined)?.error;
   if (error !== undefined) throw error;
   return undefined;

@@ -80,7 +80,9 @@ export async function runMoves(
       signal,
       onProgress: printProgress(context),
       onThrottleLeft: () =>
-        context.io.stderr.write('The throttle is still set. To remove it: tidemark reassign status --wait\n'),
+        context.io.stderr.write(
+          'Moves that have not begun may keep their throttle. To remove it: tidemark reassign status --wait\n',
+        ),
     },
   );
   if (result.status === 'aborted') context.io.stderr.write(MOVES_CONTINUE);
@@ -105,7 +107,7 @@ export async function watchMoves(context: CommandContext, admin: Admin, total: n
 }
 
 const MOVES_CONTINUE =
-  'The moves continue without this command. To follow them, and to remove the throttle at the end: tidemark reassign status --wait\n';
+  'The moves continue without this command. To follow them: tidemark reassign status --wait\n';
 
 export const printProgress =
   ({ io }: CommandContext) =>

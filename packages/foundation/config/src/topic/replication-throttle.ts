@@ -16,6 +16,17 @@ export interface ReplicationThrottleRates {
   readonly followerBytesPerSecond: number;
 }
 
+export const LEADER_THROTTLED_REPLICAS_CONFIG = 'leader.replication.throttled.replicas';
+export const FOLLOWER_THROTTLED_REPLICAS_CONFIG = 'follower.replication.throttled.replicas';
+export const THROTTLED_REPLICAS_CONFIGS = [
+  LEADER_THROTTLED_REPLICAS_CONFIG,
+  FOLLOWER_THROTTLED_REPLICAS_CONFIG,
+] as const;
+export const THROTTLED_RATE_CONFIGS = [
+  'leader.replication.throttled.rate',
+  'follower.replication.throttled.rate',
+] as const;
+
 const MAX_INT32 = 2 ** 31 - 1;
 const REMEDY =
   'Use partition:broker pairs separated by commas (0:1,0:2), * for all replicas, or leave it empty.';
@@ -45,13 +56,13 @@ export const throttledReplicaSpecs = {
     scope: 'topic',
     dynamic: true,
     check: throttledListProblem,
-    doc: 'The replicas, as `partition:broker` or `*` for all, to which leader.replication.throttled.rate applies when they send data to followers.',
+    doc: 'The replicas, as `partition:broker` or `*` for all, to which leader.replication.throttled.rate applies when they send data to followers. The entries of a partition are removed after its reassignment, and the rates of single brokers with the last entry.',
   }),
   'follower.replication.throttled.replicas': list([], {
     scope: 'topic',
     dynamic: true,
     check: throttledListProblem,
-    doc: 'The replicas, as `partition:broker` or `*` for all, to which follower.replication.throttled.rate applies when they fetch data from leaders.',
+    doc: 'The replicas, as `partition:broker` or `*` for all, to which follower.replication.throttled.rate applies when they fetch data from leaders. The entries of a partition are removed after its reassignment.',
   }),
 };
 

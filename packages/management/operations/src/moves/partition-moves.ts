@@ -107,7 +107,7 @@ export interface MoveOptions extends FollowMovesOptions {
   readonly onThrottleLeft?: () => void;
 }
 
-/** After `aborted`, the moves continue with their throttle. `missed` names the partitions whose moves were cancelled or changed. */
+/** After `aborted`, the moves continue, and the controller removes their throttle. `missed` names the partitions whose moves were cancelled or changed. */
 export type MoveResult =
   | { readonly status: 'complete' | 'aborted' }
   | { readonly status: 'incomplete'; readonly missed: readonly string[] };
@@ -157,14 +157,14 @@ export async function requireNoMoves(admin: Admin): Promise<void> {
   );
 }
 
-/** Stops at the first request in which a move is rejected, and when it is interrupted. */
+/** Stops at the first request in which a move is rejected, and does not begin if it is interrupted. */
 export async function startMoves(
   admin: Admin,
   plan: readonly PlannedPartition[],
   signal: AbortSignal,
 ): Promise<{ readonly started: number; readonly refused: TidemarkError | undefined }> {
   let started = 0;
-  for (let at = 0; at < plan.length && !signal.aborted; at += MOVES_PER_REQUEST) {
+  for (let at = 0; at < plan.length && (at > 0 || !signal.aborted); at += MOVES_PER_REQUEST) {
     const outcomes = await admin.cluster.reassignPartitions(
       plan
         .slice(at, at + MOVES_PER_REQUEST)

@@ -1,11 +1,12 @@
 // Sets and removes the throttles of a reassignment (KIP-73): the rate on every broker that sends or receives data, and the list of
-// throttled replicas on each topic. Removal resets the rates on all brokers, because they have no purpose after the last reassignment.
+// throttled replicas on each topic. The controller removes them after a move. A client must do that only for moves that have never begun.
 import type { Admin, ConfigAlteration } from '@tidemark/client/admin';
+import {
+  FOLLOWER_THROTTLED_REPLICAS_CONFIG as FOLLOWERS,
+  LEADER_THROTTLED_REPLICAS_CONFIG as LEADERS,
+  THROTTLED_RATE_CONFIGS as RATES,
+} from '@tidemark/config';
 import { mergeThrottledReplicas, type MoveThrottle } from './reassignment-plan.ts';
-
-const RATES = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
-const LEADERS = 'leader.replication.throttled.replicas';
-const FOLLOWERS = 'follower.replication.throttled.replicas';
 
 /** Topic settings that belong to a move in progress and not to the topic. Copies and exports omit them. */
 export const isMoveSetting = (name: string): boolean => name === LEADERS || name === FOLLOWERS;

@@ -65,11 +65,10 @@ export async function beginReassignment(
   }
 }
 
-/** Returns the status of each partition. Removes the throttles when no moves are left in the cluster. */
+/** Returns the status of each partition. When no moves are left in the cluster, removes the throttles of those that never began. */
 export async function verifyReassignment(
   admin: Admin,
   plan: readonly PlannedPartition[],
-  { preserveThrottles }: { readonly preserveThrottles: boolean },
 ): Promise<{ readonly rows: readonly MoveRow[]; readonly throttle: string }> {
   const topics = [...new Set(plan.map(({ topic }) => topic))];
   const ongoing = await admin.cluster.listPartitionReassignments();
@@ -84,9 +83,7 @@ export async function verifyReassignment(
     throttle:
       ongoing.length > 0
         ? `throttles were not removed: ${countOf(ongoing)} being moved`
-        : preserveThrottles
-          ? 'throttles were not removed'
-          : await removeThrottle(admin, topics),
+        : await removeThrottle(admin, topics),
   };
 }
 
@@ -106,28 +103,13 @@ function statusOf(
   };
 }
 
-/** Cancels the moves of `plan` that are in progress. Removes the throttles unless other moves remain. */
+/** Cancels the moves of `plan` that are in progress. */
 export async function cancelMoves(
   admin: Admin,
   plan: readonly PlannedPartition[],
-  { preserveThrottles }: { readonly preserveThrottles: boolean },
-): Promise<{
-  readonly moving: readonly PlannedPartition[];
-  readonly outcomes: readonly PartitionOutcome[];
-  readonly throttle: string;
-}> {
-  const ongoing = await admin.cluster.listPartitionReassignments();
-  const names = new Set(ongoing.map(formatPartition));
-  const found = plan.filter((each) => names.has(formatPartition(each)));
-  const taken = found.map(({ topic, partition }) => ({ topic, partition, brokerIds: null }));
-  const results = taken.length === 0 ? [] : await admin.cluster.reassignPartitions(taken);
-  const topics = [...new Set(plan.map(({ topic }) => topic))];
-  const failed = results.some(({ error }) => error !== undefined);
-  const others = ongoing.length - found.length;
-  const keeps = preserveThrottles || failed || others > 0;
-  return {
-    moving: found,
-    outcomes: results,
-    throttle: keeps ? 'throttles were not removed' : await removeThrottle(admin, topics),
-  };
+): Promise<{ readonly moving: readonly PlannedPartition[]; readonly outcomes: readonly PartitionOutcome[] }> {
+  const names = new Set((await admin.cluster.listPartitionReassignments()).map(formatPartition));
+  const moving = plan.filter((each) => names.has(formatPartition(each)));
+  const taken = moving.map(({ topic, partition }) => ({ topic, partition, brokerIds: null }));
+  return { moving, outcomes: taken.length === 0 ? [] : await admin.cluster.reassignPartitions(taken) };
 }
