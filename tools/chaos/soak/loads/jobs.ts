@@ -15,14 +15,21 @@ const OPTIONS = { ...QUEUE_OPTIONS, partitions: PARTITIONS.length };
 
 export async function startJobs(load: Workload): Promise<void> {
   const tidemark = connect(load.client.brokers, { config: load.client.config, onError: load.onError });
-  addJobs(load, tidemark);
+  await addJobs(load, tidemark);
   addFlows(load, tidemark);
   await addSchedules(load, tidemark);
 }
 
-function addJobs(load: Workload, tidemark: Tidemark): void {
+async function addJobs(load: Workload, tidemark: Tidemark): Promise<void> {
+  const { admin } = load.options.soak;
   const ledger = load.ledger('jobs');
   const jobs = tidemark.queue<Effect>('soak-jobs', OPTIONS);
+  await admin.queues.create(jobs.name, OPTIONS);
+  // Closed dead letters do not follow the retention of the cluster.
+  await admin.configs.alter({
+    resource: { type: 'topic', name: `${jobs.name}-dead` },
+    changes: { 'retention.ms': `${RETENTION_MS}` },
+  });
   const effects = tidemark.topic<Effect>(EFFECTS);
   /** Jobs that are going to be dead once. */
   const doomed = new Set<number>();
