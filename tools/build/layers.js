@@ -274,6 +274,7 @@ export const layers = {
       'quorum',
       'replica',
       'tiering',
+      'backup',
       'coordinators',
       'node',
       'compression',

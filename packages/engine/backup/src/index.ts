@@ -1,2 +1,3 @@
+export { backupManifestCodec, type BackupManifest } from './backup-format.ts';
 export { BackupManager } from './backup-manager.ts';
 export type * from './restore/restore-types.ts';

@@ -163,7 +163,8 @@ export class BackupLoad extends ApplicationLoad {
       this.#died.add(id);
       throw new UnrecoverableError('it needs an operator');
     }
-    await this.#tidemark.topic(EFFECTS).send(id, { transaction: job.transaction });
+    // The key keeps the effects of a flow in order.
+    await this.#tidemark.topic(EFFECTS).send(id, { key: id.split('-')[1]!, transaction: job.transaction });
   }
 
   async #resend(): Promise<void> {

@@ -9,6 +9,9 @@ export const EFFECTS = 'effects';
 export const TOPICS = [ORDERS, EFFECTS, JOBS, `${JOBS}-dead`, `${JOBS}-job-events`];
 export const MAX_DELAY_MS = 500;
 
+/** A delivered record that `__schedules` has not confirmed, or a decided transaction whose offsets are still pending. */
+export type Stall = 'delivery' | 'offsets';
+
 export interface BackupScenario {
   readonly partitions: number;
   /** Average time between two writes, in ms. */
@@ -19,6 +22,8 @@ export interface BackupScenario {
   readonly objectBytes: number;
   /** The loss waits for the next manifest, so that the bucket has nothing that came later. */
   readonly isLostAtManifest: boolean;
+  /** What is in flight at the cut of that manifest. */
+  readonly stall: Stall | undefined;
   /** One for each cluster. Each but the last loses all disks when its faults end, and the next is restored from the bucket. */
   readonly clusters: readonly FaultSchedule[];
 }
@@ -61,5 +66,6 @@ export function drawBackupScenario(seed: number): BackupScenario {
     objectBytes: prng.pick([2_000, 100_000]),
     clusters: [...lost, schedule(500)],
     isLostAtManifest: seed % 4 === 0,
+    stall: seed % 4 === 0 ? ([undefined, 'delivery', 'offsets'] as const)[seed % 3] : undefined,
   };
 }

@@ -10,7 +10,9 @@ import { HEALING_MS, scenarioForSeed, type RunResult } from '../cluster/run-seed
 import { addRunStats, emptyRunStats } from '../cluster/run-stats.ts';
 import { changeStoreFaults } from '../tiering/store-faults.ts';
 import { BackupLoad } from './backup-load.ts';
-import { drawBackupScenario, MAX_DELAY_MS, type BackupScenario } from './backup-options.ts';
+import { drawBackupScenario, MAX_DELAY_MS, type BackupScenario, type Stall } from './backup-options.ts';
+import { planStall } from './stalls.ts';
+import { StoredCuts } from './stored-cuts.ts';
 import { WorkHistory } from './work-history.ts';
 
 const SLICE_MS = 50;
@@ -45,6 +47,7 @@ class ClusterLife {
   readonly #scenario: BackupScenario;
   readonly #history: WorkHistory;
   readonly #load: BackupLoad;
+  readonly #cuts: StoredCuts;
   readonly #isFirst: boolean;
 
   constructor(seed: number, scenario: BackupScenario, predecessor: ClusterLife | undefined) {
@@ -78,6 +81,7 @@ class ClusterLife {
     const { clock, violations } = this.world;
     this.#history = new WorkHistory(predecessor && predecessor.#history, violations.report, clock.wallMs());
     this.#load = new BackupLoad(this.world, scenario, this.#history);
+    this.#cuts = new StoredCuts(this.world);
     this.#scenario = scenario;
     this.#isFirst = predecessor === undefined;
   }
@@ -97,13 +101,13 @@ class ClusterLife {
       if (storePrng.chance(6)) changeStoreFaults(objectStore, storePrng, 4);
       return false;
     });
-    const manifests = (): string[] => objectStore.bucket.keys().filter((key) => key.endsWith('/manifest'));
-    const known = new Set(manifests());
-    if (!isLast && known.size > 0 && !this.#scenario.isLostAtManifest) return;
+    if (!isLast && this.#cuts.hasBackup && !this.#scenario.isLostAtManifest) return;
     nemesis.heal();
     objectStore.clearFaults();
     if (!isLast) {
-      if (!(await this.#advance(HEALING_MS, () => manifests().some((key) => !known.has(key)), 5)))
+      const { stall } = this.#scenario;
+      const afterMs = stall === undefined ? this.#cuts.takenMs : await this.#stall(stall);
+      if (!(await this.#advance(HEALING_MS, () => this.#cuts.takenMs > afterMs, 5)))
         violations.report('liveness', 'the cluster takes no backup');
       return;
     }
@@ -115,6 +119,14 @@ class ClusterLife {
     await this.#advance(300, () => false);
     load.stopFaults();
     await this.#finishWork();
+  }
+
+  /** Resolves with the start of the stall, by the wall clock. */
+  async #stall(stall: Stall): Promise<number> {
+    let stalledMs: number | undefined;
+    planStall(this.world, stall, () => (stalledMs = this.world.clock.wallMs()));
+    await this.#advance(HEALING_MS, () => stalledMs !== undefined, 5);
+    return stalledMs ?? this.#cuts.takenMs;
   }
 
   /** The rules must hold for longer than any delay, because a scheduled record is not visible before it is due. */
@@ -134,6 +146,7 @@ class ClusterLife {
     const { clock, violations } = this.world;
     for (let leftMs = ms; leftMs > 0 && violations.first === undefined; leftMs -= sliceMs) {
       await clock.advance(Math.min(sliceMs, leftMs));
+      this.#cuts.check();
       if (isDone()) return true;
     }
     return false;

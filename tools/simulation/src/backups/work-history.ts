@@ -55,6 +55,12 @@ export class WorkHistory {
     if (topic !== EFFECTS) this.#inputs.add(id);
     else if (this.#effects.has(id)) this.#report('effect-repeated', `${id} has its effect twice`);
     else this.#effects.set(id, nowMs);
+    if (topic !== EFFECTS || !id.startsWith('parent')) return;
+    // `job.children()` cannot show this, because it reads the same event log that has released the parent.
+    const late = ['left', 'right']
+      .map((kind) => id.replace('parent', kind))
+      .find((each) => !this.#effects.has(each));
+    if (late !== undefined) this.#report('parent-ready-early', `${id} has its effect before ${late}`);
   }
 
   /** A rule that does not hold yet, or undefined. */

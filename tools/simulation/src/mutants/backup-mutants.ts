@@ -10,7 +10,7 @@ const mistakes: readonly Mutant[] = [
     file: 'backup/dist/take/cluster-cut.js',
     find: 'leading.setFrozen(true);',
     replace: '',
-    expected: ['effect-repeated', 'input-skipped', 'lost-write', 'offset-beyond-end', 'partial-transaction'],
+    expected: ['inconsistent-cut'],
   },
   {
     name: 'backups: the manifest is written before the uploads',

@@ -1,13 +1,10 @@
 // A cluster with a bucket that loses all its disks, and its successors.
 import { expect } from 'chai';
+import { backupManifestCodec, type BackupManifest } from '@tidemark/backup';
 import { connect } from '@tidemark/client';
 import type { ClusterRestoreOptions } from '@tidemark/client/admin';
 import type { PartitionIndex } from '@tidemark/core';
 import { decodeObject } from '@tidemark/tiering';
-import {
-  backupManifestCodec,
-  type BackupManifest,
-} from '../../../../packages/engine/backup/src/backup-format.ts';
 import { ClientFixture, type FixtureOptions } from './client-fixture.ts';
 
 /** Records are uploaded at once, and backups are taken only by `backUp`. */

@@ -144,6 +144,8 @@ export const checkerNames = [
   'false-conflict',
   /** The latest backup cannot be restored although no object was lost. */
   'restore-failed',
+  /** The partitions never had the high watermarks of a backup at the same time. */
+  'inconsistent-cut',
   /** A restored group is beyond the end of its log. */
   'offset-beyond-end',
   /** After a restore, only a part of a transaction or flow exists, or an effect without its input. */
