@@ -254,6 +254,29 @@ describe('other features on a tiered topic', () => {
     });
   }
 
+  for (const isCounted of [false, true]) {
+    it(`keeps a limit while the oldest records cannot become dead letters, ${isCounted ? 'after' : 'before'} they are counted`, async () => {
+      // The cache must not keep the oldest records.
+      cluster = await withRemoteRecords(100, { ...BROKER, 'remote.log.cache.bytes': 2_048 });
+      await cluster.create({}, { name: 'dead' });
+      if (!isCounted) cluster.store.inject({ state: 'down' });
+      await cluster.alter({ 'share.retention.groups': 't' });
+      await startGroup({
+        'share.backlog.max.records': 102,
+        'share.backlog.overflow': 'dead-letter',
+        'errors.deadletterqueue.topic.name': 'dead',
+      });
+      await cluster.clock.advance(1_500);
+      cluster.store.inject({ state: 'down' });
+      for (let count = 0; count < (isCounted ? 3 : 2); count++) expect(await addJob()).to.equal(undefined);
+      await cluster.clock.advance(3_000);
+      expect(await addJob()).to.equal('THROTTLING_QUOTA_EXCEEDED');
+      cluster.store.clearFaults();
+      await cluster.clock.advance(5_000);
+      expect(await addJob()).to.equal(undefined);
+    });
+  }
+
   it('searches local records while another search waits for the store', async () => {
     cluster = await withRemoteRecords(20);
     await addLocalTopic();

@@ -93,7 +93,7 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
     for (const groupId of groupIds) {
       const group = this.#backlogs.get(groupId);
       const backlog = group?.led.get(partition);
-      if (backlog === undefined || group?.limit.overflow !== 'reject') continue;
+      if (group === undefined || backlog?.rejectsExcess !== true) continue;
       if (!partition.settings.retentionGroups.includes(groupId)) continue;
       const allowance = group.allowance(partition, isTransactional ? producerId : undefined);
       if (canSplit ? certainlyFits(sent, allowance) : !isExhausted(allowance)) continue;

@@ -112,8 +112,11 @@ export class GroupBacklog {
 
   /** How much the partition may append for the group now. `producerId`: set for a transaction. */
   allowance(partition: Partition, producerId: number | undefined): BacklogSize {
+    // Reports leave out an assumed size if the group has dead letters, because it would displace other records.
+    const unlisted =
+      this.#limit.overflow === 'reject' ? EMPTY_BACKLOG : this.#led.get(partition)!.assumedSize;
     const allowance = this.#isCounted(partition)
-      ? leaderAllowance(this.#size, this.#unreported, this.#peers.length + 1, this.#limit)
+      ? leaderAllowance(addSizes(this.#size, unlisted), this.#unreported, this.#peers.length + 1, this.#limit)
       : EMPTY_BACKLOG;
     // Members get no records behind an open transaction, so they could not make space for the rest of it.
     return producerId !== undefined && isExhausted(allowance) && this.#hasOpenTransaction(producerId)
@@ -206,9 +209,11 @@ export class GroupBacklog {
       const { error } = this.#led.get(partition)!;
       return `has a limit, and its backlog is not counted yet${error === undefined ? '' : ` (${error.message})`}. Retry later`;
     }
-    const { assumedRecords } = this.#led.get(partition)!;
+    const assumedRecords = this.#led.get(partition)!.assumedSize.records;
     if (assumedRecords > 0)
       return `may be full: up to ${assumedRecords} waiting records of ${partition.log.name} cannot be counted while the object store is unavailable. Retry later, or see \`tidemark cluster health\``;
+    if (limit.overflow === 'dead-letter')
+      return `is full, and the oldest records of ${partition.log.name} cannot become dead letters while the object store is unavailable. Retry later, or see \`tidemark cluster health\``;
     const unit =
       limit.records === Infinity || size.bytes / limit.bytes > size.records / limit.records
         ? 'bytes'

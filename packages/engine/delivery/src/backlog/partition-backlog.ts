@@ -48,6 +48,8 @@ const DELETION_MS = 5_000;
 const RETRY = { firstMs: 10, maxMs: 1_000 };
 /** An error is logged each time it has lasted this long. */
 const LOG_INTERVAL_MS = 60_000;
+/** A download that takes longer counts as an outage of the object store. */
+const STALL_MS = 2_000;
 const MAX_REPORTED_PRODUCERS = 1_000;
 const NO_STATE = failure('RESOURCE_NOT_FOUND', 'the state of the group is being created');
 const WRITE_FAILED = failure('KAFKA_STORAGE_ERROR', 'a write has failed');
@@ -63,6 +65,8 @@ export class PartitionBacklog {
   #loaded: { readonly leader: SharePartitionLeader; readonly indexer: BacklogIndexer } | undefined;
   #checkedAtMs = -Infinity;
   #error: Failure | undefined;
+  /** The first and the last attempt to overflow that have ended at this offset in the object store. */
+  #stall: { readonly offset: number; readonly firstMs: number; readonly lastMs: number } | undefined;
 
   constructor(options: PartitionBacklogOptions) {
     const { partition, clock, onFatal } = options;
@@ -89,18 +93,25 @@ export class PartitionBacklog {
     if (indexer === undefined) return EMPTY_BACKLOG;
     const { size } = indexer.records.backlog;
     // Records that may be aborted need space, but must not displace others.
-    if (this.#hasDeadLetters) return subtractSizes(size, indexer.undecided.size);
-    const records = this.assumedRecords;
-    if (records === 0) return size;
-    // Compressed records can have any size.
-    const { bytes } = this.#options.limit();
-    return addSizes(size, { records, bytes: bytes === Infinity ? 0 : bytes });
+    return this.#hasDeadLetters
+      ? subtractSizes(size, indexer.undecided.size)
+      : addSizes(size, this.assumedSize);
   }
 
-  /** The offsets that cannot be read from the object store. They count as waiting records if the group rejects records, so that its limit holds. */
-  get assumedRecords(): number {
-    const indexer = this.#indexer;
-    return indexer?.awaitsStore === true && !this.#hasDeadLetters ? indexer.unreadCount : 0;
+  /** What cannot be read from the object store. It counts as waiting when records are appended, so that the limit holds. */
+  get assumedSize(): BacklogSize {
+    const records = this.#indexer?.awaitsStore === true ? this.#indexer.unreadCount : 0;
+    // Compressed records can have any size.
+    const { bytes } = this.#options.limit();
+    return { records, bytes: records === 0 || bytes === Infinity ? 0 : bytes };
+  }
+
+  /** Whether records above the limit are rejected. A dead letter is a copy, so records that cannot be downloaded cannot make space. */
+  get rejectsExcess(): boolean {
+    if (!this.#hasDeadLetters || this.assumedSize.records > 0) return true;
+    if (this.#stall === undefined) return false;
+    const { firstMs, lastMs } = this.#stall;
+    return lastMs - firstMs >= STALL_MS && this.#options.clock.monotonicMs() - lastMs < STALL_MS;
   }
 
   /** The producers whose open transactions hold the group back. */
@@ -126,7 +137,14 @@ export class PartitionBacklog {
   /** Turns records that are older than `position` into dead letters. Resolves with their number. */
   async overflow(position: BacklogPosition): Promise<number> {
     const endOffset = this.#indexer?.records.backlog.endBefore(position, this.key);
-    return endOffset === undefined ? 0 : this.#loaded!.leader.controls.overflow(endOffset);
+    if (endOffset === undefined) return 0;
+    const { clock, partition } = this.#options;
+    const { count, inspectFrom: offset } = await this.#loaded!.leader.controls.overflow(endOffset);
+    const lastMs = clock.monotonicMs();
+    const firstMs = this.#stall?.offset === offset ? this.#stall.firstMs : lastMs;
+    const needsDownload = offset < Math.min(endOffset, partition.log.localLogStartOffset);
+    this.#stall = needsDownload ? { offset, firstMs, lastMs } : undefined;
+    return count;
   }
 
   close(): void {

@@ -137,14 +137,14 @@ export class ShareControls {
     return isFailure(progress) ? progress : this.#state.cancellations!.cancel(offset, store, keepsLocked);
   }
 
-  /** See `SharePartition.overflow`. The state must be loaded. */
-  async overflow(endOffset: number): Promise<number> {
+  /** See `SharePartition.overflow`. Records from `inspectFrom` on could not be read yet. The state must be loaded. */
+  async overflow(endOffset: number): Promise<{ readonly count: number; readonly inspectFrom: number }> {
     const state = this.#state;
     const records = state.records!;
     state.applySettings();
     await state.serialize(() => state.reader.inspectTo(endOffset, records));
     const count = records.overflow(endOffset);
     state.changed();
-    return count;
+    return { count, inspectFrom: records.window.inspectFrom ?? Infinity };
   }
 }
