@@ -178,6 +178,11 @@ export class ClusterMetadata {
     return added.length > 0 && !this.#tracksAll;
   }
 
+  /** False after the topic has been idle for some minutes. */
+  isTracked(topic: string): boolean {
+    return this.#tracked.has(topic);
+  }
+
   /** Keeps the topics that `topics` returns, even if they are idle. Returns a function that stops this. */
   keepTopics(topics: () => Iterable<string>): () => void {
     return this.#tracked.keep(topics);

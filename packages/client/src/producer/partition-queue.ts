@@ -22,6 +22,9 @@ export function sequenceAfter(baseSequence: number, count: number): number {
   return (baseSequence + count) & SEQUENCE_MASK;
 }
 
+/** By producer id, the highest epoch of the queues that a producer has dropped. */
+export type RetiredEpochs = Map<number, number>;
+
 export class PartitionQueue {
   readonly topic: string;
   readonly partition: number;
@@ -58,7 +61,10 @@ export class PartitionQueue {
   /** Id of the topic that batches are sent to. Empty until the first one is sent. */
   #topicId = '';
 
-  constructor(topic: string, partition: number) {
+  readonly #retiredEpochs: RetiredEpochs;
+
+  constructor(topic: string, partition: number, retiredEpochs: RetiredEpochs = new Map()) {
+    this.#retiredEpochs = retiredEpochs;
     this.topic = topic;
     this.partition = partition;
   }
@@ -196,7 +202,16 @@ export class PartitionQueue {
 
   /** Whether this partition can no longer use the producer id, so that `take` needs another one. */
   rejects(producerId: number): boolean {
-    return this.#producerId < 0 && producerId === this.#rejectedProducerId;
+    if (this.#producerId >= 0) return false;
+    return producerId === this.#rejectedProducerId || this.#retiredEpochs.get(producerId) === MAX_EPOCH;
+  }
+
+  /** Call this before an idle queue is dropped. Later queues use a higher epoch, or the leader would take their batches for duplicates. */
+  retire(): void {
+    const epochs = this.#retiredEpochs;
+    if (this.#rejectedProducerId >= 0) epochs.set(this.#rejectedProducerId, MAX_EPOCH);
+    if (this.#producerId >= 0)
+      epochs.set(this.#producerId, Math.max(this.#producerEpoch, epochs.get(this.#producerId) ?? -1));
   }
 
   /** The next batch starts a transaction with another epoch. Nothing may be waiting or in flight. */
@@ -286,7 +301,8 @@ export class PartitionQueue {
   #adopt(idempotent: { readonly producerId: number; readonly producerEpoch: number }): void {
     if (this.#producerId >= 0) return;
     this.#producerId = idempotent.producerId;
-    this.#producerEpoch = idempotent.producerEpoch;
+    const retiredEpoch = this.#retiredEpochs.get(idempotent.producerId) ?? -1;
+    this.#producerEpoch = Math.max(idempotent.producerEpoch, retiredEpoch + 1);
     this.#isKnown = false;
     this.#nextSequence = 0;
   }

@@ -149,6 +149,7 @@ export class Producer<K = Bytes, V = Bytes> {
         flush: () => this.flush(),
         beginEpoch: () => {
           for (const queue of this.#accumulator.queues()) queue.beginEpoch();
+          this.#accumulator.dropIdleTopics();
         },
       };
       const outcomes = { callback: options.onPreparedTransaction, onError: this.#onError };
@@ -199,6 +200,7 @@ export class Producer<K = Bytes, V = Bytes> {
     });
     metadata.keepTopics(() => this.#accumulator.busyTopics());
     metadata.onChange(() => {
+      if (this.#transactions === undefined) this.#accumulator.dropIdleTopics();
       this.#accumulator.metadataChanged();
       this.#sender.leadersChanged();
     });

@@ -12,7 +12,7 @@ import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import { FlushGenerations } from './flush-generations.ts';
 import { isRecreatedWithOtherPartitions } from './outdated-batches.ts';
-import { PartitionQueue } from './partition-queue.ts';
+import { PartitionQueue, type RetiredEpochs } from './partition-queue.ts';
 import {
   StickyPartition,
   availablePartitions,
@@ -72,6 +72,7 @@ export class RecordAccumulator {
   readonly #options: AccumulatorOptions;
   readonly #batchSize: number;
   readonly #topics = new Map<string, TopicState>();
+  readonly #retiredEpochs: RetiredEpochs = new Map();
   /** Queues whose open batch has not reached linger.ms, oldest batch first. */
   readonly #open = new Set<PartitionQueue>();
   /** Queues whose open batch became due behind waiting batches. Some of these may have been sent since. */
@@ -136,10 +137,17 @@ export class RecordAccumulator {
 
   /** Topics with incomplete records. */
   *busyTopics(): Iterable<string> {
-    for (const { name, queues } of this.#topics.values()) {
-      const isBusy =
-        this.#unplaced.has(name) || queues.some((queue) => !queue.isIdle || this.#heldBack.has(queue));
-      if (isBusy) yield name;
+    for (const topic of this.#topics.values()) if (this.#isBusy(topic)) yield topic.name;
+  }
+
+  /** Drops the topics that the metadata has dropped as idle. In a transactional producer, call it only after `beginEpoch` of all queues. */
+  dropIdleTopics(): void {
+    if (this.#line.length > 0) return;
+    for (const topic of this.#topics.values()) {
+      if (this.#options.metadata.isTracked(topic.name) || topic.heldBytes > 0 || this.#isBusy(topic))
+        continue;
+      for (const queue of topic.queues) queue.retire();
+      this.#topics.delete(topic.name);
     }
   }
 
@@ -294,6 +302,10 @@ export class RecordAccumulator {
     this.#due.delete(queue);
   }
 
+  #isBusy({ name, queues }: TopicState): boolean {
+    return this.#unplaced.has(name) || queues.some((queue) => !queue.isIdle || this.#heldBack.has(queue));
+  }
+
   #hold({ topic: name, partition }: BatchPosition, bytes: number): void {
     const topic = this.#topics.get(name)!;
     topic.heldBytes += bytes;
@@ -333,7 +345,7 @@ export class RecordAccumulator {
     topic.info = info;
     topic.available = availablePartitions(info);
     for (let partition = topic.queues.length; partition < info.partitions.length; partition++) {
-      topic.queues.push(new PartitionQueue(topic.name, partition));
+      topic.queues.push(new PartitionQueue(topic.name, partition, this.#retiredEpochs));
     }
     const isGone = (queue: PartitionQueue): boolean =>
       queue.topic === topic.name && (isResized || isMissing(info, queue.partition));

@@ -280,3 +280,18 @@ describe('PartitionQueue', () => {
     );
   });
 });
+
+describe('a queue that replaces a dropped one', () => {
+  it('uses a higher epoch, and another producer id after the last epoch', () => {
+    const retired = new Map([[7, 2 ** 15 - 2]]);
+    const queue = new PartitionQueue('t', 0, retired);
+    fill(queue, 1);
+    expect(queue.rejects(7)).to.equal(false);
+    const batch = take(queue);
+    expect(batch.identity).to.include({ producerEpoch: 2 ** 15 - 1, baseSequence: 0 });
+    queue.stored(batch);
+    queue.retire();
+    const next = new PartitionQueue('t', 0, retired);
+    expect([next.rejects(7), next.rejects(8)]).to.deep.equal([true, false]);
+  });
+});

@@ -430,11 +430,12 @@ describe('Producer', () => {
     await until(() => fixture.cluster.metadataRequests > metadataRequests);
     await quiet();
     expect(fixture.cluster.requestedTopics).to.deep.equal(['orders']);
-    // The partition has a new leader, and the producer continues its sequence.
+    // The partition has a new leader, and the producer has dropped its sequence number.
     old.partitions[0]!.electLeader(2);
     expect((await producer.send({ topic: 'old', value: 'b' })).offset).to.equal(1);
     expect(old.partitions[0]!.values()).to.deep.equal(['a', 'b']);
-    expect(fixture.cluster.requestedTopics).to.include.members(['old', 'orders']);
+    expect(fixture.cluster.attempts.at(-1)).to.include({ topic: 'old', producerEpoch: 1, baseSequence: 0 });
+    expect(fixture.cluster.requestedTopics).to.include('old');
     expect(fixture.errors).to.deep.equal([]);
   });
 
