@@ -7,6 +7,8 @@ import type { NewTopicSpec } from '../admin/admin-types.ts';
 import { Admin } from '../admin/admin.ts';
 import { BrokersUnreachable } from '../connection/first-contact.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
+import { NamedObjects } from './named-objects.ts';
+import { once } from './once.ts';
 import { QueueDeclaration } from './queue-declaration.ts';
 import { WriteStallDetector } from './write-stall-detector.ts';
 
@@ -24,8 +26,8 @@ export class Provisioner {
   readonly writes: WriteStallDetector;
   readonly #clock: Clock;
   readonly #closing = new AbortController();
-  readonly #topics = new Map<string, NewTopicSpec>();
-  readonly #queues = new Map<string, QueueDeclaration>();
+  readonly #topics = new NamedObjects<{ spec?: NewTopicSpec }>();
+  readonly #queues = new NamedObjects<QueueDeclaration>();
   readonly #restoring = new Map<string, Promise<void>>();
 
   constructor(options: ClientOptions) {
@@ -36,26 +38,22 @@ export class Provisioner {
     setMaxListeners(0, this.#closing.signal);
   }
 
+  /** The caller must keep the result, or a deleted queue may not be created again. */
   queue(name: string): QueueDeclaration {
-    const queue = this.#queues.get(name) ?? new QueueDeclaration(name, this.admin.queues, this.#clock);
-    this.#queues.set(name, queue);
-    return queue;
+    return this.#queues.use(name, () => new QueueDeclaration(name, this.admin.queues, this.#clock));
   }
 
-  /** Does not change an existing topic. */
-  ensureTopic(topic: NewTopicSpec): Promise<void> {
-    this.#topics.set(topic.name, topic);
-    return this.#createTopic(topic);
+  /** Returns a function that creates the topic unless it exists. The options are remembered at least as long as that function. */
+  declareTopic(spec: NewTopicSpec): () => Promise<void> {
+    const topic = this.#topics.use(spec.name, () => ({}));
+    // `Queue.bind` can be the first use of the topic.
+    if (spec.partitions !== undefined) topic.spec ??= spec;
+    return once(() => this.#createTopic((topic.spec = spec)));
   }
 
-  /** Like `ensureTopic`, for a topic whose options the caller does not know. */
+  /** Creates a topic whose options the caller does not know, unless it exists. */
   async ensureTopicNamed(name: string): Promise<void> {
-    await this.#createTopic(this.#topics.get(name) ?? { name });
-  }
-
-  /** Remembers the options of a topic without creating it. */
-  declareTopic(topic: NewTopicSpec): void {
-    if (!this.#topics.has(topic.name)) this.#topics.set(topic.name, topic);
+    await this.#createTopic(this.#topics.find(name)?.spec ?? { name });
   }
 
   #createTopic(topic: NewTopicSpec): Promise<void> {
@@ -71,9 +69,9 @@ export class Provisioner {
     });
   }
 
-  /** Creates a queue, or a topic of `ensureTopic`, again if it was deleted. Never rejects: the calls that need it report their own errors. */
+  /** Creates a queue, or a topic of `declareTopic`, again if it was deleted. Never rejects: the calls that need it report their own errors. */
   restoreTopic(name: string): Promise<void> {
-    const [queue, topic] = [this.#queues.get(name), this.#topics.get(name)];
+    const [queue, topic] = [this.#queues.find(name), this.#topics.find(name)?.spec];
     const restore = async (): Promise<void> =>
       queue?.isDeclared ? queue.renew() : topic && this.#createTopic(topic);
     const restored =
@@ -86,14 +84,14 @@ export class Provisioner {
   }
 
   /** Dead letters wait for a person, so retention does not delete them. */
-  ensureDeadLetterTopic(name: string): Promise<void> {
+  declareDeadLetterTopic(name: string): () => Promise<void> {
     const configs = {
       'cleanup.policy': 'delete',
       'max.message.bytes': `${MAX_RECORD_BYTES}`,
       'retention.ms': '-1',
       'retention.bytes': '-1',
     };
-    return this.ensureTopic({ name, partitions: 1, configs });
+    return this.declareTopic({ name, partitions: 1, configs });
   }
 
   close(): Promise<void> {

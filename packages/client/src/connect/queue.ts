@@ -175,6 +175,7 @@ export class Queue<T = unknown, R = unknown> {
   readonly #clients: SharedClients;
   readonly #format: DataFormat<T>;
   readonly #declare: Declare;
+  #keptDeclaration: QueueDeclaration | undefined;
   #resultCalls: QueueResults | undefined;
 
   /** @internal */
@@ -192,7 +193,7 @@ export class Queue<T = unknown, R = unknown> {
 
   /** An object that is only used to look for jobs leaves nothing in the client. */
   get #declaration(): QueueDeclaration {
-    return this.#clients.provisioner.queue(this.name);
+    return (this.#keptDeclaration ??= this.#clients.provisioner.queue(this.name));
   }
 
   get #results(): QueueResults {

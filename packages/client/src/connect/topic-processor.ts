@@ -12,7 +12,6 @@ import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
 import { buildDeadLetter } from './dead-letter.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
-import { once } from './once.ts';
 import { UnrecoverableError } from './retries.ts';
 import { withRetryMetadata, parseRetryMetadata, type RetryMetadata } from './retry-metadata.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
@@ -115,7 +114,7 @@ export class TopicProcessor<T> implements WorkerLoop {
     });
     this.#writer = new TransactionWriter(clients.options, options.group, clients.provisioner.writes);
     this.#limit = new TimeLimit(clients.clock, options.maxProcessingMs);
-    this.#setUpDeadLetters = once(() => clients.provisioner.ensureDeadLetterTopic(options.deadLetterTopic));
+    this.#setUpDeadLetters = clients.provisioner.declareDeadLetterTopic(options.deadLetterTopic);
   }
 
   async run(closing: AbortSignal): Promise<void> {

@@ -3,7 +3,6 @@ import { deadLetterTopicName } from '@tidemark/core';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { requireDeadLetterTopic, requireHandler, requireName, requireInteger } from './argument-checks.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
-import { once } from './once.ts';
 import { toProducerRecord, type SendOptions } from './record-options.ts';
 import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from './retries.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
@@ -65,9 +64,7 @@ export class Topic<T = unknown> {
     this.name = name;
     this.#clients = clients;
     this.#format = new DataFormat(name, options);
-    // `Queue.bind` can be the first use of the topic.
-    if (partitions !== undefined) clients.provisioner.declareTopic({ name, partitions });
-    this.#setUp = once(() => clients.provisioner.ensureTopic({ name, partitions }));
+    this.#setUp = clients.provisioner.declareTopic({ name, partitions });
   }
 
   /**
