@@ -93,7 +93,12 @@ export {
   type ScramName,
 } from './access.ts';
 export { checkGroupFilter, parseGroupFilter } from './group-filter.ts';
-export { bindingSizeBytes, checkBindingLimits, missingBindings } from './bindings/binding-rules.ts';
+export {
+  bindingSizeBytes,
+  checkBindingLimits,
+  hasOnlyPlaceholder,
+  missingBindings,
+} from './bindings/binding-rules.ts';
 export {
   activeBindings,
   type BoundGroup,

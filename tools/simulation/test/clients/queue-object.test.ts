@@ -258,6 +258,32 @@ describe('a deleted queue', () => {
     }),
   );
 
+  it('leaves no group or binding behind after its last worker has stopped @extended', () =>
+    ClientFixture.run(
+      async (fixture) => {
+        const { brokers, clock, random, transport } = fixture.main.options;
+        const tidemark = connect(brokers, { clock, random, transport });
+        await tidemark.queue('jobs').bind('events', '#');
+        await tidemark.close();
+        const worker = new ShareConsumer({
+          ...fixture.main.options,
+          groupId: 'jobs',
+          topics: ['jobs', 'events'],
+        });
+        const running = worker.run(() => undefined);
+        await fixture.pause(2_000);
+        const { groups, queues } = fixture.admin;
+        await queues.delete('jobs');
+        const left = async () => [(await groups.list()).groups.length, (await groups.listBindings()).length];
+        await fixture.pause(250_000);
+        expect(await left()).to.deep.equal([1, 1]);
+        await Promise.all([worker.close(), running]);
+        await fixture.pause(750_000);
+        expect(await left()).to.deep.equal([0, 0]);
+      },
+      { maxEvents: 3_000_000 },
+    ));
+
   it(
     'gives members that keep running no records of a topic that was bound',
     scenario(async (fixture, app) => {

@@ -7,6 +7,7 @@ import { PeriodicTask } from '@tidemark/async';
 import {
   bindingSizeBytes,
   checkBindingLimits,
+  hasOnlyPlaceholder,
   missingBindings,
   type BoundGroup,
   type ControllerCommand,
@@ -161,7 +162,15 @@ export class BindingCoordinator {
     const ended = this.#entries(scope, ({ until }) => until !== undefined);
     const old = ended.filter(({ until }) => this.#seenEnded.has(until!));
     for (const { until } of ended) this.#seenEnded.add(until!);
-    if (old.length === 0 || metadata.image.bindings(topicId)?.get(groupId)?.size === 1) return;
+    const prune = (entries: readonly Entry[]) =>
+      this.#submit(scope, entries, (part) => ({ type: 'pruneBindings', ...selection(scope, part) }));
+    if (old.length === 0) return;
+    if (metadata.image.bindings(topicId)?.get(groupId)?.size === 1) {
+      const described = groups.describe(groupId as GroupId);
+      const isGone = !described.ok && described.error === 'GROUP_ID_NOT_FOUND';
+      if (isGone && hasOnlyPlaceholder(metadata.image, topicId, groupId)) await prune(old);
+      return;
+    }
     const isHistoryFull = exceededBindingLimit(ended, HISTORY_LIMIT_FACTOR) !== undefined;
     const progress = isHistoryFull ? await groupProgress(groups, groupId as GroupId, topic) : undefined;
     const range = await positions.rangeOf(topicId);
@@ -169,8 +178,7 @@ export class BindingCoordinator {
     const neededFrom = range.logStartOffsets.map((offset, index) =>
       Math.max(offset, progress?.offsets.get(index) ?? 0),
     );
-    const obsolete = old.filter((binding) => !hasRecordsFrom(binding, neededFrom));
-    await this.#submit(scope, obsolete, (part) => ({ type: 'pruneBindings', ...selection(scope, part) }));
+    await prune(old.filter((binding) => !hasRecordsFrom(binding, neededFrom)));
   }
 
   /** What fails is tried again in the next round. */

@@ -1,7 +1,7 @@
 // The groups of one `__consumer_offsets` partition: what `GroupShard` cannot decide alone, because it depends on the existing topics or on
 // the size of a batch.
 
-import type { MetadataImage } from '@tidemark/controller';
+import { hasOnlyPlaceholder, type MetadataImage } from '@tidemark/controller';
 import { failure, type Failure, type ProducerId, type ShardTime, type TopicId } from '@tidemark/core';
 import {
   GroupShard,
@@ -192,14 +192,15 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     await this.#remove((time, max) => this.#shard.expireOffsets(time, max));
   }
 
-  /** Deletes share groups that have no members, queue or topics, such as that of a queue that was deleted while its workers ran. */
+  /** Deletes share groups that have no members, no queue and no topic to read, such as that of a queue that was deleted while its workers ran. */
   async deleteUnusedShareGroups(exists: (topicId: TopicId) => boolean): Promise<void> {
     for (const groupId of this.#shard.groupIds()) {
       const shared = this.#shard.sharedPartitions(groupId);
       if (shared === undefined || this.#image().queue(groupId) !== undefined) continue;
       const topics = [...shared.initializing, ...shared.initialized, ...shared.deleting];
       // Not `some`, because the cleaner must learn of all missing topics in one pass.
-      if (topics.filter(({ topicId }) => exists(topicId)).length > 0) continue;
+      const existing = topics.filter(({ topicId }) => exists(topicId));
+      if (existing.some(({ topicId }) => !hasOnlyPlaceholder(this.#image(), topicId, groupId))) continue;
       const described = this.describe(groupId);
       // After an error, the next cleaning tries again.
       if (described.ok && described.group.members.length === 0)

@@ -1,10 +1,10 @@
 // Which bindings may be added. Removing a binding is always allowed, so its size includes what the removal will store.
 
 import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
-import { failure, isInternalTopic, type Failure } from '@tidemark/core';
+import { failure, isInternalTopic, type Failure, type TopicId } from '@tidemark/core';
 import { bindingKey, exceededBindingLimit, type Binding } from '@tidemark/filter';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
-import { bindingTable, activeBindings, type GroupBindings } from './binding-table.ts';
+import { bindingTable, activeBindings, isPlaceholder, type GroupBindings } from './binding-table.ts';
 
 /** The limits of a topic are those of this many groups. They include removed bindings whose records are still in the log. */
 const TOPIC_LIMIT_FACTOR = 10;
@@ -118,4 +118,10 @@ function storedSize(groupId: string, bindings: GroupBindings, topic: TopicImage)
   if (knownSizes.get(bindings)?.partitionCount !== partitionCount)
     knownSizes.set(bindings, { partitionCount, bytes: totalSize(groupId, [...bindings.values()], topic) });
   return knownSizes.get(bindings)!.bytes;
+}
+
+/** Whether the group is that of a deleted queue that was bound to the topic, and has not been bound to it since. */
+export function hasOnlyPlaceholder(image: MetadataImage, topicId: TopicId, groupId: string): boolean {
+  const bindings = image.bindings(topicId)?.get(groupId);
+  return bindings !== undefined && [...bindings.values()].every(isPlaceholder);
 }

@@ -4,7 +4,12 @@
 import { flag, listOf, struct, text, uuid } from '@tidemark/codec';
 import { failure, type TopicId } from '@tidemark/core';
 import { checkBindings } from '@tidemark/filter';
-import { checkBindingLimits, checkBindingTarget, missingBindings } from '../bindings/binding-rules.ts';
+import {
+  checkBindingLimits,
+  checkBindingTarget,
+  hasOnlyPlaceholder,
+  missingBindings,
+} from '../bindings/binding-rules.ts';
 import {
   bindingFields,
   topicPositionCodec,
@@ -105,7 +110,7 @@ export const endBindings = defineCommand({
     ),
 });
 
-/** Deletes ended bindings. The last binding of a group stays, because an unbound group would get all records. */
+/** Deletes ended bindings. The last binding of a group stays, because an unbound group would get all records, unless the command names only the placeholder of a deleted queue. */
 export const pruneBindings = defineCommand({
   type: 'pruneBindings',
   code: 53,
@@ -114,7 +119,10 @@ export const pruneBindings = defineCommand({
   handle: (command, { image }) => {
     const { topicId, groupId } = command;
     const ended = selected(image, command).filter(({ binding }) => binding.until !== undefined);
-    if (ended.length === image.bindings(topicId)?.get(groupId)?.size) ended.pop();
+    const isAll = ended.length === image.bindings(topicId)?.get(groupId)?.size;
+    if (isAll && hasOnlyPlaceholder(image, topicId, groupId))
+      return commandResult({}, [{ type: 'removeGroupBindings', topicId, groupId }]);
+    if (isAll) ended.pop();
     return commandResult(
       {},
       ended.map(({ id }) => ({ type: 'removeBinding', topicId, groupId, id })),

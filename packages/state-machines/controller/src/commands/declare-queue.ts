@@ -25,7 +25,7 @@ import {
   type Failure,
   type QueueTopicRole,
 } from '@tidemark/core';
-import { isPlaceholder } from '../bindings/binding-table.ts';
+import { hasOnlyPlaceholder } from '../bindings/binding-rules.ts';
 import { int64, signedVarint } from '../field-codecs.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
@@ -141,13 +141,12 @@ export function topicsToAdopt(image: MetadataImage, queue: string): readonly Ado
   });
   const bound = image
     .boundTopics(queue)
-    .filter((topic) => !Object.values(names).includes(topic.name) && !hasPlaceholder(image, topic, queue))
+    .filter(
+      (topic) => !Object.values(names).includes(topic.name) && !hasOnlyPlaceholder(image, topic.id, queue),
+    )
     .filter(({ configs }) => lacksRetentionGroup(configs.get(RETENTION_GROUPS_CONFIG), queue));
   return [...own, ...bound.map((topic) => ({ topic, role: 'bound' }) as const)];
 }
-
-const hasPlaceholder = (image: MetadataImage, { id }: TopicImage, queue: string): boolean =>
-  [...image.bindings(id)!.get(queue)!.values()].every(isPlaceholder);
 
 function adoptionRecords(queue: string, { topic, role }: Adoption): readonly MetadataRecord[] {
   const settings = new Map(role === 'bound' ? [] : queueTopicSettings(queue, role));
@@ -237,7 +236,8 @@ function groupRemovals(image: MetadataImage, groupId: string): readonly Metadata
   const obsolete = image
     .boundTopics(groupId)
     .filter(
-      (topic) => parseQueueTopicName(topic.name).queue === groupId || hasPlaceholder(image, topic, groupId),
+      (topic) =>
+        parseQueueTopicName(topic.name).queue === groupId || hasOnlyPlaceholder(image, topic.id, groupId),
     );
   return [
     ...[...image.groupOverrides(groupId).keys()].map(

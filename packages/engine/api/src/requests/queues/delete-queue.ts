@@ -58,7 +58,7 @@ function checkNotDenied(
   return failure('TOPIC_AUTHORIZATION_FAILED', authorizationErrorMessage(caller, 'delete', 'topic', denied));
 }
 
-/** The group stays while workers run. It gets no records, and its coordinator deletes it later unless it has read a topic that still exists. */
+/** The group stays while workers run. It gets no records, and its coordinator deletes it and its bindings after the workers have left. */
 async function removeGroup(context: NodeContext, { name, id }: QueueImage, call: ApiCall): Promise<void> {
   if (!isBrokerContext(context) || (await context.removeQueueGroup({ name, id })) !== undefined) return;
   if (context.metadata.image.boundTopics(name).length > 0)
