@@ -38,6 +38,8 @@ export interface LogContext {
   readonly buffers: BufferPool;
   readonly batchWorker: BatchWorker | undefined;
   readonly space: DiskSpace;
+  /** The only log that may use a lent reserve. */
+  readonly urgentPartition: string | undefined;
   readonly files: OpenFiles;
   readonly indexes: IndexCache;
   readonly searchIndexes: SearchIndexCache;

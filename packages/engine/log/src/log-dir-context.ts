@@ -82,6 +82,7 @@ export class LogDirContext implements LogContext {
   readonly buffers: BufferPool;
   readonly batchWorker: BatchWorker | undefined;
   readonly space: DiskSpace;
+  readonly urgentPartition: string | undefined;
   readonly files: OpenFiles;
   readonly indexes: SegmentIndexCache;
   readonly searchIndexes: SearchIndexCache;
@@ -111,6 +112,7 @@ export class LogDirContext implements LogContext {
     this.checkpoints = checkpoints;
     this.codecs = settings.codecs;
     this.batchWorker = settings.batchWorker;
+    this.urgentPartition = settings.urgentPartition;
     this.space = new DiskSpace(disk, settings.directory, settings.reserveBytes ?? 0);
     this.files = new OpenFiles(disk, MAX_IDLE_FILES);
     this.buffers = settings.buffers ?? new BufferPool();

@@ -24,6 +24,8 @@ import { DescriptorCache } from './disk/descriptor-cache.ts';
 import { classifyDiskError, storageError } from './disk/disk-failure.ts';
 import { LogDirCheckpoints } from './disk/log-dir-checkpoints.ts';
 import { isCompacted, type LogConfig } from './log-config.ts';
+import { isCausedByFullDisk } from './disk/disk-failure.ts';
+import { removeReserve } from './disk/disk-space.ts';
 import { LogDirContext, type LogDirEvents, type LogDirSettings } from './log-dir-context.ts';
 import { PartitionDirectories, type HostedPartition } from './partition-directories.ts';
 import { PartitionLog } from './partition-log.ts';
@@ -92,8 +94,19 @@ export class LogManager {
     this.#directories = new PartitionDirectories(this.#context, this.directory, () => this.#deletionId());
   }
 
-  /** Rejects with DiskError ELOCKED if another process uses the folder, or with any other disk error. */
+  /** Rejects with DiskError ELOCKED if another process uses the folder, or with any other disk error. On a full disk, it lends the reserve. */
   static async open(options: LogManagerOptions): Promise<LogManager> {
+    try {
+      return await LogManager.#openFolder(options, false);
+    } catch (error) {
+      if (!isCausedByFullDisk(error) || (options.reserveBytes ?? 0) === 0) throw error;
+      // Even the lock needs space.
+      await removeReserve(options.disk, options.directory);
+      return LogManager.#openFolder(options, true);
+    }
+  }
+
+  static async #openFolder(options: LogManagerOptions, isFull: boolean): Promise<LogManager> {
     const { directory, clock, urgentPartition, maxOpenFiles = DEFAULT_MAX_OPEN_FILES } = options;
     await options.disk.makeDirectory(directory);
     const lock = await options.disk.lockDirectory(directory);
@@ -125,6 +138,7 @@ export class LogManager {
         damaged.length > 0 ? undefined : marker,
         checkpoints,
       );
+      if (isFull) await logManager.lendReserve();
       await logManager.#directories.load();
       for (const { name } of logManager.listPartitions()) logManager.#untouched.add(name);
       checkpoints.noteUnknown(logManager.#untouched);
@@ -140,6 +154,28 @@ export class LogManager {
   /** Set once the disk has failed. All operations then fail with this error. */
   get offline(): Failure | undefined {
     return this.#context.offline;
+  }
+
+  /** Frees the space of the reserve for the start of a node. Until `reclaimReserve`, only `urgentPartition` accepts appends. Never rejects. */
+  async lendReserve(): Promise<void> {
+    await this.#context.attempt('The reserve', () => this.#context.space.lend());
+  }
+
+  /** Never rejects. */
+  async reclaimReserve(): Promise<void> {
+    const { space } = this.#context;
+    if (space.isReserveLent) await this.#context.attempt('The reserve', () => space.reclaim());
+  }
+
+  /** Runs `step`, and once more with the lent reserve if the disk is full. */
+  async withLentReserve<T>(step: () => Promise<T>): Promise<T> {
+    try {
+      return await step();
+    } catch (error) {
+      if (!isCausedByFullDisk(error)) throw error;
+      await this.lendReserve();
+      return step();
+    }
   }
 
   /** Whether 1 MiB can be written. Tests this with a temporary file. Any error other than a full disk takes the folder offline. */

@@ -1,7 +1,7 @@
 // Deleting records on a full disk must not lose their producers, or a retry after a crash would be stored again.
 
 import { expect } from 'chai';
-import { SimPrng, type SimDisk } from '@tidemark/simulation';
+import { SimDisk, SimPrng } from '@tidemark/simulation';
 import { append, appended, at, batchOf, openLogManager, openLog, smallSegments } from './scenario.ts';
 
 const PRODUCERS = [1, 2, 3, 4];
@@ -86,5 +86,22 @@ describe('deleting records on a full disk', () => {
     expect(reserved()).to.be.below(32 * 1024);
     world.disk.capacityBytes = Infinity;
     expect([await world.logManager.hasSpace(), reserved()]).to.deep.equal([true, 32 * 1024]);
+  });
+});
+
+describe('a log folder that cannot be locked because the disk is full', () => {
+  it('lends its reserve, only to the urgent log, and takes it back', async () => {
+    const disk = new SimDisk();
+    const options = { reserveBytes: 32 * 1024, urgentPartition: 'urgent-0' };
+    await (await openLogManager(disk, options)).logManager.close();
+    const reserved = (): number | undefined => disk.contents().get('data/.reserve')?.length;
+    disk.inject({ operation: 'lock', error: 'ENOSPC' });
+    const world = await openLogManager(disk, options);
+    const [urgent, other] = [await openLog(world, config, 'urgent-0'), await openLog(world, config)];
+    expect([await world.logManager.hasSpace(), reserved()]).to.deep.equal([true, undefined]);
+    await appended(urgent, batchOptions(1));
+    expect(append(other, batchOf()).ok).to.equal(false);
+    await world.logManager.reclaimReserve();
+    expect([append(other, batchOf()).ok, reserved()]).to.deep.equal([true, 32 * 1024]);
   });
 });

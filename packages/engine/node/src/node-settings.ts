@@ -48,8 +48,8 @@ export interface NodeSettings extends FeatureSettings {
 
 /** Number of leader heartbeats in one election timeout. */
 const HEARTBEATS = 5;
-/** Enough for the snapshots of 256 logs with up to 28 producers each, or for one with 7,000. */
-const RESERVE_BYTES = 1024 * 1024;
+/** A start writes up to 4 MiB for the metadata store, and needs 1 MiB to count as not full. Snapshots of producers need less. */
+const RESERVE_BYTES = 8 * 1024 * 1024;
 
 export function nodeSettings(config: BrokerConfig): NodeSettings {
   const electionTimeoutMs = config.get('controller.quorum.election.timeout.ms');

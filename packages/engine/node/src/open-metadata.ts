@@ -58,7 +58,9 @@ export async function openMetadata(
         }));
   const directory = new PeerDirectory(configuredVoters);
   const isLogNew = !logManager.listPartitions().some(({ name }) => name === METADATA_LOG_NAME);
-  const partition = await openMetadataLog(logManager, metadataLog, role.isController, log);
+  const partition = await logManager.withLentReserve(() =>
+    openMetadataLog(logManager, metadataLog, role.isController, log),
+  );
   const network = openNetwork(directory);
   // The network must be open first: other nodes, and this one, query it for its ID.
   if (role.bootstrapServers.length > 0) {

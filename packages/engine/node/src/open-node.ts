@@ -79,6 +79,8 @@ export async function openNode(ports: NodePorts, settings: NodeSettings): Promis
   try {
     const watched = { ...ports, disk: diskHealth.disk, openStore: () => diskHealth.openStore() };
     const node = await start(watched, settings, parts);
+    parts.hasStarted = true;
+    await parts.logManager!.reclaimReserve();
     return { ...node, close: (clients) => diskHealth.unlessHanging(node.close(clients)) };
   } catch (cause) {
     await parts.close();
@@ -90,7 +92,11 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   const { codecs, observer } = ports;
   const { config } = settings;
   const known = await checkDirectory(ports, config);
-  const onDiskFull = (): void => parts.fullDisk?.onDiskFull();
+  const onDiskFull = (): void => {
+    // Retention frees space only in a node that has started.
+    if (!parts.hasStarted) void parts.logManager?.lendReserve();
+    parts.fullDisk?.onDiskFull();
+  };
   const logManager = await openLogManager(ports, settings, {
     onOffline: () => parts.replicas?.storageFailed(),
     onDiskFull,
@@ -100,7 +106,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   const { clusterId } = identity;
   const self = identity.nodeId as BrokerId;
   observer.onStage?.('joining the quorum: the first start needs all voters, later starts need a leader');
-  parts.store = await ports.openStore();
+  parts.store = await logManager.withLentReserve(() => ports.openStore());
   const metadata = await openMetadata(ports, settings, {
     identity,
     logManager,
@@ -215,6 +221,7 @@ async function shutDown(
 /** The parts that are open, also while the node starts. */
 class NodeParts {
   readonly diskHealth: DiskHealth;
+  hasStarted = false;
   logManager: LogManager | undefined;
   store: KeyValueStore | undefined;
   network: Network | undefined;

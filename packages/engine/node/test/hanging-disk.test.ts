@@ -1,6 +1,7 @@
 // Whole nodes with default settings on simulated ports, whose disks stop responding or are full.
 
 import { expect } from 'chai';
+import type { PartitionIndex } from '@tidemark/core';
 import { noClients, startCluster } from './node-cluster.ts';
 
 const syncs = (operation: string): boolean => operation === 'sync';
@@ -105,6 +106,23 @@ describe('a node whose disk hangs', () => {
 });
 
 describe('a node whose disk is full', () => {
+  it('starts, and keeps its reserve for the next start', async () => {
+    const { clock, machines } = await startCluster(1);
+    let machine = machines[0]!;
+    for (const name of ['a', 'b']) {
+      // Each start begins a leader epoch in these logs.
+      const topics = [
+        { name, partitionCount: 20, replicationFactor: 1, assignments: [], configs: new Map() },
+      ];
+      const { metadata } = machine.node;
+      void metadata.submit({ type: 'createTopics', topics, validateOnly: false }, 1_000);
+      await clock.advance(1_000);
+      machine = await clock.settle(machine.restartFull(), 100_000);
+      expect(machine.node.broker!.replicas.partition('a', 0 as PartitionIndex)?.isLeader).to.equal(true);
+      expect((await clock.settle(machine.disk.stat('.reserve')))!.sizeBytes).to.be.above(4 * 1024 * 1024);
+    }
+  });
+
   for (const isController of [false, true]) {
     it(`is fenced within a second ${isController ? 'as' : 'beside'} the active controller, and returns`, async () => {
       const { clock, machines, controller, fenced } = await startCluster(3);

@@ -2,7 +2,7 @@
 
 import { expect } from 'chai';
 import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
-import type { NodeId } from '@tidemark/core';
+import { DiskError, type NodeId } from '@tidemark/core';
 import { nodeSettings, openNode, type OpenNode } from '@tidemark/node';
 import type { Codecs } from '@tidemark/record';
 import { DiskHang, SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
@@ -13,6 +13,9 @@ interface Machine {
   /** Leaves no free space on the disk and in the store, or unlimited space. */
   readonly setFull: (isFull: boolean) => void;
   readonly errors: readonly string[];
+  /** Stops the node, and starts it again on a disk without free space. */
+  readonly restartFull: () => Promise<Machine>;
+  readonly disk: SimDisk;
 }
 
 export async function startCluster(count: number, settings = '') {
@@ -20,13 +23,13 @@ export async function startCluster(count: number, settings = '') {
   const network = new SimNetwork({ clock, prng: new SimPrng(2) });
   const ids = Array.from({ length: count }, (_, at) => at + 1);
   const voters = ids.map((id) => `${id}@node-${id}:9291`).join(',');
-  const start = async (id: number): Promise<Machine> => {
+  const start = async (id: number, former?: readonly [SimDisk, SimKeyValueStore]): Promise<Machine> => {
     const file = `node.id=${id}\ncluster.id=test\ncontroller.quorum.voters=${voters}\n${settings}`;
     const resolved = resolveConfig(brokerConfigs, { file });
     if (!resolved.ok) throw new RangeError('not a configuration');
     const hang = new DiskHang();
     const errors: string[] = [];
-    const [disk, store] = [new SimDisk({ clock, hang }), new SimKeyValueStore({ clock, hang })];
+    const [disk, store] = former ?? [new SimDisk({ clock, hang }), new SimKeyValueStore({ clock, hang })];
     const setFull = (isFull: boolean): void => {
       disk.capacityBytes = isFull ? 0 : Infinity;
       store.capacityBytes = disk.capacityBytes;
@@ -39,7 +42,11 @@ export async function startCluster(count: number, settings = '') {
         disk,
         directory: '/data',
         codecs: {} as Codecs,
-        openStore: () => Promise.resolve(store),
+        // As LevelDB, which writes new files when it is opened.
+        openStore: () =>
+          disk.usedBytes < disk.capacityBytes
+            ? Promise.resolve(store)
+            : Promise.reject(new DiskError('ENOSPC', 'metadata', 'open')),
         openNetwork: () => network.join(id as NodeId),
         advertised: [peer],
         log: { info: () => undefined, warn: () => undefined, error: (_, line) => void errors.push(line) },
@@ -48,9 +55,16 @@ export async function startCluster(count: number, settings = '') {
       },
       nodeSettings(resolved.config),
     );
-    return { node, hang, setFull, errors };
+    const restartFull = async (): Promise<Machine> => {
+      // The logs cannot be closed cleanly if the disk is full already.
+      await node.close(noClients).catch(() => undefined);
+      const full = disk.passOn({ clock });
+      full.capacityBytes = full.usedBytes;
+      return start(id, [full, store.fork('all', new SimPrng(id), { clock })]);
+    };
+    return { node, hang, setFull, errors, restartFull, disk };
   };
-  const machines = await clock.settle(Promise.all(ids.map(start)));
+  const machines = await clock.settle(Promise.all(ids.map((id) => start(id))));
   await clock.advance(2_000);
   const controller = (): Machine => machines.find(({ node }) => node.metadata.isActive)!;
   const fenced = (): readonly number[] =>

@@ -27,13 +27,15 @@ export class AppendAdmission {
 
   /** Returns the error that rejects an append, if any. Called before the append changes anything. */
   rejection(sizeBytes: number, pendingBytes: number, isUrgent: boolean): Failure | undefined {
-    const { offline, limits } = this.#context;
+    const { offline, limits, space, urgentPartition } = this.#context;
     if (offline !== undefined) return offline;
     if (this.isClosed) return logClosedFailure(this.#name);
     if (this.isTruncating) {
       return failure('REPLICA_NOT_AVAILABLE', `The log ${this.#name} is being truncated.`);
     }
-    if ((this.#disk !== 'writable' && this.#disk !== 'full') || this.#context.space.isReserveReleased) {
+    const isReserveAtRisk =
+      space.isReserveReleased || (space.isReserveLent && this.#name !== urgentPartition);
+    if ((this.#disk !== 'writable' && this.#disk !== 'full') || isReserveAtRisk) {
       return failure('KAFKA_STORAGE_ERROR', DISK_FULL_MESSAGE);
     }
     if (isUrgent) return undefined;

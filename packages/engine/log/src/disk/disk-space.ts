@@ -1,5 +1,6 @@
-// Free space of a log folder: checks for it, and keeps a file in reserve for the small writes that must precede a deletion on a full disk.
-// Contract: appends are rejected while the reserve is released, and free space refills the reserve before it is reported.
+// Free space of a log folder: checks for it, and keeps a file in reserve for the small writes that must precede a deletion on a full disk,
+// and for the start of a node.
+// Contract: appends cannot use up the reserve while it is released, and free space refills the reserve before it is reported.
 
 import { Mutex } from '@tidemark/async';
 import type { Disk } from '@tidemark/core';
@@ -11,6 +12,10 @@ const RESERVE_FILE = '.reserve';
 const PROBE_FILE = 'room-probe';
 const PROBE_BYTES = 1024 * 1024;
 
+export async function removeReserve(disk: Disk, directory: string): Promise<void> {
+  await removeIfExists(disk, `${directory}/${RESERVE_FILE}`);
+}
+
 export class DiskSpace {
   readonly #disk: Disk;
   readonly #directory: string;
@@ -18,6 +23,7 @@ export class DiskSpace {
   readonly #mutex = new Mutex();
   #isReserveComplete: boolean;
   #isReserveReleased = false;
+  #isReserveLent = false;
 
   constructor(disk: Disk, directory: string, reserveBytes: number) {
     this.#disk = disk;
@@ -28,6 +34,28 @@ export class DiskSpace {
 
   get isReserveReleased(): boolean {
     return this.#isReserveReleased;
+  }
+
+  get isReserveLent(): boolean {
+    return this.#isReserveLent;
+  }
+
+  /** Frees the space of the reserve until `reclaim`. */
+  lend(): Promise<void> {
+    this.#isReserveLent = true;
+    return this.#mutex.run(async () => {
+      this.#isReserveComplete = this.#reserveBytes === 0;
+      await removeReserve(this.#disk, this.#directory);
+    });
+  }
+
+  /** Rejects like `refill`. */
+  reclaim(): Promise<void> {
+    return this.#mutex.run(async () => {
+      this.#isReserveReleased = true;
+      this.#isReserveLent = false;
+      await this.#refill().finally(() => (this.#isReserveReleased = false));
+    });
   }
 
   /** Resolves if 1 MiB can be written, and rejects with the disk's error otherwise. */
@@ -64,7 +92,7 @@ export class DiskSpace {
     this.#isReserveReleased = true;
     this.#isReserveComplete = false;
     try {
-      await removeIfExists(this.#disk, `${this.#directory}/${RESERVE_FILE}`);
+      await removeReserve(this.#disk, this.#directory);
       await write().catch(async (error: unknown) => {
         // Nothing may be written after any other error.
         if (isDiskFull(error)) await this.#refill();
@@ -78,7 +106,7 @@ export class DiskSpace {
 
   /** The file is not synced, because its content means nothing. */
   async #refill(): Promise<void> {
-    if (this.#isReserveComplete) return;
+    if (this.#isReserveComplete || this.#isReserveLent) return;
     try {
       const file = await this.#disk.open(`${this.#directory}/${RESERVE_FILE}`, 'create');
       try {
