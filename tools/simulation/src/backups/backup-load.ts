@@ -4,7 +4,7 @@
 import { connect, Consumer, UnrecoverableError, type QueueJob, type Tidemark } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
 import { decodeUtf8 } from '@tidemark/core';
-import { ApplicationLoad, CLIENT_CONFIG } from '../clients/application-load.ts';
+import { ApplicationLoad, CLIENT_CONFIG, unless } from '../clients/application-load.ts';
 import { ClientNetwork } from '../clients/client-network.ts';
 import type { SimWorld } from '../cluster/nodes/sim-world.ts';
 import { EFFECTS, JOBS, MAX_DELAY_MS, ORDERS, TOPICS, type BackupScenario } from './backup-options.ts';
@@ -66,7 +66,9 @@ export class BackupLoad extends ApplicationLoad {
     };
     this.#history.restored(await this.until(this.#process, () => attempt().catch(remember)));
     await this.until(this.#process, async () => {
-      const shared = (await groups.listShareOffsets(JOBS)).map((each) => ({
+      // A backup can be older than the first worker.
+      const listed = await groups.listShareOffsets(JOBS).catch(unless('GROUP_ID_NOT_FOUND'));
+      const shared = (listed ?? []).map((each) => ({
         ...each,
         offset: each.startOffset,
       }));
