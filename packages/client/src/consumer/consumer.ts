@@ -222,6 +222,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
    */
   subscribe(topics: readonly string[] | RegExp, listener: RebalanceListener = {}): void {
     rejectStringAsList('subscribe', topics);
+    this.#reads.checkOpen();
     const group = this.#requireGroup();
     this.#endWholeTopics();
     group.subscribe(topics, listener);
@@ -517,7 +518,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   #assigned(at: TopicPartition): ConsumerPartition {
-    this.#reads.checkOpen();
+    this.#checkUsable();
     const partition = this.#fetcher.partition(at);
     if (partition !== undefined) return partition;
     throw new TidemarkError(
@@ -542,8 +543,13 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     this.#reads.wakeReaders();
   }
 
+  /** `close` invokes `onRevoked`, which may still read positions and commit. */
+  #checkUsable(): void {
+    if (this.#group?.callbacks.isCaller !== true) this.#reads.checkOpen();
+  }
+
   #requireGroup(): ConsumerGroup {
-    this.#reads.checkOpen();
+    this.#checkUsable();
     if (this.#group !== undefined) return this.#group;
     const text =
       'the consumer has no group: create it with a groupId, or use assignAll to read all partitions';

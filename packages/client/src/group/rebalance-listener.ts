@@ -68,6 +68,11 @@ export class RebalanceCallbacks {
     });
   }
 
+  /** Whether the calling code belongs to the running callback. */
+  get isCaller(): boolean {
+    return this.#context?.getStore() !== undefined;
+  }
+
   /** Stops waiting for the running callback if it is the caller, because it is about to wait for the rebalance. Returns whether it is. */
   releaseCaller(): boolean {
     const end = this.#context?.getStore();

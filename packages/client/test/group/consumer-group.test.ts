@@ -354,7 +354,6 @@ describe('consumer group member', () => {
   for (const [protocol, config] of Object.entries({ classic, default: {} }))
     for (const method of ['close', 'unsubscribe'] as const)
       for (const cause of ['assignment', 'rebalance', 'close', 'unsubscribe'] as const) {
-        if (cause === 'close' && method === 'unsubscribe') continue;
         it(`lets a callback await ${method}() during ${cause} (${protocol} protocol)`, async () => {
           const one = scenario.member(config);
           const steps: string[] = [];
@@ -382,6 +381,24 @@ describe('consumer group member', () => {
           );
         });
       }
+
+  for (const [protocol, config] of Object.entries({ classic, default: {} }))
+    it(`lets onRevoked read positions and commit while the consumer closes (${protocol} protocol)`, async () => {
+      scenario.place(0, ...numbered(3, 'v'));
+      const one = scenario.member({ ...config, 'enable.auto.commit': false });
+      let position: number | undefined;
+      const onRevoked = async (): Promise<void> => {
+        position = await one.position({ topic: 'orders', partition: 0 });
+        await one.commit();
+      };
+      one.subscribe(['orders'], { onRevoked });
+      await scenario.read(one, 3);
+      const closed = one.close();
+      await scenario.pass(3000);
+      await closed;
+      expect(position).to.equal(3);
+      expect(fixture.coordinator.committed('billing', 'orders', 0)).to.equal(3);
+    });
 
   it('waits for a running callback if other code closes the consumer', async () => {
     let finish: (() => void) | undefined;
