@@ -21,11 +21,10 @@ import {
 import type { CleanableRange } from './compaction/cleanable-range.ts';
 import type { CleaningReport } from './compaction/log-compaction.ts';
 import { DescriptorCache } from './disk/descriptor-cache.ts';
-import { classifyDiskError, storageError } from './disk/disk-failure.ts';
+import { classifyDiskError, isCausedByFullDisk, storageError } from './disk/disk-failure.ts';
+import { removeReserve } from './disk/disk-space.ts';
 import { LogDirCheckpoints } from './disk/log-dir-checkpoints.ts';
 import { isCompacted, type LogConfig } from './log-config.ts';
-import { isCausedByFullDisk } from './disk/disk-failure.ts';
-import { removeReserve } from './disk/disk-space.ts';
 import { LogDirContext, type LogDirEvents, type LogDirSettings } from './log-dir-context.ts';
 import { PartitionDirectories, type HostedPartition } from './partition-directories.ts';
 import { PartitionLog } from './partition-log.ts';
