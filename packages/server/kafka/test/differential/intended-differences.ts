@@ -342,6 +342,9 @@ const administration: readonly IntendedDifference[] = [
     text: 'Settings that only Tidemark has are described as read-only, so that MirrorMaker does not copy them to Kafka. They can be altered nevertheless. AlterConfigs, which removes all other overrides, keeps them unless it names them.',
   },
   {
+    text: 'The controller removes the throttle of a reassignment when it ends, so `--preserve-throttles` has no effect.',
+  },
+  {
     text: 'CreateTopics with `validateOnly` returns neither a topic ID nor configs.',
     matches: [
       match('CreateTopics.topics.topicId', '$id:~t', '""', /validateOnly=true/),
