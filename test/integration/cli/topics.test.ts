@@ -8,7 +8,7 @@ describe('tidemark topic, cluster, log and bench', () => {
   let server: ServerProcess;
 
   before(async () => {
-    server = await startServer();
+    server = await startServer({ settings: { 'auto.create.topics.enable': 'true' } });
   });
 
   after(async () => {
@@ -54,6 +54,10 @@ describe('tidemark topic, cluster, log and bench', () => {
     expect(again.stderr).to.include('Applied 2 of 2 changes.');
     expect((await cli(['topic', 'export'])).stdout.replace('"120000"', '120000')).to.equal(changed);
     await cli(['topic', 'delete', 'exported', '-y']);
+  });
+
+  it('does not create a topic by describing it', async () => {
+    expect((await cli(['topic', 'describe', 'never'])).code).to.equal(4);
   });
 
   it('creates, describes, alters, extends and deletes a topic', async () => {

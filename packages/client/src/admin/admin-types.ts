@@ -286,6 +286,4 @@ export interface TopicReadOptions {
    * the offset from `cluster.describe`, the response includes every change that was acknowledged before.
    */
   readonly minMetadataOffset?: number | undefined;
-  /** Report missing topics as unknown, even if `auto.create.topics.enable` would create them. Default: false. */
-  readonly skipTopicCreation?: boolean | undefined;
 }

@@ -98,7 +98,7 @@ export class DeadLetters {
 
   /** Empty if the dead-letter topic does not exist. */
   async partitions(groupId: string, topic: string): Promise<readonly DeadLetterPartition[]> {
-    const [described] = await this.#topics.describeMany([topic], { skipTopicCreation: true });
+    const [described] = await this.#topics.describeMany([topic]);
     const { error, partitions } = described!;
     if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
     return partitions.map(({ partition }) => ({ groupId, topic, partition }));

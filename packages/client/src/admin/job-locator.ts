@@ -49,7 +49,7 @@ export class JobLocator {
     // The job may be from a bound topic, or have been resent to another partition.
     const bound = isKnown ? [] : await this.#admin.groups.listBindings({ groupId: queue });
     const names = [...new Set([queue, ...bound.map(({ topic }) => topic)])];
-    const topics = await this.#admin.topics.describeMany(names, { skipTopicCreation: true });
+    const topics = await this.#admin.topics.describeMany(names);
     const others = topics.flatMap(({ name: topic, topicId, partitions }) =>
       partitions
         .filter(({ partition }) =>

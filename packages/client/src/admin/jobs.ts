@@ -328,7 +328,7 @@ export class Jobs {
   }
 
   async #partitions(topic: string): Promise<readonly TopicPartition[]> {
-    const [described] = await this.#admin.topics.describeMany([topic], { skipTopicCreation: true });
+    const [described] = await this.#admin.topics.describeMany([topic]);
     // The broker that has responded may not know a new topic yet.
     const { partitions } =
       described!.error === undefined

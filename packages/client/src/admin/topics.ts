@@ -77,8 +77,7 @@ export class TopicCalls {
     names: readonly string[],
     options: TopicReadOptions = {},
   ): Promise<readonly TopicDescription[]> {
-    const { skipTopicCreation = false } = options;
-    return this.#topics({ topics: names.map((name) => ({ name })), skipTopicCreation }, options);
+    return this.#topics({ topics: names.map((name) => ({ name })), skipTopicCreation: true }, options);
   }
 
   /** Queries one broker after the other until the metadata of one is recent enough. */

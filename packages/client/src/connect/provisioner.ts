@@ -59,7 +59,7 @@ export class Provisioner {
   #createTopic(topic: NewTopicSpec): Promise<void> {
     return this.retried(async () => {
       // A topic that the broker creates by itself would have neither the partitions nor the settings.
-      const [found] = await this.admin.topics.describeMany([topic.name], { skipTopicCreation: true });
+      const [found] = await this.admin.topics.describeMany([topic.name]);
       const error = found?.error;
       // If the application needs a topic that it may not describe, that request reports it.
       if (error === undefined || isDenied(error)) return;

@@ -35,7 +35,7 @@ function specOf({ settings, ...topic }: z.output<typeof newTopic>): NewTopicSpec
 
 /** Gives a clear error, and makes sure that the logged name is that of the affected topic. */
 async function requireSameTopic(admin: Admin, { name, topicId }: z.output<typeof knownTopic>): Promise<void> {
-  const current = await admin.topics.describe(name, { skipTopicCreation: true });
+  const current = await admin.topics.describe(name);
   if (current.topicId === topicId) return;
   throw new HttpError(
     409,
@@ -82,7 +82,7 @@ export const topicChangeEndpoints = {
     }),
     async handle({ name }, { admin }) {
       // Planning alone could create a missing topic.
-      await admin.topics.describe(name, { skipTopicCreation: true });
+      await admin.topics.describe(name);
       const partitions = await planRecordDeletion(admin, [{ topic: name, partition: undefined }], {
         kind: 'end',
       });

@@ -72,7 +72,7 @@ export async function partitionsOf(
   topics: readonly string[],
 ): Promise<readonly GroupPartition[]> {
   if (topics.length === 0) return [];
-  const described = await admin.topics.describeMany([...new Set(topics)].sort(), { skipTopicCreation: true });
+  const described = await admin.topics.describeMany([...new Set(topics)].sort());
   return described.flatMap(({ name: topic, partitions, error }) => {
     if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
     return partitions.map(({ partition, leaderId }) => ({ topic, partition, leaderId }));

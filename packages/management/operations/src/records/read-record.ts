@@ -32,7 +32,7 @@ export async function readRecord(
 ): Promise<StoredRecord | undefined> {
   const { topic, partition, offset } = name;
   const place = { topic, partition };
-  const { partitions } = await context.admin.topics.describe(topic, { skipTopicCreation: true });
+  const { partitions } = await context.admin.topics.describe(topic);
   requirePartitions(
     topic,
     partitions.map((each) => each.partition),

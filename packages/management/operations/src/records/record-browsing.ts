@@ -92,7 +92,7 @@ async function selectedPartitions(
   { admin }: OperationContext,
   { topic, partition, maxPartitions = Infinity }: BrowseOptions<unknown>,
 ) {
-  const { partitions } = await admin.topics.describe(topic, { skipTopicCreation: true });
+  const { partitions } = await admin.topics.describe(topic);
   if (partition !== undefined) {
     requirePartitions(
       topic,

@@ -39,7 +39,7 @@ export async function lookUpRecords<Content>(
   options: LookupOptions<Content>,
 ): Promise<{ readonly topics: readonly TopicLookup<Content>[]; readonly remainingTopics: number }> {
   const all = await topicsToSearch(context.admin, options);
-  const next = await context.admin.topics.describeMany(all.slice(0, MAX_TOPICS), { skipTopicCreation: true });
+  const next = await context.admin.topics.describeMany(all.slice(0, MAX_TOPICS));
   if (options.topic !== undefined && next[0]!.error !== undefined) throw next[0]!.error;
   const { bounds, unreadable } = await partitionBounds(context, next);
   const deadlineMs = performance.now() + BUDGET_MS;

@@ -27,7 +27,7 @@ export async function sendRecord(
   },
 ): Promise<Receipt> {
   const { topic, partition = 0 } = record;
-  const { partitions } = await context.admin.topics.describe(topic, { skipTopicCreation: true });
+  const { partitions } = await context.admin.topics.describe(topic);
   requirePartitions(
     topic,
     partitions.map((each) => each.partition),

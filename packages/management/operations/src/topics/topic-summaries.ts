@@ -35,7 +35,7 @@ export async function summarizeTopics(
   if (names.length === 0) return { topics: [], unreachable: [] };
   const { admin, brokerTimeoutMs: timeoutMs } = context;
   const [described, { groups, incomplete }, { replicas, unreachable }, configs, queues] = await Promise.all([
-    admin.topics.describeMany(names, { skipTopicCreation: true }),
+    admin.topics.describeMany(names),
     admin.groups.listByTopic(names, { timeoutMs }),
     admin.topics.describeReplicas(names, { timeoutMs }),
     admin.configs.describeMany(
