@@ -56,6 +56,15 @@ describe('tidemark topic, cluster, log and bench', () => {
     await cli(['topic', 'delete', 'exported', '-y']);
   });
 
+  it('warns of a min.insync.replicas above the replication factor, and says where acks belongs', async () => {
+    const set = (command: string, setting: string) => cli(['topic', command, 'capped', '--set', setting]);
+    expect((await set('create', 'min.insync.replicas=2')).stderr).to.include('acks=all needs only 1');
+    expect((await set('alter', 'min.insync.replicas=3')).stderr).to.include('min.insync.replicas is 3');
+    expect(await set('alter', 'min.insync.replicas=1')).to.include({ code: 0, stderr: '' });
+    expect((await set('alter', 'acks=1')).stderr).to.include('belongs to the producer');
+    await cli(['topic', 'delete', 'capped', '-y']);
+  });
+
   it('does not create a topic by describing it', async () => {
     expect((await cli(['topic', 'describe', 'never'])).code).to.equal(4);
   });

@@ -35,6 +35,7 @@ export function declareTopicCommands(host: ProgramHost, program: Command): void 
         'a topic setting, e.g. retention.ms=60000; repeat for more',
         collectRepeatedOption,
       )
+      .option('--set <name=value>', 'the same as -c, as in `topic alter`', collectRepeatedOption)
       .option('--if-not-exists', 'succeed if a topic already exists')
       .option('--dry-run', 'validate the request without creating anything'),
     async () => (await load()).createTopics,

@@ -301,8 +301,7 @@ export class JobHistory {
     const { topics, groups, namespaces } = this.#admin;
     const { id, topicId, partition, jobOffset: offset, attempt: attempts } = end;
     const named = async (names: readonly string[]) =>
-      (await topics.describeMany(names)).find((each) => each.topicId === topicId)
-        ?.name;
+      (await topics.describeMany(names)).find((each) => each.topicId === topicId)?.name;
     const bound = async () =>
       named((await groups.listBindings({ groupId: queue })).map(({ topic }) => topic));
     const topic = (await named([queue])) ?? (await bound());

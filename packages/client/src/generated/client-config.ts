@@ -196,6 +196,8 @@ export interface ProducerConfigOptions extends ClientConfigOptions {
   /** @deprecated Use the `valueSerializer` option of the client, outside `config`, with a function. */ readonly valueSerializer?: UnknownSetting<'Use the `valueSerializer` option of the client, outside `config`, with a function.'>;
   /** @deprecated Use the `partitioner` option of the client, outside `config`, with a function. */ readonly 'partitioner.class'?: UnknownSetting<'Use the `partitioner` option of the client, outside `config`, with a function.'>;
   /** @deprecated Use the `partitioner` option of the client, outside `config`, with a function. */ readonly partitionerClass?: UnknownSetting<'Use the `partitioner` option of the client, outside `config`, with a function.'>;
+  /** @deprecated It belongs to the topic: tidemark topic alter TOPIC --set min.insync.replicas=N */ readonly 'min.insync.replicas'?: UnknownSetting<'It belongs to the topic: tidemark topic alter TOPIC --set min.insync.replicas=N'>;
+  /** @deprecated It belongs to the topic: tidemark topic alter TOPIC --set min.insync.replicas=N */ readonly minInsyncReplicas?: UnknownSetting<'It belongs to the topic: tidemark topic alter TOPIC --set min.insync.replicas=N'>;
 }
 
 /** The settings of a consumer. */

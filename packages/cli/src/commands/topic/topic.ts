@@ -25,6 +25,8 @@ import { confirm } from '../confirmation.ts';
 import { lagText } from '../group/lag-text.ts';
 import { renderTiers } from './tiers-view.ts';
 
+const MIN_ISR = 'min.insync.replicas';
+
 interface Outcome {
   readonly topic: string;
   readonly status: string;
@@ -53,7 +55,21 @@ async function showOutcomes(context: CommandContext, outcomes: readonly Outcome[
   if (failed?.error !== undefined) throw failed.error;
 }
 
+/** Brokers use the replication factor if `min.insync.replicas` is higher, as in Kafka. */
+function warnOfUnreachableMinIsr(
+  { io }: CommandContext,
+  topic: string,
+  minIsr: string | null | undefined,
+  replicationFactor: number,
+): void {
+  if (Number(minIsr ?? 0) <= replicationFactor) return;
+  io.stderr.write(
+    `Warning: min.insync.replicas is ${minIsr!}, but the replication factor of ${topic} is ${replicationFactor}, so acks=all needs only ${replicationFactor}. To add replicas: tidemark partition move\n`,
+  );
+}
+
 interface CreateOptions {
+  readonly set?: readonly string[];
   readonly partitions?: number;
   readonly replicas?: number;
   readonly topicConfig?: readonly string[];
@@ -66,7 +82,7 @@ export async function createTopics(
   names: readonly string[],
   options: CreateOptions,
 ): Promise<undefined> {
-  const configs = parseKeyValues(options.topicConfig ?? []);
+  const configs = parseKeyValues([...(options.topicConfig ?? []), ...(options.set ?? [])]);
   const { partitions, replicas, dryRun = false } = options;
   const results = await withAdmin(context.cluster, (admin) =>
     admin.topics.createMany(
@@ -74,6 +90,8 @@ export async function createTopics(
       { validateOnly: dryRun },
     ),
   );
+  for (const { name, replicationFactor, error } of results)
+    if (error === undefined) warnOfUnreachableMinIsr(context, name, configs[MIN_ISR], replicationFactor);
   await showOutcomes(
     context,
     results.map(({ name, topicId, partitionCount, replicationFactor, error }) => {
@@ -221,9 +239,17 @@ export async function alterTopic(
   { set: settings = [], topicConfig = [], unset = [], dryRun = false }: AlterOptions,
 ): Promise<undefined> {
   const changes = configChanges([...settings, ...topicConfig], unset);
-  await withAdmin(context.cluster, (admin) =>
-    admin.configs.alter({ resource: { type: 'topic', name: name! }, changes }, { validateOnly: dryRun }),
-  );
+  await withAdmin(context.cluster, async (admin) => {
+    await admin.configs.alter(
+      { resource: { type: 'topic', name: name! }, changes },
+      { validateOnly: dryRun },
+    );
+    if (!(MIN_ISR in changes)) return;
+    // The permission to alter settings does not include the one to describe.
+    const [topic] = await admin.topics.describeMany([name!]);
+    if (topic!.error === undefined)
+      warnOfUnreachableMinIsr(context, name!, changes[MIN_ISR], topicRow(topic!).replicationFactor);
+  });
   await showOutcomes(context, [{ topic: name!, status: dryRun ? 'would be altered' : 'altered' }]);
   return undefined;
 }

@@ -253,6 +253,7 @@ export const producerConfigs = configTable<ProducerSpecs>({
     'key.serializer': useFunction('keySerializer'),
     'value.serializer': useFunction('valueSerializer'),
     'partitioner.class': useFunction('partitioner'),
+    'min.insync.replicas': 'It belongs to the topic: tidemark topic alter TOPIC --set min.insync.replicas=N',
   },
 });
 

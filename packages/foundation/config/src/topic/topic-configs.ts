@@ -134,12 +134,15 @@ const topicSpecs = {
 export const topicConfigs = configTable<TopicSpecs>({
   title: 'topic',
   specs: topicSpecs,
-  elsewhere: Object.fromEntries(
-    Object.entries(topicToBrokerConfig).map(([name, broker]) => [
-      broker,
-      `The topic setting is called ${name}.`,
-    ]),
-  ),
+  elsewhere: {
+    ...Object.fromEntries(
+      Object.entries(topicToBrokerConfig).map(([name, broker]) => [
+        broker,
+        `The topic setting is called ${name}.`,
+      ]),
+    ),
+    acks: 'It belongs to the producer, not to the topic (docs/guides/durability.md).',
+  },
 });
 
 /**
