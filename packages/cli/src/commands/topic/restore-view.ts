@@ -72,11 +72,7 @@ export function renderRestore(format: OutputFormat, outcome: RestoreOutcome, inv
     return [
       note === undefined ? '' : lines([note]),
       ...(cluster === undefined ? [] : clusterSections(cluster, outcome, wide)),
-      cluster !== undefined && rows.length > 0
-        ? lines([
-            'Single topics. Those that are newer than the backup keep all their transactions, so repeated work can write to them twice:',
-          ])
-        : '',
+      cluster !== undefined && rows.length > 0 ? lines(['Single topics:']) : '',
       shortened(partitions, showsAll, (shown) => renderTable(shown, partitionColumns)),
       shortened(rows, showsAll, (shown) => renderTable(shown, topicColumns(dryRun))),
       lines(

@@ -109,6 +109,9 @@ export function clusterSections(
     lines([headline(report, sourceCluster, dryRun)]),
     partsTable(report),
     shortened(records, wide, (shown) => renderTable(shown, recordColumns)),
+    records.length > 0
+      ? lines(['Records after LAST-UPLOAD are lost, and NOT-UPLOADED does not count them.'])
+      : '',
     missing &&
       `Not in the bucket, because they were not tiered. They start empty, and continue their offsets:\n${missing}`,
     namesText('Deleted before the backup, so their objects are not restored: ', report.deletedTopics, wide),

@@ -35,7 +35,7 @@ export class AwaitedRestore {
     try {
       const names = await listFolderNames(scanner.store, `${clusterFolderOf(clusterId)}/`);
       if (names.some((name) => name.startsWith(HISTORY_FOLDER_PREFIX)))
-        this.#cause = `cluster ${clusterId} has no topics, but the bucket has a backup of it. Run "tidemark restore", or "tidemark topic create" to start without it`;
+        this.#cause = `cluster ${clusterId} has no topics, but the bucket has a backup of it. Run "tidemark restore". To start without the backup, create a topic, which prevents the restore`;
     } catch (cause) {
       if (!(cause instanceof ObjectStoreError)) throw cause;
       if (!sleeper.isClosed) onError(cause, 'looking for a backup of this cluster');

@@ -94,7 +94,7 @@ export class TopicRestore {
       await this.#assertReadable(prefixes);
       const message =
         checkNotOwned(metadata.image, prefixes)?.message ??
-        `The bucket has no valid manifest below ${sourceCluster}/${storedTopic}/${generation}. List its topics with "tidemark restore --dry-run".`;
+        `The bucket has no valid manifest below ${sourceCluster}/${storedTopic}/${generation}. It has only tiered topics. List them with "tidemark restore --topics-only --dry-run".`;
       throw new TidemarkError('RESOURCE_NOT_FOUND', message);
     }
     const chosen = orThrow(chooseGeneration(found));

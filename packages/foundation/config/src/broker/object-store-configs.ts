@@ -28,7 +28,7 @@ export const objectStoreSpecs = {
       'is shorter than 16 characters',
       'Use the output of `openssl rand -base64 32`.',
     ),
-    doc: 'Encrypts the password hashes of users in the backups of the cluster. It must be the same on all brokers, and a restore needs it. If empty, backups have no users.',
+    doc: 'Encrypts the password hashes of users in the backups of the cluster. It must be the same on all brokers, and a restore needs it. If empty, backups have no passwords.',
   }),
   'remote.log.storage.request.timeout.ms': int(30_000, {
     own: true,
