@@ -54,6 +54,7 @@ class Cluster {
     this.#storage.set(id, { disk, store });
     const peer: Listener = { name: 'PEER', kind: 'PEER', host: `node-${id}`, port: 9291 };
     const error = (_: unknown, line: string): void => void this.errors.push(`${id}: ${line}`);
+    const settings = nodeSettings(resolved.config);
     const node = await openNode(
       {
         clock,
@@ -68,7 +69,8 @@ class Cluster {
         failure: { isRaised: false, raise: (cause) => expect.fail(String(cause)) },
         observer: {},
       },
-      nodeSettings(resolved.config),
+      // A simulated power failure takes seconds for a reserve of the real size.
+      { ...settings, folder: { ...settings.folder, reserveBytes: 16 * 1024 } },
     );
     this.#nodes.set(id, node);
   }

@@ -152,6 +152,7 @@ function settingsOf(own: Readonly<Record<string, string | number>>): NodeSetting
   const usual = nodeSettings(resolved.config);
   return {
     ...usual,
+    folder: { ...usual.folder, reserveBytes: 16 * 1024 },
     tiering: { ...usual.tiering, objectBytes: 600, blockBytes: 200, extentsPerPage: 2 },
     controlledShutdownMs: 1_000,
   };
