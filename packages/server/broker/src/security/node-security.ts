@@ -125,7 +125,7 @@ export class NodeSecurity {
     return {
       context: { ...context, listenerName: name, listenerKind: 'KAFKA' },
       ...this.authenticationOf(name),
-      refusal: () => context.backups.awaitedRestore.cause,
+      unavailableCause: () => context.backups.awaitedRestore.cause,
       onDenied: this.#deniedLog(),
       onClosed: (remoteAddress, cause) => closed.report({ listener: name, remoteAddress, cause }),
       onFatal: context.onFatal,

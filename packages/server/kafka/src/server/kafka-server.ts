@@ -33,7 +33,7 @@ export interface KafkaService {
   /** Undefined if the listener has no SASL. */
   readonly sasl: SaslMechanisms | undefined;
   /** Why new connections are closed at present, if they are. Clients retry that, but not a rejected login. */
-  readonly refusal?: () => string | undefined;
+  readonly unavailableCause?: () => string | undefined;
   readonly onDenied: OnDenied;
   /** A connection was refused, or closed because of what the client sent. */
   readonly onClosed: (remoteAddress: string, cause: string) => void;
@@ -71,9 +71,9 @@ export class KafkaServer {
     const host = normalizeIpAddress(peer.remoteAddress);
     const onMalformed = (cause: string): void => service.onClosed(host, cause);
     const principal = service.principalOf(peer);
-    const refusal = service.refusal?.();
-    if (principal === undefined || refusal !== undefined) {
-      onMalformed(refusal ?? 'no rule in ssl.principal.mapping.rules matches the certificate');
+    const unavailableCause = service.unavailableCause?.();
+    if (principal === undefined || unavailableCause !== undefined) {
+      onMalformed(unavailableCause ?? 'no rule in ssl.principal.mapping.rules matches the certificate');
       stream.destroy();
       return;
     }
