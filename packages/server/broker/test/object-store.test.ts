@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { Producer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
+import { clusterService } from '@tidemark/grpc';
 import { until } from '../../../../test/eventually.ts';
 import { MeteredObjectStore } from '../src/metrics/metered-object-store.ts';
 import { PrometheusWriter } from '../src/metrics/prometheus-writer.ts';
@@ -89,7 +90,7 @@ describe('the object store of a broker', () => {
     }
   });
 
-  it('keeps Kafka clients away from an empty cluster that has a backup, until it has a topic', async () => {
+  it('creates no topic and serves no Kafka client while an empty cluster has a backup', async () => {
     const folder = temporaryFolder();
     mkdirSync(join(folder, 'lost/backups=a/1-b'), { recursive: true });
     writeFileSync(join(folder, 'lost/backups=a/1-b/manifest'), 'x');
@@ -97,6 +98,7 @@ describe('the object store of a broker', () => {
       TestBroker.start({
         listeners: 'CLIENT://127.0.0.1:0,PEER://127.0.0.1:0,KAFKA://127.0.0.1:0',
         'cluster.id': clusterId,
+        'auto.create.topics.enable': 'true',
         'remote.log.storage.url': pathToFileURL(folder).href,
       });
     const [lost, other] = await Promise.all([start('lost'), start('other')]);
@@ -106,9 +108,11 @@ describe('the object store of a broker', () => {
       expect(await servesKafka(other)).to.equal(true);
       await until(async () => (await problems()).includes('awaited-restore'));
       expect(await servesKafka(lost)).to.equal(false);
-      await lost.createTopic('orders');
-      await until(() => servesKafka(lost));
-      expect(await problems()).not.to.include('awaited-restore');
+      expect((await lost.createTopic('orders')).error?.message).to.include('Run "tidemark restore"');
+      for (const broker of [lost, other])
+        await broker.call(clusterService.GetMetadata, { topics: [{ name: 'clicks' }] });
+      expect((await other.createTopic('clicks')).error?.message).to.include('already exists');
+      expect(await admin.topics.listNames()).to.deep.equal([]);
     } finally {
       await admin.close();
       await Promise.all([lost.stop(), other.stop()]);

@@ -95,7 +95,7 @@ describe('the backups of a cluster', () => {
 });
 
 describe('the backups of a cluster @extended', () => {
-  it('have no record without those that were acknowledged before it, also if a broker is far away', () =>
+  it('have no record without all records that were acknowledged before it, also if a broker is far away', () =>
     BackedUpCluster.run(async (cluster) => {
       const { admin, fixture } = cluster;
       await admin.topics.create({ name: 'chain', partitions: 3, replicationFactor: 1 });
@@ -193,6 +193,27 @@ describe('a restore of a cluster @extended', () => {
       expect((await cluster.restore()).result).to.equal('restored');
       expect(await cluster.admin.groups.listOffsets('group-1')).to.have.length(1);
       expect((await cluster.restore()).result).to.equal('already-restored');
+    });
+  });
+
+  it('is not prevented by applications that start too early, also if the store was down at the start', async () => {
+    const lost = await BackedUpCluster.run(withOffsets);
+    await lost.successor(async (cluster) => {
+      const { admin, fixture, tidemark } = cluster;
+      fixture.store.inject({ state: 'down' });
+      for (const { node } of fixture.hosts) {
+        const { broker, clusterId } = node!.serving!.node;
+        await broker!.backups.awaitedRestore.detect(clusterId);
+      }
+      fixture.store.clearFaults();
+      await fixture.pause(10_000);
+      for (const use of [() => tidemark.topic('orders').send('b'), () => tidemark.queue('mails').add('b')])
+        expect(await failureOf(use())).to.match(/POLICY_VIOLATION.*tidemark restore/);
+      expect((await cluster.restore()).result).to.equal('restored');
+      await tidemark.topic('orders').send('b');
+      await tidemark.queue('mails').add('b');
+      const [end] = await admin.topics.listOffsets([{ topic: 'orders', partition: 0, spec: 'end' }]);
+      expect(end!.offset).to.equal(2);
     });
   });
 

@@ -1,5 +1,5 @@
 // Recognizes a cluster that has lost its disks: it is empty, and the bucket has backups with its ID. Kafka clients give up for good when such a
-// cluster rejects their login or their topic, so it must not serve them. Contract: the first topic ends the wait, whether it is restored or created.
+// cluster rejects their login or their topic, so it must not serve them. Contract: the first restored topic ends the wait.
 
 import { settledWithin } from '@tidemark/async';
 import { checkEmpty, clusterFolderOf, HISTORY_FOLDER_PREFIX } from '@tidemark/controller';
@@ -9,6 +9,7 @@ import type { BackupContext } from '../backup-context.ts';
 
 /** A store that is down must not keep a new cluster from starting. */
 const MAX_WAIT_MS = 2_000;
+const RETRY_BACKOFF_MS = 1_000;
 
 export class AwaitedRestore {
   readonly #context: BackupContext;
@@ -24,21 +25,26 @@ export class AwaitedRestore {
     return this.#cause;
   }
 
-  /** Call this once, before clients are served. A late response of the store still counts. */
+  /** Call this once, before clients are served. If the store is slow or down, the search continues in the background while the cluster is empty. */
   async detect(clusterId: string): Promise<void> {
     const { clock, onFatal } = this.#context;
-    if (this.#isEmpty) await settledWithin(clock, [this.#look(clusterId).catch(onFatal)], MAX_WAIT_MS);
+    await settledWithin(clock, [this.#look(clusterId).catch(onFatal)], MAX_WAIT_MS);
   }
 
   async #look(clusterId: string): Promise<void> {
     const { onError, scanner, sleeper } = this.#context;
-    try {
-      const names = await listFolderNames(scanner.store, `${clusterFolderOf(clusterId)}/`);
-      if (names.some((name) => name.startsWith(HISTORY_FOLDER_PREFIX)))
-        this.#cause = `cluster ${clusterId} has no topics, but the bucket has a backup of it. Run "tidemark restore". To start without the backup, create a topic, which prevents the restore`;
-    } catch (cause) {
-      if (!(cause instanceof ObjectStoreError)) throw cause;
-      if (!sleeper.isClosed) onError(cause, 'looking for a backup of this cluster');
+    for (let attempt = 1; this.#isEmpty; attempt++) {
+      try {
+        const names = await listFolderNames(scanner.store, `${clusterFolderOf(clusterId)}/`);
+        if (names.some((name) => name.startsWith(HISTORY_FOLDER_PREFIX)))
+          this.#cause = `cluster ${clusterId} has no topics, but the bucket has a backup of it. Run "tidemark restore". To start without the backup, use empty disks and another cluster.id`;
+        return;
+      } catch (cause) {
+        if (!(cause instanceof ObjectStoreError)) throw cause;
+        if (sleeper.isClosed) return;
+        if (attempt === 1) onError(cause, 'looking for a backup of this cluster');
+        await sleeper.sleep(RETRY_BACKOFF_MS);
+      }
     }
   }
 

@@ -26,6 +26,7 @@ import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
 import { authorizeRetentionGroups } from '../groups/retention-groups.ts';
+import { checkNoRestoreAwaited } from '../restore/awaited-restore.ts';
 import { withRequestTimeout } from '../request-timeout.ts';
 import { checkUnroutableTopic } from './unroutable-topic.ts';
 
@@ -105,7 +106,8 @@ async function create(
       creator,
       owner,
     } as const;
-    const response = await submitToController(context, call, command, timeoutMs);
+    const response =
+      checkNoRestoreAwaited(context) ?? (await submitToController(context, call, command, timeoutMs));
     if (isFailure(response)) return response;
     const ids = response.topics.flatMap((topic) =>
       topic.ok && topic.topicId !== undefined ? [topic.topicId] : [],

@@ -309,8 +309,8 @@ const TIERING_REASONS = [
   {
     activity: 'restore',
     what: 'awaited-restore',
-    summary: () => 'Kafka clients are disconnected',
-    remedy: 'restore the cluster, after which they continue (docs/operations/restore.md)',
+    summary: () => 'no topic can be created, and Kafka clients are disconnected',
+    remedy: 'restore the cluster (docs/operations/restore.md)',
   },
   {
     activity: 'read',

@@ -9,6 +9,7 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
+import { checkNoRestoreAwaited } from '../restore/awaited-restore.ts';
 import { metadataResponse } from './metadata-responses.ts';
 
 export const getMetadata = defineRequest({
@@ -47,7 +48,7 @@ async function createMissing(
       image.topicByName(name) === undefined &&
       mayCreate(name),
   );
-  if (missing.length === 0) return;
+  if (missing.length === 0 || checkNoRestoreAwaited(context) !== undefined) return;
   // Automatic creation counts against the same quota as CreateTopics. Over the quota, the topic is reported as unknown.
   const quota = context.quotas.of(caller);
   if (quota.waitMs('controller_mutation_rate') > 0) return;

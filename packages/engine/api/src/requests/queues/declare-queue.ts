@@ -12,6 +12,7 @@ import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkBacklogLimit } from '../admin/backlog-limit.ts';
 import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
+import { checkNoRestoreAwaited } from '../restore/awaited-restore.ts';
 import { authorizeOptions, catchUp, chargeMutations } from './queue-requests.ts';
 
 export const declareQueue = defineRequest({
@@ -50,7 +51,8 @@ async function declare(
   const queue = metadata.image.queue(name);
   const submit = () => submitDeclaration(context, request, call, changes, cannotCreate === undefined);
   if (queue === undefined) {
-    if (cannotCreate === undefined) return chargeCreation(context, request, caller) ?? submit();
+    if (cannotCreate === undefined)
+      return checkNoRestoreAwaited(context) ?? chargeCreation(context, request, caller) ?? submit();
     const message = `the queue ${name.slice(0, 249)} does not exist, and ${cannotCreate.message}: let an operator run "tidemark queue create"`;
     return failure(cannotCreate.error, message);
   }
