@@ -1,5 +1,5 @@
 // Checks that each backup in the bucket is one moment of the cluster: there was a time at which all partitions had the high watermarks of its cut.
-// A restore would only show the mistakes of one backup, and only those that split related records.
+// A restore would only show the mistakes of one backup, and only if they split related records.
 
 import { backupManifestCodec, type BackupManifest } from '@tidemark/backup';
 import { partitionName, type PartitionIndex } from '@tidemark/core';
