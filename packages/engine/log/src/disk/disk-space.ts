@@ -126,7 +126,7 @@ export class DiskSpace {
 function noise(length: number): Uint8Array {
   const words = new Int32Array(Math.ceil(length / 4));
   for (let at = 0, state = 1; at < words.length; at++) {
-    state = Math.imul(state, 1_664_525) + 1_013_904_223;
+    state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0;
     words[at] = state;
   }
   return new Uint8Array(words.buffer, 0, length);
