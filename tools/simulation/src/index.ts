@@ -38,6 +38,7 @@ export {
 export * from './cluster/checkers/client-history.ts';
 export * from './cluster/checkers/cluster-checks.ts';
 export * from './cluster/faults/faults.ts';
+export * from './cluster/nodes/small-reserve.ts';
 export * from './cluster/checkers/image-checks.ts';
 export * from './cluster/loads/workloads.ts';
 export * from './cluster/loads/profiles.ts';

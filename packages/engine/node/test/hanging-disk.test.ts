@@ -107,7 +107,7 @@ describe('a node whose disk hangs', () => {
 
 describe('a node whose disk is full', () => {
   it('starts, and keeps its reserve for the next start', async () => {
-    const { clock, machines } = await startCluster(1);
+    const { clock, machines } = await startCluster(1, '', { hasRealReserve: true });
     let machine = machines[0]!;
     for (const name of ['a', 'b']) {
       // Each start begins a leader epoch in these logs.

@@ -5,7 +5,15 @@ import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
 import { DiskError, type NodeId } from '@tidemark/core';
 import { nodeSettings, openNode, type OpenNode } from '@tidemark/node';
 import type { Codecs } from '@tidemark/record';
-import { DiskHang, SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
+import {
+  DiskHang,
+  SimClock,
+  SimDisk,
+  SimKeyValueStore,
+  SimNetwork,
+  SimPrng,
+  withSmallReserve,
+} from '@tidemark/simulation';
 
 interface Machine {
   readonly node: OpenNode;
@@ -18,7 +26,7 @@ interface Machine {
   readonly disk: SimDisk;
 }
 
-export async function startCluster(count: number, settings = '') {
+export async function startCluster(count: number, settings = '', { hasRealReserve = false } = {}) {
   const clock = new SimClock();
   const network = new SimNetwork({ clock, prng: new SimPrng(2) });
   const ids = Array.from({ length: count }, (_, at) => at + 1);
@@ -27,6 +35,7 @@ export async function startCluster(count: number, settings = '') {
     const file = `node.id=${id}\ncluster.id=test\ncontroller.quorum.voters=${voters}\n${settings}`;
     const resolved = resolveConfig(brokerConfigs, { file });
     if (!resolved.ok) throw new RangeError('not a configuration');
+    const usual = nodeSettings(resolved.config);
     const hang = new DiskHang();
     const errors: string[] = [];
     const [disk, store] = former ?? [new SimDisk({ clock, hang }), new SimKeyValueStore({ clock, hang })];
@@ -53,7 +62,7 @@ export async function startCluster(count: number, settings = '') {
         failure: { isRaised: false, raise: (cause) => expect.fail(String(cause)) },
         observer: {},
       },
-      nodeSettings(resolved.config),
+      hasRealReserve ? usual : withSmallReserve(usual),
     );
     const restartFull = async (): Promise<Machine> => {
       // The logs cannot be closed cleanly if the disk is full already.

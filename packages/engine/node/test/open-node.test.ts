@@ -5,7 +5,15 @@ import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
 import { TidemarkError, type NodeId } from '@tidemark/core';
 import { nodeSettings, openNode, StartupError, type FatalErrorHandler, type OpenNode } from '@tidemark/node';
 import type { Codecs } from '@tidemark/record';
-import { fileDamages, SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
+import {
+  fileDamages,
+  SimClock,
+  SimDisk,
+  SimKeyValueStore,
+  SimNetwork,
+  SimPrng,
+  withSmallReserve,
+} from '@tidemark/simulation';
 import { noClients, startCluster } from './node-cluster.ts';
 
 const peer: Listener = { name: 'PEER', kind: 'PEER', host: 'localhost', port: 9291 };
@@ -43,7 +51,7 @@ class Machine {
         onBroker: () => this.events.push('broker'),
       },
     };
-    return this.clock.settle(openNode(ports, nodeSettings(resolved.config)));
+    return this.clock.settle(openNode(ports, withSmallReserve(nodeSettings(resolved.config))));
   }
 
   async stop(node: OpenNode): Promise<void> {

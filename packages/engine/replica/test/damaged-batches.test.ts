@@ -6,7 +6,14 @@ import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
 import type { NodeId, Offset, PartitionIndex, TopicName } from '@tidemark/core';
 import { nodeSettings, openNode, type OpenNode } from '@tidemark/node';
 import type { Codecs } from '@tidemark/record';
-import { SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
+import {
+  SimClock,
+  SimDisk,
+  SimKeyValueStore,
+  SimNetwork,
+  SimPrng,
+  withSmallReserve,
+} from '@tidemark/simulation';
 import { readPartition } from '../src/fetch/partition-read.ts';
 import { batch } from './replica-node.ts';
 
@@ -54,7 +61,6 @@ class Cluster {
     this.#storage.set(id, { disk, store });
     const peer: Listener = { name: 'PEER', kind: 'PEER', host: `node-${id}`, port: 9291 };
     const error = (_: unknown, line: string): void => void this.errors.push(`${id}: ${line}`);
-    const settings = nodeSettings(resolved.config);
     const node = await openNode(
       {
         clock,
@@ -69,8 +75,7 @@ class Cluster {
         failure: { isRaised: false, raise: (cause) => expect.fail(String(cause)) },
         observer: {},
       },
-      // A simulated power failure takes seconds for a reserve of the real size.
-      { ...settings, folder: { ...settings.folder, reserveBytes: 16 * 1024 } },
+      withSmallReserve(nodeSettings(resolved.config)),
     );
     this.#nodes.set(id, node);
   }

@@ -28,6 +28,7 @@ import {
   SimNetwork,
   SimObjectStore,
   SimPrng,
+  withSmallReserve,
 } from '@tidemark/simulation';
 import {
   decodeObject,
@@ -124,7 +125,7 @@ export class TieredCluster {
       metadata: new SimKeyValueStore({ clock }),
     };
     this.#disks.set(id, { disk, metadata });
-    const settings = nodeSettings(resolved.config);
+    const settings = withSmallReserve(nodeSettings(resolved.config));
     const opening = openNode(
       {
         clock,

@@ -7,6 +7,7 @@ import { type NodeSettings, nodeSettings, openNode, type OpenNode } from '@tidem
 import type { ReportViolation } from '../cluster/checkers/violations.ts';
 import { failureOf, logOf } from '../cluster/nodes/production-node.ts';
 import { simulatedBufferPool } from '../cluster/nodes/sim-buffers.ts';
+import { withSmallReserve } from '../cluster/nodes/small-reserve.ts';
 import { NodeSimClock } from '../ports/node-sim-clock.ts';
 import type { SimClock } from '../ports/sim-clock.ts';
 import { simCodecs } from '../ports/sim-codecs.ts';
@@ -149,10 +150,9 @@ function settingsOf(own: Readonly<Record<string, string | number>>): NodeSetting
     .join('\n');
   const resolved = resolveConfig(brokerConfigs, { file });
   if (!resolved.ok) throw new RangeError(describeProblems(resolved.problems));
-  const usual = nodeSettings(resolved.config);
+  const usual = withSmallReserve(nodeSettings(resolved.config));
   return {
     ...usual,
-    folder: { ...usual.folder, reserveBytes: 16 * 1024 },
     tiering: { ...usual.tiering, objectBytes: 600, blockBytes: 200, extentsPerPage: 2 },
     controlledShutdownMs: 1_000,
   };

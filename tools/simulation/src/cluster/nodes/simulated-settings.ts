@@ -21,6 +21,7 @@ import { outageExpiry, outageLogConfig } from '../loads/outage-load.ts';
 import type { ClusterVariant } from './production-variant.ts';
 import { rackOfNode } from './racks.ts';
 import type { NodeEnv } from './simulated-node.ts';
+import { withSmallReserve } from './small-reserve.ts';
 
 export const DISK_HANG_TIMEOUT_MS = 800;
 /** Checkpoints save the files of a log always, sometimes, or only after a roll. */
@@ -30,7 +31,7 @@ const RETRY_BACKOFF_MS = 30;
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
 
 export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSettings {
-  const usual = nodeSettings(configOf(env, variant));
+  const usual = withSmallReserve(nodeSettings(configOf(env, variant)));
   const expiry = variant.hasOutages ? outageExpiry : undefined;
   return {
     ...usual,
@@ -38,7 +39,6 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
     folder: {
       ...usual.folder,
       checkpointBytes: CHECKPOINT_BYTES[(env.self.nodeId + env.incarnation) % CHECKPOINT_BYTES.length],
-      reserveBytes: 16 * 1024,
       tailBytes: (env.self.nodeId + env.incarnation) % 2 === 0 ? 2_000 : usual.folder.tailBytes,
     },
     metadataLog: variant.log,
