@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { commandSchemas, formatLevels, recordSchemas, type VersionedFormat } from '@tidemark/controller';
 import { FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL } from '@tidemark/core';
@@ -25,8 +25,7 @@ describe('metadata.version', () => {
       })
       .sort();
     const file = new URL('first-level-formats.txt', import.meta.url);
-    // The file never changes after the first release; see "Add a format" in CONTRIBUTING.md.
-    if (process.env['RECORD_FORMATS'] === '1') writeFileSync(file, `${withoutFormat.join('\n')}\n`);
+    // The file has the formats of 0.1.0 and never changes; see "Add a format" in CONTRIBUTING.md.
     expect(withoutFormat).to.deep.equal(readFileSync(file, 'utf8').trimEnd().split('\n'));
   });
 });
