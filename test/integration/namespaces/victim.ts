@@ -34,7 +34,7 @@ export async function populate(
   const changes = {
     'share.auto.offset.reset': 'earliest',
     'errors.deadletterqueue.topic.name': content,
-    'share.record.lock.duration.ms': '60000',
+    'share.record.lock.duration.ms': '600000',
   };
   const [altered] = await admin.configs.alterMany([{ resource: { type: 'group', name: 'orders' }, changes }]);
   expect(altered!.error).to.equal(undefined);
