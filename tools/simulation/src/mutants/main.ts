@@ -5,17 +5,17 @@
 //
 //   node tools/simulation/dist/mutants/main.js [--seeds N] [--from N] [--jobs N] [--only TEXT] [--profile NAME]
 
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { CheckerName } from '../cluster/checkers/violations.ts';
 import { type Profile, profileNamed } from '../cluster/loads/profiles.ts';
 import { runSeeds, type SeedJob, type SeedReport } from '../cluster/seed-runner.ts';
+import { readLastSeeds, writeLastSeed } from './last-seeds.ts';
 import { DEFAULT_SEEDS, MUTANT_VARIABLE, applyMutant, type Mutant } from './mutant.ts';
 import { mutants } from './mutants.ts';
 
 const PACKAGES = new URL('../../../../node_modules/@tidemark/', import.meta.url);
-const LAST_SEEDS = new URL('../.cache/mutant-seeds/', PACKAGES);
 const PLANT = new URL('./plant.js', import.meta.url).href;
 /** Processor time in milliseconds after which a run is considered hung. Normal runs take a few seconds, and ten with clients. */
 const LIMIT_MS = 60_000;
@@ -60,8 +60,7 @@ async function evaluate(
     profile,
     limitMs: LIMIT_MS,
   };
-  const lastSeedFile = new URL(mutant.name.replaceAll(/\W+/g, '-'), LAST_SEEDS);
-  const lastSeed = existsSync(lastSeedFile) ? Number(readFileSync(lastSeedFile, 'utf8')) : undefined;
+  const lastSeed = readLastSeeds()[mutant.name];
   const jobs = Array.from({ length: seeds }, (_, at): SeedJob => ({ ...job, seed: from + at })).sort(
     (a, b) => Number(b.seed === lastSeed) - Number(a.seed === lastSeed),
   );
@@ -84,10 +83,7 @@ async function evaluate(
     workers,
     onReport,
   });
-  if (caught !== undefined) {
-    mkdirSync(LAST_SEEDS, { recursive: true });
-    writeFileSync(lastSeedFile, `${caught.seed}`);
-  }
+  if (caught !== undefined) writeLastSeed(mutant.name, caught.seed);
   return { caught, hung, seeds: done, seconds: used, others };
 }
 
