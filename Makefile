@@ -66,9 +66,9 @@ check-lint: check-build
 check-types: check-build
 	$(TSC) -p tools/build/tsconfig.test.json
 
-# The slow checks run in parallel with the tests.
-test: node_modules/.package-lock.json ## Run verify and the tests that need only Node
-	@$(MAKE) --no-print-directory -j2 check-format check-build check-lint run-tests check-types
+# Lint and the types of the tests are left to `verify`: they would add a quarter to the time.
+test: node_modules/.package-lock.json ## Build, and run the tests that need only Node
+	@$(MAKE) --no-print-directory -j2 check-format check-build run-tests
 
 run-tests: check-build
 	node tools/build/run-tests.js
@@ -76,7 +76,8 @@ run-tests: check-build
 test-extended: build ## Run only the tests that `test-all` adds
 	node tools/build/run-tests.js --extended
 
-test-all: test ## Also run exhaustive tests and those that need a browser, S3, Helm or other clients
+test-all: test ## Also run verify, exhaustive tests and those that need a browser, S3, Helm or other clients
+	@$(MAKE) --no-print-directory verify
 	@$(MAKE) --no-print-directory test-extended
 
 test-fast: build ## Run only the tests of `test` that use simulated time
