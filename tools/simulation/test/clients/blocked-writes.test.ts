@@ -58,7 +58,7 @@ async function moveTo(
 }
 
 describe('a queue that accepts nothing', () => {
-  it('leaves memory for other queues', () =>
+  it('leaves memory for other queues @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { uploads, mails } = await queues(fixture);
       const failed: number[] = [];

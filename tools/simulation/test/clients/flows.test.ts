@@ -103,7 +103,7 @@ describe('a flow', () => {
   );
 
   it(
-    'has the age of a waiting parent',
+    'has the age of a waiting parent @extended',
     withQueues(async ({ fixture, uploads, add }) => {
       await add([{}]);
       await fixture.pause(60_000);
@@ -169,7 +169,7 @@ describe('a flow', () => {
   );
 
   it(
-    'shows the dead child that blocks it, and continues when that is resent, also after a restart',
+    'shows the dead child that blocks it, and continues when that is resent, also after a restart @extended',
     withQueues(async ({ fixture, uploads, resize, state, add, startResizing, runs }) => {
       await add([...Array.from({ length: 30 }, () => ({ delay: '20s' })), { data: 'bad', id: 'broken' }]);
       startResizing();

@@ -205,7 +205,7 @@ describe('a job that a broker has passed on to a worker', () => {
     return { queue, processing };
   }
 
-  it('uses no attempt if that broker fails', () =>
+  it('uses no attempt if that broker fails @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { queue } = await passOn(fixture);
       fixture.isolate('gateway');

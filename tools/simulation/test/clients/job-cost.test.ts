@@ -84,7 +84,7 @@ describe('the cost of a job', () => {
       expect(Math.max(writes, syncs) / JOBS / 3).to.be.within(2, 3.1);
     }));
 
-  it('is three writes on each broker for a request, too, because the state waits for the next lock', () =>
+  it('is three writes on each broker for a request, too, because the state waits for the next lock @extended', () =>
     ClientFixture.run(async (fixture) => {
       const costs = new Costs(fixture);
       costs.queue.process(({ data }) => data);
