@@ -1,5 +1,6 @@
 // Connection options and `-o` before the name of a command.
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import type { Command } from 'commander';
 import { Interruption, makeProgram, moveGlobalOptions, runCommandLine } from '@tidemark/cli';
@@ -16,7 +17,7 @@ async function run(line: string): Promise<{ code: number; output: string }> {
   const code = await runCommandLine(line.split(' '), io, new Interruption());
   return {
     code,
-    output: [io.stdout, io.stderr].map((stream) => String(stream.read() ?? '')).join(''),
+    output: (await text(io.stdout.end())) + (await text(io.stderr.end())),
   };
 }
 

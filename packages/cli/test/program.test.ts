@@ -2,6 +2,7 @@
 import { expect } from 'chai';
 import { CommanderError } from 'commander';
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { Interruption, makeProgram, toCommandFailure } from '@tidemark/cli';
 import { TidemarkError } from '@tidemark/core';
 
@@ -31,8 +32,7 @@ async function run(...args: readonly string[]): Promise<Outcome> {
     code =
       thrown instanceof CommanderError ? (thrown.exitCode === 0 ? 0 : 2) : toCommandFailure(thrown).exitCode;
   }
-  const text = (stream: PassThrough): string => ((stream.read() as Buffer | null) ?? '').toString();
-  return { code, stdout: text(stdout), stderr: text(stderr), error };
+  return { code, stdout: await text(stdout.end()), stderr: await text(stderr.end()), error };
 }
 
 describe('command line', () => {

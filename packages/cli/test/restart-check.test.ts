@@ -1,5 +1,6 @@
 // Tests what `tidemark cluster can-restart --wait` prints, and when it ends.
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { TidemarkError } from '@tidemark/core';
 import { restartRows } from '@tidemark/operations';
@@ -36,7 +37,7 @@ describe('waiting for a restart', () => {
       interruption: new Interruption(() => undefined),
     };
     const result = await waitForRestart(context, check).catch(String);
-    return { result, printed: (stderr.read() as string | null) ?? '' };
+    return { result, printed: await text(stderr.end()) };
   }
 
   it('ends at once if waiting cannot help', async () => {

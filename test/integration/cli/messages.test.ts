@@ -1,5 +1,6 @@
 // Finding and tracing single records on the command line, with a real server. The commands run in this process, which is faster.
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { Interruption, makeProgram, type CommandFailure } from '@tidemark/cli';
 import { Producer, ShareConsumer } from '@tidemark/client';
@@ -33,7 +34,6 @@ describe('tidemark message @extended', () => {
 
   async function message(...args: readonly string[]): Promise<Outcome> {
     const [stdin, stdout, stderr] = [new PassThrough(), new PassThrough(), new PassThrough()];
-    const text = (stream: PassThrough): string => ((stream.read() as Buffer | null) ?? '').toString();
     let code = 0;
     const program = makeProgram({
       io: { stdin, stdout, stderr, environment: { TIDEMARK_BROKERS: server.address } },
@@ -42,11 +42,11 @@ describe('tidemark message @extended', () => {
     });
     try {
       await program.parseAsync(['node', 'tidemark', 'message', ...args]);
-      return { code, stdout: text(stdout), stderr: text(stderr) };
+      return { code, stdout: await text(stdout.end()), stderr: await text(stderr.end()) };
     } catch (error) {
       // The commands are loaded with their own copy of the class.
       const { exitCode, message: why } = error as CommandFailure;
-      return { code: exitCode, stdout: text(stdout), stderr: text(stderr) + why };
+      return { code: exitCode, stdout: await text(stdout.end()), stderr: (await text(stderr.end())) + why };
     }
   }
 

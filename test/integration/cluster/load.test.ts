@@ -1,5 +1,6 @@
 // Traffic and disk usage of a cluster, combined from all brokers.
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { Interruption, makeProgram } from '@tidemark/cli';
 import { Consumer } from '@tidemark/client';
@@ -44,8 +45,7 @@ describe('tidemark top and disk @extended', function () {
       setExitCode: (responded) => (code = responded),
     });
     await program.parseAsync(['node', 'tidemark', ...args, '--brokers', cluster.addresses().join(',')]);
-    const text = (stream: PassThrough): string => ((stream.read() as Buffer | null) ?? '').toString();
-    const response = { stdout: text(stdout), stderr: text(stderr) };
+    const response = { stdout: await text(stdout.end()), stderr: await text(stderr.end()) };
     expect(code, response.stderr).to.equal(0);
     return response;
   }
