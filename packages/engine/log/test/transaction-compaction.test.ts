@@ -1,7 +1,18 @@
 import { expect } from 'chai';
 import type { LogConfig, PartitionLog } from '@tidemark/log';
-import { appended, at, openLogManager, openLog, readAll, smallSegments, type World } from './scenario.ts';
-import { abortedIn, committedValues, Transactor } from './transaction-scenario.ts';
+import {
+  append,
+  appended,
+  at,
+  batchOf,
+  NAME,
+  openLogManager,
+  openLog,
+  readAll,
+  smallSegments,
+  type World,
+} from './scenario.ts';
+import { abortedIn, committedValues, mark, Transactor } from './transaction-scenario.ts';
 
 const HOUR = 3_600_000;
 const compacted: LogConfig = {
@@ -126,5 +137,66 @@ describe('compaction of transactions', () => {
     const batches = await readAll(log, 1);
     expect(batches[0]).to.include({ producerEpoch: 1, isControl: true });
     await world.logManager.close();
+  });
+});
+
+describe('a producer snapshot with an open transaction, whose marker was purged later', () => {
+  /** The transaction begins below the log start offset, so the snapshot of the first segment has it. */
+  async function purged(): Promise<{ world: World; log: PartitionLog }> {
+    const world = await openLogManager();
+    const log = await openLog(world, compacted);
+    const producer = new Transactor(log, 1);
+    producer.write('deleted', { key: 'a' });
+    while (log.segmentCount === 1) await appended(log, { key: 'filler', text: 'filler', valueBytes: 100 });
+    const start = at(log.logEndOffset - 1);
+    // Without a new epoch, the marker is not kept as the last batch of its producer.
+    mark(log, { producerId: 1, producerEpoch: 0 });
+    await log.flush();
+    await log.deleteRecordsBefore(start);
+    for (let round = 0; round < 3; round++) {
+      await clean(world, log);
+      await world.clock.advance(HOUR + 1);
+    }
+    expect(await markers(log)).to.deep.equal([]);
+    return { world, log };
+  }
+
+  const unstableOffsets = (log: PartitionLog): number =>
+    log.logEndOffset - log.lastStableOffset(log.logEndOffset);
+
+  it('does not reopen the transaction if the recovery point is lost', async () => {
+    const { world, log } = await purged();
+    new Transactor(log, 2).write('open', { key: 'b' });
+    await world.logManager.close();
+    await world.disk.removeFile('data/recovery-point-offset-checkpoint');
+    const again = await openLogManager(world.disk);
+    expect(unstableOffsets(await openLog(again, compacted)), 'only the open transaction').to.equal(1);
+    await again.logManager.close();
+  });
+
+  it('does not reopen the transaction in a truncation', async () => {
+    const { world, log } = await purged();
+    for (const { name } of await world.disk.list(`data/${NAME}`)) {
+      const isLater = name.endsWith('.snapshot') && Number.parseInt(name) > log.logStartOffset;
+      if (isLater) await world.disk.removeFile(`data/${NAME}/${name}`);
+    }
+    await log.truncateTo(at(log.logEndOffset - 1));
+    expect(unstableOffsets(log)).to.equal(0);
+    await world.logManager.close();
+  });
+});
+
+describe('a replica that has copied a gap, but not the marker after it', () => {
+  it('keeps the transaction open after a restart', async () => {
+    const world = await openLogManager();
+    const log = await openLog(world, compacted);
+    const stamp = { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true };
+    for (const options of [{ baseOffset: 0, ...stamp }, { baseOffset: 5 }])
+      append(log, batchOf({ key: 'a', leaderEpoch: 1, ...options }), { origin: 'follower' });
+    await world.logManager.close();
+    const again = await openLogManager(world.disk);
+    const reopened = await openLog(again, compacted);
+    expect([reopened.lastStableOffset(reopened.logEndOffset), reopened.logEndOffset]).to.deep.equal([0, 6]);
+    await again.logManager.close();
   });
 });

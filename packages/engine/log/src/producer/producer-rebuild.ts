@@ -47,10 +47,16 @@ export function replayProducer(
   return undefined;
 }
 
+interface RebuiltLog {
+  readonly directory: string;
+  readonly segments: SegmentList;
+  readonly producers: ProducerState;
+}
+
 /** Rebuilds the state at `offset` from disk. Resolves with the offset from which batches were read. See `newestSnapshot` for `listed`. */
 export async function rebuildProducers(
   context: LogContext,
-  log: { readonly directory: string; readonly segments: SegmentList; readonly producers: ProducerState },
+  log: RebuiltLog,
   offset: number,
   listed?: readonly number[],
 ): Promise<number> {
@@ -67,5 +73,27 @@ export async function rebuildProducers(
   await replayHeaders(context, log.segments, from, offset, (bytes, at, baseOffset, lastOffset) => {
     replayProducer(log.producers, bytes, at, baseOffset, lastOffset);
   });
+  await endPurgedTransactions(context, log, offset);
   return from;
+}
+
+/**
+ * Call this after the batches up to `offset` were replayed. A transaction can be open in a snapshot although the cleaner has since purged its
+ * marker, and would then block the last stable offset forever. The cleaner keeps a marker while the transaction has a batch, so this ends the
+ * transactions that began before a gap and have no batch left.
+ */
+export async function endPurgedTransactions(
+  context: LogContext,
+  { segments, producers }: Omit<RebuiltLog, 'directory'>,
+  offset: number,
+): Promise<void> {
+  const open = producers.openAcrossGap(offset);
+  if (open.length === 0) return;
+  const purged = new Map(open.map((entry) => [entry.producerId, entry]));
+  await replayHeaders(context, segments, open[0]!.currentTxnFirstOffset, offset, (bytes, at, baseOffset) => {
+    const entry = purged.get(batchProducerId(bytes, at));
+    if (entry !== undefined && baseOffset >= entry.currentTxnFirstOffset) purged.delete(entry.producerId);
+  });
+  for (const { producerId, epoch, coordinatorEpoch, lastTimestamp } of purged.values())
+    producers.end({ producerId, producerEpoch: epoch, coordinatorEpoch }, offset - 1, lastTimestamp, offset);
 }

@@ -46,6 +46,8 @@ export class ProducerState {
   #forgotten = new ForgottenProducers();
   /** The end of the last batch that this state has seen. */
   #endOffset = 0;
+  /** The start of the last gap between two batches that this state has seen. */
+  #gapOffset = 0;
 
   constructor(maxProducers: number) {
     this.#maxProducers = maxProducers;
@@ -66,8 +68,17 @@ export class ProducerState {
 
   /** Called for every batch in append order, with or without a producer. The producers of skipped offsets are not known. */
   advance(baseOffset: number, endOffset: number): void {
-    if (baseOffset > this.#endOffset) this.#forgotten.isUnbounded = true;
+    if (baseOffset > this.#endOffset) {
+      this.#forgotten.isUnbounded = true;
+      this.#gapOffset = this.#endOffset;
+    }
     this.#endOffset = endOffset;
+  }
+
+  /** The producers whose open transaction began before a gap in a log that ends at `endOffset`, oldest transaction first. */
+  openAcrossGap(endOffset: number): readonly ProducerEntry[] {
+    const gapOffset = endOffset > this.#endOffset ? this.#endOffset : this.#gapOffset;
+    return [...this.#transactions.open.values()].filter((entry) => entry.currentTxnFirstOffset < gapOffset);
   }
 
   /** The forgotten producers of a log that ends at `endOffset`. */
@@ -323,6 +334,7 @@ export class ProducerState {
     this.#transactions.clear();
     this.#forgotten = new ForgottenProducers();
     this.#endOffset = 0;
+    this.#gapOffset = 0;
   }
 
   #touch(producerId: number): ProducerEntry {

@@ -10,7 +10,7 @@ import { readWholeFile, removeIfExists } from '../disk/atomic-file.ts';
 import { decodeEpochCheckpoint, type EpochEntry } from '../disk/checkpoint-file.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { LogContext } from '../log-context.ts';
-import { rebuildProducers } from '../producer/producer-rebuild.ts';
+import { endPurgedTransactions, rebuildProducers } from '../producer/producer-rebuild.ts';
 import { ProducerState } from '../producer/producer-state.ts';
 import { removeSnapshots, snapshotOffsets } from '../producer/snapshot-files.ts';
 import { replayHeaders } from '../segment/header-replay.ts';
@@ -168,6 +168,11 @@ class Recovery {
       return this.#startAt(start);
     }
     await this.#removeSnapshotsAbove(endOffset);
+    await endPurgedTransactions(
+      this.#context,
+      { segments: this.#segments, producers: this.#producers },
+      endOffset,
+    );
     this.#epochs.truncateFromStart(start);
     const { active } = this.#segments;
     // A scan from the beginning has seen the first batch.
