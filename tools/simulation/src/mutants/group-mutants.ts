@@ -29,7 +29,7 @@ export const groupMutants: readonly Mutant[] = [
     replace: 'this.#appended.push(...this.#gathered.map((write) => ({ ...write, endOffset: 0 })));',
     withoutInvariants: true,
     expected: AMNESIA,
-    // Seed 149 finds it first: a coordinator must fail between two batches.
+    // A coordinator must fail between two batches.
     seeds: 450,
   },
   {

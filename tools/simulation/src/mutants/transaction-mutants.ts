@@ -13,8 +13,9 @@ const mutants: readonly Mutant[] = [
     find: 'this.#decided.push({ transactionalId, offset });',
     replace: 'this.#events.onDecided({ transactionalId, transaction: value });',
     expected: TORN,
-    // Seed 114 finds it first: a coordinator must lose the decision after some of its markers were written.
-    seeds: 350,
+    // A coordinator must lose the decision after some of its markers were written. The runs of this profile have more faults.
+    profile: 'clients',
+    seeds: 520,
     clients: 'copies',
   },
   {
@@ -70,7 +71,7 @@ const mutants: readonly Mutant[] = [
     find: "if (failed === undefined || failed.error === 'INVALID_PRODUCER_EPOCH')",
     replace: 'if (failed === undefined || failed.error.length > 0)',
     expected: TORN,
-    // Seed 63 finds it first: a leader must fail between the last record and the marker.
+    // A leader must fail between the last record and the marker.
     seeds: 190,
   },
 ];
