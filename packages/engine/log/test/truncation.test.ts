@@ -56,6 +56,28 @@ describe('truncation', () => {
     }
   });
 
+  it('removes the producer snapshots of the truncated records durably before it accepts an append', async () => {
+    const world = await openLogManager();
+    const log = await openLog(world, smallSegments);
+    for (const text of numbers(0, 40)) await appended(log, { text });
+    await log.checkpoint();
+    const laterSnapshots = async (disk: SimDisk): Promise<readonly unknown[]> =>
+      (await disk.list(`data/${NAME}`)).filter(
+        ({ name }) => name.endsWith('.snapshot') && Number.parseInt(name) > 15,
+      );
+    expect(await laterSnapshots(world.disk)).not.to.deep.equal([]);
+    const truncating = log.truncateTo(at(15));
+    let crashed: SimDisk | undefined;
+    const stop = world.disk.observe(() => {
+      if (crashed === undefined && append(log, batchOf()).ok)
+        crashed = world.disk.fork('nothing', new SimPrng(3));
+    });
+    await truncating;
+    stop();
+    expect(await laterSnapshots(crashed!)).to.deep.equal([]);
+    await world.logManager.close();
+  });
+
   it('does not treat new records as synced because of a concurrent sync, at any step @extended', async () => {
     for (let requested = 0; ; requested++) {
       const world = await openLogManager();

@@ -60,10 +60,11 @@ async function cutAt(context: LogContext, state: LogState, cut: Cut): Promise<vo
   // Before anything is appended to the segment: the index would hide these records.
   await removeSearchIndex(context.disk, segment);
   await cutSegment(context, segment, cut);
+  // Before the sync: a snapshot that a crash brings back would describe other records once the log has grown again.
+  await removeSnapshots(context.disk, state.directory, (snapshot) => snapshot > cut.offset);
   await context.disk.syncDirectory(state.directory);
   state.isDirectoryDirty = false;
   setEnd(state, cut.offset);
-  await removeSnapshots(context.disk, state.directory, (snapshot) => snapshot > cut.offset);
 }
 
 /**
