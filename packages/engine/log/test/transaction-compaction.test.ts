@@ -1,6 +1,8 @@
 import { expect } from 'chai';
 import type { LogConfig, PartitionLog } from '@tidemark/log';
+import { SimPrng } from '@tidemark/simulation';
 import {
+  ALWAYS_CHECKPOINT,
   append,
   appended,
   at,
@@ -10,6 +12,7 @@ import {
   openLog,
   readAll,
   smallSegments,
+  type BatchOptions,
   type World,
 } from './scenario.ts';
 import { abortedIn, committedValues, mark, Transactor } from './transaction-scenario.ts';
@@ -199,4 +202,32 @@ describe('a replica that has copied a gap, but not the marker after it', () => {
     expect([reopened.lastStableOffset(reopened.logEndOffset), reopened.logEndOffset]).to.deep.equal([0, 6]);
     await again.logManager.close();
   });
+
+  for (const damagedOffset of [1, 2]) {
+    const where = damagedOffset === 1 ? 'its own batch' : 'a later batch';
+    it(`opens the log and keeps the transaction open if the header of ${where} is damaged`, async () => {
+      const world = await openLogManager(undefined, ALWAYS_CHECKPOINT);
+      const log = await openLog(world, { ...compacted, segmentBytes: 1 << 20 });
+      const follow = (options: BatchOptions): unknown =>
+        append(log, batchOf({ key: 'a', leaderEpoch: 1, ...options }), { origin: 'follower' });
+      const stamp = { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true };
+      for (let baseOffset = 0; baseOffset < 20; baseOffset++)
+        follow({ baseOffset, ...(baseOffset === 1 && stamp) });
+      await log.flush();
+      await world.logManager.checkpoint();
+      follow({ baseOffset: 25 });
+      await log.flush();
+      const disk = world.disk.crash('all', new SimPrng(1));
+      const file = await disk.open(`data/${NAME}/${'0'.repeat(20)}.log`, 'write');
+      const magicAt = damagedOffset * batchOf({ key: 'a' }).length + 16;
+      await file.write([Uint8Array.of(9)], magicAt);
+      await file.close();
+      const again = await openLogManager(disk);
+      const reopened = await openLog(again, compacted);
+      expect([reopened.lastStableOffset(reopened.logEndOffset), reopened.logEndOffset]).to.deep.equal([
+        1, 26,
+      ]);
+      await again.logManager.close();
+    });
+  }
 });

@@ -1,6 +1,7 @@
 // Rebuilds the producer state at an offset from the latest snapshot at or below it and the batch headers after it. Contract: the result is
 // the same as if exactly the batches below the offset had been appended.
 
+import { TidemarkError } from '@tidemark/core';
 import {
   batchBaseSequence,
   batchIsControl,
@@ -11,7 +12,7 @@ import {
   batchProducerId,
   isScheduledBatch,
 } from '@tidemark/record';
-import { replayHeaders } from '../segment/header-replay.ts';
+import { replayHeaders, type HeaderVisitor } from '../segment/header-replay.ts';
 import type { LogContext } from '../log-context.ts';
 import type { ProducerState } from './producer-state.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
@@ -90,10 +91,24 @@ export async function endPurgedTransactions(
   const open = producers.openAcrossGap(offset);
   if (open.length === 0) return;
   const purged = new Map(open.map((entry) => [entry.producerId, entry]));
-  await replayHeaders(context, segments, open[0]!.currentTxnFirstOffset, offset, (bytes, at, baseOffset) => {
+  const keepOpen: HeaderVisitor = (bytes, at, baseOffset) => {
     const entry = purged.get(batchProducerId(bytes, at));
     if (entry !== undefined && baseOffset >= entry.currentTxnFirstOffset) purged.delete(entry.producerId);
-  });
+  };
+  try {
+    await replayHeaders(
+      context,
+      segments,
+      open[0]!.currentTxnFirstOffset,
+      offset,
+      keepOpen,
+      () => purged.size === 0,
+    );
+  } catch (error) {
+    // A damaged batch may belong to these transactions, so they stay open. Readers find and report the damage.
+    if (error instanceof TidemarkError && error.error === 'CORRUPT_MESSAGE') return;
+    throw error;
+  }
   for (const { producerId, epoch, coordinatorEpoch, lastTimestamp } of purged.values())
     producers.end({ producerId, producerEpoch: epoch, coordinatorEpoch }, offset - 1, lastTimestamp, offset);
 }

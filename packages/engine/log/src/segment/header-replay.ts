@@ -9,13 +9,14 @@ import type { SegmentList } from './segment-list.ts';
 
 export type HeaderVisitor = (bytes: Uint8Array, at: number, baseOffset: number, lastOffset: number) => void;
 
-/** Visits batches whose last offset is at or above `from` and below `to`. */
+/** Visits batches whose last offset is at or above `from` and below `to`, until `isDone` returns true. */
 export async function replayHeaders(
   context: LogContext,
   segments: SegmentList,
   from: number,
   to: number,
   visit: HeaderVisitor,
+  isDone = (): boolean => false,
 ): Promise<void> {
   let buffer: Uint8Array | undefined;
   for (let index = Math.max(segments.floorIndex(from), 0); index < segments.count; index++) {
@@ -37,6 +38,7 @@ export async function replayHeaders(
           const lastOffset = batchLastOffset(scanner.bytes, scanner.at);
           if (lastOffset >= to) break;
           if (lastOffset >= from) visit(scanner.bytes, scanner.at, baseOffset, lastOffset);
+          if (isDone()) return;
         }
       }
       buffer = scanner.buffer;
