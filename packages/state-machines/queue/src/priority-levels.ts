@@ -282,10 +282,11 @@ export class PriorityLevels {
 
   #findIn({ index, levels }: Block, level: number): number | undefined {
     const { start, end } = this.#states;
-    for (let at = levels.indexOf(level + 1); at >= 0; at = levels.indexOf(level + 1, at + 1)) {
-      const offset = index * OFFSETS_PER_BLOCK + at;
-      if (offset >= start && offset < end && this.#states.runAt(offset, offset).state === AVAILABLE)
-        return offset;
+    const first = index * OFFSETS_PER_BLOCK;
+    const from = Math.max(0, start - first);
+    for (let at = levels.indexOf(level + 1, from); at >= 0; at = levels.indexOf(level + 1, at + 1)) {
+      const offset = first + at;
+      if (offset < end && this.#states.runAt(offset, offset).state === AVAILABLE) return offset;
     }
     return undefined;
   }
