@@ -77,7 +77,7 @@ test-extended: build ## Run only the tests that `test-all` adds
 	node tools/build/run-tests.js --extended
 
 test-all: test ## Also run verify, exhaustive tests and those that need a browser, S3, Helm or other clients
-	@$(MAKE) --no-print-directory verify
+	@$(MAKE) --no-print-directory -j2 --assume-old=check-build check-lint check-types
 	@$(MAKE) --no-print-directory test-extended
 
 test-fast: build ## Run only the tests of `test` that use simulated time
