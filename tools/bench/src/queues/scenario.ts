@@ -21,7 +21,7 @@ import { startBrokers, startRedis, type QueueServers } from './servers.ts';
 const LOAD_NAMES = Object.keys(LOADS) as LoadName[];
 const OPTIONS = {
   ...TURN_OPTIONS,
-  warm: option.nonNegative('seconds of load for each system before the first round').default(30),
+  warm: option.nonNegative('seconds of load for each system before the first round').default(300),
   loads: option.choice(LOAD_NAMES, 'only these loads').list(),
   brokers: option.choice(['1', '3'], 'brokers of Tidemark, next to one Redis').default('1'),
   backlog: option.positive('instead of the loads, measure the memory with this many waiting jobs, once'),
