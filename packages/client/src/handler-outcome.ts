@@ -18,12 +18,9 @@ const MAX_CAUSES = 5;
 export function errorMessageWithCauses(thrown: unknown): string {
   let text = errorMessageOf(thrown);
   try {
-    const causes = causesOf(thrown);
-    for (let at = 0; at < Math.min(causes.length, MAX_CAUSES); at++) {
-      const cause = causes[at];
+    for (const cause of causesOf(thrown)) {
       const part = cause instanceof TidemarkError ? cause.detail : errorMessageOf(cause);
       if (!text.includes(part)) text += text === '' ? part : `: ${part}`;
-      causes.push(...causesOf(cause));
     }
     return text === '' && thrown instanceof Error ? errorMessageOf(thrown.name) : text;
   } catch {
@@ -31,9 +28,23 @@ export function errorMessageWithCauses(thrown: unknown): string {
   }
 }
 
-function causesOf(error: unknown): unknown[] {
-  if (error instanceof AggregateError) return error.errors.slice(0, MAX_CAUSES);
-  return error instanceof Error && error.cause !== undefined ? [error.cause] : [];
+/** The first few causes, each once, and the nearest first. Never throws. */
+export function causesOf(thrown: unknown): unknown[] {
+  const errors = new Set([thrown]);
+  for (const error of errors) {
+    if (errors.size > MAX_CAUSES) break;
+    for (const cause of directCausesOf(error)) errors.add(cause);
+  }
+  return [...errors].slice(1, 1 + MAX_CAUSES);
+}
+
+function directCausesOf(error: unknown): unknown[] {
+  try {
+    if (error instanceof AggregateError) return Array.from(error.errors.slice(0, MAX_CAUSES));
+    return error instanceof Error && error.cause !== undefined ? [error.cause] : [];
+  } catch {
+    return [];
+  }
 }
 
 /**

@@ -1,7 +1,7 @@
 // The results and the progress of jobs as JSON, within the limits of the brokers.
 import { decodeUtf8, decodeUtf8Strict, encodeUtf8, TidemarkError } from '@tidemark/core';
 import { JOB_LIMITS } from '@tidemark/record';
-import { errorMessageOf } from '../handler-outcome.ts';
+import { causesOf, errorMessageOf } from '../handler-outcome.ts';
 import { UnrecoverableError } from './retries.ts';
 
 /** What another process has serialized. It is checked, and stored as it is. */
@@ -53,8 +53,15 @@ export function encodeProgress(progress: unknown): Uint8Array {
 /** In UTF-16 code units, which take up to 3 bytes. */
 const MAX_STACK_LENGTH = Math.floor(JOB_LIMITS.stackBytes / 3);
 
-/** Never throws. */
+/** With the stacks of its causes, because that of a wrapper such as `RetryAfter` does not show where the work has failed. Never throws. */
 export function stackOf(thrown: unknown): string | undefined {
+  const stack = ownStackOf(thrown);
+  if (stack === undefined) return undefined;
+  const causes = causesOf(thrown).flatMap((cause) => ownStackOf(cause) ?? []);
+  return [stack, ...causes].join('\nCaused by: ').slice(0, MAX_STACK_LENGTH);
+}
+
+function ownStackOf(thrown: unknown): string | undefined {
   try {
     const stack: unknown = thrown instanceof Error ? thrown.stack : undefined;
     if (typeof stack !== 'string') return undefined;

@@ -57,6 +57,21 @@ describe('find', () => {
   );
 
   it(
+    'has the stacks of the causes of a failure, also if they form a cycle',
+    scenario(async (_, app) => {
+      const queue = app('app').queue('jobs', { attempts: 1 });
+      const cause = Object.assign(new RangeError('too hot'), { stack: 'RangeError: too hot\n    at boil' });
+      const error = new TypeError('no tea', { cause });
+      cause.cause = error;
+      queue.process(() => Promise.reject(error));
+      const { id } = await queue.add('tea');
+      expect(await queue.wait(id).catch((thrown: unknown) => thrown)).to.include({ errorName: 'TypeError' });
+      const { failures } = (await queue.find(id))!;
+      expect(failures[0]!.stack).to.equal(`${error.stack!}\nCaused by: ${cause.stack}`);
+    }),
+  );
+
+  it(
     'never loses sight of a job while it ends @extended',
     scenario(async (fixture, app) => {
       const queue = app('app').queue<number>('jobs', { deduplicationWindow: 0 });
