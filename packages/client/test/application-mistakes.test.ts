@@ -1,6 +1,12 @@
 // What applications that come from other libraries try. The compiler also checks the types in this file.
 import { inspect } from 'node:util';
-import { Consumer, jsonDeserializer, type ShareRecordHandler, type RunOptions } from '@tidemark/client';
+import {
+  connect,
+  Consumer,
+  jsonDeserializer,
+  type ShareRecordHandler,
+  type RunOptions,
+} from '@tidemark/client';
 import { expect } from 'chai';
 import { rejection, startFixture, type Fixture } from './fixture.ts';
 
@@ -27,6 +33,14 @@ describe('an application that is used to other libraries', () => {
     expect((await producer.send({ topic: 'orders', value: 'tea' })).offset).to.equal(0);
     const run = fixture.consumer().run({ eachMessage: () => 1, partitionsConsumedConcurrently: 2 } as never);
     expect((await rejection(run)).message).to.contain('use concurrency');
+  });
+
+  it('learns which properties to pass instead of a plain value', async () => {
+    await using tidemark = connect('localhost:9290');
+    const wait = async (): Promise<unknown> => tidemark.queue('mails').wait('mail-1', 500 as never);
+    expect((await rejection(wait())).message).to.contain(
+      'wait: got a number instead of an object; pass one with any of timeout, signal',
+    );
   });
 
   it('sees the value of a record in console.log', async () => {

@@ -18,7 +18,8 @@ export function createPropertyCheck<T>(
     return near === undefined ? `use ${[...names].join(', ')}` : `did you mean ${near}?`;
   };
   return (given) => {
-    if (typeof given !== 'object') return `the argument is a ${typeof given}; pass an object`;
+    if (typeof given !== 'object')
+      return `got a ${typeof given} instead of an object; pass one with any of ${[...names].join(', ')}`;
     for (const name in given) {
       if (names.has(name) || (given as Readonly<Record<string, unknown>>)[name] === undefined) continue;
       return `unknown property "${name}"; ${remedyFor(name)}`;
