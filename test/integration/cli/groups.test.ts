@@ -189,6 +189,11 @@ describe('tidemark group and consume -g @extended', () => {
     await tidemark.close();
     const [job] = await json<readonly object[]>(['queue', 'jobs', 'letters']);
     expect(job).to.include({ record: 'letters-dead:0:0', state: 'dead', value: '"hello"' });
+    for (const command of ['run-now', 'cancel']) {
+      const { code, stderr } = await cli(['queue', command, 'letters', 'letter-1']);
+      expect(code).to.equal(1);
+      expect(stderr).to.match(/is dead.*\nnext: .*`tidemark queue resend`.*`tidemark queue discard`/);
+    }
     expect(await json(['queue', 'resend', 'letters', 'letter-1'])).to.include({ resent: 1 });
     expect(await cli(['queue', 'resend', 'letters', '--id', 'letter-1'])).to.include({ code: 4 });
     expect(await cli(['queue', 'discard', 'letters', 'letters-dead:0:0'])).to.include({ code: 4 });

@@ -146,11 +146,14 @@ export async function cancelJob(
 ): Promise<undefined> {
   const outcome = await withAdmin(context.cluster, async (admin) => {
     await requireQueue(admin, queue);
-    return admin.queues.cancelJob(queue, id);
+    const result = await admin.queues.cancelJob(queue, id);
+    if (result !== 'finished') return result;
+    // A user who may only add and cancel jobs cannot read their state.
+    const job = await admin.queues.findJob(queue, id).catch(() => undefined);
+    const state = job?.state === 'dead' ? 'dead' : 'finished';
+    throw new CommandFailure(`job ${id} of ${queue} was not cancelled: it is ${state}`, hintFor(state));
   });
   if (outcome === 'not-found') throw noSuchJob(queue, id);
-  if (outcome === 'finished')
-    throw new CommandFailure(`job ${id} of ${queue} was not cancelled: it is finished`);
   const text = `cancelled job ${id} of ${queue}\n`;
   await writeWithBackpressure(
     context.io.stdout,
@@ -170,6 +173,7 @@ export async function runJobNow(
     if (job === undefined) throw noSuchJob(queue, id);
     throw new CommandFailure(
       `job ${id} of ${queue} is ${job.state}; only a delayed or retrying job can be run now`,
+      hintFor(job.state),
     );
   });
   const text = `job ${id} of ${queue} is ready for a worker\n`;
@@ -179,6 +183,11 @@ export async function runJobNow(
   );
   return undefined;
 }
+
+const hintFor = (state: JobDetails['state'] | 'finished'): { hint?: string } =>
+  state === 'dead'
+    ? { hint: 'run it again with `tidemark queue resend`, or remove it with `tidemark queue discard`' }
+    : {};
 
 const noSuchJob = (queue: string, id: string, which = 'unfinished job'): CommandFailure =>
   new CommandFailure(`${queue} has no ${which} with the ID ${id}`, {
