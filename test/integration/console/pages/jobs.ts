@@ -149,4 +149,23 @@ export function testJobs(test: ConsoleTest): void {
     await ui.click('album-cover');
     await ui.see('cover-4000.jpg', ui.page.getByRole('group', { name: 'Result', exact: true }));
   });
+
+  test('warns that a parent fails if its dead child is discarded', async ({ brokers, own, ui }) => {
+    const tidemark = own(connect(brokers, { onError: () => undefined }));
+    const queue = tidemark.queue('book-prints', { partitions: 1, attempts: 1 });
+    queue.process(() => Promise.reject(new Error('Out of paper')));
+    await tidemark.addFlow({ queue, id: 'book', children: [{ queue, id: 'chapter' }] });
+    await until(async () => (await queue.counts()).dead === 1);
+    const { name } = queue;
+    for (const [page, parameters, button, warning] of [
+      ['job', { name, id: 'chapter' }, 'Discard', 'its parent book fails for good'],
+      ['queue', { name, state: 'dead' }, 'Discard', 'its parent book fails for good'],
+      ['queue', { name, state: 'dead' }, 'Discard all', 'their parents fail for good'],
+    ] as const) {
+      await ui.open(page, parameters);
+      await ui.click(button);
+      expect(await ui.dialog.innerText()).to.contain(warning);
+      await ui.click('Cancel', ui.dialog);
+    }
+  });
 }

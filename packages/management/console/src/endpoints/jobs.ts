@@ -23,7 +23,7 @@ const PAGE_BYTES = 1024 * 1024;
 
 const idInput = z.string().min(1).max(256);
 const jobInput = z.object({ name: nameInput, id: idInput });
-const jobReference = z.object({ queue: z.string(), id: z.string() });
+export const jobReference = z.object({ queue: z.string(), id: z.string() });
 const timeMs = z.number().optional();
 const state = z.enum([
   'waiting',

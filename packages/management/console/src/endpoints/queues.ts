@@ -23,13 +23,14 @@ import {
   backlogListOutput,
   backlogRows,
 } from './backlog-rows.ts';
-import { workerOutput } from './jobs.ts';
+import { jobReference, workerOutput } from './jobs.ts';
 
 const job = z.object({
   id: z.string(),
   name: z.string().optional(),
   record: addressOutput.extend({ topicId: z.string() }),
   origin: addressOutput.optional().describe('The original record of a dead letter.'),
+  parent: jobReference.optional(),
   key: payloadSchema,
   value: payloadSchema,
   attempts: z.number(),

@@ -11,7 +11,7 @@ export type Job = Output<'group/jobs'>['jobs'][number];
 
 interface Selection {
   group: Group;
-  job: Pick<Job, 'id' | 'lastError' | 'origin' | 'record' | 'value'> | 'all';
+  job: Pick<Job, 'id' | 'lastError' | 'origin' | 'parent' | 'record' | 'value'> | 'all';
   /** Default: true for one job. */
   isInRow?: boolean;
 }
@@ -25,9 +25,18 @@ export const DeadJobActions = (selection: Selection) => (
   </>
 );
 
-function effectOf(action: keyof typeof WORDS, { kind, groupId }: Group): string {
+function effectOnParents({ group, job }: Selection): string {
+  if (job !== 'all')
+    return job.parent ? ` Unless it is optional, its parent ${job.parent.id} fails for good.` : '';
+  return group.kind === 'queue'
+    ? ' If jobs are required children in a flow, their parents fail for good.'
+    : '';
+}
+
+function effectOf(action: keyof typeof WORDS, selection: Selection): string {
+  const { kind, groupId } = selection.group;
   if (action === 'discard')
-    return 'A discarded job leaves this list and does not run again. This cannot be undone.';
+    return `A discarded job does not run again.${effectOnParents(selection)} This cannot be undone.`;
   return kind === 'queue'
     ? `A resent job is added to the queue again, with new attempts. Other groups get it only if they read the topic ${groupId}.`
     : `A resent job gets new attempts in ${groupId}. Other groups do not get it again.`;
@@ -70,7 +79,7 @@ function Close({ action, group, job, isInRow = job !== 'all' }: Selection & { ac
               : { ID: job.id, Payload: <PayloadLine payload={job.value} />, 'Last error': job.lastError }
           }
         />
-        <p>{effectOf(action, group)}</p>
+        <p>{effectOf(action, { group, job })}</p>
       </ActionForm>
     </Action>
   );
