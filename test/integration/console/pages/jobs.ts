@@ -168,4 +168,17 @@ export function testJobs(test: ConsoleTest): void {
       await ui.click('Cancel', ui.dialog);
     }
   });
+
+  test('offers to search all queues for a job that is not in this one', async ({
+    admin,
+    brokers,
+    own,
+    ui,
+  }) => {
+    await admin.queues.create('label-prints', { partitions: 1 });
+    await own(connect(brokers)).queue('parcel-pickups', { partitions: 1 }).add('box', { id: 'parcel-9' });
+    await ui.open('job', { name: 'label-prints', id: 'parcel-9' });
+    await ui.click('Search all queues');
+    await ui.page.getByRole('link', { name: 'parcel-pickups', exact: true }).waitFor();
+  });
 }

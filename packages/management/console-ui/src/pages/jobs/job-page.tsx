@@ -59,7 +59,9 @@ function JobOfQueue({ queue, id }: { queue: string; id: string }) {
       <Loaded query={query}>
         {() =>
           job === undefined ? (
-            <NoSuchJob title={`${queue} has no job with this ID`} />
+            <NoSuchJob title={`${queue} has no job with this ID`}>
+              <a href={href('job', { id })}>Search all queues</a>
+            </NoSuchJob>
           ) : (
             <>
               <JobWait queue={queue} job={job} group={group} />

@@ -1,5 +1,6 @@
 // Opens a job by its ID, in one queue or in any.
 
+import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { useQuery, type Output } from '../../api.ts';
 import { Empty, Loaded, Notice } from '../../components/feedback.tsx';
@@ -22,11 +23,12 @@ export function JobSearchField({ queue }: { queue?: string | undefined }) {
   );
 }
 
-export const NoSuchJob = ({ title }: { title: string }) => (
+export const NoSuchJob = ({ title, children }: { title: string; children?: ComponentChildren }) => (
   <Empty title={title}>
     <p>
       A queue forgets a finished job after the time or size of its option <code>keepFinished</code>.
     </p>
+    {children}
   </Empty>
 );
 
