@@ -181,4 +181,10 @@ export function testJobs(test: ConsoleTest): void {
     await ui.click('Search all queues');
     await ui.page.getByRole('link', { name: 'parcel-pickups', exact: true }).waitFor();
   });
+
+  test('says what the shading in the chart of a queue means', async ({ admin, ui }) => {
+    await admin.queues.create('stock-counts', { partitions: 1 });
+    await ui.open('queue', { name: 'stock-counts' });
+    expect(await ui.page.locator('figcaption').innerText()).to.contain('shaded minutes are incomplete');
+  });
 }

@@ -23,5 +23,12 @@ function Minutes({ minutes }: Output<'queue/activity'>) {
     }),
     [minutes],
   );
-  return <Chart title="Jobs per minute" totalsNote="totals of the last hour" unit="count" {...data} />;
+  return (
+    <Chart
+      title="Jobs per minute"
+      totalsNote="totals of the last hour; shaded minutes are incomplete"
+      unit="count"
+      {...data}
+    />
+  );
 }
