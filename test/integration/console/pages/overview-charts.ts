@@ -72,4 +72,13 @@ export function testCharts(test: ConsoleTest): void {
     await until(async () => (await page.locator('canvas').first().boundingBox())!.width < 400);
     expect(await page.evaluate('document.documentElement.scrollWidth')).to.equal(400);
   });
+
+  test('shows the current item of the menu in a narrow window', async ({ own, ui }) => {
+    const viewport = ui.page.viewportSize()!;
+    own({ close: () => ui.page.setViewportSize(viewport) });
+    await ui.page.setViewportSize({ width: 400, height: 800 });
+    await ui.open('clients');
+    const { x, width } = (await ui.page.locator('.sidebar [aria-current]').boundingBox())!;
+    expect(x).to.be.within(0, 400 - width);
+  });
 }

@@ -13,9 +13,12 @@ export function Shell({ onLogout }: { onLogout: (() => void) | undefined }) {
   const { principal, namespace, isReadOnly, nodeId, version } = useUser();
   const { page, parameters } = useRoute();
   const main = useRef<HTMLElement>(null);
+  const nav = useRef<HTMLElement>(null);
   const current = menu.find(({ pages }) => Object.hasOwn(pages, page));
   const view = `${page} ${parameters.get('name') ?? ''}`;
   useLayoutEffect(() => {
+    // In a narrow window, the menu scrolls sideways.
+    nav.current!.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
     scrollTo(0, 0);
     main.current!.focus({ preventScroll: true });
   }, [view]);
@@ -30,7 +33,7 @@ export function Shell({ onLogout }: { onLogout: (() => void) | undefined }) {
           <img src="icon.svg" alt="" />
           Tidemark
         </a>
-        <nav aria-label="Main">
+        <nav ref={nav} aria-label="Main">
           {menu.map((item) => (
             <a
               key={item.title}
