@@ -58,13 +58,26 @@ async function startWorkers(shop, orders, views) {
   void sleep(45_000).then(() => analytics.close());
 
   const payouts = shop.queue('payouts', { attempts: 10, backoff: '1h' });
-  await payouts.add({ account: '', amount: 1_250 }, { key: 'tea-house' });
-  payouts.process(async ({ data }) => {
-    if (data.account !== '') return;
-    await payouts.pause();
-    throw new Error('the bank rejects a transfer without an account number');
+  for (let id = 1; id <= 24; id++) {
+    const data = { account: id < 24 ? '4711-0815' : '', amount: 50 * id };
+    await payouts.add(data, { id: `payout-${id}`, key: 'tea-house' });
+  }
+  payouts.process(async function payOut({ data, log }) {
+    log(`transferring ${data.amount} EUR`);
+    try {
+      return await transfer(data);
+    } catch (error) {
+      await payouts.pause();
+      throw error;
+    }
   });
   return payouts;
+}
+
+async function transfer({ account, amount }) {
+  await sleep(100);
+  if (account === '') throw new Error('the bank rejects a transfer without an account number');
+  return { transferred: amount };
 }
 
 /** @param {Admin} admin */
