@@ -148,6 +148,9 @@ export function testJobs(test: ConsoleTest): void {
     await albums.wait('album-cover');
     await ui.click('album-cover');
     await ui.see('cover-4000.jpg', ui.page.getByRole('group', { name: 'Result', exact: true }));
+    expect(await ui.page.locator('dt').allInnerTexts())
+      .to.include('Ready')
+      .and.not.include('Added');
   });
 
   test('warns that a parent fails if its dead child is discarded', async ({ brokers, own, ui }) => {

@@ -118,7 +118,8 @@ function Content({ queue, job }: { queue: string; job: JobDetails }) {
                   </>
                 ),
                 Attempts: job.attempts,
-                Added: time(addedMs),
+                // The time of a parent changes when its last child ends.
+                [job.children && state !== 'waiting-children' ? 'Ready' : 'Added']: time(addedMs),
                 Ended: time(finishedMs),
                 Key: key ? <PayloadLine payload={key} wraps /> : undefined,
                 'From topic': topic === queue ? undefined : <TopicLink name={topic} />,

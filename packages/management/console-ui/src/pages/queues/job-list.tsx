@@ -112,7 +112,7 @@ function JobPage({
         />
       )}
       <Table
-        label={`${STATES[state].title} jobs`}
+        label={state === 'waiting-children' ? 'Parents' : `${STATES[state].title} jobs`}
         rows={jobs}
         columns={jobColumns(group, state)}
         rowKey={({ record }) => formatAddress(record)}
