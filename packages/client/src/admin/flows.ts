@@ -113,6 +113,8 @@ export class FlowCalls {
       const { events } = await this.#log.last(queue, id, [EVENT_TYPES.completed, EVENT_TYPES.cancelled], 1);
       // A job that is being resent can have been missed.
       const isMissing = events.length === 0 && (await this.#ids.findUnfinished(queue, id)) === undefined;
+      // Its dead letter is not stored yet.
+      if (isMissing && state === 'dead') return { queue, id, state, lastError: reason };
       return { queue, id, state: undefined, lastError: isMissing ? MISSING : undefined };
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;

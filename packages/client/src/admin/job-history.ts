@@ -15,7 +15,7 @@ import {
 import type { ChildJob, ChildrenSummary } from './flow-types.ts';
 import type { FlowCalls } from './flows.ts';
 import type { JobIds } from './job-ids.ts';
-import type { JobRecord, StoredJob, StoredJobState } from './job-types.ts';
+import type { JobLocation, JobRecord, StoredJob, StoredJobState } from './job-types.ts';
 import type { JobAdmin } from './jobs.ts';
 import { storedJob } from './stored-jobs.ts';
 
@@ -139,15 +139,21 @@ export class JobHistory {
   async #find(queue: string, id: string): Promise<JobDetails | undefined> {
     const history = async () => (await this.#log.last(queue, id, [], MAX_HISTORY)).events;
     // No other job can have a derived ID, and only a dead job can come back.
-    const early = parseDerivedJobId(id) === undefined ? [] : await history();
+    const isDerived = parseDerivedJobId(id) !== undefined;
+    const early = isDerived ? await history() : [];
     const hasEnded = hasEndedForGood(early);
     // The events come last, because a job has its final event before it counts as finished.
     const open = hasEnded ? undefined : await this.#ids.findUnfinished(queue, id);
-    if (open !== undefined) return this.#details(open, open.record, await history());
+    if (open !== undefined && open.state !== 'dead') return this.#details(open, open.record, await history());
     let events = hasEnded ? early : await history();
     if (!hasEndedForGood(events)) {
-      // Dead letters are kept longer than events. One that is missing has just been resent or discarded.
-      const job = (await this.#ids.findDead(queue, id)) ?? (await this.#ids.findUnfinished(queue, id));
+      // A job has its event before its dead letter, which is kept longer. One that is missing has just been resent or discarded.
+      const origin =
+        open?.record ?? (isDerived ? undefined : await this.#locationOf(queue, finalEventOf(events)));
+      const job =
+        (origin && (await this.#ids.awaitDeadLetter(queue, origin))) ??
+        (await this.#ids.findDead(queue, id)) ??
+        (await this.#ids.findUnfinished(queue, id));
       if (job !== undefined) return this.#details(job, firstPosition(queue, job.record), events);
       if (events.length > 0) events = await history();
     }
@@ -296,15 +302,23 @@ export class JobHistory {
     };
   }
 
-  /** The record of a finished job stays until the retention of its topic deletes it. */
-  async #finished(queue: string, end: JobEventOutput): Promise<StoredJob> {
-    const { topics, groups, namespaces } = this.#admin;
-    const { id, topicId, partition, jobOffset: offset, attempt: attempts } = end;
+  /** Where the job of an event is. Undefined if its topic was deleted. */
+  async #locationOf(queue: string, event: JobEventOutput | undefined): Promise<JobLocation | undefined> {
+    if (event === undefined) return undefined;
+    const { topics, groups } = this.#admin;
     const named = async (names: readonly string[]) =>
-      (await topics.describeMany(names)).find((each) => each.topicId === topicId)?.name;
+      (await topics.describeMany(names)).find((each) => each.topicId === event.topicId)?.name;
     const bound = async () =>
       named((await groups.listBindings({ groupId: queue })).map(({ topic }) => topic));
     const topic = (await named([queue])) ?? (await bound());
+    return topic === undefined ? undefined : { topic, ...positionOf(event) };
+  }
+
+  /** The record of a finished job stays until the retention of its topic deletes it. */
+  async #finished(queue: string, end: JobEventOutput): Promise<StoredJob> {
+    const { topics, namespaces } = this.#admin;
+    const { id, topicId, partition, jobOffset: offset, attempt: attempts } = end;
+    const topic = (await this.#locationOf(queue, end))?.topic;
     const range = { partition, fromOffset: offset, endOffset: offset + 1, selectors: [] };
     const found =
       topic === undefined ? undefined : await topics.searchRecords({ topic, ...range }).catch(ifDeleted);

@@ -1,6 +1,6 @@
 // Finds and cancels the jobs of a queue by their IDs. A queue is a topic and the share group with the same name.
 import { inspect } from 'node:util';
-import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
+import { fixedBackoff, retry, sleep, Sleeper } from '@tidemark/async';
 import { type Clock, failure, isFailure, TidemarkError, deadLetterTopicName } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import {
@@ -13,7 +13,7 @@ import {
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { AdminContext } from './admin-context.ts';
 import { JobLocator, type LocatedJob } from './job-locator.ts';
-import type { StoredJob } from './job-types.ts';
+import type { JobLocation, StoredJob } from './job-types.ts';
 import type { JobAdmin, Jobs } from './jobs.ts';
 import { toDelayedJob } from './stored-jobs.ts';
 
@@ -30,6 +30,8 @@ const OUTCOMES: Readonly<Record<string, CancelJobOutcome>> = {
 };
 
 const DELIVERY_PAUSE_MS = 20;
+/** A dead letter that takes longer is probably paused. */
+const DEAD_LETTER_MS = 2_000;
 
 /** Throws INVALID_REQUEST. */
 export function requireJobId(id: unknown, validate = validateJobId): void {
@@ -113,6 +115,16 @@ export class JobIds {
       if (outcome !== undefined || !job.isDelayed) return outcome ?? 'not-found';
       // A new leader does not know which delayed jobs were cancelled. Otherwise, the job has become due.
       if (isRepeated && (await this.#admin.schedules.cancel(job)) === 'CANCELLED') return 'cancelled';
+    }
+  }
+
+  /** Waits until the job that has died at `record` has left its topic, which it does after its dead letter is stored. Returns it if it stays. */
+  async awaitDeadLetter(queue: string, record: JobLocation): Promise<StoredJob | undefined> {
+    const deadlineMs = this.#clock.monotonicMs() + DEAD_LETTER_MS;
+    for (;;) {
+      const job = await this.#jobs.get(queue, { record });
+      if (job?.state !== 'dead' || this.#clock.monotonicMs() >= deadlineMs) return job;
+      await sleep(this.#clock, DELIVERY_PAUSE_MS);
     }
   }
 

@@ -96,6 +96,38 @@ describe('find', () => {
       expect([first.length, new Set([...first, ...rest].map(({ id }) => id)).size]).to.deep.equal([5, 12]);
     }),
   );
+
+  it(
+    'has the dead letter of a job that has just died, so that it can be discarded @extended',
+    scenario(async (fixture, app) => {
+      const queue = app('app').queue('jobs', { attempts: 1 });
+      queue.process(() => new Error('no'));
+      for (const from of fixture.hosts) for (const to of fixture.hosts) fixture.slowDown(from, to, 10);
+      for (const own of ['a', undefined, 'b', undefined]) {
+        const { id } = await queue.add(1, { id: own });
+        await failureOf(queue.wait(id));
+        expect(await queue.discard(id), id).to.equal(true);
+      }
+    }),
+  );
+
+  it(
+    'reports a job as dead while its dead letter cannot be written @extended',
+    scenario(async (fixture, app) => {
+      const tidemark = app('app');
+      await fixture.admin.queues.create('jobs', { attempts: 1, deduplicationWindow: 0 });
+      await fixture.configureTopic('jobs-dead', { 'max.message.bytes': '100' });
+      const queue = tidemark.queue('jobs');
+      queue.process(() => new Error('no'));
+      await tidemark.addFlow({ queue, id: 'root', children: [{ queue, id: 'a' }] });
+      await failureOf(queue.wait('a'));
+      expect(await queue.find('a')).to.include({ state: 'dead', lastError: 'no' });
+      expect(await failureOf(queue.resend('a'))).to.contain('its dead letter is paused');
+      expect((await queue.find('root'))!.children!.waitingFor).to.deep.equal([
+        { queue: 'jobs', id: 'a', state: 'dead', lastError: 'no' },
+      ]);
+    }),
+  );
 });
 
 describe('wait', () => {
