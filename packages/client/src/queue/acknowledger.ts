@@ -138,7 +138,7 @@ export class Acknowledger {
       signal: this.#closing.signal,
     };
     return retryOnThrow(clock, policy, async () => {
-      const late = this.#lateness(records);
+      const late = this.#whyTooLate(records);
       if (late !== undefined)
         throw new TidemarkError('INVALID_RECORD_STATE', `${formatLockedRecords(records)}: ${late}`);
       const leader = metadata.leader(topic, partition);
@@ -226,13 +226,18 @@ export class Acknowledger {
 
   /** Settles acknowledgements that can have no effect any more. */
   #isLate({ records, settle }: Acknowledgement): boolean {
-    const why =
-      this.#lateness(records) ??
-      (this.#options.deletedTopics.has(records) ? 'the topic was deleted' : undefined);
+    const why = this.#whyTooLate(records);
     if (why === undefined) return false;
     const text = `${formatLockedRecords(records)}: the acknowledgement had no effect: ${why}`;
     settle(new TidemarkError('INVALID_RECORD_STATE', text));
     return true;
+  }
+
+  #whyTooLate(records: LockedRecords): string | undefined {
+    return (
+      this.#lateness(records) ??
+      (this.#options.deletedTopics.has(records) ? 'the topic was deleted' : undefined)
+    );
   }
 
   #lateness({ topic, topicId, lockedUntilMs, outlivesLock = false }: LockedRecords): string | undefined {

@@ -239,6 +239,24 @@ describe('the transaction of a job', () => {
       ]);
     }));
 
+  it('does not hold up the readers of its topics after its queue was deleted @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const tidemark = connected(fixture.main);
+      const [queue, next] = [tidemark.queue('jobs'), tidemark.queue('next')];
+      next.process(ignore);
+      let hasReturned = false;
+      queue.process(async ({ transaction }) => {
+        await fixture.admin.queues.delete('jobs');
+        await next.add('lost', { transaction });
+        hasReturned = true;
+      });
+      await queue.add('photo');
+      await fixture.until(() => hasReturned);
+      await fixture.pause(1_000);
+      await next.request('other', { timeout: '3s' });
+      expect(await fixture.values('next')).to.deep.equal(['"other"']);
+    }));
+
   for (const [ending, outcome, effects, end] of [
     ['committed', 'finished', ['"first"'], 'completed'],
     ['aborted @extended', 'cancelled', [], 'cancelled'],
