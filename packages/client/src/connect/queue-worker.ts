@@ -230,7 +230,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       if (result !== undefined) job.attach({ result });
       const writes = transaction?.writes();
       if (writes !== undefined && writes.length > 0) {
-        await this.#clients.completeJob(writes, (producer) => job.acceptIn(producer));
+        await this.#clients.completeJob(writes, job);
         job.committed();
       } else if (isRemote && result !== undefined) await job.accept();
       else job.acceptInBackground();

@@ -13,7 +13,7 @@ import { Provisioner } from './provisioner.ts';
 import { RecordWriter } from './record-writer.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
 import { TransactionBuffer, type BufferedWrite } from './transaction-buffer.ts';
-import { TransactionWriter, type JobCompletion } from './transaction-writer.ts';
+import { TransactionWriter, type CompletingJob } from './transaction-writer.ts';
 
 /** `record` is set if the error concerns a job or record. */
 export type ErrorListener = (error: unknown, record?: ConsumerRecord<string, Uint8Array>) => void;
@@ -99,8 +99,8 @@ export class SharedClients {
   }
 
   /** Commits the writes of a handler together with the completion of its job. Rejects like `TransactionWriter.commit`. */
-  completeJob(writes: readonly BufferedWrite[], complete: JobCompletion): Promise<void> {
-    return this.call(() => this.#transactions.commit(writes, complete));
+  completeJob(writes: readonly BufferedWrite[], job: CompletingJob): Promise<void> {
+    return this.call(() => this.#transactions.commit(writes, job));
   }
 
   /** Like `write`, for the jobs of a flow. Without a transaction, they get one of their own, and it rejects like `TransactionWriter.commit`. */

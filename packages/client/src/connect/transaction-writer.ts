@@ -38,13 +38,16 @@ export interface ConsumedOffsets {
   readonly offsets: readonly OffsetToCommit[];
 }
 
-/** Completes a job in the transaction. */
-export type JobCompletion = (producer: TransactionalProducer) => Promise<void>;
+/** The job that a transaction completes. */
+export interface CompletingJob {
+  readonly isCancelled: boolean;
+  acceptIn(producer: TransactionalProducer): Promise<void>;
+}
 
 /** A transaction with the state of its attempts. */
 interface Commit {
   readonly writes: readonly BufferedWrite[];
-  readonly consumed: ConsumedOffsets | JobCompletion | undefined;
+  readonly consumed: ConsumedOffsets | CompletingJob | undefined;
   /** The `transaction.timeout.ms` of its attempts. */
   readonly timeoutMs: number;
   /** Aborted at the deadline, and when the client is closed. */
@@ -80,6 +83,12 @@ function transactionTimeoutMs(records: number, bytes: number): number {
   while (size * TRANSACTION_TIMEOUT_MS >= timeoutMs && timeoutMs < MAX_TRANSACTION_TIMEOUT_MS) timeoutMs *= 3;
   return timeoutMs;
 }
+
+const isJob = (consumed: Commit['consumed']): consumed is CompletingJob =>
+  consumed !== undefined && 'acceptIn' in consumed;
+
+const hasOffsets = (consumed: Commit['consumed']): consumed is ConsumedOffsets =>
+  consumed !== undefined && 'offsets' in consumed;
 
 const isInFlow = ({ flow }: BufferedWrite): boolean => flow !== undefined;
 
@@ -138,11 +147,11 @@ export class TransactionWriter {
     const lane = [...new Set(writes.map(({ record }) => record.topic))].sort().join(', ');
     const bytes = writes.reduce((sum, write) => sum + writeBytes(write), 0);
     // A worker of a topic limits its rounds itself, and the worker that follows it after a crash waits for this timeout.
-    const isRound = typeof consumed === 'object' && !writes.some(isInFlow);
+    const isRound = hasOffsets(consumed) && !writes.some(isInFlow);
     const neededMs = isRound ? 0 : transactionTimeoutMs(writes.length, bytes);
     const timeoutMs = Math.max(TRANSACTION_TIMEOUT_MS, Math.min(neededMs, this.#timeoutMs));
     // Jobs that run at the same time have no order, and neither have flows.
-    const isUnordered = typeof consumed === 'function' || (consumed === undefined && writes.every(isInFlow));
+    const isUnordered = isJob(consumed) || (consumed === undefined && writes.every(isInFlow));
     const turns = isUnordered ? `${lane} (job ${++this.#completionCount})` : lane;
     // A transaction's turn comes by its deadline, because those before it have earlier ones.
     const checks = await this.#lanes.run(turns, bytes, async () => {
@@ -288,11 +297,11 @@ async function storeAll(
   await Promise.all([
     store(plain.filter(({ record }) => !refused.has(record.topic))),
     ...flows.map((flow) => flow.storeJobs(store)),
-    typeof consumed === 'object' ? transaction.sendOffsets(consumed.consumer, consumed.offsets) : undefined,
+    hasOffsets(consumed) ? transaction.sendOffsets(consumed.consumer, consumed.offsets) : undefined,
   ]);
   if (flows.length > 0) await Promise.all(flows.map((flow) => producer.writeInTransaction(flow.addParents)));
   // Last, so that a transaction that waits for a full queue does not hold its job.
-  if (typeof consumed === 'function') await producer.writeInTransaction(consumed);
+  if (isJob(consumed)) await producer.writeInTransaction((own) => consumed.acceptIn(own));
   stop.throwIfAborted();
   commit.isEnding = true;
   return checks;
@@ -300,8 +309,10 @@ async function storeAll(
 
 /** Of two transactions that wait for each other's job IDs, a broker aborts one. The records are still here, so it is repeated, too. */
 function canRepeat({ writes, consumed }: Commit, error: unknown): boolean {
+  // It can never be committed, and its job keeps a slot meanwhile.
+  if (isJob(consumed) && consumed.isCancelled) return false;
   // A failover must not cost a job an attempt or fail a flow, although it can outlast the transaction.
-  const outlastsFailover = typeof consumed === 'function' || writes.some(isInFlow);
+  const outlastsFailover = isJob(consumed) || writes.some(isInFlow);
   if (outlastsFailover && [error, (error as Error | undefined)?.cause].some(isInterruption)) return true;
   const isDeadlock =
     error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE' && writes.some(hasJobId);

@@ -48,9 +48,9 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   },
   {
     name: 'job events: a worker that has lost its job commits',
-    file: 'client/dist/connect/queue-worker.js',
-    find: 'job.acceptIn(producer)',
-    replace: 'job.acceptIn(producer).catch(() => undefined)',
+    file: 'client/dist/connect/transaction-writer.js',
+    find: 'consumed.acceptIn(own)',
+    replace: 'consumed.acceptIn(own).catch(() => undefined)',
     expected: ['job-effect-wrong'],
   },
 ];

@@ -257,6 +257,20 @@ describe('the transaction of a job', () => {
       expect(await fixture.values('next')).to.deep.equal(['"other"']);
     }));
 
+  it('stops waiting for a full queue when its job is cancelled @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const { tidemark, queue } = await prepare(fixture);
+      const full = tidemark.queue('full', { maxBacklog: { jobs: 1 } });
+      await full.add('first');
+      await fixture.pause(1_000);
+      queue.process(({ id, transaction }) => (id === 'a' ? full.add('second', { transaction }) : 'done'));
+      for (const id of ['a', 'b']) await queue.add('photo', { id });
+      await fixture.pause(3_000);
+      expect(await queue.cancel('a')).to.equal('cancelled');
+      expect(await queue.wait('b', { timeout: '5s' })).to.equal('done');
+      expect(await fixture.values('full')).to.deep.equal(['"first"']);
+    }));
+
   for (const [ending, outcome, effects, end] of [
     ['committed', 'finished', ['"first"'], 'completed'],
     ['aborted @extended', 'cancelled', [], 'cancelled'],
