@@ -19,6 +19,8 @@ export interface ParentToAdd {
 /** A job, or only what its children need. */
 export interface ParentReference {
   readonly id: string;
+  /** The topic to which the job was sent. */
+  readonly topic: string;
   readonly record: { readonly headers: readonly RecordHeader[] };
 }
 
@@ -64,11 +66,12 @@ export class FlowCalls {
   /** Undefined if the event log does not have them any more. */
   async #children(
     queue: string,
-    { id, record }: ParentReference,
+    { id, topic, record }: ParentReference,
     decode: JsonDecoder,
   ): Promise<ChildJob[] | undefined> {
     const token = flowTokenOf(record.headers);
-    if (token === undefined) return [];
+    // A bound queue gets a copy of a parent, whose children belong to the original.
+    if (token === undefined || topic !== queue) return [];
     let children: ChildJob[] | undefined;
     for (let fromOffset = 0; children?.every(hasEnded) !== true;) {
       const page = await this.#log.read(queue, { id, types: [...TYPES], fromOffset, maxCount: PAGE_EVENTS });

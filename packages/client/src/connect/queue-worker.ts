@@ -94,9 +94,7 @@ export class QueueJob<T> {
   /** The children of this job with their results of type `R`, in the order of the flow. Empty if it has none. */
   get children(): <R = unknown>() => Promise<ChildJob<R>[]> {
     const { groupId, flows } = this.#queue;
-    // A bound queue gets a copy of a parent, whose children belong to the original.
-    return async <R>() =>
-      this.record.topic === groupId ? ((await flows().requireChildren(groupId, this)) as ChildJob<R>[]) : [];
+    return async <R>() => (await flows().requireChildren(groupId, this)) as ChildJob<R>[];
   }
 
   /**

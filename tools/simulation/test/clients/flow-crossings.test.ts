@@ -139,6 +139,29 @@ describe('a parent @extended', () => {
   );
 
   it(
+    'has no children in a bound queue, also after it was resent there',
+    scenario(async ({ fixture, tidemark, resize }) => {
+      const audit = tidemark.queue('audit', { attempts: 1 });
+      await audit.bind('uploads', '#');
+      const counts: number[] = [];
+      audit.process(async (job) => {
+        if (counts.push((await job.children()).length) === 1) throw new Error('not yet');
+      });
+      resize.process(({ data }) => data);
+      await tidemark.addFlow({
+        queue: 'uploads',
+        routingKey: 'cat',
+        children: [{ queue: resize, data: 'a' }],
+      });
+      await fixture.until(async () => (await audit.resendAll()) === 1);
+      await fixture.pause(1_000);
+      expect(counts).to.deep.equal([0, 0]);
+      const [{ id } = { id: '' }] = await audit.list('completed');
+      expect(await fixture.admin.queues.listChildren('audit', id)).to.deep.equal([]);
+    }),
+  );
+
+  it(
     'survives a request to delete its events',
     scenario(async ({ fixture, resize, add, startParents, result }) => {
       startParents();
