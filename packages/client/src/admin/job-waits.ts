@@ -27,6 +27,7 @@ import {
   type JsonDecoder,
 } from './job-events.ts';
 import { requireJobId, type JobIds } from './job-ids.ts';
+import type { JobLocation } from './job-types.ts';
 import type { Jobs } from './jobs.ts';
 
 /**
@@ -175,8 +176,7 @@ export class JobWaits {
       if (isEnd(end)) {
         if (end.type !== EVENT_TYPES.dead) return end;
         if (job === undefined) continue;
-        // Either its dead letter is not stored yet, or an operator has had the same record delivered again.
-        if (((await this.#jobs.get(queue, { record: job }))?.state ?? 'dead') === 'dead') return end;
+        if (await this.#isStillDead(queue, job)) return end;
       }
       if (!isEnd(end)) earlierEnd = nextOffset;
       const next = await this.#nextFinal(queue, id, nextOffset, { ...limits, timeoutMs: checkMs }).catch(
@@ -185,6 +185,16 @@ export class JobWaits {
       );
       if (isEnd(next?.events[0])) return next.events[0];
       checkMs = Math.min(2 * checkMs, CHECK.maxMs);
+    }
+  }
+
+  /** Either its dead letter is not stored yet, or an operator has had the same record delivered again. A user who may not list jobs has only the event. */
+  async #isStillDead(queue: string, record: JobLocation): Promise<boolean> {
+    try {
+      return ((await this.#jobs.get(queue, { record }))?.state ?? 'dead') === 'dead';
+    } catch (error) {
+      if (error instanceof TidemarkError && error.error.endsWith('AUTHORIZATION_FAILED')) return true;
+      throw error;
     }
   }
 

@@ -2,6 +2,7 @@
 
 import { expect } from 'chai';
 import { connect, UnrecoverableError } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { adminService, logService, securityService } from '@tidemark/grpc';
 import type { DeclareQueueRequest, JobEventStreamResponseOutput } from '@tidemark/messages';
 import { until } from '../../../../test/eventually.ts';
@@ -158,6 +159,33 @@ describe('the permissions of a queue', () => {
     expect(await query()).to.equal('read');
     await secured.allow({ ...topic('read', 'results'), permission: 'deny' });
     expect(await query()).to.equal(TOPIC);
+  });
+
+  it('let a user without access to its group wait for a job whose dead letter is not stored yet', async () => {
+    const queue = 'waits';
+    await secured.admin.call(adminService.DeclareQueue, { queue, options: { attempts: 1 } });
+    await secured.allow(topic('write', queue), topic('read', `${queue}-job-events`));
+    const brokers = [`127.0.0.1:${secured.port('CLIENT')}`];
+    const admin = new Admin({ brokers });
+    const worker = connect(brokers, { onError: () => undefined });
+    const producer = connect(`127.0.0.1:${secured.port('CLIENT_SASL')}`, {
+      config: {
+        'security.protocol': 'SASL_PLAINTEXT',
+        'sasl.mechanism': 'SCRAM-SHA-256',
+        'sasl.username': 'ann',
+        'sasl.password': 'ann-password',
+      },
+    });
+    try {
+      const resource = { type: 'topic', name: `${queue}-dead` } as const;
+      await admin.configs.alter({ resource, changes: { 'max.message.bytes': '100' } });
+      const { id } = await producer.queue(queue).add('too large for a dead letter'.repeat(10));
+      worker.queue(queue).process(() => new Error('no'));
+      for (const client of [worker, producer])
+        expect(await client.queue(queue).wait(id).catch(String)).to.equal('HandlerError: no');
+    } finally {
+      await Promise.all([admin, worker, producer].map((each) => each.close()));
+    }
   });
 
   it('let a user list the children of a flow only with write on it, and read on their queues', async () => {
