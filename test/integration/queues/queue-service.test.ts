@@ -350,6 +350,27 @@ describe('QueueService', () => {
     await worker.stop();
   });
 
+  it('returns large results of children in pages, whatever the order in which they have ended @extended', async () => {
+    const steps = tidemark.queue<number>(queue.name, { partitions: 1 });
+    const order = [5, 0, 7, 2, 4, 6, 1, 3];
+    const children = order.map((_, data) => ({ queue: steps, data, priority: 9 - order.indexOf(data) }));
+    const parents = tidemark.queue(`${queue.name}-parents`);
+    await tidemark.addFlow({ queue: parents, id: 'root', children });
+    const worker = steps.process(({ data }) => `${data}`.repeat(0.75 * MIB));
+    await until(async () => (await parents.find('root'))!.state === 'waiting');
+    await worker.close();
+    const pages: string[] = [];
+    for (let fromIndex = 0; fromIndex < order.length; fromIndex += pages.at(-1)!.length) {
+      const page = await caller.call(queueService.GetChildren, {
+        queue: parents.name,
+        id: 'root',
+        fromIndex,
+      });
+      pages.push(page.children.map(({ result }) => textOf({ data: result })[1]).join(''));
+    }
+    expect(pages).to.deep.equal(['012', '345', '67']);
+  });
+
   it('finds, cancels, lists, resends and discards jobs', async () => {
     const request = { queue: queue.name };
     await queue.add({ data: 'later', id: 'later', key: 'ann', delayMs: 3_600_000 }, 'a', 'b', 'c', 'd');

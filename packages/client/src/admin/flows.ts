@@ -7,7 +7,7 @@ import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { AdminContext } from './admin-context.ts';
 import type { AwaitedChild, ChildJob, ChildrenSummary } from './flow-types.ts';
 import type { JobEventLog } from './job-event-log.ts';
-import { decodeJson, EVENT_TYPES, type JsonDecoder } from './job-events.ts';
+import { decodeJson, EVENT_TYPES } from './job-events.ts';
 import type { JobIds } from './job-ids.ts';
 
 export interface ParentToAdd {
@@ -23,6 +23,9 @@ export interface ParentReference {
   readonly topic: string;
   readonly record: { readonly headers: readonly RecordHeader[] };
 }
+
+/** Converts the result of the child with this index. It is called at most once for each child. */
+export type ResultDecoder = (result: Uint8Array, index: number) => unknown;
 
 const TYPES = ['JOB_EVENT_TYPE_PARENT', 'JOB_EVENT_TYPE_CHILDREN'] as const;
 const MISSING = 'the job is missing from its queue; if that lasts, cancel its parent';
@@ -67,7 +70,7 @@ export class FlowCalls {
   async #children(
     queue: string,
     { id, topic, record }: ParentReference,
-    decode: JsonDecoder,
+    decode: ResultDecoder,
   ): Promise<ChildJob[] | undefined> {
     const token = flowTokenOf(record.headers);
     // A bound queue gets a copy of a parent, whose children belong to the original.
@@ -90,7 +93,7 @@ export class FlowCalls {
   async requireChildren(
     queue: string,
     job: ParentReference,
-    decode: JsonDecoder = decodeJson,
+    decode: ResultDecoder = decodeJson,
   ): Promise<ChildJob[]> {
     const children = await this.#children(queue, job, decode);
     if (children !== undefined) return children;
@@ -138,13 +141,13 @@ const toPendingChild = ({ queue, id, optional }: JobEventOutput['children'][numb
   reason: undefined,
 });
 
-function addOutcomes(children: ChildJob[], { outcomes }: JobEventOutput, decode: JsonDecoder): void {
+function addOutcomes(children: ChildJob[], { outcomes }: JobEventOutput, decode: ResultDecoder): void {
   for (const { index, type, reason, result } of outcomes) {
     const child = children[index]!;
     if (hasEnded(child)) continue;
     children[index] =
       type === 'JOB_EVENT_TYPE_COMPLETED'
-        ? { ...child, state: 'completed', result: decode(result), reason: undefined }
+        ? { ...child, state: 'completed', result: decode(result, index), reason: undefined }
         : { ...child, state: type === 'JOB_EVENT_TYPE_DEAD' ? 'dead' : 'cancelled', reason };
   }
 }

@@ -13,7 +13,7 @@ import {
   type JsonDecoder,
 } from './job-events.ts';
 import type { ChildJob, ChildrenSummary } from './flow-types.ts';
-import type { FlowCalls } from './flows.ts';
+import type { FlowCalls, ResultDecoder } from './flows.ts';
 import type { JobIds } from './job-ids.ts';
 import type { JobLocation, JobRecord, StoredJob, StoredJobState } from './job-types.ts';
 import type { JobAdmin } from './jobs.ts';
@@ -129,11 +129,11 @@ export class JobHistory {
   }
 
   /** See `QueueCalls.listChildren`. */
-  async children(queue: string, id: string): Promise<ChildJob[]> {
+  async children(queue: string, id: string, decode: ResultDecoder = this.#decode): Promise<ChildJob[]> {
     const job = await this.#find(queue, id);
     if (job === undefined)
       throw new TidemarkError('RESOURCE_NOT_FOUND', `${queue} has no job with the ID ${JSON.stringify(id)}`);
-    return this.#flows.requireChildren(queue, job, this.#decode);
+    return this.#flows.requireChildren(queue, job, decode);
   }
 
   async #find(queue: string, id: string): Promise<JobDetails | undefined> {

@@ -1,5 +1,6 @@
 // The methods of `Queue` that the gateway needs, and that its published types leave out.
 import type { ChildJob } from '../admin/flow-types.ts';
+import type { ResultDecoder } from '../admin/flows.ts';
 import type { JobReference } from '../admin/jobs.ts';
 import type { Flow } from './add-flow.ts';
 import type { AddResult } from './add-result.ts';
@@ -28,8 +29,9 @@ export function closeDeadJobs<T>(
   return queue.closeDeadJobs(action, jobs);
 }
 
-/** Like `admin.queues.listChildren`. */
-export const childrenOf = <T>(queue: Queue<T>, id: string): Promise<ChildJob[]> => queue.childrenOf(id);
+/** Like `admin.queues.listChildren`, but a child has only what `decode` returns for its result. */
+export const childrenOf = <T>(queue: Queue<T>, id: string, decode: ResultDecoder): Promise<ChildJob[]> =>
+  queue.childrenOf(id, decode);
 
 /** Like `Tidemark.addFlow`, with a serializer for the queues that are given by name. */
 export const addFlowWith = (

@@ -4,6 +4,7 @@ import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, validateNewJobId } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
 import type { ChildJob } from '../admin/flow-types.ts';
+import type { ResultDecoder } from '../admin/flows.ts';
 import type { DrainOptions } from '../admin/queue-drain.ts';
 import { decodeJson } from '../admin/job-events.ts';
 import type { CompletedJob, JobDetails, ListCompletedOptions } from '../admin/job-history.ts';
@@ -231,9 +232,9 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /** See `childrenOf` in internal-queue-calls.ts. @internal */
-  childrenOf(id: string): Promise<ChildJob[]> {
+  childrenOf(id: string, decode: ResultDecoder): Promise<ChildJob[]> {
     requireJobId(id);
-    return this.#clients.call(() => this.#results.history.children(this.name, id));
+    return this.#clients.call(() => this.#results.history.children(this.name, id, decode));
   }
 
   /** The unfinished job with this ID, or else the one that has ended last. Undefined if there is none, or if `keepFinished` has passed. */

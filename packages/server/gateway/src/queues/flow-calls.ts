@@ -1,7 +1,7 @@
 // QueueService.AddFlow and GetChildren.
 
 import { allowAuthenticated, defineRequest, type ApiCall } from '@tidemark/api';
-import type { ChildJob, Flow } from '@tidemark/client';
+import type { Flow } from '@tidemark/client';
 import { addFlowWith, childrenOf } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import type {
@@ -18,6 +18,7 @@ import { defineQueueCall, LARGE_CALL_BYTES } from './manage-jobs.ts';
 import { respondWithin } from './queue-call.ts';
 import { AS_BYTES } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
+import { ResultPage } from './result-page.ts';
 
 const STATES = {
   completed: 'CHILD_STATE_COMPLETED',
@@ -61,11 +62,13 @@ export const getChildren = defineQueueCall(
   'GetChildren',
   LARGE_CALL_BYTES,
   async (queue, { id, fromIndex }: GetChildrenRequestOutput): Promise<GetChildrenResponse> => {
-    const all = await childrenOf(queue, id);
+    const results = new ResultPage(fromIndex, PAGE_BYTES);
+    const all = await childrenOf(queue, id, (result, index) => results.add(index, result));
     const children: ChildInfo[] = [];
     for (let [at, bytes] = [Math.max(0, fromIndex), 0]; at < all.length && bytes < PAGE_BYTES; at++) {
-      const child = all[at]! as ChildJob<Uint8Array | undefined>;
-      const { result, reason = '' } = child;
+      const child = all[at]!;
+      const { reason = '' } = child;
+      const result = results.get(at);
       children.push({
         queue: child.queue,
         id: child.id,
