@@ -323,6 +323,8 @@ describe('QueueService', () => {
     const addFlow = () =>
       caller.call(queueService.AddFlow, { jobs: [job('all', 'root'), job('a', 'a'), job('b')] });
     expect((await addFlow()).error?.name).to.equal('RESOURCE_NOT_FOUND');
+    const missing = await caller.call(queueService.GetChildren, { queue: queue.name, id: 'root' });
+    expect(missing.error).to.include({ name: 'RESOURCE_NOT_FOUND', retriable: false });
     await declare({});
     expect(await addFlow()).to.include({ error: null, id: 'root', duplicate: false });
     expect(await addFlow()).to.include({ duplicate: true });

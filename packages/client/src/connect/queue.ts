@@ -234,7 +234,10 @@ export class Queue<T = unknown, R = unknown> {
   /** See `childrenOf` in internal-queue-calls.ts. @internal */
   childrenOf(id: string, decode: ResultDecoder): Promise<ChildJob[]> {
     requireJobId(id);
-    return this.#clients.call(() => this.#results.history.children(this.name, id, decode));
+    return this.#clients.call(async () => {
+      await this.#clients.provisioner.admin.queues.describe(this.name, { allowStale: true });
+      return this.#results.history.children(this.name, id, decode);
+    });
   }
 
   /** The unfinished job with this ID, or else the one that has ended last. Undefined if there is none, or if `keepFinished` has passed. */
