@@ -48,8 +48,8 @@ export interface CompletingJob {
 interface Commit {
   readonly writes: readonly BufferedWrite[];
   readonly consumed: ConsumedOffsets | CompletingJob | undefined;
-  /** The `transaction.timeout.ms` of its attempts. */
-  readonly timeoutMs: number;
+  /** The `transaction.timeout.ms` of its next attempt. */
+  timeoutMs: number;
   /** Aborted at the deadline, and when the client is closed. */
   readonly stop: AbortSignal;
   /** The topics that have refused a record. Further attempts write to them first, and to the others only if that succeeds. */
@@ -108,6 +108,12 @@ const rejectionIn = (error: unknown): TidemarkError | undefined =>
       each instanceof TidemarkError && each.error === 'THROTTLING_QUOTA_EXCEEDED',
   );
 
+/** The transactional IDs are random, so only its timeout lets a coordinator abort a transaction. */
+const hasTimedOut = (error: unknown): boolean =>
+  [error, (error as Error | undefined)?.cause].some(
+    (each) => each instanceof TidemarkError && isAbortedByCoordinator(each),
+  );
+
 const isInterruption = (error: unknown): boolean =>
   error instanceof TidemarkError &&
   (isAbortedByCoordinator(error) || (error.retriable && error.error !== 'THROTTLING_QUOTA_EXCEEDED'));
@@ -149,7 +155,7 @@ export class TransactionWriter {
     // A worker of a topic limits its rounds itself, and the worker that follows it after a crash waits for this timeout.
     const isRound = hasOffsets(consumed) && !writes.some(isInFlow);
     const neededMs = isRound ? 0 : transactionTimeoutMs(writes.length, bytes);
-    const timeoutMs = Math.max(TRANSACTION_TIMEOUT_MS, Math.min(neededMs, this.#timeoutMs));
+    const timeoutMs = this.#withinLimits(neededMs);
     // Jobs that run at the same time have no order, and neither have flows.
     const isUnordered = isJob(consumed) || (consumed === undefined && writes.every(isInFlow));
     const turns = isUnordered ? `${lane} (job ${++this.#completionCount})` : lane;
@@ -171,6 +177,13 @@ export class TransactionWriter {
     this.#isClosed = true;
     for (const stop of this.#running) stop.abort(closedError());
     await Promise.all([...this.#producers].map((producer) => producer.close({ timeoutMs })));
+  }
+
+  #withinLimits(transactionTimeoutMs: number): number {
+    return Math.max(
+      TRANSACTION_TIMEOUT_MS,
+      Math.min(transactionTimeoutMs, MAX_TRANSACTION_TIMEOUT_MS, this.#timeoutMs),
+    );
   }
 
   async #commitUntil(
@@ -233,6 +246,8 @@ export class TransactionWriter {
       );
       if (!isUsable) await this.#discard(producer, 0);
       commit.isEnding = false;
+      // A transaction that a quota or a slow network holds back would time out in every attempt.
+      if (hasTimedOut(error)) commit.timeoutMs = this.#withinLimits(3 * commit.timeoutMs);
       throw error;
     } finally {
       commit.producer = undefined;

@@ -30,6 +30,8 @@ export interface FixtureOptions {
   readonly backupSecret?: string | undefined;
   /** A cluster whose run has ended. This one has its bucket and its ID, but empty disks. */
   readonly predecessor?: ClientFixture;
+  /** Of topics with records. A batch must fit into it. Default: 1 KiB. */
+  readonly segmentBytes?: number;
   /** The scenario fails if it takes more. Default: 100,000. */
   readonly maxEvents?: number;
 }
@@ -48,6 +50,7 @@ export class ClientFixture {
     const variant = clusterVariantOf(SEED, { commands, records, groups });
     const factory = nodeFactoryFor({
       ...variant,
+      recordSegmentBytes: options.segmentBytes ?? variant.recordSegmentBytes,
       hasCleanup,
       hasOutages,
       hasRacks,

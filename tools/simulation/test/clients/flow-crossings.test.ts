@@ -161,6 +161,20 @@ describe('a parent @extended', () => {
     }),
   );
 
+  it('is added although a quota holds back its flow for longer than the timeout of a transaction', () =>
+    ClientFixture.run(
+      async (fixture) => {
+        const { resize, add } = await setUp(fixture);
+        await fixture.admin.security.alterQuotas({ user: 'ANONYMOUS' }, { producer_byte_rate: 20_000 });
+        await fixture.pause(1_000);
+        const startedMs = fixture.nowMs;
+        await add(...Array.from({ length: 10 }, () => ({ data: 'x'.repeat(50_000) })));
+        expect(fixture.nowMs - startedMs).to.be.above(10_000);
+        await fixture.until(async () => (await resize.counts()).waiting === 10);
+      },
+      { segmentBytes: 1024 * 1024 },
+    ));
+
   it(
     'survives a request to delete its events',
     scenario(async ({ fixture, resize, add, startParents, result }) => {
