@@ -62,13 +62,31 @@ export const FINAL_TYPES: readonly WireType[] = [
 
 export const dateOf = (ms: number | undefined): Date | undefined => (ms ? new Date(ms) : undefined);
 
-/** `topicId` is that of the event log, and `nextOffset` where a reader continues. */
-export const eventPosition = (topicId: string, nextOffset: number): string => `${nextOffset}.${topicId}`;
+export const eventPosition = ({ topicId, nextOffset, lastEpoch }: EventPosition): string =>
+  `${nextOffset}.${topicId}${lastEpoch === undefined ? '' : `.${lastEpoch}`}`;
+
+export const positionAfter = (topicId: string, { offset, leaderEpoch }: JobEventOutput): string =>
+  eventPosition({ topicId, nextOffset: offset + 1, lastEpoch: leaderEpoch });
 
 /** Undefined if the text is no position. */
-export function parseEventPosition(position: unknown): { topicId: string; nextOffset: number } | undefined {
-  const match = typeof position === 'string' ? /^(\d{1,15})\.([\w-]{1,36})$/.exec(position) : null;
-  return match === null ? undefined : { topicId: match[2]!, nextOffset: Number(match[1]) };
+export function parseEventPosition(position: unknown): EventPosition | undefined {
+  const match =
+    typeof position === 'string' ? /^(\d{1,15})\.([\w-]{1,36})(?:\.(\d{1,9}))?$/.exec(position) : null;
+  if (match === null) return undefined;
+  const [, nextOffset, topicId, lastEpoch] = match;
+  return {
+    topicId: topicId!,
+    nextOffset: Number(nextOffset),
+    lastEpoch: lastEpoch === undefined ? undefined : Number(lastEpoch),
+  };
+}
+
+/** A place in an event log. */
+export interface EventPosition {
+  readonly topicId: string;
+  readonly nextOffset: number;
+  /** The leader epoch before `nextOffset`, with which a broker recognizes events that were replaced. */
+  readonly lastEpoch?: number | undefined;
 }
 
 /** Converts a result or a progress. */
@@ -97,8 +115,8 @@ export function toJobEvent(
   event: JobEventOutput,
   decode: JsonDecoder,
 ): JobEvent | undefined {
-  const { id, name, attempt, timeMs, offset, value, text, reason } = event;
-  const position = eventPosition(topicId, offset + 1);
+  const { id, name, attempt, timeMs, value, text, reason } = event;
+  const position = positionAfter(topicId, event);
   const common = { id, name: name || undefined, attempt, at: new Date(timeMs), position };
   if (event.type === EVENT_TYPES.completed) return { type: 'completed', ...common, result: decode(value) };
   if (event.type === EVENT_TYPES.failed) return { type: 'failed', ...common, ...toJobFailure(event) };

@@ -6,8 +6,8 @@ import { finalEventOf, isEventOf, positionOf, type JobEventLog, type JobPosition
 import {
   dateOf,
   EVENT_TYPES,
-  eventPosition,
   parseEventPosition,
+  positionAfter,
   toJobFailure,
   type JobFailure,
   type JsonDecoder,
@@ -359,7 +359,7 @@ function toCompletedJob(topicId: string, event: JobEventOutput, decode: JsonDeco
     addedAt: dateOf(event.addedMs),
     startedAt: dateOf(event.startedMs),
     finishedAt: new Date(event.timeMs),
-    position: eventPosition(topicId, event.offset + 1),
+    position: positionAfter(topicId, event),
   };
 }
 

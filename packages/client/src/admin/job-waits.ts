@@ -23,6 +23,7 @@ import {
   FINAL_TYPES,
   parseEventPosition,
   toJobEvent,
+  type EventPosition,
   type JobEvent,
   type JsonDecoder,
 } from './job-events.ts';
@@ -67,9 +68,7 @@ export interface JobEvents<R = unknown> extends AsyncIterable<JobEvent<R>> {
 }
 
 /** Where a listener begins. */
-interface Start {
-  readonly topicId: string;
-  readonly nextOffset: number;
+interface Start extends EventPosition {
   readonly hasGap?: boolean;
   /** Only for the events of one job. */
   readonly job?: JobPosition;
@@ -146,9 +145,9 @@ export class JobWaits {
       if (onMissing === undefined || (error as TidemarkError).error !== 'RESOURCE_NOT_FOUND') throw error;
       await onMissing();
       const created = await this.#start(queue, options, given);
-      return { ...created, nextOffset: 0 };
+      return { ...created, nextOffset: 0, lastEpoch: undefined };
     });
-    const ready = start.then(({ topicId, nextOffset }) => eventPosition(topicId, nextOffset));
+    const ready = start.then(eventPosition);
     // The iteration reports the error, too.
     ready.catch(() => undefined);
     const iterator = this.#follow(queue, options, start);
@@ -252,7 +251,8 @@ export class JobWaits {
     // The listener has had the final event already. It gets that again, so that its iteration ends.
     const finalOffset = job === located ? Infinity : final!.offset;
     const nextOffset = Math.min(finalOffset, start?.nextOffset ?? (earlier?.offset ?? -1) + 1);
-    return { ...start, topicId, nextOffset, job };
+    const lastEpoch = nextOffset === start?.nextOffset ? start.lastEpoch : undefined;
+    return { ...start, topicId, nextOffset, lastEpoch, job };
   }
 
   /** Rejects with RESOURCE_NOT_FOUND if the job is removed without an event. */
@@ -281,18 +281,29 @@ export class JobWaits {
     try {
       const start = await starting;
       const { topicId } = start;
-      let { nextOffset: fromOffset, job, hasGap = false } = start;
+      let { nextOffset: fromOffset, lastEpoch, job, hasGap = false } = start;
       const maxCount = id === undefined ? PAGE_EVENTS.ofQueue : PAGE_EVENTS.ofJob;
       // Retention has usually deleted the beginning of the log, which says nothing about one job.
       for (let reportsGaps = id === undefined || after !== undefined; ; reportsGaps = true) {
-        const query = { id: id ?? '', fromOffset, maxCount, wait: !hasGap };
+        const query = {
+          id: id ?? '',
+          fromOffset,
+          ...(lastEpoch !== undefined && { lastEpoch }),
+          maxCount,
+          wait: !hasGap,
+        };
         const page = await (id === undefined
           ? this.#log.read(queue, query, { timeoutMs: Infinity, signal })
           : this.#readWhileJobExists(queue, query, signal));
         if (page.topicId !== topicId)
           throw new TidemarkError('RESOURCE_NOT_FOUND', `the queue ${queue} was deleted`);
-        if (hasGap || (page.gap && reportsGaps))
-          yield { type: 'gap', position: eventPosition(topicId, page.events[0]?.offset ?? page.nextOffset) };
+        if (hasGap || (page.gap && reportsGaps)) {
+          const [first] = page.events;
+          yield {
+            type: 'gap',
+            position: eventPosition(first ? { topicId, nextOffset: first.offset } : page),
+          };
+        }
         for (const stored of page.events) {
           if (signal?.aborted === true) return;
           if (job !== undefined && !isEventOf(stored, job)) continue;
@@ -302,7 +313,7 @@ export class JobWaits {
           if (hasReason(stored, 'replaced')) job = undefined;
           else if (id !== undefined && FINAL_TYPES.includes(stored.type)) return;
         }
-        [fromOffset, hasGap] = [page.nextOffset, false];
+        [fromOffset, lastEpoch, hasGap] = [page.nextOffset, page.lastEpoch, false];
       }
     } catch (error) {
       if (signal?.aborted !== true) throw error;

@@ -41,6 +41,43 @@ describe('a restored cluster @extended', () => {
     });
   });
 
+  it('gives a listener a gap and all new events if its position was among the lost ones', async () => {
+    const complete = async ({ tidemark }: BackedUpCluster, ids: readonly string[]): Promise<void> => {
+      const mails = tidemark.queue('mails');
+      const worker = mails.process(() => 'sent');
+      for (const id of ids) await mails.wait((await mails.add('hello', { id })).id);
+      await worker.close();
+    };
+    const positions: string[] = [];
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      await cluster.createQueue('mails');
+      await complete(cluster, ['kept']);
+      await cluster.upload();
+      await cluster.backUp();
+      for (const topic of ['mails', 'mails-job-events'])
+        await cluster.fixture.configureTopic(topic, { 'remote.upload.interval.ms': '3600000' });
+      await complete(cluster, ['lost-1', 'lost-2']);
+      const mails = cluster.tidemark.queue('mails');
+      positions.push(
+        ...(await mails.list('completed')).map(({ position }) => position),
+        await mails.events().ready,
+      );
+    });
+    await lost.restored(async (cluster) => {
+      const added = ['new-1', 'new-2', 'new-3', 'new-4'];
+      await complete(cluster, added);
+      expect(positions).to.have.length(4);
+      for (const [at, after] of positions.entries()) {
+        const seen: string[] = [];
+        for await (const { id = 'gap' } of cluster.tidemark.queue('mails').events({ after })) {
+          seen.push(id);
+          if (id === added.at(-1)) break;
+        }
+        expect(seen, after).to.deep.equal(at === 0 ? added : ['gap', ...added]);
+      }
+    });
+  });
+
   it('does not repeat the resend of a dead job, whether it came during the backup or after it', async () => {
     let backup = '';
     const lost = await BackedUpCluster.run(async (cluster) => {

@@ -4,7 +4,7 @@
 // when the query arrived, so it waits for the transactions that were open then. Events are read only in `next`, which limits their memory.
 
 import { deferred } from '@tidemark/async';
-import { isFailure, type Failure } from '@tidemark/core';
+import { isFailure, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
 import type { JobEventType } from '@tidemark/queue';
 import { COMMITTED_RECORDS } from '../scan/job-selection.ts';
 import { checkLeaderCaughtUp, rangeOfOffsets } from '../scan/scan-records.ts';
@@ -19,6 +19,8 @@ export interface JobEventQuery {
   readonly types: readonly JobEventType[];
   /** Undefined: the end of the log. */
   readonly fromOffset: number | undefined;
+  /** The leader epoch that the client has seen before `fromOffset`. */
+  readonly lastEpoch?: LeaderEpoch | undefined;
   readonly maxCount: number;
   /** `first`: the first events. `wait`: the same, but at least one. `last`: the last ones of each type, only with an `id`. `activity`: only counts, without an `id`. */
   readonly mode: 'activity' | 'first' | 'last' | 'wait';
@@ -29,7 +31,7 @@ export interface JobEventResult {
   readonly events: readonly StoredJobEvent[];
   /** Where the next query continues. */
   readonly nextOffset: number;
-  /** The log does not have `fromOffset`, so the result begins at its start. */
+  /** The log does not have `fromOffset`, or has other events before it. The result begins with the first event that may be new. */
   readonly hasGap: boolean;
   /** No further event was committed when the log was read. */
   readonly isAtEnd: boolean;
@@ -89,10 +91,11 @@ export class JobEventSession {
     const { highWatermark, lastStableOffset } = this.#index.source.partition;
     this.cancel(query.correlationId);
     const isPosition = query.fromOffset === undefined;
+    const divergedAt = this.#divergenceOf(query);
     const pending: Pending = {
       ...query,
-      from: query.fromOffset ?? lastStableOffset,
-      hasGap: false,
+      from: divergedAt ?? query.fromOffset ?? lastStableOffset,
+      hasGap: divergedAt !== undefined,
       stableFrom: query.mode === 'wait' || isPosition ? 0 : highWatermark,
       foreign: undefined,
       stopListening: undefined,
@@ -136,6 +139,16 @@ export class JobEventSession {
       if (failed !== undefined || round.results.length > 0) return failed ?? round.results;
       if (this.#ready.size === 0) await this.#changed.promise;
     }
+  }
+
+  /** After a restore or an unclean election, other events can have the offsets that the client has read (KIP-320). */
+  #divergenceOf({ fromOffset = 0, lastEpoch }: JobEventQuery): number | undefined {
+    const { log } = this.#index.source.partition;
+    if (lastEpoch === undefined || fromOffset <= log.logStartOffset) return undefined;
+    if (fromOffset <= log.nextOffset && log.epochAt((fromOffset - 1) as Offset) === lastEpoch)
+      return undefined;
+    const end = log.endOffsetForEpoch(lastEpoch);
+    return end?.epoch === lastEpoch && end.endOffset < fromOffset ? end.endOffset : log.logStartOffset;
   }
 
   readonly #onChange = (): void => {

@@ -3160,8 +3160,10 @@ export interface JobEvent {
   'token'?: (string);
   'children'?: (ListedChild)[];
   'outcomes'?: (ChildOutcome)[];
+  'leaderEpoch'?: (number);
   '_startedMs'?: "startedMs";
   '_retryAtMs'?: "retryAtMs";
+  '_leaderEpoch'?: "leaderEpoch";
 }
 
 export interface JobEventOutput {
@@ -3185,8 +3187,10 @@ export interface JobEventOutput {
   'token': (string);
   'children': (ListedChildOutput)[];
   'outcomes': (ChildOutcomeOutput)[];
+  'leaderEpoch'?: (number);
   '_startedMs'?: "startedMs";
   '_retryAtMs'?: "retryAtMs";
+  '_leaderEpoch'?: "leaderEpoch";
 }
 
 export interface JobEventQuery {
@@ -3197,8 +3201,10 @@ export interface JobEventQuery {
   'maxCount'?: (number);
   'wait'?: (boolean);
   'last'?: (boolean);
+  'lastEpoch'?: (number);
   'activity'?: (boolean);
   '_fromOffset'?: "fromOffset";
+  '_lastEpoch'?: "lastEpoch";
 }
 
 export interface JobEventQueryOutput {
@@ -3209,8 +3215,10 @@ export interface JobEventQueryOutput {
   'maxCount': (number);
   'wait': (boolean);
   'last': (boolean);
+  'lastEpoch'?: (number);
   'activity': (boolean);
   '_fromOffset'?: "fromOffset";
+  '_lastEpoch'?: "lastEpoch";
 }
 
 export interface JobEventResult {
@@ -3220,7 +3228,9 @@ export interface JobEventResult {
   'nextOffset'?: (number);
   'gap'?: (boolean);
   'atEnd'?: (boolean);
+  'lastEpoch'?: (number);
   'minutes'?: (MinuteOfJobs)[];
+  '_lastEpoch'?: "lastEpoch";
 }
 
 export interface JobEventResultOutput {
@@ -3230,7 +3240,9 @@ export interface JobEventResultOutput {
   'nextOffset': (number);
   'gap': (boolean);
   'atEnd': (boolean);
+  'lastEpoch'?: (number);
   'minutes': (MinuteOfJobsOutput)[];
+  '_lastEpoch'?: "lastEpoch";
 }
 
 export interface JobEventStreamRequest {

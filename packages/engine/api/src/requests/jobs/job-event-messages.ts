@@ -1,14 +1,17 @@
 // Converts the queries and results of JobEventStream.
 
-import type { JobEventQuery, StoredJobEvent } from '@tidemark/delivery';
+import type { LeaderEpoch, Offset } from '@tidemark/core';
+import type { JobEventQuery, JobEventResult, StoredJobEvent } from '@tidemark/delivery';
 import {
   MalformedRequest,
   type JobEvent as WireEvent,
   type JobEventQueryOutput,
+  type JobEventResult as WireResult,
   type JobEventType as WireType,
 } from '@tidemark/messages';
 import { jobEventTypes, type JobEventType } from '@tidemark/queue';
 import { validateJobId } from '@tidemark/record';
+import type { Partition } from '@tidemark/replica';
 
 const TYPES = {
   completed: 'JOB_EVENT_TYPE_COMPLETED',
@@ -43,10 +46,24 @@ export function parseJobEventQuery(wire: JobEventQueryOutput): JobEventQuery {
   const types =
     wire.types.length === 0 ? DEFAULT_TYPES : SERVED_TYPES.filter((type) => wire.types.includes(TYPES[type]));
   const mode = wire.activity ? 'activity' : last ? 'last' : wait ? 'wait' : 'first';
-  return { correlationId, id: id || undefined, types, fromOffset, maxCount, mode };
+  const lastEpoch = wire.lastEpoch as LeaderEpoch | undefined;
+  return { correlationId, id: id || undefined, types, fromOffset, lastEpoch, maxCount, mode };
 }
 
-export function jobEventMessage({ offset, id, event }: StoredJobEvent): WireEvent {
+export function jobEventResultMessage(result: JobEventResult, log: Partition['log']): WireResult {
+  const { correlationId, nextOffset, hasGap: gap, isAtEnd: atEnd, minutes = [] } = result;
+  const events = result.events.map((stored) => {
+    const [event, leaderEpoch] = [jobEventMessage(stored), log.epochAt(stored.offset as Offset)];
+    if (leaderEpoch !== undefined) event.leaderEpoch = leaderEpoch;
+    return event;
+  });
+  const message: WireResult = { correlationId, events, nextOffset, gap, atEnd, minutes: [...minutes] };
+  const lastEpoch = nextOffset > log.logStartOffset ? log.epochAt((nextOffset - 1) as Offset) : undefined;
+  if (lastEpoch !== undefined) message.lastEpoch = lastEpoch;
+  return message;
+}
+
+function jobEventMessage({ offset, id, event }: StoredJobEvent): WireEvent {
   const { topicId, partition, timeMs, addedMs, name, attempt } = event;
   const common = { offset, id, type: TYPES[event.type], timeMs, addedMs, name, attempt };
   const message: WireEvent = Object.assign(common, { topicId, partition, jobOffset: event.offset });

@@ -18,7 +18,7 @@ import type { BrokerContext } from '../../node-context.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
 import { registerReader } from '../log/fetch-stream.ts';
 import { watchStalledReader } from '../log/stalled-reader.ts';
-import { jobEventMessage, parseJobEventQuery } from './job-event-messages.ts';
+import { jobEventResultMessage, parseJobEventQuery } from './job-event-messages.ts';
 
 type Stream = MessageStream<JobEventStreamRequestOutput, JobEventStreamResponse>;
 
@@ -94,13 +94,19 @@ class JobEventStream implements StreamHandler {
     for (;;) {
       const results = await session.next(beforeRead);
       if (results === undefined || isFailure(results)) return results;
-      const failed = this.#checkAccess() ?? (await this.#send(topicId, results, quota));
+      const failed = this.#checkAccess() ?? (await this.#send(partition as Partition, results, quota));
       if (failed !== undefined) return failed;
     }
   }
 
-  async #send(topicId: string, results: JobEventResult[], quota: ReadQuota): Promise<Failure | undefined> {
+  async #send(
+    { topicId, log }: Partition,
+    results: JobEventResult[],
+    quota: ReadQuota,
+  ): Promise<Failure | undefined> {
     const { replicas, metrics } = this.#context;
+    // Before any wait, during which the log could be truncated.
+    const messages = results.map((result) => jobEventResultMessage(result, log));
     let bytes = 0;
     for (const { events } of results) for (const { sizeBytes } of events) bytes += sizeBytes;
     if (bytes > 0 && !(await replicas.responseBudget.acquire(bytes)))
@@ -109,18 +115,6 @@ class JobEventStream implements StreamHandler {
     metrics.rpc('JobEventStream').responseBytes += bytes;
     const stalled = watchStalledReader(this.#context, this.#stream);
     try {
-      const messages = results.map(
-        ({ correlationId, events, nextOffset, hasGap: gap, isAtEnd: atEnd, minutes = [] }) => {
-          return {
-            correlationId,
-            events: events.map(jobEventMessage),
-            nextOffset,
-            gap,
-            atEnd,
-            minutes: [...minutes],
-          };
-        },
-      );
       if (!this.#stream.isClosed) await this.#stream.sent({ topicId, results: messages });
     } finally {
       stalled();
