@@ -8,7 +8,7 @@ export { median, renderRounds } from './rounds.ts';
 export { plotScript, renderSeries, type Series } from './scaling/figures.ts';
 export { Countdown } from './side-by-side/countdown.ts';
 export { renderResults } from './side-by-side/results.ts';
-export { takeTurns, type Contender } from './side-by-side/turns.ts';
+export { takeTurns, takeTurnsByLoad, type Contender } from './side-by-side/turns.ts';
 export { resolveStreamOptions, STREAM_OPTIONS } from './streams/options.ts';
 export { streamsPlotScript } from './streams/plot.ts';
 export type { Figures, Results } from './streams/results.ts';

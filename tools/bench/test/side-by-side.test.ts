@@ -1,6 +1,6 @@
 // The rounds and the report of the gRPC and queue benchmarks, without servers.
 import { expect } from 'chai';
-import { Countdown, renderResults, takeTurns, type Contender } from '@tidemark/bench';
+import { Countdown, renderResults, takeTurns, takeTurnsByLoad, type Contender } from '@tidemark/bench';
 
 describe('a side-by-side comparison', () => {
   /** Each load has the next of the rates, and fails where that is 0. */
@@ -37,6 +37,25 @@ describe('a side-by-side comparison', () => {
     expect(calls).to.equal('A 9, B 9, B 5, A 5, A 5, B 5, B 5, A 5');
     expect(text).to.include('| add | per second | 200 (100-300) | 400 (400-500) | 0.50 |');
     expect(text).to.include('A: 900 MiB');
+  });
+
+  it('can finish one load before the next, with a warm-up in turns', async () => {
+    const calls: string[] = [];
+    const contenders = ['A', 'B'].map((name): Contender => ({
+      name,
+      loads: ['add', 'work'],
+      warmSeconds: 12,
+      measure: (load, seconds) => (
+        calls.push(`${name} ${load} ${seconds}`),
+        Promise.reject(new Error('unused'))
+      ),
+    }));
+    const rounds = [];
+    for await (const { round } of takeTurnsByLoad(contenders, 1, 5)) rounds.push(round);
+    const ofLoad = (load: string): string =>
+      `${`A ${load} 2, B ${load} 2, `.repeat(3)}B ${load} 5, A ${load} 5`;
+    expect(calls.join(', ')).to.equal(`${ofLoad('add')}, ${ofLoad('work')}`);
+    expect(rounds.join('')).to.equal('0000001100000011');
   });
 
   it('continues after a failed load, and leaves it out of the medians', async () => {

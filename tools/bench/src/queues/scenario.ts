@@ -11,7 +11,7 @@ import {
 } from '@tidemark/harness';
 import { count } from '../report.ts';
 import { Application } from '../side-by-side/application.ts';
-import { compareSideBySide, TURN_OPTIONS, type Contender } from '../side-by-side/turns.ts';
+import { compareSideBySide, takeTurnsByLoad, TURN_OPTIONS, type Contender } from '../side-by-side/turns.ts';
 import type { LoadRequest } from './application-process.ts';
 import { untilIdle } from './idle.ts';
 import { BULLMQ_VERSION, installBullMq } from './libraries.ts';
@@ -21,7 +21,7 @@ import { startBrokers, startRedis, type QueueServers } from './servers.ts';
 const LOAD_NAMES = Object.keys(LOADS) as LoadName[];
 const OPTIONS = {
   ...TURN_OPTIONS,
-  warm: option.nonNegative('seconds of load for each system before the first round').default(300),
+  warm: option.nonNegative('seconds of warm-up for each system, divided among the loads').default(300),
   loads: option.choice(LOAD_NAMES, 'only these loads').list(),
   brokers: option.choice(['1', '3'], 'brokers of Tidemark, next to one Redis').default('1'),
   backlog: option.positive('instead of the loads, measure the memory with this many waiting jobs, once'),
@@ -123,5 +123,6 @@ async function run(given: Options, context: RunContext): Promise<void> {
     { setup: `${servers}, ${timing}`, peer: PEER, loads },
     options,
     context,
+    takeTurnsByLoad,
   );
 }

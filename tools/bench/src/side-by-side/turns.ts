@@ -42,12 +42,35 @@ export async function* takeTurns(
   }
 }
 
+const WARM_TURNS = 3;
+
+/**
+ * Like `takeTurns`, but finishes one load before the next, so that no system pauses for long. Node discards much of its optimized code when a process
+ * is idle for about 40 s. All systems must have the same loads.
+ */
+export async function* takeTurnsByLoad(
+  contenders: readonly Contender[],
+  rounds: number,
+  seconds: number,
+): AsyncGenerator<Measurement> {
+  for (const load of contenders[0]!.loads) {
+    const withLoad = contenders.map((each) => ({
+      ...each,
+      loads: [load],
+      warmSeconds: each.warmSeconds / each.loads.length / WARM_TURNS,
+    }));
+    for (let turn = 1; turn <= WARM_TURNS; turn++)
+      yield* takeTurns(withLoad, turn === WARM_TURNS ? rounds : 0, seconds);
+  }
+}
+
 /** Prints the table when the run ends, also if it is interrupted. */
 export async function compareSideBySide(
   contenders: readonly Contender[],
   { setup, peer, loads }: Pick<Results, 'loads' | 'peer' | 'setup'>,
   { rounds, seconds, fsync, json }: OptionValues<typeof TURN_OPTIONS>,
   { signal, defer }: RunContext,
+  turns = takeTurns,
 ): Promise<void> {
   const machine = `${availableParallelism()} cores, Node ${process.versions.node}`;
   const measurements: Measurement[] = [];
@@ -59,7 +82,7 @@ export async function compareSideBySide(
     measurements,
   };
   defer(() => process.stdout.write(renderResults(results)));
-  for await (const measurement of takeTurns(contenders, rounds, seconds)) {
+  for await (const measurement of turns(contenders, rounds, seconds)) {
     if (signal.aborted) return;
     const { system, load, round, figures, problem } = measurement;
     const summary =
