@@ -101,18 +101,18 @@ const hasExpired = (error: unknown): boolean =>
   error.error === 'INVALID_PRODUCER_ID_MAPPING' &&
   !(error instanceof TransactionOutcomeUnknown);
 
+const withCause = (error: unknown): readonly unknown[] => [error, (error as Error | undefined)?.cause];
+
 /** The error is the cause of a REQUEST_TIMED_OUT if an earlier attempt of the record had no response. */
 const rejectionIn = (error: unknown): TidemarkError | undefined =>
-  [error, (error as Error | undefined)?.cause].find(
+  withCause(error).find(
     (each): each is TidemarkError =>
       each instanceof TidemarkError && each.error === 'THROTTLING_QUOTA_EXCEEDED',
   );
 
 /** The transactional IDs are random, so only its timeout lets a coordinator abort a transaction. */
 const hasTimedOut = (error: unknown): boolean =>
-  [error, (error as Error | undefined)?.cause].some(
-    (each) => each instanceof TidemarkError && isAbortedByCoordinator(each),
-  );
+  withCause(error).some((each) => each instanceof TidemarkError && isAbortedByCoordinator(each));
 
 const isInterruption = (error: unknown): boolean =>
   error instanceof TidemarkError &&
@@ -328,12 +328,10 @@ function canRepeat({ writes, consumed }: Commit, error: unknown): boolean {
   if (isJob(consumed) && consumed.isCancelled) return false;
   // A failover must not cost a job an attempt or fail a flow, although it can outlast the transaction.
   const outlastsFailover = isJob(consumed) || writes.some(isInFlow);
-  if (outlastsFailover && [error, (error as Error | undefined)?.cause].some(isInterruption)) return true;
+  if (outlastsFailover && withCause(error).some(isInterruption)) return true;
   const isDeadlock =
     error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE' && writes.some(hasJobId);
-  const isOutdated = [error, (error as Error | undefined)?.cause].some(
-    (each) => each instanceof PartitionsChanged,
-  );
+  const isOutdated = withCause(error).some((each) => each instanceof PartitionsChanged);
   return isDeadlock || isOutdated || hasExpired(error) || rejectionIn(error) !== undefined;
 }
 
