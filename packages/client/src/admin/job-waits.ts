@@ -7,6 +7,7 @@ import { TidemarkError, type Clock } from '@tidemark/core';
 import type { JobEventOutput } from '@tidemark/messages';
 import { parseDerivedJobId } from '@tidemark/record';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
+import { isDenied } from './denied.ts';
 import {
   finalEventOf,
   hasReason,
@@ -192,7 +193,7 @@ export class JobWaits {
     try {
       return ((await this.#jobs.get(queue, { record }))?.state ?? 'dead') === 'dead';
     } catch (error) {
-      if (error instanceof TidemarkError && error.error.endsWith('AUTHORIZATION_FAILED')) return true;
+      if (isDenied(error)) return true;
       throw error;
     }
   }

@@ -5,6 +5,7 @@ import { fixedBackoff, retryOnThrow } from '@tidemark/async';
 import { type Clock, TidemarkError } from '@tidemark/core';
 import type { NewTopicSpec } from '../admin/admin-types.ts';
 import { Admin } from '../admin/admin.ts';
+import { isDenied } from '../admin/denied.ts';
 import { BrokersUnreachable } from '../connection/first-contact.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { NamedObjects } from './named-objects.ts';
@@ -16,9 +17,6 @@ import { WriteStallDetector } from './write-stall-detector.ts';
 export const MAX_RECORD_BYTES = 8 * 1024 * 1024;
 const RETRY_FOR_MS = 30_000;
 const RETRY_BACKOFF_MS = 200;
-
-const isDenied = (error: unknown): boolean =>
-  error instanceof TidemarkError && error.error.endsWith('AUTHORIZATION_FAILED');
 
 export class Provisioner {
   readonly admin: Admin;
