@@ -9,6 +9,7 @@ import type { Codecs } from '@tidemark/record';
 import type { ReplicaManager } from '@tidemark/replica';
 import type { Authorizer } from './access/authorizer.ts';
 import type { ClientConnections } from './connections/client-connections.ts';
+import type { StreamMemory } from './memory/stream-memory.ts';
 import type { ActivityHistory, RequestLogger, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
 import type { ClientQuotas } from './quotas/client-quotas.ts';
 import type { FetchReaders } from './requests/log/fetch-readers.ts';
@@ -35,6 +36,8 @@ export interface NodeContext {
   readonly authorizer: Authorizer;
   /** Enforces client quotas. */
   readonly quotas: ClientQuotas;
+  /** Limits the memory of public gRPC calls and streams. */
+  readonly streamMemory: StreamMemory;
   /** Measures produce and fetch traffic by partition and client. */
   readonly traffic: TrafficMeter;
   /** Undefined on a node without the broker role. */

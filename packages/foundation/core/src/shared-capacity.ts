@@ -10,30 +10,39 @@ export class SharedCapacity {
     this.max = max;
   }
 
+  get used(): number {
+    return this.#used;
+  }
+
   get isFull(): boolean {
     return this.#used >= this.max;
   }
 
   /** Returns false if the amount is not available to the namespace. Otherwise, the caller must `release` it. */
   acquire(namespace: string | undefined, amount = 1): boolean {
-    const reserve = namespace === undefined ? 0 : this.#usedBy(namespace) + amount;
-    if (this.#used + amount + reserve > this.max) return false;
-    this.#add(namespace, amount);
+    if (!this.fits(namespace, amount)) return false;
+    this.charge(namespace, amount);
     return true;
   }
 
-  release(namespace: string | undefined, amount = 1): void {
-    this.#add(namespace, -amount);
+  fits(namespace: string | undefined, amount: number): boolean {
+    const reserve = namespace === undefined ? 0 : this.usedBy(namespace) + amount;
+    return this.#used + amount + reserve <= this.max;
   }
 
-  #usedBy(namespace: string): number {
+  release(namespace: string | undefined, amount = 1): void {
+    this.charge(namespace, -amount);
+  }
+
+  usedBy(namespace: string): number {
     return this.#usedByNamespace.get(namespace) ?? 0;
   }
 
-  #add(namespace: string | undefined, amount: number): void {
+  /** Counts the amount even if it does not fit. */
+  charge(namespace: string | undefined, amount: number): void {
     this.#used += amount;
     if (namespace === undefined) return;
-    const used = this.#usedBy(namespace) + amount;
+    const used = this.usedBy(namespace) + amount;
     if (used === 0) this.#usedByNamespace.delete(namespace);
     else this.#usedByNamespace.set(namespace, used);
   }

@@ -11,11 +11,12 @@ import {
   isBrokerContext,
   maxThrottledBytes,
   ownerPolicy,
+  StreamMemory,
   TrafficMeter,
   type OnDenied,
 } from '@tidemark/api';
 import { VERSION } from '@tidemark/core';
-import { GatewayMemory, QueueGateway, type GatewayContext } from '@tidemark/gateway';
+import { QueueGateway, type GatewayContext } from '@tidemark/gateway';
 import type { HealthRegistry } from '@tidemark/grpc';
 import type { BrokerServices, OpenNode } from '@tidemark/node';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
@@ -96,6 +97,11 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     if (access.quotas !== previous.access.quotas || access.namespaces !== previous.access.namespaces)
       quotas.changed();
   });
+  const streamMemory = new StreamMemory(
+    clock,
+    config.get('record.streams.max.bytes'),
+    (caller) => namespaceOfCaller(metadata.image.access, caller) ?? undefined,
+  );
   const gateway = gatewayOf(node, process);
   const shared: ProcessContext = {
     ...process,
@@ -105,7 +111,8 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     closing,
     disk: node.disk,
     gateway,
-    queueGateway: new QueueGateway({ clock, gateway }),
+    queueGateway: new QueueGateway({ clock, gateway, streamMemory }),
+    streamMemory,
     replicas: undefined,
     authorizer: authorizerOf({ config, metadata }),
     quotas,
@@ -122,16 +129,9 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
   return { ...shared, ...broker, activity, codecs, fetchReaders: new FetchReaders(clock) };
 }
 
-function gatewayOf(
-  { metadata }: ServingNode,
-  { config, peerCalls }: ServingProcess,
-): GatewayContext['gateway'] {
+function gatewayOf({ metadata }: ServingNode, { peerCalls }: ServingProcess): GatewayContext['gateway'] {
   return {
     connect: peerCalls?.access,
     brokerCount: () => metadata.image.brokers().length,
-    memory: new GatewayMemory(
-      config.get('record.streams.max.bytes'),
-      (caller) => namespaceOfCaller(metadata.image.access, caller) ?? undefined,
-    ),
   };
 }

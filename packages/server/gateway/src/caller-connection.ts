@@ -1,6 +1,6 @@
 // Connects a client in this process to the cluster for a caller, while there is memory for it.
 
-import type { Caller } from '@tidemark/api';
+import type { Caller, MemoryUse } from '@tidemark/api';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ClusterAccess, GatewayContext } from './context.ts';
 import { MEMORY_PER_STREAM_BYTES } from './gateway-memory.ts';
@@ -12,13 +12,17 @@ export interface CallerConnection {
 }
 
 /** Throws the error for the caller. */
-export function connectCaller({ clock, gateway }: GatewayContext, caller: Caller): CallerConnection {
-  const { connect, memory } = gateway;
+export function connectCaller(
+  { clock, gateway, streamMemory }: GatewayContext,
+  caller: Caller,
+  use: MemoryUse = 'read',
+): CallerConnection {
+  const { connect } = gateway;
   if (connect === undefined) {
     const text = 'this service needs a PEER listener; add PEER://0.0.0.0:9291 to `listeners` of this broker';
     throw new TidemarkError('INVALID_CONFIG', text);
   }
-  const release = memory.reserve(caller, MEMORY_PER_STREAM_BYTES);
+  const release = streamMemory.admit(caller, MEMORY_PER_STREAM_BYTES, use);
   return { connection: { ...connect(caller), clock }, release };
 }
 

@@ -1,9 +1,8 @@
 // What RecordService and QueueService need of their node.
 
-import type { Caller } from '@tidemark/api';
+import type { Caller, StreamMemory } from '@tidemark/api';
 import type { Transport } from '@tidemark/client/internal';
 import type { Clock } from '@tidemark/core';
-import type { GatewayMemory } from './gateway-memory.ts';
 
 /** Options of a client in this process. */
 export interface ClusterAccess {
@@ -16,6 +15,7 @@ export interface ClusterAccess {
 
 export interface GatewayContext {
   readonly clock: Clock;
+  readonly streamMemory: StreamMemory;
   readonly gateway: {
     /**
      * Connects a client in this process to the cluster, with the permissions and quotas of `caller`. Undefined if this node has no
@@ -24,6 +24,5 @@ export interface GatewayContext {
     readonly connect: ((caller: Caller) => ClusterAccess) | undefined;
     /** The number of brokers, which share the memory of a stream. */
     readonly brokerCount: () => number;
-    readonly memory: GatewayMemory;
   };
 }

@@ -63,7 +63,7 @@ export const watchJobs = defineStream({
     let release: (() => void) | undefined;
     const run = async (request: WatchJobsRequestOutput): Promise<void> => {
       try {
-        release = context.gateway.memory.reserve(stream.caller, MEMORY_PER_STREAM_BYTES);
+        release = context.streamMemory.admit(stream.caller, MEMORY_PER_STREAM_BYTES, 'read');
         await sendEvents(context, stream, request, stop.signal);
       } catch (thrown) {
         const error = expectedError(context, thrown);

@@ -18,7 +18,7 @@ export async function respondWithin<Response>(
 ): Promise<Response | { readonly error: ResponseError }> {
   let release: (() => void) | undefined;
   try {
-    release = context.gateway.memory.reserve(call.caller, bytes);
+    release = context.streamMemory.admit(call.caller, bytes, 'write');
     return await respond();
   } catch (thrown) {
     return { error: expectedError(context, thrown) };

@@ -17,7 +17,7 @@ export interface QueueClientOptions extends Pick<ConnectOptions, 'onError' | 'se
 export interface QueueClient {
   readonly tidemark: Tidemark;
   readonly queue: Queue<JobData>;
-  /** Releases the client's memory in `GatewayMemory`. Must be called once. */
+  /** Releases the client's memory in `StreamMemory`. Must be called once. */
   readonly release: () => void;
   /** Waits for pending calls for up to `timeoutMs`. Never rejects. */
   readonly close: (timeoutMs: number) => Promise<void>;

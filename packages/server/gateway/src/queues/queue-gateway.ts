@@ -78,7 +78,7 @@ export class QueueGateway {
   /** Runs `add` unless too many jobs wait for this queue. Otherwise, a full queue could take all memory of the gateway. */
   async limitPending<T>(queue: string, bytes: number, add: () => Promise<T>): Promise<T> {
     const pending = this.#pendingBytes.get(queue) ?? 0;
-    const maxBytes = Math.floor(this.#context.gateway.memory.maxBytes * PENDING_PART);
+    const maxBytes = Math.floor(this.#context.streamMemory.maxBytes * PENDING_PART);
     if (pending > maxBytes) {
       const text = `the jobs that wait to be added to ${queue} exceed ${maxBytes} bytes (1/16 of record.streams.max.bytes); the queue may be full, so try again later`;
       throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', text);
@@ -116,7 +116,7 @@ export class QueueGateway {
   #beginIdleTime(key: string, shared: SharedClient): void {
     const close = (): void => void this.#closeClient(key, 0);
     const timer = this.#context.clock.setTimer(IDLE_MS, close);
-    const withdraw = this.#context.gateway.memory.offer(close);
+    const withdraw = this.#context.streamMemory.offer(close);
     shared.endIdleTime = () => {
       timer.cancel();
       withdraw();

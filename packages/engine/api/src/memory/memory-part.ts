@@ -1,0 +1,99 @@
+// One part of `StreamMemory`: a number of bytes that namespaces share, and the callers that wait for them.
+//
+// Contract: waiters of one namespace are served in order, and namespaces take turns. A namespace that has used
+// up its share delays no other.
+
+import { SharedCapacity } from '@tidemark/core';
+
+/** Gives memory back. Further calls do nothing. */
+export type ReleaseMemory = () => void;
+
+type Namespace = string | undefined;
+
+interface Waiter {
+  readonly bytes: number;
+  readonly grant: (release: ReleaseMemory) => void;
+}
+
+export class MemoryPart {
+  readonly #capacity: SharedCapacity;
+  /** The first entry has the next turn. No set is empty. */
+  readonly #waiters = new Map<Namespace, Set<Waiter>>();
+  /** True while the waiter whose turn it is needs more than is free. Smaller requests must not starve it. */
+  #isSaving = false;
+
+  constructor(maxBytes: number) {
+    this.#capacity = new SharedCapacity(maxBytes);
+  }
+
+  get maxBytes(): number {
+    return this.#capacity.max;
+  }
+
+  get usedBytes(): number {
+    return this.#capacity.used;
+  }
+
+  get waiterCount(): number {
+    let count = 0;
+    for (const queue of this.#waiters.values()) count += queue.size;
+    return count;
+  }
+
+  tryReserve(namespace: Namespace, bytes: number): ReleaseMemory | undefined {
+    const wouldOvertake = this.#isSaving || this.#waiters.has(namespace);
+    return wouldOvertake || !this.#fits(namespace, bytes) ? undefined : this.charge(namespace, bytes);
+  }
+
+  charge(namespace: Namespace, bytes: number): ReleaseMemory {
+    this.#capacity.charge(namespace, bytes);
+    let isReleased = false;
+    return () => {
+      if (isReleased) return;
+      isReleased = true;
+      this.#capacity.release(namespace, bytes);
+      this.#serveWaiters();
+    };
+  }
+
+  /** Returns the function that cancels the wait. */
+  wait(namespace: Namespace, bytes: number, granted: (release: ReleaseMemory) => void): () => void {
+    let isCancelled = false;
+    const waiter: Waiter = {
+      bytes,
+      // The callback must not run inside another stream's call of `release`.
+      grant: (release) => void Promise.resolve().then(() => (isCancelled ? release() : granted(release))),
+    };
+    const queue = this.#waiters.get(namespace) ?? new Set();
+    this.#waiters.set(namespace, queue.add(waiter));
+    this.#serveWaiters();
+    return () => {
+      isCancelled = true;
+      if (!queue.delete(waiter)) return;
+      if (queue.size === 0) this.#waiters.delete(namespace);
+      this.#serveWaiters();
+    };
+  }
+
+  /** An empty part admits any size, because a request that is larger than the part could never run otherwise. */
+  #fits(namespace: Namespace, bytes: number): boolean {
+    return this.#capacity.fits(namespace, bytes) || (this.usedBytes === 0 && this.maxBytes > 0);
+  }
+
+  #serveWaiters(): void {
+    this.#isSaving = false;
+    // The loop also visits the entries that it moves to the end.
+    for (const [namespace, queue] of this.#waiters) {
+      const waiter = queue.values().next().value!;
+      if (this.#fits(namespace, waiter.bytes)) {
+        queue.delete(waiter);
+        this.#waiters.delete(namespace);
+        if (queue.size > 0) this.#waiters.set(namespace, queue);
+        waiter.grant(this.charge(namespace, waiter.bytes));
+      } else if (namespace === undefined || this.#capacity.usedBy(namespace) === 0) {
+        this.#isSaving = true;
+        return;
+      }
+    }
+  }
+}

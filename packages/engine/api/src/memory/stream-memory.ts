@@ -1,0 +1,129 @@
+// Limits the memory of the public gRPC calls and streams of a node (`record.streams.max.bytes`).
+//
+// Contract: open streams, data for readers and data from writers have separate parts. So idle streams leave
+// room for data, and readers never lock out writers, whether they are idle or have stopped reading.
+
+import { TidemarkError, type Clock } from '@tidemark/core';
+import type { Caller } from '../access/caller.ts';
+import { MemoryPart, type ReleaseMemory } from './memory-part.ts';
+
+export type MemoryUse = 'read' | 'write';
+export type MemoryPartName = MemoryUse | 'streams';
+
+/** The memory of an open gRPC stream and its handler, without data and without a client in the broker. */
+export const STREAM_BYTES = 16 * 1024;
+
+/** How `record.streams.max.bytes` is divided. Streams are objects in the heap, and data is outside of it. */
+export const STREAM_MEMORY_SHARES = { streams: 3 / 4, read: 1 / 8, write: 1 / 8 } as const;
+/** Readers are admitted only up to this share of the part for streams. The rest is kept for writers. */
+const READER_SHARE = 7 / 8;
+/** How long the health check reports a refusal. */
+const RECENT_MS = 60_000;
+
+const PURPOSES = { streams: 'open streams', read: 'data for readers', write: 'data from writers' } as const;
+
+export interface MemoryUsage {
+  readonly part: MemoryPartName;
+  readonly usedBytes: number;
+  readonly maxBytes: number;
+  readonly waiterCount: number;
+  /** Counted since the start of the node. */
+  readonly refusals: number;
+}
+
+export class StreamMemory {
+  readonly maxBytes: number;
+  readonly #clock: Clock;
+  readonly #findNamespace: (caller: Caller) => string | undefined;
+  readonly #parts: Readonly<Record<MemoryPartName, MemoryPart>>;
+  readonly #refusals = { streams: 0, read: 0, write: 0 };
+  #lastRefusalMs = -Infinity;
+  /** Ends admissions that are only kept in case they are needed again. The first one is the oldest. */
+  readonly #reclaimable = new Set<() => void>();
+
+  constructor(clock: Clock, maxBytes: number, findNamespace: (caller: Caller) => string | undefined) {
+    this.maxBytes = maxBytes;
+    this.#clock = clock;
+    this.#findNamespace = findNamespace;
+    const part = (name: MemoryPartName) => new MemoryPart(Math.floor(maxBytes * STREAM_MEMORY_SHARES[name]));
+    this.#parts = { streams: part('streams'), read: part('read'), write: part('write') };
+  }
+
+  get usage(): readonly MemoryUsage[] {
+    return (['streams', 'read', 'write'] as const).map((part) => {
+      const { usedBytes, maxBytes, waiterCount } = this.#parts[part];
+      return { part, usedBytes, maxBytes, waiterCount, refusals: this.#refusals[part] };
+    });
+  }
+
+  /** True if a caller was refused within the last minute. */
+  get hasRefusedRecently(): boolean {
+    return this.#clock.monotonicMs() - this.#lastRefusalMs < RECENT_MS;
+  }
+
+  /** Reserves the fixed cost of a stream, a client or a long wait. Throws THROTTLING_QUOTA_EXCEEDED. */
+  admit(caller: Caller, bytes: number, use: MemoryUse): ReleaseMemory {
+    const namespace = this.#findNamespace(caller);
+    const part = this.#parts.streams;
+    const maxBytes = use === 'read' ? Math.floor(part.maxBytes * READER_SHARE) : part.maxBytes;
+    for (;;) {
+      const release = part.usedBytes + bytes <= maxBytes ? part.tryReserve(namespace, bytes) : undefined;
+      if (release !== undefined) return release;
+      const [reclaim] = this.#reclaimable;
+      if (reclaim === undefined) throw this.#refuse(caller, bytes, 'streams', maxBytes);
+      this.#reclaimable.delete(reclaim);
+      reclaim();
+    }
+  }
+
+  /**
+   * Calls `reclaim` if `admit` needs memory. It must release its admission at once. Returns the function that
+   * withdraws the offer.
+   */
+  offer(reclaim: () => void): () => void {
+    this.#reclaimable.add(reclaim);
+    return () => void this.#reclaimable.delete(reclaim);
+  }
+
+  /** Reserves memory for data in flight. An idle stream must hold none. Throws THROTTLING_QUOTA_EXCEEDED. */
+  reserve(caller: Caller, bytes: number, use: MemoryUse): ReleaseMemory {
+    const release = this.tryReserve(caller, bytes, use);
+    if (release === undefined) throw this.#refuse(caller, bytes, use, this.#parts[use].maxBytes);
+    return release;
+  }
+
+  /** Like `reserve`, but returns undefined if the bytes do not fit, or if other callers wait for them. */
+  tryReserve(caller: Caller, bytes: number, use: MemoryUse): ReleaseMemory | undefined {
+    return this.#parts[use].tryReserve(this.#findNamespace(caller), bytes);
+  }
+
+  /**
+   * Calls `granted` in a microtask once the bytes are reserved, unless the returned function was called before.
+   * Only admitted streams may wait, each for one reservation at a time, which limits the number of waiters.
+   */
+  wait(caller: Caller, bytes: number, use: MemoryUse, granted: (release: ReleaseMemory) => void): () => void {
+    return this.#parts[use].wait(this.#findNamespace(caller), bytes, granted);
+  }
+
+  /** Counts bytes that are already in memory, even beyond the limit. The caller must wait before it takes more. */
+  charge(caller: Caller, bytes: number, use: MemoryUse): ReleaseMemory {
+    return this.#parts[use].charge(this.#findNamespace(caller), bytes);
+  }
+
+  hasWaiters(use: MemoryUse): boolean {
+    return this.#parts[use].waiterCount > 0;
+  }
+
+  #refuse(caller: Caller, bytes: number, part: MemoryPartName, maxBytes: number): TidemarkError {
+    const namespace = this.#findNamespace(caller);
+    this.#refusals[part] += 1;
+    this.#lastRefusalMs = this.#clock.monotonicMs();
+    const subject =
+      namespace === undefined ? 'this broker has used up' : `namespace ${namespace} has used up its share of`;
+    return new TidemarkError(
+      'THROTTLING_QUOTA_EXCEEDED',
+      `${subject} the ${maxBytes} bytes that record.streams.max.bytes (${this.maxBytes}) allows for ${PURPOSES[part]}, ` +
+        `and ${bytes} more are needed; try again later or on another broker, or raise the setting`,
+    );
+  }
+}
