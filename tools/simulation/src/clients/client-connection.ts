@@ -8,7 +8,7 @@ import { type CallDefinition, type CallOptions, errorFromStatus } from '@tidemar
 import type { NodeSimClock } from '../ports/node-sim-clock.ts';
 import type { SimTime } from '../ports/sim-clock.ts';
 import { messageBytes, type CallStatus, type ServerCall } from './server-call.ts';
-import type { SimListener } from './sim-listener.ts';
+import type { ConnectionIdentity, SimListener } from './sim-listener.ts';
 
 const DEFAULT_TIMEOUT_MS = 2_000;
 const RETRY_CUT_MS = 10;
@@ -16,6 +16,7 @@ const RETRY_CUT_MS = 10;
 export interface ClientConnectionOptions {
   readonly client: string;
   readonly address: string;
+  readonly identity: ConnectionIdentity | undefined;
   /** The clock of the client's process. */
   readonly clock: NodeSimClock;
   readonly nowMs: () => number;
@@ -72,6 +73,7 @@ class Pipe {
 /** A connection to one broker process. */
 interface Session {
   readonly listener: SimListener;
+  readonly identity?: ConnectionIdentity | undefined;
   readonly up: Pipe;
   readonly down: Pipe;
   /** Calls that the broker may still be serving. */
@@ -96,16 +98,20 @@ class ClientCall {
     const { listener, up, down } = session;
     session.calls.add(this);
     up.send(() => {
-      this.#server = listener.accept(path, {
-        peer,
-        send: (bytes, taken) => {
-          down.send(() => {
-            if (!this.#isClosed) responses.onMessage(bytes);
-            listener.clock.after(0, taken);
-          });
+      this.#server = listener.accept(
+        path,
+        {
+          peer,
+          send: (bytes, taken) => {
+            down.send(() => {
+              if (!this.#isClosed) responses.onMessage(bytes);
+              listener.clock.after(0, taken);
+            });
+          },
+          finish: (callStatus) => down.send(() => this.finish(callStatus)),
         },
-        finish: (callStatus) => down.send(() => this.finish(callStatus)),
-      });
+        session.identity,
+      );
     });
   }
 
@@ -262,6 +268,7 @@ export class ClientConnection implements Connection {
     if (listener === undefined && this.#session === undefined) return this.#onConnectionRefused(responses);
     const session = (this.#session ??= {
       listener: listener!,
+      identity: this.#options.identity,
       up: new Pipe(listener!.clock, this.#options),
       down: new Pipe(clock, this.#options),
       calls: new Set(),

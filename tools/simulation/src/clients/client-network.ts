@@ -7,7 +7,7 @@ import { type ServingBroker } from '../cluster/nodes/simulated-node.ts';
 import { type NodeSimClock } from '../ports/node-sim-clock.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { ClientConnection } from './client-connection.ts';
-import { SimListener, type RequestObserver } from './sim-listener.ts';
+import { SimListener, type ConnectionIdentity, type RequestObserver } from './sim-listener.ts';
 
 /** Keepalive closes a connection after messages have been blocked for this long. */
 const KEEPALIVE_MS = 3_000;
@@ -29,12 +29,22 @@ export class ClientNetwork {
     this.#check();
   }
 
-  /** The transport of a client process. It ends with the process's clock. */
-  transport(client: string, clock: NodeSimClock): Transport {
+  /**
+   * The transport of a client process. It ends with the process's clock. With a `principal` such as `User:ann`,
+   * the client counts as logged in, and `client` is its host and client ID.
+   */
+  transport(client: string, clock: NodeSimClock, principal?: string): Transport {
+    if (principal === undefined) return this.#transport(client, clock, undefined);
+    const caller = { principal, host: client, clientId: client };
+    return this.#transport(client, clock, { gate: 'named', caller });
+  }
+
+  #transport(client: string, clock: NodeSimClock, identity: ConnectionIdentity | undefined): Transport {
     return (address) => {
       const connection = new ClientConnection({
         client,
         address,
+        identity,
         clock,
         nowMs: () => this.#world.clock.monotonicMs(),
         delayMs: () => 0.1 + this.#prng.below(1_000) / 500,
@@ -76,15 +86,11 @@ export class ClientNetwork {
     if (serving === undefined) return undefined;
     let listener = this.#listeners.get(serving);
     if (listener === undefined) {
-      listener = new SimListener(serving, this.observers, {
-        // All callers are anonymous, and a simulated broker has only one listener, so the gateway connects like any client.
-        access: () => ({
-          brokers: [address],
-          transport: this.transport(`gateway of ${address}`, serving.env.clock),
-          random: () => this.#prng.below(2 ** 30) / 2 ** 30,
-        }),
-        serve: () => undefined,
-      });
+      listener = new SimListener(serving, this.observers, (caller) => ({
+        brokers: [address],
+        transport: this.#transport(`gateway of ${address}`, serving.env.clock, { gate: 'forwarded', caller }),
+        random: () => this.#prng.below(2 ** 30) / 2 ** 30,
+      }));
       this.#listeners.set(serving, listener);
     }
     return listener;

@@ -2,7 +2,10 @@
 // when the first client connects, so that runs without clients are not affected.
 
 import { type handleUnaryCall, type MethodDefinition, status } from '@grpc/grpc-js';
+import type { Caller } from '@tidemark/api';
 import {
+  callerHeaders,
+  clientServices,
   createLogger,
   type GatewayPeers,
   RequestMetrics,
@@ -32,6 +35,15 @@ export interface RequestObserver {
   arrived(broker: ServingBroker, path: string, request: unknown): ((response: unknown) => void) | undefined;
 }
 
+/** The identity that a connection has instead of a login. Connections without one are anonymous. */
+export interface ConnectionIdentity {
+  readonly caller: Caller;
+  /** `named` is a client that has logged in, and `forwarded` a broker that calls for its client. */
+  readonly gate: 'named' | 'forwarded';
+}
+
+type Gate = ConnectionIdentity['gate'] | 'anonymous';
+
 /** Where to send the frames of a call. */
 export type AcceptedCall = Omit<ServerCallOptions, 'decode' | 'encode'>;
 
@@ -44,7 +56,7 @@ export class SimListener implements ClientFacingServer {
   readonly #observers: readonly RequestObserver[];
   #onIdle: () => void = () => undefined;
 
-  constructor(broker: ServingBroker, observers: readonly RequestObserver[], peerCalls: GatewayPeers) {
+  constructor(broker: ServingBroker, observers: readonly RequestObserver[], access: GatewayPeers['access']) {
     const { node, config, env } = broker;
     this.#broker = broker;
     this.#observers = observers;
@@ -52,15 +64,23 @@ export class SimListener implements ClientFacingServer {
     this.clock = clock;
     const tracing = new Tracing(() => undefined, clock);
     const metrics = new RequestMetrics();
+    const peerCalls: GatewayPeers = { access, serve: (services) => this.#register('forwarded', services) };
     this.#server = new RequestServer(node, { config, clock, tracing, log, metrics, onFatal, peerCalls });
     const listeners: ServiceListeners = {
       serve: (_kind, servicesOf) => {
         this.#register(
+          'anonymous',
           servicesOf(LISTENER, (peer) => ({ remoteAddress: peer.split(':')[0]!, certificate: undefined })),
         );
       },
     };
-    this.#server.serve(listeners, new HealthRegistry());
+    const health = new HealthRegistry();
+    this.#server.serve(listeners, health);
+    // A real login needs randomness, so a named client states its identity in the way that brokers do.
+    const named = this.#server.security.forwarded(this.#server.context, (own, onDenied) =>
+      clientServices({ ...own, listenerKind: 'CLIENT' }, health, onDenied),
+    );
+    this.#register('named', named);
     broker.clients = this;
   }
 
@@ -80,17 +100,20 @@ export class SimListener implements ClientFacingServer {
     });
   }
 
-  #register(services: readonly ServiceRegistration[]): void {
+  #register(gate: Gate, services: readonly ServiceRegistration[]): void {
     for (const [definition, implementation] of services) {
       for (const [name, method] of Object.entries(definition)) {
-        this.#methods.set(method.path, { method, handler: implementation[name] as unknown as Handler });
+        this.#methods.set(gate + method.path, {
+          method,
+          handler: implementation[name] as unknown as Handler,
+        });
       }
     }
   }
 
   /** Starts a call. Its handler runs when the first request arrives, or immediately if it reads a stream of requests. */
-  accept(path: string, accepted: AcceptedCall): ServerCall {
-    const found = this.#methods.get(path);
+  accept(path: string, accepted: AcceptedCall, identity?: ConnectionIdentity): ServerCall {
+    const found = this.#methods.get((identity?.gate ?? 'anonymous') + path);
     if (found === undefined) throw new RangeError(`no broker serves ${path}`);
     const { method, handler } = found;
     let onResponse: readonly ((response: unknown) => void)[] = [];
@@ -107,6 +130,8 @@ export class SimListener implements ClientFacingServer {
       decode: (bytes) => method.requestDeserialize(bytes),
       encode: (response) => method.responseSerialize(response),
     });
+    const headers = identity === undefined ? {} : callerHeaders(identity.caller);
+    for (const [name, value] of Object.entries(headers)) call.metadata.set(name, value);
     this.#calls.add(call);
     call.once('close', () => {
       this.#calls.delete(call);
