@@ -82,6 +82,15 @@ describe('a broker that receives hostile input', () => {
     expect(await errorOf(batchOf(['x']), '.')).to.equal('INVALID_TOPIC_EXCEPTION');
   });
 
+  it('rejects plain records in a transaction, because an abort would not take them back', async () => {
+    const partitions = [{ topic: 't', records: [{ value: Buffer.from('x') }] }];
+    const { results } = await broker.call(logService.Produce, {
+      transactionalId: 'pay',
+      partitions,
+    });
+    expect(results[0]!.error?.message).to.contain('plain records cannot be part of a transaction');
+  });
+
   it('validates leader epochs, offsets and contradictory fields', async () => {
     const { leaderEpoch } = await broker.fetch({ topic: 't' });
     const batches = batchOf(['x']);

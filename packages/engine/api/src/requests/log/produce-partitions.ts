@@ -94,6 +94,7 @@ function checkPartition(
   wire: ProducePartitionOutput,
   address: PartitionAddress,
   nowMs: number,
+  transactionalId: string,
 ): ProducePartition | Failure {
   const currentLeaderEpoch = checkEpoch(wire.currentLeaderEpoch, 'current_leader_epoch');
   if (isFailure(currentLeaderEpoch)) return currentLeaderEpoch;
@@ -101,6 +102,11 @@ function checkPartition(
   if (wire.records.length === 0) return { address, currentLeaderEpoch, bytes: wire.batches, canSplit };
   if (wire.batches.length > 0) {
     return failure('INVALID_REQUEST', 'a partition has both batches and records; send only one of them');
+  }
+  // Plain records have no producer ID, so consumers would get them even if the transaction is aborted.
+  if (transactionalId !== '') {
+    const text = 'plain records cannot be part of a transaction; send transactional batches instead';
+    return failure('INVALID_REQUEST', text);
   }
   const bytes = batchOf(wire.records, nowMs);
   return isFailure(bytes) ? bytes : { address, currentLeaderEpoch, bytes, canSplit };
@@ -164,7 +170,8 @@ export function startProduce(
   const error = isFailure(acks) ? acks : permission.transactionalId(transactionalId);
   const results = handlePartitions(
     request.partitions,
-    (wire, address) => error ?? permission.topic(wire) ?? checkPartition(wire, address, nowMs),
+    (wire, address) =>
+      error ?? permission.topic(wire) ?? checkPartition(wire, address, nowMs, transactionalId),
     (partitions) => {
       const production = context.producePath.produce({
         acks: isFailure(acks) ? 'all' : acks,
