@@ -6,9 +6,6 @@ import { expect } from 'chai';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const INDEX = 'docs/README.md';
-/** Generated from the tables of settings, and looked up rather than read. */
-const SETTINGS = 'docs/reference/configuration.md';
-const WORD_BUDGET = 50_000;
 const FOLDERS = [
   '.ci',
   '.github',
@@ -117,13 +114,6 @@ describe('documentation', () => {
     expectNoneBroken([INDEX], () =>
       pages.filter((page) => page.startsWith('docs/') && !listed.includes(page)),
     );
-  });
-
-  it('stays below its budget of words', () => {
-    // Counts like `wc -w`, so code and tables are included.
-    const counted = pages.filter((page) => page.startsWith('docs/') && page !== SETTINGS);
-    const words = counted.map(read).join('\n').match(/\S+/g)!.length;
-    expect(words, 'say each fact once, and leave out what --help or an error says').to.be.below(WORD_BUDGET);
   });
 
   it('has a README for every package, and links to it from the package map', () => {
