@@ -7,3 +7,6 @@ lint:
 breaking:
   use:
     - FILE
+  # This package only stays wire-compatible, which test/integration/compatibility checks.
+  ignore:
+    - tidemark/internal

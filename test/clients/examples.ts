@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const PROTOS = join(root, 'proto');
-const FILES = ['records', 'log', 'error'].map((name) => join(PROTOS, `tidemark/v1/${name}.proto`));
+const FILES = ['records', 'types'].map((name) => join(PROTOS, `tidemark/v1/${name}.proto`));
 /** Debian's, which finds the packages that were installed with apt. */
 export const PYTHON = '/usr/bin/python3';
 

@@ -4,7 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync, existsSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import protobuf from 'protobufjs';
 
 const root = new URL('../../..', import.meta.url).pathname;
@@ -23,30 +23,33 @@ function files(dir) {
 }
 
 /**
- * Joins the message types of the public API into one module, without dependencies. Their files are removed, and the service definitions
+ * Joins the message types of both packages into one module, without dependencies. Their files are removed, and the service definitions
  * import the module instead.
  */
 function joinMessages() {
-  const folder = join(out, 'tidemark/v1');
-  const parts = [];
-  for (const name of readdirSync(folder).sort()) {
+  const folder = join(out, 'tidemark');
+  const parts = new Map();
+  for (const name of files(folder)) {
     const file = join(folder, name);
     const text = readFileSync(file, 'utf8').replaceAll('number | string | Long', 'number');
     if (/@grpc\/grpc-js/.test(text)) {
       const definition = text
-        .replaceAll(/from '..\/..\/tidemark\/v1\/\w+.ts'/g, "from '@tidemark/messages'")
+        .replaceAll(/from '[./]+tidemark\/[\w/]+.ts'/g, "from '@tidemark/messages'")
         .replace(/export interface \w+Client extends grpc.Client \{.*?\n\}\n\n/s, '');
       writeFileSync(file, definition);
     } else {
       const body = text
         .replaceAll(/^(\/\/ Original file|import ).*\n/gm, '')
-        .replaceAll('_tidemark_v1_', '')
+        .replaceAll(/_tidemark_(internal_)?v1_/g, '')
         .replaceAll(/\(Buffer[^)]*\)/g, '(Uint8Array)');
-      parts.push(body.trim());
+      const type = basename(name, '.ts');
+      if (parts.has(type))
+        throw new Error(`both proto packages have a type ${type}; rename the internal one`);
+      parts.set(type, body.trim());
       rmSync(file);
     }
   }
-  return `// Generated from proto/tidemark/v1 by packages/server/grpc/generate.js; do not edit.\n\n${parts.join('\n\n')}\n`;
+  return `// Generated from proto/tidemark by packages/server/grpc/generate.js; do not edit.\n\n${[...parts.values()].join('\n\n')}\n`;
 }
 
 try {

@@ -90,10 +90,20 @@ for (const release of readdirSync(RELEASES).filter((name) => /^\d/.test(name))) 
   describe(`the fixtures of ${release}`, () => {
     const fixtures = join(RELEASES, release);
 
-    it('have protos that the current ones only extend', () => {
-      const args = ['breaking', 'proto', '--against', join(fixtures, PROTOS)];
-      const { status, stdout, stderr } = spawnSync(BUF, args, { cwd: REPOSITORY, encoding: 'utf8' });
+    const expectNoBreakingChange = (...options: string[]): void => {
+      const args = ['breaking', '--against', join(fixtures, PROTOS), ...options];
+      const { status, stdout, stderr } = spawnSync(BUF, args, {
+        cwd: join(REPOSITORY, 'proto'),
+        encoding: 'utf8',
+      });
       expect(status, stdout + stderr).to.equal(0);
+    };
+
+    it('have public protos that the current ones only extend', () => expectNoBreakingChange());
+
+    it('have internal protos that are wire-compatible with the current ones', () => {
+      const breaking = { use: ['WIRE', 'RPC_NO_DELETE', 'PACKAGE_SERVICE_NO_DELETE'] };
+      expectNoBreakingChange('--config', JSON.stringify({ version: 'v2', breaking }));
     });
 
     it('list only names that the libraries still export', () => {

@@ -132,7 +132,7 @@ describe('the example upload service in real processes @extended', function () {
   it('publishes each upload once, while workers and a broker are killed', async function () {
     needs(this, 'grpc-python', await isAvailable(examples['python']!));
     stubs = temporaryFolder();
-    const protos = ['queues', 'log', 'error'].map((name) => `proto/tidemark/v1/${name}.proto`);
+    const protos = ['queues', 'types'].map((name) => `proto/tidemark/v1/${name}.proto`);
     const plugin = '--plugin=protoc-gen-grpc=/usr/bin/grpc_python_plugin';
     const outputs = [`--python_out=${stubs}`, `--grpc_out=${stubs}`];
     await promisify(execFile)('protoc', ['-I', 'proto', ...outputs, plugin, ...protos], { cwd: ROOT });

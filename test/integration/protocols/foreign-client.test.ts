@@ -32,15 +32,15 @@ describe('a client that uses server reflection', () => {
     expect((await curl('--list-services', `http://${server.address}`)).trim().split('\n')).to.include.members(
       [
         'grpc.health.v1.Health',
-        'tidemark.v1.AdminService',
-        'tidemark.v1.ClusterService',
-        'tidemark.v1.LogService',
+        'tidemark.internal.v1.AdminService',
+        'tidemark.internal.v1.ClusterService',
+        'tidemark.internal.v1.LogService',
       ],
     );
   });
 
   it('creates a topic, produces records and fetches them decoded', async () => {
-    const created = await call('tidemark.v1.AdminService/CreateTopics', {
+    const created = await call('tidemark.internal.v1.AdminService/CreateTopics', {
       topics: [{ name: 'plain', partitionCount: 2 }],
     });
     expect(created).to.have.nested.property('results[0].partitionCount', 2);
@@ -48,11 +48,11 @@ describe('a client that uses server reflection', () => {
       { key: base64('k'), value: base64('one') },
       { value: base64('two'), headers: [{ key: 'h', value: base64('x') }] },
     ];
-    const produced = await call('tidemark.v1.LogService/Produce', {
+    const produced = await call('tidemark.internal.v1.LogService/Produce', {
       partitions: [{ topic: 'plain', partition: 1, records }],
     });
     expect(produced).to.have.nested.property('results[0].onDisk', true);
-    const fetched = await call('tidemark.v1.LogService/Fetch', {
+    const fetched = await call('tidemark.internal.v1.LogService/Fetch', {
       decodeRecords: true,
       partitions: [{ topic: 'plain', partition: 1 }],
     });
@@ -62,7 +62,9 @@ describe('a client that uses server reflection', () => {
   });
 
   it('receives errors by name', async () => {
-    const response = await call('tidemark.v1.LogService/Fetch', { partitions: [{ topic: 'absent' }] });
+    const response = await call('tidemark.internal.v1.LogService/Fetch', {
+      partitions: [{ topic: 'absent' }],
+    });
     expect(response).to.have.nested.property('results[0].error.name', 'UNKNOWN_TOPIC_OR_PARTITION');
   });
 });

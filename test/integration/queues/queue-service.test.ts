@@ -312,8 +312,8 @@ describe('QueueService', () => {
     const events = (await stream.toArray()) as WatchJobsResponseOutput[];
     expect(events.map(({ event }) => event?.type)).to.deep.equal([
       undefined,
-      'JOB_EVENT_TYPE_FAILED',
-      'JOB_EVENT_TYPE_DEAD',
+      'QUEUE_JOB_EVENT_TYPE_FAILED',
+      'QUEUE_JOB_EVENT_TYPE_DEAD',
     ]);
     worker.call.cancel();
   });

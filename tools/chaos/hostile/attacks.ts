@@ -316,7 +316,7 @@ const halfMessages: Timed = async (target, untilMs) => {
 
 /** Sends a message in frames of one byte each. This needs ten bytes on the wire per byte of data, plus the memory for each piece. */
 const crumbs: Timed = async (target, untilMs) => {
-  // HEADERS of POST /tidemark.v1.LogService/ProduceStream: two indexed fields, and three with names from the static table.
+  // HEADERS of POST /tidemark.internal.v1.LogService/ProduceStream: two indexed fields, and three with names from the static table.
   const literal = (index: number[], value: string): Buffer =>
     Buffer.concat([Buffer.from(index), Buffer.from([value.length]), Buffer.from(value)]);
   const headers = Buffer.concat([

@@ -254,5 +254,5 @@ const NAMES: Readonly<Record<string, readonly (string | number)[]>> = {
   permission: ['allow', 'deny'],
   directory_id: ['', 'AAAAAAAAAAAAAAAAAAAAAA'],
   port: [1, 2, 9_000],
-  service: ['', 'tidemark.v1.LogService'],
+  service: ['', 'tidemark.internal.v1.LogService'],
 };

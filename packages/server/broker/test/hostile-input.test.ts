@@ -142,7 +142,7 @@ describe('a broker that receives hostile input', () => {
     expect(await codeOf(raw(clusterService.GetMetadata.path, Buffer.from('0aff', 'hex')))).to.equal(
       status.INVALID_ARGUMENT,
     );
-    expect(await codeOf(raw('/tidemark.v1.LogService/NoSuch', Buffer.alloc(0)))).to.equal(
+    expect(await codeOf(raw('/tidemark.internal.v1.LogService/NoSuch', Buffer.alloc(0)))).to.equal(
       status.UNIMPLEMENTED,
     );
   });

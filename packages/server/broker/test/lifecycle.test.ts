@@ -211,7 +211,7 @@ describe('broker lifecycle', () => {
       expect(metrics).to.contain('kafka_topic_partitions{topic="seen"} 2');
       expect(metrics).to.contain('kafka_topic_partition_current_offset{topic="seen",partition="0"} 1');
       expect(metrics).to.match(/tidemark_request_latency_seconds_count\{rpc="Produce"\} 1/);
-      for (const service of ['', 'tidemark.v1.LogService']) {
+      for (const service of ['', 'tidemark.internal.v1.LogService']) {
         expect(await running.call(healthService.Check, { service })).to.deep.equal({ status: 'SERVING' });
       }
     } finally {

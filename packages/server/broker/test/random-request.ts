@@ -48,7 +48,7 @@ for (const [name, definition] of Object.entries(loadFileDescriptorSetFromBuffer(
   } else if ('field' in type) remember(name, type as Message);
 }
 
-/** Returns the full name of the request type of a method such as `/tidemark.v1.LogService/Fetch`. */
+/** Returns the full name of the request type of a method such as `/tidemark.internal.v1.LogService/Fetch`. */
 export function requestTypeOf(path: string): string {
   const type = requestTypes.get(path);
   if (type === undefined) throw new RangeError(`there is no method ${path}`);
@@ -61,8 +61,10 @@ function fieldsOf(type: string): readonly Field[] {
   return message.field;
 }
 
-/** Resolves a type name from a field: it is nested in the message or belongs to the same package. */
+/** Resolves a type name from a field: it is a full name, is nested in the message, or belongs to the same package. */
 function inScope(name: string, scope: string): string {
+  const fullName = name.replace(/^\./, '');
+  if (messages.has(fullName)) return fullName;
   const within = `${scope}.${name}`;
   return messages.has(within) ? within : `${scope.slice(0, scope.lastIndexOf('.'))}.${name}`;
 }
@@ -104,7 +106,7 @@ export class RandomRequest {
     this.#names = names;
   }
 
-  /** `type` is a full name such as `tidemark.v1.FetchRequest`. */
+  /** `type` is a full name such as `tidemark.internal.v1.FetchRequest`. */
   of(type: string): Buffer {
     const bytes = this.#message(type, 0);
     return this.#chance() < 0.25 ? this.#mutated(bytes) : bytes;

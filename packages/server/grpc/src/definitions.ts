@@ -4,17 +4,17 @@ import { descriptorSetBase64 } from './generated/descriptor-set.ts';
 import { rootJson } from './generated/root-json.ts';
 import type { HealthDefinition } from './generated/grpc/health/v1/Health.ts';
 import type { ServerReflectionDefinition } from './generated/grpc/reflection/v1/ServerReflection.ts';
-import type { AdminServiceDefinition } from './generated/tidemark/v1/AdminService.ts';
-import type { AuthServiceDefinition } from './generated/tidemark/v1/AuthService.ts';
-import type { ClusterServiceDefinition } from './generated/tidemark/v1/ClusterService.ts';
-import type { GroupServiceDefinition } from './generated/tidemark/v1/GroupService.ts';
-import type { LogServiceDefinition } from './generated/tidemark/v1/LogService.ts';
+import type { AdminServiceDefinition } from './generated/tidemark/internal/v1/AdminService.ts';
+import type { AuthServiceDefinition } from './generated/tidemark/internal/v1/AuthService.ts';
+import type { ClusterServiceDefinition } from './generated/tidemark/internal/v1/ClusterService.ts';
+import type { GroupServiceDefinition } from './generated/tidemark/internal/v1/GroupService.ts';
+import type { LogServiceDefinition } from './generated/tidemark/internal/v1/LogService.ts';
 import type { QueueServiceDefinition } from './generated/tidemark/v1/QueueService.ts';
-import type { QuorumServiceDefinition } from './generated/tidemark/v1/QuorumService.ts';
-import type { ScheduleServiceDefinition } from './generated/tidemark/v1/ScheduleService.ts';
+import type { QuorumServiceDefinition } from './generated/tidemark/internal/v1/QuorumService.ts';
+import type { ScheduleServiceDefinition } from './generated/tidemark/internal/v1/ScheduleService.ts';
 import type { RecordServiceDefinition } from './generated/tidemark/v1/RecordService.ts';
-import type { SecurityServiceDefinition } from './generated/tidemark/v1/SecurityService.ts';
-import type { TransactionServiceDefinition } from './generated/tidemark/v1/TransactionService.ts';
+import type { SecurityServiceDefinition } from './generated/tidemark/internal/v1/SecurityService.ts';
+import type { TransactionServiceDefinition } from './generated/tidemark/internal/v1/TransactionService.ts';
 import { ServiceCodecs, type MessageShape, type MethodSchema } from './service-codecs.ts';
 
 /** A serialized google.protobuf.FileDescriptorSet. */
@@ -25,17 +25,19 @@ const codecs = new ServiceCodecs(rootJson);
 /** The codecs match the generated types, so the results are cast to them below. */
 const service = (name: string): unknown => codecs.service(name);
 
-export const logService = service('tidemark.v1.LogService') as LogServiceDefinition;
-export const clusterService = service('tidemark.v1.ClusterService') as ClusterServiceDefinition;
-export const adminService = service('tidemark.v1.AdminService') as AdminServiceDefinition;
-export const groupService = service('tidemark.v1.GroupService') as GroupServiceDefinition;
-export const quorumService = service('tidemark.v1.QuorumService') as QuorumServiceDefinition;
-export const authService = service('tidemark.v1.AuthService') as AuthServiceDefinition;
-export const scheduleService = service('tidemark.v1.ScheduleService') as ScheduleServiceDefinition;
+export const logService = service('tidemark.internal.v1.LogService') as LogServiceDefinition;
+export const clusterService = service('tidemark.internal.v1.ClusterService') as ClusterServiceDefinition;
+export const adminService = service('tidemark.internal.v1.AdminService') as AdminServiceDefinition;
+export const groupService = service('tidemark.internal.v1.GroupService') as GroupServiceDefinition;
+export const quorumService = service('tidemark.internal.v1.QuorumService') as QuorumServiceDefinition;
+export const authService = service('tidemark.internal.v1.AuthService') as AuthServiceDefinition;
+export const scheduleService = service('tidemark.internal.v1.ScheduleService') as ScheduleServiceDefinition;
 export const recordService = service('tidemark.v1.RecordService') as RecordServiceDefinition;
 export const queueService = service('tidemark.v1.QueueService') as QueueServiceDefinition;
-export const securityService = service('tidemark.v1.SecurityService') as SecurityServiceDefinition;
-export const transactionService = service('tidemark.v1.TransactionService') as TransactionServiceDefinition;
+export const securityService = service('tidemark.internal.v1.SecurityService') as SecurityServiceDefinition;
+export const transactionService = service(
+  'tidemark.internal.v1.TransactionService',
+) as TransactionServiceDefinition;
 export const healthService = service('grpc.health.v1.Health') as HealthDefinition;
 export const reflectionService = service('grpc.reflection.v1.ServerReflection') as ServerReflectionDefinition;
 

@@ -134,14 +134,14 @@ describe('GrpcListener', () => {
       expect(listed.listServicesResponse).to.deep.equal({ service: [{ name: 'grpc.health.v1.Health' }] });
       const files = async (request: ServerReflectionRequest): Promise<number | undefined> =>
         (await reflect(call, request)).fileDescriptorResponse?.fileDescriptorProto.length;
-      // log.proto imports error.proto.
-      expect(await files({ fileContainingSymbol: 'tidemark.v1.LogService' })).to.equal(2);
-      // The same file again, without error.proto, which has already been sent.
-      expect(await files({ fileContainingSymbol: 'tidemark.v1.LogService.Produce' })).to.equal(1);
+      // log.proto imports error.proto and types.proto.
+      expect(await files({ fileContainingSymbol: 'tidemark.internal.v1.LogService' })).to.equal(3);
+      // The same file again, without its imports, which have already been sent.
+      expect(await files({ fileContainingSymbol: 'tidemark.internal.v1.LogService.Produce' })).to.equal(1);
       expect(
         await files({ fileContainingSymbol: 'grpc.health.v1.HealthCheckResponse.ServingStatus' }),
       ).to.equal(1);
-      expect(await files({ fileByFilename: 'tidemark/v1/error.proto' })).to.equal(1);
+      expect(await files({ fileByFilename: 'tidemark/internal/v1/error.proto' })).to.equal(1);
       const missing = await reflect(call, { fileContainingSymbol: 'no.Such' });
       expect(missing.errorResponse?.errorCode).to.equal(status.NOT_FOUND);
       call.end();

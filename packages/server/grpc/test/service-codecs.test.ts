@@ -5,17 +5,17 @@ import * as rpc from '@tidemark/grpc';
 import { rootJson } from '../src/generated/root-json.ts';
 
 const SERVICES: readonly (readonly [string, object])[] = [
-  ['tidemark.v1.LogService', rpc.logService],
-  ['tidemark.v1.ClusterService', rpc.clusterService],
-  ['tidemark.v1.AdminService', rpc.adminService],
-  ['tidemark.v1.GroupService', rpc.groupService],
-  ['tidemark.v1.QuorumService', rpc.quorumService],
-  ['tidemark.v1.AuthService', rpc.authService],
-  ['tidemark.v1.ScheduleService', rpc.scheduleService],
+  ['tidemark.internal.v1.LogService', rpc.logService],
+  ['tidemark.internal.v1.ClusterService', rpc.clusterService],
+  ['tidemark.internal.v1.AdminService', rpc.adminService],
+  ['tidemark.internal.v1.GroupService', rpc.groupService],
+  ['tidemark.internal.v1.QuorumService', rpc.quorumService],
+  ['tidemark.internal.v1.AuthService', rpc.authService],
+  ['tidemark.internal.v1.ScheduleService', rpc.scheduleService],
   ['tidemark.v1.QueueService', rpc.queueService],
   ['tidemark.v1.RecordService', rpc.recordService],
-  ['tidemark.v1.SecurityService', rpc.securityService],
-  ['tidemark.v1.TransactionService', rpc.transactionService],
+  ['tidemark.internal.v1.SecurityService', rpc.securityService],
+  ['tidemark.internal.v1.TransactionService', rpc.transactionService],
   ['grpc.health.v1.Health', rpc.healthService],
   ['grpc.reflection.v1.ServerReflection', rpc.reflectionService],
 ];
@@ -48,7 +48,7 @@ describe('service definitions', () => {
   }
 
   it('encode and decode 64-bit integers, optional and repeated fields like proto-loader', () => {
-    const reference = (expected['tidemark.v1.LogService'] as ServiceDefinition)['Fetch']!;
+    const reference = (expected['tidemark.internal.v1.LogService'] as ServiceDefinition)['Fetch']!;
     const request = {
       maxWaitMs: 5,
       decodeRecords: true,

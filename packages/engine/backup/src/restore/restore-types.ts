@@ -1,4 +1,4 @@
-// The request and the report of a restore. `proto/tidemark/v1/restore.proto` describes their fields.
+// The request and the report of a restore. `proto/tidemark/internal/v1/restore.proto` describes their fields.
 
 import type { PartitionReport } from '@tidemark/tiering';
 

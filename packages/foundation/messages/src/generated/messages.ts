@@ -1,4 +1,4 @@
-// Generated from proto/tidemark/v1 by packages/server/grpc/generate.js; do not edit.
+// Generated from proto/tidemark by packages/server/grpc/generate.js; do not edit.
 
 export interface AbortedTransaction {
   'producerId'?: (number);
@@ -9,25 +9,6 @@ export interface AbortedTransactionOutput {
   'producerId': (number);
   'firstOffset': (number);
 }
-
-export const Acks = {
-  ACKS_UNSPECIFIED: 'ACKS_UNSPECIFIED',
-  ACKS_NONE: 'ACKS_NONE',
-  ACKS_LEADER: 'ACKS_LEADER',
-  ACKS_ALL: 'ACKS_ALL',
-} as const;
-
-export type Acks =
-  | 'ACKS_UNSPECIFIED'
-  | 0
-  | 'ACKS_NONE'
-  | 1
-  | 'ACKS_LEADER'
-  | 2
-  | 'ACKS_ALL'
-  | 3
-
-export type AcksOutput = typeof Acks[keyof typeof Acks]
 
 export interface Acl {
   'resourceType'?: (string);
@@ -83,64 +64,6 @@ export interface ActivitySampleOutput {
   'produceLatencyCounts': (number)[];
   'consumerLag': (number);
   'waitingJobs': (number);
-}
-
-export interface AddFlowRequest {
-  'jobs'?: (FlowJob)[];
-  'timeoutMs'?: (number);
-}
-
-export interface AddFlowRequestOutput {
-  'jobs': (FlowJobOutput)[];
-  'timeoutMs': (number);
-}
-
-export interface AddFlowResponse {
-  'error'?: (ErrorDetail | null);
-  'id'?: (string);
-  'duplicate'?: (boolean);
-}
-
-export interface AddFlowResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'id': (string);
-  'duplicate': (boolean);
-}
-
-export interface AddJobResult {
-  'error'?: (ErrorDetail | null);
-  'duplicate'?: (boolean);
-  'id'?: (string);
-  'replaced'?: (boolean);
-}
-
-export interface AddJobResultOutput {
-  'error': (ErrorDetailOutput | null);
-  'duplicate': (boolean);
-  'id': (string);
-  'replaced': (boolean);
-}
-
-export interface AddJobsRequest {
-  'queue'?: (string);
-  'jobs'?: (NewJob)[];
-  'timeoutMs'?: (number);
-}
-
-export interface AddJobsRequestOutput {
-  'queue': (string);
-  'jobs': (NewJobOutput)[];
-  'timeoutMs': (number);
-}
-
-export interface AddJobsResponse {
-  'error'?: (ErrorDetail | null);
-  'results'?: (AddJobResult)[];
-}
-
-export interface AddJobsResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'results': (AddJobResultOutput)[];
 }
 
 export interface AddOffsetsToTxnRequest {
@@ -435,20 +358,6 @@ export interface AlterShareGroupOffsetsResponseOutput {
   'results': (GroupPartitionResultOutput)[];
 }
 
-export interface AwaitedChild {
-  'queue'?: (string);
-  'id'?: (string);
-  'state'?: (QueueJobState);
-  'lastError'?: (string);
-}
-
-export interface AwaitedChildOutput {
-  'queue': (string);
-  'id': (string);
-  'state': (QueueJobStateOutput);
-  'lastError': (string);
-}
-
 export interface BackedUpTopic {
   'topic'?: (string);
   'queue'?: (string);
@@ -557,26 +466,6 @@ export type CancelJobOutcome =
 
 export type CancelJobOutcomeOutput = typeof CancelJobOutcome[keyof typeof CancelJobOutcome]
 
-export interface CancelJobRequest {
-  'queue'?: (string);
-  'id'?: (string);
-}
-
-export interface CancelJobRequestOutput {
-  'queue': (string);
-  'id': (string);
-}
-
-export interface CancelJobResponse {
-  'error'?: (ErrorDetail | null);
-  'outcome'?: (CancelOutcome);
-}
-
-export interface CancelJobResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'outcome': (CancelOutcomeOutput);
-}
-
 export interface CancelJobResult {
   'topic'?: (string);
   'topicId'?: (string);
@@ -608,25 +497,6 @@ export interface CancelJobsResponse {
 export interface CancelJobsResponseOutput {
   'results': (CancelJobResultOutput)[];
 }
-
-export const CancelOutcome = {
-  CANCEL_OUTCOME_UNSPECIFIED: 'CANCEL_OUTCOME_UNSPECIFIED',
-  CANCEL_OUTCOME_CANCELLED: 'CANCEL_OUTCOME_CANCELLED',
-  CANCEL_OUTCOME_FINISHED: 'CANCEL_OUTCOME_FINISHED',
-  CANCEL_OUTCOME_NOT_FOUND: 'CANCEL_OUTCOME_NOT_FOUND',
-} as const;
-
-export type CancelOutcome =
-  | 'CANCEL_OUTCOME_UNSPECIFIED'
-  | 0
-  | 'CANCEL_OUTCOME_CANCELLED'
-  | 1
-  | 'CANCEL_OUTCOME_FINISHED'
-  | 3
-  | 'CANCEL_OUTCOME_NOT_FOUND'
-  | 4
-
-export type CancelOutcomeOutput = typeof CancelOutcome[keyof typeof CancelOutcome]
 
 export interface CancelRecurringRecordsRequest {
   'records'?: (RecurringRecordId)[];
@@ -672,24 +542,6 @@ export interface CancelledRecordsOutput {
   'offsets': (number)[];
 }
 
-export interface ChildInfo {
-  'queue'?: (string);
-  'id'?: (string);
-  'optional'?: (boolean);
-  'state'?: (ChildState);
-  'result'?: (Uint8Array);
-  'reason'?: (string);
-}
-
-export interface ChildInfoOutput {
-  'queue': (string);
-  'id': (string);
-  'optional': (boolean);
-  'state': (ChildStateOutput);
-  'result': (Uint8Array);
-  'reason': (string);
-}
-
 export interface ChildOutcome {
   'index'?: (number);
   'type'?: (JobEventType);
@@ -703,28 +555,6 @@ export interface ChildOutcomeOutput {
   'reason': (string);
   'result': (Uint8Array);
 }
-
-export const ChildState = {
-  CHILD_STATE_UNSPECIFIED: 'CHILD_STATE_UNSPECIFIED',
-  CHILD_STATE_COMPLETED: 'CHILD_STATE_COMPLETED',
-  CHILD_STATE_CANCELLED: 'CHILD_STATE_CANCELLED',
-  CHILD_STATE_DEAD: 'CHILD_STATE_DEAD',
-  CHILD_STATE_PENDING: 'CHILD_STATE_PENDING',
-} as const;
-
-export type ChildState =
-  | 'CHILD_STATE_UNSPECIFIED'
-  | 0
-  | 'CHILD_STATE_COMPLETED'
-  | 1
-  | 'CHILD_STATE_CANCELLED'
-  | 2
-  | 'CHILD_STATE_DEAD'
-  | 3
-  | 'CHILD_STATE_PENDING'
-  | 4
-
-export type ChildStateOutput = typeof ChildState[keyof typeof ChildState]
 
 export interface CloseConnectionRequest {
   'id'?: (string);
@@ -1024,68 +854,6 @@ export interface ConnectionTopicOutput {
   'topic': (string);
   'writtenBytes': (number);
   'readBytes': (number);
-}
-
-export interface ConsumeAcknowledge {
-  'ids'?: (number)[];
-  'outcome'?: (Outcome);
-  'retryDelayMs'?: (number);
-  'reason'?: (string);
-  '_retryDelayMs'?: "retryDelayMs";
-}
-
-export interface ConsumeAcknowledgeOutput {
-  'ids': (number)[];
-  'outcome': (OutcomeOutput);
-  'retryDelayMs'?: (number);
-  'reason': (string);
-  '_retryDelayMs'?: "retryDelayMs";
-}
-
-export interface ConsumeJoin {
-  'group'?: (string);
-  'topics'?: (string)[];
-  'shared'?: (boolean);
-  'maxUnacknowledged'?: (number);
-  'processingTimeoutMs'?: (number);
-  'skipExisting'?: (boolean);
-  'member'?: (string);
-  'peek'?: (number);
-}
-
-export interface ConsumeJoinOutput {
-  'group': (string);
-  'topics': (string)[];
-  'shared': (boolean);
-  'maxUnacknowledged': (number);
-  'processingTimeoutMs': (number);
-  'skipExisting': (boolean);
-  'member': (string);
-  'peek': (number);
-}
-
-export interface ConsumeRecordsRequest {
-  'join'?: (ConsumeJoin | null);
-  'acknowledge'?: (ConsumeAcknowledge | null);
-}
-
-export interface ConsumeRecordsRequestOutput {
-  'join': (ConsumeJoinOutput | null);
-  'acknowledge': (ConsumeAcknowledgeOutput | null);
-}
-
-export interface ConsumeRecordsResponse {
-  'records'?: (ReceivedRecord)[];
-  'acknowledgedIds'?: (number)[];
-  'error'?: (ErrorDetail | null);
-  'lostIds'?: (number)[];
-}
-
-export interface ConsumeRecordsResponseOutput {
-  'records': (ReceivedRecordOutput)[];
-  'acknowledgedIds': (number)[];
-  'error': (ErrorDetailOutput | null);
-  'lostIds': (number)[];
 }
 
 export interface ConsumerGroupHeartbeatRequest {
@@ -1641,30 +1409,6 @@ export interface DeleteTopicsResponse {
 
 export interface DeleteTopicsResponseOutput {
   'results': (DeleteTopicResultOutput)[];
-}
-
-export interface DeliveredJob {
-  'deliveryId'?: (number);
-  'data'?: (Uint8Array);
-  'id'?: (string);
-  'key'?: (string);
-  'attempt'?: (number);
-  'headers'?: (Header)[];
-  'topic'?: (string);
-  'name'?: (string);
-  'lastAttempt'?: (boolean);
-}
-
-export interface DeliveredJobOutput {
-  'deliveryId': (number);
-  'data': (Uint8Array);
-  'id': (string);
-  'key': (string);
-  'attempt': (number);
-  'headers': (HeaderOutput)[];
-  'topic': (string);
-  'name': (string);
-  'lastAttempt': (boolean);
 }
 
 export interface DescribeAclsRequest {
@@ -2245,28 +1989,6 @@ export interface DescribedScramCredentialOutput {
   'previousExpiresAtMs': (number);
 }
 
-export interface DiscardJobsRequest {
-  'queue'?: (string);
-  'references'?: (string)[];
-  'all'?: (boolean);
-}
-
-export interface DiscardJobsRequestOutput {
-  'queue': (string);
-  'references': (string)[];
-  'all': (boolean);
-}
-
-export interface DiscardJobsResponse {
-  'error'?: (ErrorDetail | null);
-  'count'?: (number);
-}
-
-export interface DiscardJobsResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'count': (number);
-}
-
 export interface DoubtfulFolder {
   'id'?: (string);
   'prefix'?: (string);
@@ -2639,26 +2361,6 @@ export interface FindCoordinatorResponseOutput {
   'coordinators': (CoordinatorOutput)[];
 }
 
-export interface FindJobRequest {
-  'queue'?: (string);
-  'id'?: (string);
-}
-
-export interface FindJobRequestOutput {
-  'queue': (string);
-  'id': (string);
-}
-
-export interface FindJobResponse {
-  'error'?: (ErrorDetail | null);
-  'job'?: (JobInfo | null);
-}
-
-export interface FindJobResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'job': (JobInfoOutput | null);
-}
-
 export interface FindJobResult {
   'topic'?: (string);
   'topicId'?: (string);
@@ -2731,46 +2433,6 @@ export interface FinishAuthenticationResponseOutput {
   'sessionLifetimeMs': (number);
 }
 
-export interface FlowJob {
-  'queue'?: (string);
-  'job'?: (NewJob | null);
-  'parent'?: (number);
-  'optional'?: (boolean);
-}
-
-export interface FlowJobOutput {
-  'queue': (string);
-  'job': (NewJobOutput | null);
-  'parent': (number);
-  'optional': (boolean);
-}
-
-export interface FollowUpJob {
-  'queue'?: (string);
-  'job'?: (NewJob | null);
-}
-
-export interface FollowUpJobOutput {
-  'queue': (string);
-  'job': (NewJobOutput | null);
-}
-
-export interface FollowUpRecord {
-  'topic'?: (string);
-  'key'?: (string);
-  'value'?: (Uint8Array);
-  'headers'?: (Header)[];
-  '_value'?: "value";
-}
-
-export interface FollowUpRecordOutput {
-  'topic': (string);
-  'key': (string);
-  'value'?: (Uint8Array);
-  'headers': (HeaderOutput)[];
-  '_value'?: "value";
-}
-
 export interface FollowerProgress {
   'brokerId'?: (number);
   'logEndOffset'?: (number);
@@ -2820,60 +2482,6 @@ export type FollowingState =
   | 4
 
 export type FollowingStateOutput = typeof FollowingState[keyof typeof FollowingState]
-
-export interface GetChildrenRequest {
-  'queue'?: (string);
-  'id'?: (string);
-  'fromIndex'?: (number);
-}
-
-export interface GetChildrenRequestOutput {
-  'queue': (string);
-  'id': (string);
-  'fromIndex': (number);
-}
-
-export interface GetChildrenResponse {
-  'error'?: (ErrorDetail | null);
-  'children'?: (ChildInfo)[];
-  'total'?: (number);
-}
-
-export interface GetChildrenResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'children': (ChildInfoOutput)[];
-  'total': (number);
-}
-
-export interface GetJobCountsRequest {
-  'queue'?: (string);
-}
-
-export interface GetJobCountsRequestOutput {
-  'queue': (string);
-}
-
-export interface GetJobCountsResponse {
-  'error'?: (ErrorDetail | null);
-  'waiting'?: (number);
-  'delayed'?: (number);
-  'active'?: (number);
-  'retrying'?: (number);
-  'dead'?: (number);
-  'upperBound'?: (boolean);
-  'waitingChildren'?: (number);
-}
-
-export interface GetJobCountsResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'waiting': (number);
-  'delayed': (number);
-  'active': (number);
-  'retrying': (number);
-  'dead': (number);
-  'upperBound': (boolean);
-  'waitingChildren': (number);
-}
 
 export interface GetMetadataRequest {
   'topics'?: (TopicRef)[];
@@ -3001,18 +2609,6 @@ export interface GroupProtocolOutput {
   'metadata': (Uint8Array);
 }
 
-export interface Header {
-  'key'?: (string);
-  'value'?: (Uint8Array);
-  '_value'?: "value";
-}
-
-export interface HeaderOutput {
-  'key': (string);
-  'value'?: (Uint8Array);
-  '_value'?: "value";
-}
-
 export interface HealthReason {
   'severity'?: (HealthSeverity);
   'what'?: (string);
@@ -3126,18 +2722,6 @@ export type IsolationLevel =
   | 2
 
 export type IsolationLevelOutput = typeof IsolationLevel[keyof typeof IsolationLevel]
-
-export interface JobChildren {
-  'total'?: (number);
-  'ended'?: (number);
-  'waitingFor'?: (AwaitedChild)[];
-}
-
-export interface JobChildrenOutput {
-  'total': (number);
-  'ended': (number);
-  'waitingFor': (AwaitedChildOutput)[];
-}
 
 export interface JobEvent {
   'offset'?: (number);
@@ -3307,82 +2891,6 @@ export type JobEventType =
 
 export type JobEventTypeOutput = typeof JobEventType[keyof typeof JobEventType]
 
-export interface JobFailure {
-  'attempt'?: (number);
-  'error'?: (string);
-  'stack'?: (string);
-  'worker'?: (string);
-  'failedAtMs'?: (number);
-  'retryAtMs'?: (number);
-  '_retryAtMs'?: "retryAtMs";
-}
-
-export interface JobFailureOutput {
-  'attempt': (number);
-  'error': (string);
-  'stack': (string);
-  'worker': (string);
-  'failedAtMs': (number);
-  'retryAtMs'?: (number);
-  '_retryAtMs'?: "retryAtMs";
-}
-
-export interface JobInfo {
-  'reference'?: (string);
-  'state'?: (QueueJobState);
-  'data'?: (Uint8Array);
-  'id'?: (string);
-  'key'?: (string);
-  'attempts'?: (number);
-  'headers'?: (Header)[];
-  'topic'?: (string);
-  'lastError'?: (string);
-  'ageMs'?: (number);
-  'dueAtMs'?: (number);
-  'result'?: (Uint8Array);
-  'addedAtMs'?: (number);
-  'startedAtMs'?: (number);
-  'finishedAtMs'?: (number);
-  'progress'?: (Uint8Array);
-  'failures'?: (JobFailure)[];
-  'logs'?: (string)[];
-  'name'?: (string);
-  'parent'?: (JobParent | null);
-  'children'?: (JobChildren | null);
-  '_dueAtMs'?: "dueAtMs";
-  '_addedAtMs'?: "addedAtMs";
-  '_startedAtMs'?: "startedAtMs";
-  '_finishedAtMs'?: "finishedAtMs";
-}
-
-export interface JobInfoOutput {
-  'reference': (string);
-  'state': (QueueJobStateOutput);
-  'data': (Uint8Array);
-  'id': (string);
-  'key': (string);
-  'attempts': (number);
-  'headers': (HeaderOutput)[];
-  'topic': (string);
-  'lastError': (string);
-  'ageMs': (number);
-  'dueAtMs'?: (number);
-  'result': (Uint8Array);
-  'addedAtMs'?: (number);
-  'startedAtMs'?: (number);
-  'finishedAtMs'?: (number);
-  'progress': (Uint8Array);
-  'failures': (JobFailureOutput)[];
-  'logs': (string)[];
-  'name': (string);
-  'parent': (JobParentOutput | null);
-  'children': (JobChildrenOutput | null);
-  '_dueAtMs'?: "dueAtMs";
-  '_addedAtMs'?: "addedAtMs";
-  '_startedAtMs'?: "startedAtMs";
-  '_finishedAtMs'?: "finishedAtMs";
-}
-
 export interface JobLocation {
   'partition'?: (number);
   'offset'?: (number);
@@ -3395,74 +2903,6 @@ export interface JobLocationOutput {
   'offset': (number);
   'delayed': (boolean);
   'finished': (boolean);
-}
-
-export const JobOutcome = {
-  JOB_OUTCOME_UNSPECIFIED: 'JOB_OUTCOME_UNSPECIFIED',
-  JOB_OUTCOME_COMPLETED: 'JOB_OUTCOME_COMPLETED',
-  JOB_OUTCOME_FAILED: 'JOB_OUTCOME_FAILED',
-  JOB_OUTCOME_UNRECOVERABLE: 'JOB_OUTCOME_UNRECOVERABLE',
-  JOB_OUTCOME_RELEASED: 'JOB_OUTCOME_RELEASED',
-} as const;
-
-export type JobOutcome =
-  | 'JOB_OUTCOME_UNSPECIFIED'
-  | 0
-  | 'JOB_OUTCOME_COMPLETED'
-  | 1
-  | 'JOB_OUTCOME_FAILED'
-  | 2
-  | 'JOB_OUTCOME_UNRECOVERABLE'
-  | 3
-  | 'JOB_OUTCOME_RELEASED'
-  | 4
-
-export type JobOutcomeOutput = typeof JobOutcome[keyof typeof JobOutcome]
-
-export interface JobParent {
-  'queue'?: (string);
-  'id'?: (string);
-}
-
-export interface JobParentOutput {
-  'queue': (string);
-  'id': (string);
-}
-
-export interface JobReport {
-  'deliveryId'?: (number);
-  'progress'?: (Uint8Array);
-  'logs'?: (string)[];
-}
-
-export interface JobReportOutput {
-  'deliveryId': (number);
-  'progress': (Uint8Array);
-  'logs': (string)[];
-}
-
-export interface JobResult {
-  'deliveryId'?: (number);
-  'outcome'?: (JobOutcome);
-  'error'?: (string);
-  'value'?: (Uint8Array);
-  'delayMs'?: (number);
-  'stack'?: (string);
-  'jobs'?: (FollowUpJob)[];
-  'records'?: (FollowUpRecord)[];
-  '_delayMs'?: "delayMs";
-}
-
-export interface JobResultOutput {
-  'deliveryId': (number);
-  'outcome': (JobOutcomeOutput);
-  'error': (string);
-  'value': (Uint8Array);
-  'delayMs'?: (number);
-  'stack': (string);
-  'jobs': (FollowUpJobOutput)[];
-  'records': (FollowUpRecordOutput)[];
-  '_delayMs'?: "delayMs";
 }
 
 export const JobState = {
@@ -3879,30 +3319,6 @@ export interface ListPartitionReassignmentsResponseOutput {
   'error': (ErrorDetailOutput | null);
 }
 
-export interface ListQueueJobsRequest {
-  'queue'?: (string);
-  'state'?: (QueueJobState);
-  'limit'?: (number);
-  'after'?: (string);
-}
-
-export interface ListQueueJobsRequestOutput {
-  'queue': (string);
-  'state': (QueueJobStateOutput);
-  'limit': (number);
-  'after': (string);
-}
-
-export interface ListQueueJobsResponse {
-  'error'?: (ErrorDetail | null);
-  'jobs'?: (JobInfo)[];
-}
-
-export interface ListQueueJobsResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'jobs': (JobInfoOutput)[];
-}
-
 export interface ListRecurringRecordsRequest {
   'partitions'?: (SchedulePartition)[];
   'name'?: (string);
@@ -4155,16 +3571,6 @@ export interface LogDirDescriptionOutput {
   'usableBytes': (number);
 }
 
-export interface LostJob {
-  'deliveryId'?: (number);
-  'reason'?: (string);
-}
-
-export interface LostJobOutput {
-  'deliveryId': (number);
-  'reason': (string);
-}
-
 export interface MemberAssignment {
   'memberId'?: (string);
   'assignment'?: (Uint8Array);
@@ -4233,54 +3639,6 @@ export interface NamespaceLimitsOutput {
   '_maxConnections'?: "maxConnections";
   '_maxGroups'?: "maxGroups";
   '_maxTransactionalIds'?: "maxTransactionalIds";
-}
-
-export interface NewJob {
-  'data'?: (Uint8Array);
-  'id'?: (string);
-  'key'?: (string);
-  'priority'?: (number);
-  'delayMs'?: (number);
-  'deliverAtMs'?: (number);
-  'headers'?: (Header)[];
-  'name'?: (string);
-  'attempts'?: (number);
-  'backoffMs'?: (number);
-  'jitter'?: (number | string);
-  'timeoutMs'?: (number);
-  'backoffDelaysMs'?: (number)[];
-  'debounceMs'?: (number);
-  '_priority'?: "priority";
-  '_delayMs'?: "delayMs";
-  '_deliverAtMs'?: "deliverAtMs";
-  '_attempts'?: "attempts";
-  '_backoffMs'?: "backoffMs";
-  '_jitter'?: "jitter";
-  '_debounceMs'?: "debounceMs";
-}
-
-export interface NewJobOutput {
-  'data': (Uint8Array);
-  'id': (string);
-  'key': (string);
-  'priority'?: (number);
-  'delayMs'?: (number);
-  'deliverAtMs'?: (number);
-  'headers': (HeaderOutput)[];
-  'name': (string);
-  'attempts'?: (number);
-  'backoffMs'?: (number);
-  'jitter'?: (number);
-  'timeoutMs': (number);
-  'backoffDelaysMs': (number)[];
-  'debounceMs'?: (number);
-  '_priority'?: "priority";
-  '_delayMs'?: "delayMs";
-  '_deliverAtMs'?: "deliverAtMs";
-  '_attempts'?: "attempts";
-  '_backoffMs'?: "backoffMs";
-  '_jitter'?: "jitter";
-  '_debounceMs'?: "debounceMs";
 }
 
 export interface NewParent {
@@ -4465,28 +3823,6 @@ export interface OngoingReassignmentOutput {
   'removingReplicas': (number)[];
 }
 
-export const Outcome = {
-  OUTCOME_UNSPECIFIED: 'OUTCOME_UNSPECIFIED',
-  OUTCOME_ACCEPT: 'OUTCOME_ACCEPT',
-  OUTCOME_RELEASE: 'OUTCOME_RELEASE',
-  OUTCOME_FAIL: 'OUTCOME_FAIL',
-  OUTCOME_REJECT: 'OUTCOME_REJECT',
-} as const;
-
-export type Outcome =
-  | 'OUTCOME_UNSPECIFIED'
-  | 0
-  | 'OUTCOME_ACCEPT'
-  | 1
-  | 'OUTCOME_RELEASE'
-  | 2
-  | 'OUTCOME_FAIL'
-  | 3
-  | 'OUTCOME_REJECT'
-  | 4
-
-export type OutcomeOutput = typeof Outcome[keyof typeof Outcome]
-
 export interface PartitionMetadata {
   'partition'?: (number);
   'leaderId'?: (number);
@@ -4631,34 +3967,6 @@ export interface PreparedTransactionOutput {
   'preparedTimestampMs': (number);
 }
 
-export interface ProcessJobsRequest {
-  'start'?: (WorkerStart | null);
-  'slots'?: (number);
-  'results'?: (JobResult)[];
-  'reports'?: (JobReport)[];
-  '_slots'?: "slots";
-}
-
-export interface ProcessJobsRequestOutput {
-  'start': (WorkerStartOutput | null);
-  'slots'?: (number);
-  'results': (JobResultOutput)[];
-  'reports': (JobReportOutput)[];
-  '_slots'?: "slots";
-}
-
-export interface ProcessJobsResponse {
-  'job'?: (DeliveredJob | null);
-  'lost'?: (LostJob | null);
-  'error'?: (ErrorDetail | null);
-}
-
-export interface ProcessJobsResponseOutput {
-  'job': (DeliveredJobOutput | null);
-  'lost': (LostJobOutput | null);
-  'error': (ErrorDetailOutput | null);
-}
-
 export interface ProducePartition {
   'topic'?: (string);
   'topicId'?: (string);
@@ -4719,32 +4027,6 @@ export interface ProducePartitionResultOutput {
   'invalidRecords': (number)[];
   'fittingRecords': (number);
   'replacingJobs': (number)[];
-}
-
-export interface ProduceRecordsRequest {
-  'topic'?: (string);
-  'partition'?: (number);
-  'records'?: (PlainRecord)[];
-  'acks'?: (Acks);
-  '_partition'?: "partition";
-}
-
-export interface ProduceRecordsRequestOutput {
-  'topic': (string);
-  'partition'?: (number);
-  'records': (PlainRecordOutput)[];
-  'acks': (AcksOutput);
-  '_partition'?: "partition";
-}
-
-export interface ProduceRecordsResponse {
-  'receipts'?: (RecordReceipt)[];
-  'error'?: (ErrorDetail | null);
-}
-
-export interface ProduceRecordsResponseOutput {
-  'receipts': (RecordReceiptOutput)[];
-  'error': (ErrorDetailOutput | null);
 }
 
 export interface ProduceRequest {
@@ -4860,68 +4142,6 @@ export interface QueueFinishedRetentionOutput {
   'ageMs': (number);
   'bytes': (number);
 }
-
-export interface QueueJobEvent {
-  'type'?: (JobEventType);
-  'id'?: (string);
-  'name'?: (string);
-  'attempt'?: (number);
-  'timeMs'?: (number);
-  'result'?: (Uint8Array);
-  'progress'?: (Uint8Array);
-  'line'?: (string);
-  'failure'?: (JobFailure | null);
-  'reason'?: (string);
-  'error'?: (string);
-}
-
-export interface QueueJobEventOutput {
-  'type': (JobEventTypeOutput);
-  'id': (string);
-  'name': (string);
-  'attempt': (number);
-  'timeMs': (number);
-  'result': (Uint8Array);
-  'progress': (Uint8Array);
-  'line': (string);
-  'failure': (JobFailureOutput | null);
-  'reason': (string);
-  'error': (string);
-}
-
-export const QueueJobState = {
-  QUEUE_JOB_STATE_UNSPECIFIED: 'QUEUE_JOB_STATE_UNSPECIFIED',
-  QUEUE_JOB_STATE_WAITING: 'QUEUE_JOB_STATE_WAITING',
-  QUEUE_JOB_STATE_DELAYED: 'QUEUE_JOB_STATE_DELAYED',
-  QUEUE_JOB_STATE_ACTIVE: 'QUEUE_JOB_STATE_ACTIVE',
-  QUEUE_JOB_STATE_RETRYING: 'QUEUE_JOB_STATE_RETRYING',
-  QUEUE_JOB_STATE_DEAD: 'QUEUE_JOB_STATE_DEAD',
-  QUEUE_JOB_STATE_COMPLETED: 'QUEUE_JOB_STATE_COMPLETED',
-  QUEUE_JOB_STATE_CANCELLED: 'QUEUE_JOB_STATE_CANCELLED',
-  QUEUE_JOB_STATE_WAITING_CHILDREN: 'QUEUE_JOB_STATE_WAITING_CHILDREN',
-} as const;
-
-export type QueueJobState =
-  | 'QUEUE_JOB_STATE_UNSPECIFIED'
-  | 0
-  | 'QUEUE_JOB_STATE_WAITING'
-  | 1
-  | 'QUEUE_JOB_STATE_DELAYED'
-  | 2
-  | 'QUEUE_JOB_STATE_ACTIVE'
-  | 3
-  | 'QUEUE_JOB_STATE_RETRYING'
-  | 4
-  | 'QUEUE_JOB_STATE_DEAD'
-  | 5
-  | 'QUEUE_JOB_STATE_COMPLETED'
-  | 6
-  | 'QUEUE_JOB_STATE_CANCELLED'
-  | 7
-  | 'QUEUE_JOB_STATE_WAITING_CHILDREN'
-  | 10
-
-export type QueueJobStateOutput = typeof QueueJobState[keyof typeof QueueJobState]
 
 export interface QueueOptions {
   'attempts'?: (number);
@@ -5178,46 +4398,6 @@ export type RebalanceCause =
 
 export type RebalanceCauseOutput = typeof RebalanceCause[keyof typeof RebalanceCause]
 
-export interface ReceivedRecord {
-  'id'?: (number);
-  'topic'?: (string);
-  'partition'?: (number);
-  'offset'?: (number);
-  'timestampMs'?: (number);
-  'key'?: (Uint8Array);
-  'value'?: (Uint8Array);
-  'headers'?: (Header)[];
-  'deliveryCount'?: (number);
-  '_key'?: "key";
-  '_value'?: "value";
-}
-
-export interface ReceivedRecordOutput {
-  'id': (number);
-  'topic': (string);
-  'partition': (number);
-  'offset': (number);
-  'timestampMs': (number);
-  'key'?: (Uint8Array);
-  'value'?: (Uint8Array);
-  'headers': (HeaderOutput)[];
-  'deliveryCount': (number);
-  '_key'?: "key";
-  '_value'?: "value";
-}
-
-export interface RecordReceipt {
-  'error'?: (ErrorDetail | null);
-  'partition'?: (number);
-  'offset'?: (number);
-}
-
-export interface RecordReceiptOutput {
-  'error': (ErrorDetailOutput | null);
-  'partition': (number);
-  'offset': (number);
-}
-
 export interface RecurringChange {
   'topic'?: (string);
   'topicId'?: (string);
@@ -5452,28 +4632,6 @@ export interface RescheduledRecordOutput {
   'deliverAtMs': (number);
 }
 
-export interface ResendJobsRequest {
-  'queue'?: (string);
-  'references'?: (string)[];
-  'all'?: (boolean);
-}
-
-export interface ResendJobsRequestOutput {
-  'queue': (string);
-  'references': (string)[];
-  'all': (boolean);
-}
-
-export interface ResendJobsResponse {
-  'error'?: (ErrorDetail | null);
-  'count'?: (number);
-}
-
-export interface ResendJobsResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'count': (number);
-}
-
 export interface ResolveDoubtfulObjectsRequest {
   'requestId'?: (string);
   'storedTopic'?: (string);
@@ -5642,26 +4800,6 @@ export interface RetentionGroupOutput {
   'heldBytes': (number);
   'offset': (number);
   'reason': (string);
-}
-
-export interface RunJobNowRequest {
-  'queue'?: (string);
-  'id'?: (string);
-}
-
-export interface RunJobNowRequestOutput {
-  'queue': (string);
-  'id': (string);
-}
-
-export interface RunJobNowResponse {
-  'error'?: (ErrorDetail | null);
-  'found'?: (boolean);
-}
-
-export interface RunJobNowResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'found': (boolean);
 }
 
 export interface ScheduleChange {
@@ -6804,28 +5942,6 @@ export interface UpgradeMetadataVersionResponseOutput {
   'previousLevel': (number);
 }
 
-export interface WaitForJobRequest {
-  'queue'?: (string);
-  'id'?: (string);
-  'timeoutMs'?: (number);
-}
-
-export interface WaitForJobRequestOutput {
-  'queue': (string);
-  'id': (string);
-  'timeoutMs': (number);
-}
-
-export interface WaitForJobResponse {
-  'error'?: (ErrorDetail | null);
-  'result'?: (Uint8Array);
-}
-
-export interface WaitForJobResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'result': (Uint8Array);
-}
-
 export interface WaitingRecord {
   'offset'?: (number);
   'deliverAtMs'?: (number);
@@ -6840,32 +5956,6 @@ export interface WaitingRecordOutput {
   'sizeBytes': (number);
   'content': (ScheduleContentOutput | null);
   'owner': (string);
-}
-
-export interface WatchJobsRequest {
-  'queue'?: (string);
-  'id'?: (string);
-  'after'?: (string);
-}
-
-export interface WatchJobsRequestOutput {
-  'queue': (string);
-  'id': (string);
-  'after': (string);
-}
-
-export interface WatchJobsResponse {
-  'error'?: (ErrorDetail | null);
-  'position'?: (string);
-  'event'?: (QueueJobEvent | null);
-  'gap'?: (boolean);
-}
-
-export interface WatchJobsResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'position': (string);
-  'event': (QueueJobEventOutput | null);
-  'gap': (boolean);
 }
 
 export interface WatchMetadataRequest {
@@ -6884,6 +5974,1002 @@ export interface WatchMetadataResponse {
 
 export interface WatchMetadataResponseOutput {
   'metadata': (GetMetadataResponseOutput | null);
+}
+
+export const Acks = {
+  ACKS_UNSPECIFIED: 'ACKS_UNSPECIFIED',
+  ACKS_NONE: 'ACKS_NONE',
+  ACKS_LEADER: 'ACKS_LEADER',
+  ACKS_ALL: 'ACKS_ALL',
+} as const;
+
+export type Acks =
+  | 'ACKS_UNSPECIFIED'
+  | 0
+  | 'ACKS_NONE'
+  | 1
+  | 'ACKS_LEADER'
+  | 2
+  | 'ACKS_ALL'
+  | 3
+
+export type AcksOutput = typeof Acks[keyof typeof Acks]
+
+export interface AddFlowRequest {
+  'jobs'?: (FlowJob)[];
+  'timeoutMs'?: (number);
+}
+
+export interface AddFlowRequestOutput {
+  'jobs': (FlowJobOutput)[];
+  'timeoutMs': (number);
+}
+
+export interface AddFlowResponse {
+  'error'?: (ItemError | null);
+  'id'?: (string);
+  'duplicate'?: (boolean);
+}
+
+export interface AddFlowResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'id': (string);
+  'duplicate': (boolean);
+}
+
+export interface AddJobResult {
+  'error'?: (ItemError | null);
+  'duplicate'?: (boolean);
+  'id'?: (string);
+  'replaced'?: (boolean);
+}
+
+export interface AddJobResultOutput {
+  'error': (ItemErrorOutput | null);
+  'duplicate': (boolean);
+  'id': (string);
+  'replaced': (boolean);
+}
+
+export interface AddJobsRequest {
+  'queue'?: (string);
+  'jobs'?: (NewJob)[];
+  'timeoutMs'?: (number);
+}
+
+export interface AddJobsRequestOutput {
+  'queue': (string);
+  'jobs': (NewJobOutput)[];
+  'timeoutMs': (number);
+}
+
+export interface AddJobsResponse {
+  'error'?: (ItemError | null);
+  'results'?: (AddJobResult)[];
+}
+
+export interface AddJobsResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'results': (AddJobResultOutput)[];
+}
+
+export interface AwaitedChild {
+  'queue'?: (string);
+  'id'?: (string);
+  'state'?: (QueueJobState);
+  'lastError'?: (string);
+}
+
+export interface AwaitedChildOutput {
+  'queue': (string);
+  'id': (string);
+  'state': (QueueJobStateOutput);
+  'lastError': (string);
+}
+
+export interface CancelJobRequest {
+  'queue'?: (string);
+  'id'?: (string);
+}
+
+export interface CancelJobRequestOutput {
+  'queue': (string);
+  'id': (string);
+}
+
+export interface CancelJobResponse {
+  'error'?: (ItemError | null);
+  'outcome'?: (CancelOutcome);
+}
+
+export interface CancelJobResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'outcome': (CancelOutcomeOutput);
+}
+
+export const CancelOutcome = {
+  CANCEL_OUTCOME_UNSPECIFIED: 'CANCEL_OUTCOME_UNSPECIFIED',
+  CANCEL_OUTCOME_CANCELLED: 'CANCEL_OUTCOME_CANCELLED',
+  CANCEL_OUTCOME_FINISHED: 'CANCEL_OUTCOME_FINISHED',
+  CANCEL_OUTCOME_NOT_FOUND: 'CANCEL_OUTCOME_NOT_FOUND',
+} as const;
+
+export type CancelOutcome =
+  | 'CANCEL_OUTCOME_UNSPECIFIED'
+  | 0
+  | 'CANCEL_OUTCOME_CANCELLED'
+  | 1
+  | 'CANCEL_OUTCOME_FINISHED'
+  | 3
+  | 'CANCEL_OUTCOME_NOT_FOUND'
+  | 4
+
+export type CancelOutcomeOutput = typeof CancelOutcome[keyof typeof CancelOutcome]
+
+export interface ChildInfo {
+  'queue'?: (string);
+  'id'?: (string);
+  'optional'?: (boolean);
+  'state'?: (ChildState);
+  'result'?: (Uint8Array);
+  'reason'?: (string);
+}
+
+export interface ChildInfoOutput {
+  'queue': (string);
+  'id': (string);
+  'optional': (boolean);
+  'state': (ChildStateOutput);
+  'result': (Uint8Array);
+  'reason': (string);
+}
+
+export const ChildState = {
+  CHILD_STATE_UNSPECIFIED: 'CHILD_STATE_UNSPECIFIED',
+  CHILD_STATE_COMPLETED: 'CHILD_STATE_COMPLETED',
+  CHILD_STATE_CANCELLED: 'CHILD_STATE_CANCELLED',
+  CHILD_STATE_DEAD: 'CHILD_STATE_DEAD',
+  CHILD_STATE_PENDING: 'CHILD_STATE_PENDING',
+} as const;
+
+export type ChildState =
+  | 'CHILD_STATE_UNSPECIFIED'
+  | 0
+  | 'CHILD_STATE_COMPLETED'
+  | 1
+  | 'CHILD_STATE_CANCELLED'
+  | 2
+  | 'CHILD_STATE_DEAD'
+  | 3
+  | 'CHILD_STATE_PENDING'
+  | 4
+
+export type ChildStateOutput = typeof ChildState[keyof typeof ChildState]
+
+export interface ConsumeAcknowledge {
+  'ids'?: (number)[];
+  'outcome'?: (Outcome);
+  'retryDelayMs'?: (number);
+  'reason'?: (string);
+  '_retryDelayMs'?: "retryDelayMs";
+}
+
+export interface ConsumeAcknowledgeOutput {
+  'ids': (number)[];
+  'outcome': (OutcomeOutput);
+  'retryDelayMs'?: (number);
+  'reason': (string);
+  '_retryDelayMs'?: "retryDelayMs";
+}
+
+export interface ConsumeJoin {
+  'group'?: (string);
+  'topics'?: (string)[];
+  'shared'?: (boolean);
+  'maxUnacknowledged'?: (number);
+  'processingTimeoutMs'?: (number);
+  'skipExisting'?: (boolean);
+  'member'?: (string);
+  'peek'?: (number);
+}
+
+export interface ConsumeJoinOutput {
+  'group': (string);
+  'topics': (string)[];
+  'shared': (boolean);
+  'maxUnacknowledged': (number);
+  'processingTimeoutMs': (number);
+  'skipExisting': (boolean);
+  'member': (string);
+  'peek': (number);
+}
+
+export interface ConsumeRecordsRequest {
+  'join'?: (ConsumeJoin | null);
+  'acknowledge'?: (ConsumeAcknowledge | null);
+}
+
+export interface ConsumeRecordsRequestOutput {
+  'join': (ConsumeJoinOutput | null);
+  'acknowledge': (ConsumeAcknowledgeOutput | null);
+}
+
+export interface ConsumeRecordsResponse {
+  'records'?: (ReceivedRecord)[];
+  'acknowledgedIds'?: (number)[];
+  'error'?: (ItemError | null);
+  'lostIds'?: (number)[];
+}
+
+export interface ConsumeRecordsResponseOutput {
+  'records': (ReceivedRecordOutput)[];
+  'acknowledgedIds': (number)[];
+  'error': (ItemErrorOutput | null);
+  'lostIds': (number)[];
+}
+
+export interface DeliveredJob {
+  'deliveryId'?: (number);
+  'data'?: (Uint8Array);
+  'id'?: (string);
+  'key'?: (string);
+  'attempt'?: (number);
+  'headers'?: (Header)[];
+  'topic'?: (string);
+  'name'?: (string);
+  'lastAttempt'?: (boolean);
+}
+
+export interface DeliveredJobOutput {
+  'deliveryId': (number);
+  'data': (Uint8Array);
+  'id': (string);
+  'key': (string);
+  'attempt': (number);
+  'headers': (HeaderOutput)[];
+  'topic': (string);
+  'name': (string);
+  'lastAttempt': (boolean);
+}
+
+export interface DiscardJobsRequest {
+  'queue'?: (string);
+  'references'?: (string)[];
+  'all'?: (boolean);
+}
+
+export interface DiscardJobsRequestOutput {
+  'queue': (string);
+  'references': (string)[];
+  'all': (boolean);
+}
+
+export interface DiscardJobsResponse {
+  'error'?: (ItemError | null);
+  'count'?: (number);
+}
+
+export interface DiscardJobsResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'count': (number);
+}
+
+export interface FindJobRequest {
+  'queue'?: (string);
+  'id'?: (string);
+}
+
+export interface FindJobRequestOutput {
+  'queue': (string);
+  'id': (string);
+}
+
+export interface FindJobResponse {
+  'error'?: (ItemError | null);
+  'job'?: (JobInfo | null);
+}
+
+export interface FindJobResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'job': (JobInfoOutput | null);
+}
+
+export interface FlowJob {
+  'queue'?: (string);
+  'job'?: (NewJob | null);
+  'parent'?: (number);
+  'optional'?: (boolean);
+}
+
+export interface FlowJobOutput {
+  'queue': (string);
+  'job': (NewJobOutput | null);
+  'parent': (number);
+  'optional': (boolean);
+}
+
+export interface FollowUpJob {
+  'queue'?: (string);
+  'job'?: (NewJob | null);
+}
+
+export interface FollowUpJobOutput {
+  'queue': (string);
+  'job': (NewJobOutput | null);
+}
+
+export interface FollowUpRecord {
+  'topic'?: (string);
+  'key'?: (string);
+  'value'?: (Uint8Array);
+  'headers'?: (Header)[];
+  '_value'?: "value";
+}
+
+export interface FollowUpRecordOutput {
+  'topic': (string);
+  'key': (string);
+  'value'?: (Uint8Array);
+  'headers': (HeaderOutput)[];
+  '_value'?: "value";
+}
+
+export interface GetChildrenRequest {
+  'queue'?: (string);
+  'id'?: (string);
+  'fromIndex'?: (number);
+}
+
+export interface GetChildrenRequestOutput {
+  'queue': (string);
+  'id': (string);
+  'fromIndex': (number);
+}
+
+export interface GetChildrenResponse {
+  'error'?: (ItemError | null);
+  'children'?: (ChildInfo)[];
+  'total'?: (number);
+}
+
+export interface GetChildrenResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'children': (ChildInfoOutput)[];
+  'total': (number);
+}
+
+export interface GetJobCountsRequest {
+  'queue'?: (string);
+}
+
+export interface GetJobCountsRequestOutput {
+  'queue': (string);
+}
+
+export interface GetJobCountsResponse {
+  'error'?: (ItemError | null);
+  'waiting'?: (number);
+  'delayed'?: (number);
+  'active'?: (number);
+  'retrying'?: (number);
+  'dead'?: (number);
+  'upperBound'?: (boolean);
+  'waitingChildren'?: (number);
+}
+
+export interface GetJobCountsResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'waiting': (number);
+  'delayed': (number);
+  'active': (number);
+  'retrying': (number);
+  'dead': (number);
+  'upperBound': (boolean);
+  'waitingChildren': (number);
+}
+
+export interface Header {
+  'key'?: (string);
+  'value'?: (Uint8Array);
+  '_value'?: "value";
+}
+
+export interface HeaderOutput {
+  'key': (string);
+  'value'?: (Uint8Array);
+  '_value'?: "value";
+}
+
+export interface Heartbeat {
+}
+
+export interface HeartbeatOutput {
+}
+
+export interface ItemError {
+  'code'?: (number);
+  'name'?: (string);
+  'message'?: (string);
+  'retriable'?: (boolean);
+}
+
+export interface ItemErrorOutput {
+  'code': (number);
+  'name': (string);
+  'message': (string);
+  'retriable': (boolean);
+}
+
+export interface JobChildren {
+  'total'?: (number);
+  'ended'?: (number);
+  'waitingFor'?: (AwaitedChild)[];
+}
+
+export interface JobChildrenOutput {
+  'total': (number);
+  'ended': (number);
+  'waitingFor': (AwaitedChildOutput)[];
+}
+
+export interface JobFailure {
+  'attempt'?: (number);
+  'error'?: (string);
+  'stack'?: (string);
+  'worker'?: (string);
+  'failedAtMs'?: (number);
+  'retryAtMs'?: (number);
+  '_retryAtMs'?: "retryAtMs";
+}
+
+export interface JobFailureOutput {
+  'attempt': (number);
+  'error': (string);
+  'stack': (string);
+  'worker': (string);
+  'failedAtMs': (number);
+  'retryAtMs'?: (number);
+  '_retryAtMs'?: "retryAtMs";
+}
+
+export interface JobInfo {
+  'reference'?: (string);
+  'state'?: (QueueJobState);
+  'data'?: (Uint8Array);
+  'id'?: (string);
+  'key'?: (string);
+  'attempts'?: (number);
+  'headers'?: (Header)[];
+  'topic'?: (string);
+  'lastError'?: (string);
+  'ageMs'?: (number);
+  'dueAtMs'?: (number);
+  'result'?: (Uint8Array);
+  'addedAtMs'?: (number);
+  'startedAtMs'?: (number);
+  'finishedAtMs'?: (number);
+  'progress'?: (Uint8Array);
+  'failures'?: (JobFailure)[];
+  'logs'?: (string)[];
+  'name'?: (string);
+  'parent'?: (JobParent | null);
+  'children'?: (JobChildren | null);
+  '_dueAtMs'?: "dueAtMs";
+  '_addedAtMs'?: "addedAtMs";
+  '_startedAtMs'?: "startedAtMs";
+  '_finishedAtMs'?: "finishedAtMs";
+}
+
+export interface JobInfoOutput {
+  'reference': (string);
+  'state': (QueueJobStateOutput);
+  'data': (Uint8Array);
+  'id': (string);
+  'key': (string);
+  'attempts': (number);
+  'headers': (HeaderOutput)[];
+  'topic': (string);
+  'lastError': (string);
+  'ageMs': (number);
+  'dueAtMs'?: (number);
+  'result': (Uint8Array);
+  'addedAtMs'?: (number);
+  'startedAtMs'?: (number);
+  'finishedAtMs'?: (number);
+  'progress': (Uint8Array);
+  'failures': (JobFailureOutput)[];
+  'logs': (string)[];
+  'name': (string);
+  'parent': (JobParentOutput | null);
+  'children': (JobChildrenOutput | null);
+  '_dueAtMs'?: "dueAtMs";
+  '_addedAtMs'?: "addedAtMs";
+  '_startedAtMs'?: "startedAtMs";
+  '_finishedAtMs'?: "finishedAtMs";
+}
+
+export const JobOutcome = {
+  JOB_OUTCOME_UNSPECIFIED: 'JOB_OUTCOME_UNSPECIFIED',
+  JOB_OUTCOME_COMPLETED: 'JOB_OUTCOME_COMPLETED',
+  JOB_OUTCOME_FAILED: 'JOB_OUTCOME_FAILED',
+  JOB_OUTCOME_UNRECOVERABLE: 'JOB_OUTCOME_UNRECOVERABLE',
+  JOB_OUTCOME_RELEASED: 'JOB_OUTCOME_RELEASED',
+} as const;
+
+export type JobOutcome =
+  | 'JOB_OUTCOME_UNSPECIFIED'
+  | 0
+  | 'JOB_OUTCOME_COMPLETED'
+  | 1
+  | 'JOB_OUTCOME_FAILED'
+  | 2
+  | 'JOB_OUTCOME_UNRECOVERABLE'
+  | 3
+  | 'JOB_OUTCOME_RELEASED'
+  | 4
+
+export type JobOutcomeOutput = typeof JobOutcome[keyof typeof JobOutcome]
+
+export interface JobParent {
+  'queue'?: (string);
+  'id'?: (string);
+}
+
+export interface JobParentOutput {
+  'queue': (string);
+  'id': (string);
+}
+
+export interface JobReport {
+  'deliveryId'?: (number);
+  'progress'?: (Uint8Array);
+  'logs'?: (string)[];
+}
+
+export interface JobReportOutput {
+  'deliveryId': (number);
+  'progress': (Uint8Array);
+  'logs': (string)[];
+}
+
+export interface JobResult {
+  'deliveryId'?: (number);
+  'outcome'?: (JobOutcome);
+  'error'?: (string);
+  'value'?: (Uint8Array);
+  'delayMs'?: (number);
+  'stack'?: (string);
+  'jobs'?: (FollowUpJob)[];
+  'records'?: (FollowUpRecord)[];
+  '_delayMs'?: "delayMs";
+}
+
+export interface JobResultOutput {
+  'deliveryId': (number);
+  'outcome': (JobOutcomeOutput);
+  'error': (string);
+  'value': (Uint8Array);
+  'delayMs'?: (number);
+  'stack': (string);
+  'jobs': (FollowUpJobOutput)[];
+  'records': (FollowUpRecordOutput)[];
+  '_delayMs'?: "delayMs";
+}
+
+export interface ListQueueJobsRequest {
+  'queue'?: (string);
+  'state'?: (QueueJobState);
+  'limit'?: (number);
+  'after'?: (string);
+}
+
+export interface ListQueueJobsRequestOutput {
+  'queue': (string);
+  'state': (QueueJobStateOutput);
+  'limit': (number);
+  'after': (string);
+}
+
+export interface ListQueueJobsResponse {
+  'error'?: (ItemError | null);
+  'jobs'?: (JobInfo)[];
+}
+
+export interface ListQueueJobsResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'jobs': (JobInfoOutput)[];
+}
+
+export interface Liveness {
+  'heartbeatIntervalMs'?: (number);
+  'clientTimeoutMs'?: (number);
+}
+
+export interface LivenessOutput {
+  'heartbeatIntervalMs': (number);
+  'clientTimeoutMs': (number);
+}
+
+export interface LostJob {
+  'deliveryId'?: (number);
+  'reason'?: (string);
+}
+
+export interface LostJobOutput {
+  'deliveryId': (number);
+  'reason': (string);
+}
+
+export interface NewJob {
+  'data'?: (Uint8Array);
+  'id'?: (string);
+  'key'?: (string);
+  'priority'?: (number);
+  'delayMs'?: (number);
+  'deliverAtMs'?: (number);
+  'headers'?: (Header)[];
+  'name'?: (string);
+  'attempts'?: (number);
+  'backoffMs'?: (number);
+  'jitter'?: (number | string);
+  'timeoutMs'?: (number);
+  'backoffDelaysMs'?: (number)[];
+  'debounceMs'?: (number);
+  '_priority'?: "priority";
+  '_delayMs'?: "delayMs";
+  '_deliverAtMs'?: "deliverAtMs";
+  '_attempts'?: "attempts";
+  '_backoffMs'?: "backoffMs";
+  '_jitter'?: "jitter";
+  '_debounceMs'?: "debounceMs";
+}
+
+export interface NewJobOutput {
+  'data': (Uint8Array);
+  'id': (string);
+  'key': (string);
+  'priority'?: (number);
+  'delayMs'?: (number);
+  'deliverAtMs'?: (number);
+  'headers': (HeaderOutput)[];
+  'name': (string);
+  'attempts'?: (number);
+  'backoffMs'?: (number);
+  'jitter'?: (number);
+  'timeoutMs': (number);
+  'backoffDelaysMs': (number)[];
+  'debounceMs'?: (number);
+  '_priority'?: "priority";
+  '_delayMs'?: "delayMs";
+  '_deliverAtMs'?: "deliverAtMs";
+  '_attempts'?: "attempts";
+  '_backoffMs'?: "backoffMs";
+  '_jitter'?: "jitter";
+  '_debounceMs'?: "debounceMs";
+}
+
+export interface NewRecord {
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers'?: (Header)[];
+  'timestampMs'?: (number);
+  'deliverAtMs'?: (number);
+  'delayMs'?: (number);
+  '_key'?: "key";
+  '_value'?: "value";
+  '_timestampMs'?: "timestampMs";
+  '_deliverAtMs'?: "deliverAtMs";
+  '_delayMs'?: "delayMs";
+}
+
+export interface NewRecordOutput {
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers': (HeaderOutput)[];
+  'timestampMs'?: (number);
+  'deliverAtMs'?: (number);
+  'delayMs'?: (number);
+  '_key'?: "key";
+  '_value'?: "value";
+  '_timestampMs'?: "timestampMs";
+  '_deliverAtMs'?: "deliverAtMs";
+  '_delayMs'?: "delayMs";
+}
+
+export const Outcome = {
+  OUTCOME_UNSPECIFIED: 'OUTCOME_UNSPECIFIED',
+  OUTCOME_ACCEPT: 'OUTCOME_ACCEPT',
+  OUTCOME_RELEASE: 'OUTCOME_RELEASE',
+  OUTCOME_FAIL: 'OUTCOME_FAIL',
+  OUTCOME_REJECT: 'OUTCOME_REJECT',
+} as const;
+
+export type Outcome =
+  | 'OUTCOME_UNSPECIFIED'
+  | 0
+  | 'OUTCOME_ACCEPT'
+  | 1
+  | 'OUTCOME_RELEASE'
+  | 2
+  | 'OUTCOME_FAIL'
+  | 3
+  | 'OUTCOME_REJECT'
+  | 4
+
+export type OutcomeOutput = typeof Outcome[keyof typeof Outcome]
+
+export interface ProcessJobsRequest {
+  'start'?: (WorkerStart | null);
+  'slots'?: (number);
+  'results'?: (JobResult)[];
+  'reports'?: (JobReport)[];
+  '_slots'?: "slots";
+}
+
+export interface ProcessJobsRequestOutput {
+  'start': (WorkerStartOutput | null);
+  'slots'?: (number);
+  'results': (JobResultOutput)[];
+  'reports': (JobReportOutput)[];
+  '_slots'?: "slots";
+}
+
+export interface ProcessJobsResponse {
+  'job'?: (DeliveredJob | null);
+  'lost'?: (LostJob | null);
+  'error'?: (ItemError | null);
+}
+
+export interface ProcessJobsResponseOutput {
+  'job': (DeliveredJobOutput | null);
+  'lost': (LostJobOutput | null);
+  'error': (ItemErrorOutput | null);
+}
+
+export interface ProduceRecordsRequest {
+  'topic'?: (string);
+  'partition'?: (number);
+  'records'?: (NewRecord)[];
+  'acks'?: (Acks);
+  '_partition'?: "partition";
+}
+
+export interface ProduceRecordsRequestOutput {
+  'topic': (string);
+  'partition'?: (number);
+  'records': (NewRecordOutput)[];
+  'acks': (AcksOutput);
+  '_partition'?: "partition";
+}
+
+export interface ProduceRecordsResponse {
+  'receipts'?: (RecordReceipt)[];
+  'error'?: (ItemError | null);
+}
+
+export interface ProduceRecordsResponseOutput {
+  'receipts': (RecordReceiptOutput)[];
+  'error': (ItemErrorOutput | null);
+}
+
+export interface QueueJobEvent {
+  'type'?: (QueueJobEventType);
+  'id'?: (string);
+  'name'?: (string);
+  'attempt'?: (number);
+  'timeMs'?: (number);
+  'result'?: (Uint8Array);
+  'progress'?: (Uint8Array);
+  'line'?: (string);
+  'failure'?: (JobFailure | null);
+  'reason'?: (string);
+  'error'?: (string);
+}
+
+export interface QueueJobEventOutput {
+  'type': (QueueJobEventTypeOutput);
+  'id': (string);
+  'name': (string);
+  'attempt': (number);
+  'timeMs': (number);
+  'result': (Uint8Array);
+  'progress': (Uint8Array);
+  'line': (string);
+  'failure': (JobFailureOutput | null);
+  'reason': (string);
+  'error': (string);
+}
+
+export const QueueJobEventType = {
+  QUEUE_JOB_EVENT_TYPE_UNSPECIFIED: 'QUEUE_JOB_EVENT_TYPE_UNSPECIFIED',
+  QUEUE_JOB_EVENT_TYPE_COMPLETED: 'QUEUE_JOB_EVENT_TYPE_COMPLETED',
+  QUEUE_JOB_EVENT_TYPE_FAILED: 'QUEUE_JOB_EVENT_TYPE_FAILED',
+  QUEUE_JOB_EVENT_TYPE_PROGRESS: 'QUEUE_JOB_EVENT_TYPE_PROGRESS',
+  QUEUE_JOB_EVENT_TYPE_LOG: 'QUEUE_JOB_EVENT_TYPE_LOG',
+  QUEUE_JOB_EVENT_TYPE_DEAD: 'QUEUE_JOB_EVENT_TYPE_DEAD',
+  QUEUE_JOB_EVENT_TYPE_CANCELLED: 'QUEUE_JOB_EVENT_TYPE_CANCELLED',
+} as const;
+
+export type QueueJobEventType =
+  | 'QUEUE_JOB_EVENT_TYPE_UNSPECIFIED'
+  | 0
+  | 'QUEUE_JOB_EVENT_TYPE_COMPLETED'
+  | 1
+  | 'QUEUE_JOB_EVENT_TYPE_FAILED'
+  | 2
+  | 'QUEUE_JOB_EVENT_TYPE_PROGRESS'
+  | 3
+  | 'QUEUE_JOB_EVENT_TYPE_LOG'
+  | 4
+  | 'QUEUE_JOB_EVENT_TYPE_DEAD'
+  | 5
+  | 'QUEUE_JOB_EVENT_TYPE_CANCELLED'
+  | 6
+
+export type QueueJobEventTypeOutput = typeof QueueJobEventType[keyof typeof QueueJobEventType]
+
+export const QueueJobState = {
+  QUEUE_JOB_STATE_UNSPECIFIED: 'QUEUE_JOB_STATE_UNSPECIFIED',
+  QUEUE_JOB_STATE_WAITING: 'QUEUE_JOB_STATE_WAITING',
+  QUEUE_JOB_STATE_DELAYED: 'QUEUE_JOB_STATE_DELAYED',
+  QUEUE_JOB_STATE_ACTIVE: 'QUEUE_JOB_STATE_ACTIVE',
+  QUEUE_JOB_STATE_RETRYING: 'QUEUE_JOB_STATE_RETRYING',
+  QUEUE_JOB_STATE_DEAD: 'QUEUE_JOB_STATE_DEAD',
+  QUEUE_JOB_STATE_COMPLETED: 'QUEUE_JOB_STATE_COMPLETED',
+  QUEUE_JOB_STATE_CANCELLED: 'QUEUE_JOB_STATE_CANCELLED',
+  QUEUE_JOB_STATE_WAITING_CHILDREN: 'QUEUE_JOB_STATE_WAITING_CHILDREN',
+} as const;
+
+export type QueueJobState =
+  | 'QUEUE_JOB_STATE_UNSPECIFIED'
+  | 0
+  | 'QUEUE_JOB_STATE_WAITING'
+  | 1
+  | 'QUEUE_JOB_STATE_DELAYED'
+  | 2
+  | 'QUEUE_JOB_STATE_ACTIVE'
+  | 3
+  | 'QUEUE_JOB_STATE_RETRYING'
+  | 4
+  | 'QUEUE_JOB_STATE_DEAD'
+  | 5
+  | 'QUEUE_JOB_STATE_COMPLETED'
+  | 6
+  | 'QUEUE_JOB_STATE_CANCELLED'
+  | 7
+  | 'QUEUE_JOB_STATE_WAITING_CHILDREN'
+  | 10
+
+export type QueueJobStateOutput = typeof QueueJobState[keyof typeof QueueJobState]
+
+export interface ReceivedRecord {
+  'id'?: (number);
+  'topic'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+  'timestampMs'?: (number);
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers'?: (Header)[];
+  'deliveryCount'?: (number);
+  '_key'?: "key";
+  '_value'?: "value";
+}
+
+export interface ReceivedRecordOutput {
+  'id': (number);
+  'topic': (string);
+  'partition': (number);
+  'offset': (number);
+  'timestampMs': (number);
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers': (HeaderOutput)[];
+  'deliveryCount': (number);
+  '_key'?: "key";
+  '_value'?: "value";
+}
+
+export interface RecordReceipt {
+  'error'?: (ItemError | null);
+  'partition'?: (number);
+  'offset'?: (number);
+}
+
+export interface RecordReceiptOutput {
+  'error': (ItemErrorOutput | null);
+  'partition': (number);
+  'offset': (number);
+}
+
+export interface ResendJobsRequest {
+  'queue'?: (string);
+  'references'?: (string)[];
+  'all'?: (boolean);
+}
+
+export interface ResendJobsRequestOutput {
+  'queue': (string);
+  'references': (string)[];
+  'all': (boolean);
+}
+
+export interface ResendJobsResponse {
+  'error'?: (ItemError | null);
+  'count'?: (number);
+}
+
+export interface ResendJobsResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'count': (number);
+}
+
+export interface RunJobNowRequest {
+  'queue'?: (string);
+  'id'?: (string);
+}
+
+export interface RunJobNowRequestOutput {
+  'queue': (string);
+  'id': (string);
+}
+
+export interface RunJobNowResponse {
+  'error'?: (ItemError | null);
+  'found'?: (boolean);
+}
+
+export interface RunJobNowResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'found': (boolean);
+}
+
+export interface WaitForJobRequest {
+  'queue'?: (string);
+  'id'?: (string);
+  'timeoutMs'?: (number);
+}
+
+export interface WaitForJobRequestOutput {
+  'queue': (string);
+  'id': (string);
+  'timeoutMs': (number);
+}
+
+export interface WaitForJobResponse {
+  'error'?: (ItemError | null);
+  'result'?: (Uint8Array);
+}
+
+export interface WaitForJobResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'result': (Uint8Array);
+}
+
+export interface WatchJobsRequest {
+  'queue'?: (string);
+  'id'?: (string);
+  'after'?: (string);
+}
+
+export interface WatchJobsRequestOutput {
+  'queue': (string);
+  'id': (string);
+  'after': (string);
+}
+
+export interface WatchJobsResponse {
+  'error'?: (ItemError | null);
+  'position'?: (string);
+  'event'?: (QueueJobEvent | null);
+  'gap'?: (boolean);
+}
+
+export interface WatchJobsResponseOutput {
+  'error': (ItemErrorOutput | null);
+  'position': (string);
+  'event': (QueueJobEventOutput | null);
+  'gap': (boolean);
 }
 
 export interface WorkerStart {

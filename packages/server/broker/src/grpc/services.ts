@@ -53,12 +53,12 @@ import type { ProcessContext } from './grpc-context.ts';
 import { streamCallHandler } from './grpc-stream.ts';
 import { unaryCallHandler } from './unary-call.ts';
 
-const GROUP_SERVICE = 'tidemark.v1.GroupService';
-const LOG_SERVICE = 'tidemark.v1.LogService';
-const SCHEDULE_SERVICE = 'tidemark.v1.ScheduleService';
+const GROUP_SERVICE = 'tidemark.internal.v1.GroupService';
+const LOG_SERVICE = 'tidemark.internal.v1.LogService';
+const SCHEDULE_SERVICE = 'tidemark.internal.v1.ScheduleService';
 const QUEUE_SERVICE = 'tidemark.v1.QueueService';
 const RECORD_SERVICE = 'tidemark.v1.RecordService';
-const TRANSACTION_SERVICE = 'tidemark.v1.TransactionService';
+const TRANSACTION_SERVICE = 'tidemark.internal.v1.TransactionService';
 /** Services that require the broker role. */
 const BROKER_SERVICES: ReadonlySet<string> = new Set([
   GROUP_SERVICE,
@@ -70,15 +70,15 @@ const BROKER_SERVICES: ReadonlySet<string> = new Set([
 ]);
 
 const definitions = {
-  'tidemark.v1.AdminService': () => withDecodeLimits(adminService),
-  'tidemark.v1.ClusterService': () => withDecodeLimits(clusterService),
+  'tidemark.internal.v1.AdminService': () => withDecodeLimits(adminService),
+  'tidemark.internal.v1.ClusterService': () => withDecodeLimits(clusterService),
   [GROUP_SERVICE]: () => withDecodeLimits(groupService),
   [LOG_SERVICE]: () => serverLogService(),
   [QUEUE_SERVICE]: () => serverQueueService(),
-  'tidemark.v1.QuorumService': () => withDecodeLimits(quorumService),
+  'tidemark.internal.v1.QuorumService': () => withDecodeLimits(quorumService),
   [SCHEDULE_SERVICE]: () => withDecodeLimits(scheduleService),
   [RECORD_SERVICE]: () => serverRecordService(),
-  'tidemark.v1.SecurityService': () => withDecodeLimits(securityService),
+  'tidemark.internal.v1.SecurityService': () => withDecodeLimits(securityService),
   [TRANSACTION_SERVICE]: () => withDecodeLimits(transactionService),
 } satisfies Readonly<Record<string, () => ServiceDefinition>>;
 

@@ -26,7 +26,7 @@ export interface ClientAuthInterceptorOptions {
 }
 
 /** Calls that need no authentication: authentication itself, and health checks. */
-const OPEN = /^\/(tidemark\.v1\.AuthService|grpc\.health\.v1\.Health)\//;
+const OPEN = /^\/(tidemark\.internal\.v1\.AuthService|grpc\.health\.v1\.Health)\//;
 
 export function clientAuthInterceptor(options: ClientAuthInterceptorOptions): AuthInterceptor {
   const identify = createCallerIdentifier(options);

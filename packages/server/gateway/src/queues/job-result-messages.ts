@@ -6,12 +6,12 @@ import { jobInfoMessage, STATES } from './job-messages.ts';
 import type { JobData } from './queue-client.ts';
 
 const TYPES = {
-  completed: 'JOB_EVENT_TYPE_COMPLETED',
-  failed: 'JOB_EVENT_TYPE_FAILED',
-  progress: 'JOB_EVENT_TYPE_PROGRESS',
-  log: 'JOB_EVENT_TYPE_LOG',
-  dead: 'JOB_EVENT_TYPE_DEAD',
-  cancelled: 'JOB_EVENT_TYPE_CANCELLED',
+  completed: 'QUEUE_JOB_EVENT_TYPE_COMPLETED',
+  failed: 'QUEUE_JOB_EVENT_TYPE_FAILED',
+  progress: 'QUEUE_JOB_EVENT_TYPE_PROGRESS',
+  log: 'QUEUE_JOB_EVENT_TYPE_LOG',
+  dead: 'QUEUE_JOB_EVENT_TYPE_DEAD',
+  cancelled: 'QUEUE_JOB_EVENT_TYPE_CANCELLED',
 } as const;
 
 export const bytesOf = (json: unknown): Uint8Array => (json instanceof Uint8Array ? json : new Uint8Array());

@@ -10,7 +10,7 @@ import type { CallDefinition } from './call-definition.ts';
 import { throwFromDetail } from './status-error.ts';
 
 export const CLIENT_ID_HEADER = 'tidemark-client-id';
-const AUTH_PREFIX = '/tidemark.v1.AuthService/';
+const AUTH_PREFIX = '/tidemark.internal.v1.AuthService/';
 /** A token is renewed when this fraction of its lifetime is left, so that it does not expire during a call. */
 const RENEW_AT = 0.2;
 

@@ -60,7 +60,7 @@ export function handleReflectionRequest(
   }
 }
 
-/** Returns the full name of a service, e.g. `tidemark.v1.LogService`, from the paths of its methods. */
+/** Returns the full name of a service, e.g. `tidemark.internal.v1.LogService`, from the paths of its methods. */
 export function serviceName(definition: ServiceDefinition): string {
   const [method] = Object.values(definition);
   return method === undefined ? '' : method.path.slice(1, method.path.lastIndexOf('/'));
