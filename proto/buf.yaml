@@ -3,6 +3,7 @@ lint:
   use:
     - STANDARD
   ignore:
+    - google
     - grpc
 breaking:
   use:

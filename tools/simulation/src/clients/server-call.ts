@@ -8,6 +8,7 @@ import type { DirectCall } from '@tidemark/grpc';
 export interface CallStatus {
   readonly code: number;
   readonly details: string;
+  readonly metadata?: Metadata | undefined;
 }
 
 /** The subset of Buffer that serialized messages implement. */
@@ -65,7 +66,11 @@ export class ServerCall extends EventEmitter {
     this.setMaxListeners(0);
     this.#options = options;
     this.on('error', (cause: Partial<CallStatus>) => {
-      this.#finish({ code: cause.code ?? status.UNKNOWN, details: cause.details ?? 'unknown error' });
+      this.#finish({
+        code: cause.code ?? status.UNKNOWN,
+        details: cause.details ?? 'unknown error',
+        metadata: cause.metadata,
+      });
     });
   }
 

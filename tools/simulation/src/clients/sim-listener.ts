@@ -1,7 +1,7 @@
 // The public API of a simulated broker: the production request handlers, for calls that arrive over the simulated network. It is created
 // when the first client connects, so that runs without clients are not affected.
 
-import { type handleUnaryCall, type MethodDefinition, status } from '@grpc/grpc-js';
+import type { handleUnaryCall, MethodDefinition } from '@grpc/grpc-js';
 import type { Caller } from '@tidemark/api';
 import {
   callerHeaders,
@@ -153,7 +153,7 @@ export class SimListener implements ClientFacingServer {
           if (error === null) {
             call.write(response);
             call.end();
-          } else call.emit('error', { code: error.code ?? status.UNKNOWN, details: error.details ?? '' });
+          } else call.emit('error', error);
         });
       }
     });

@@ -2,7 +2,7 @@
 // process.
 
 import { randomBytes } from 'node:crypto';
-import { status, type handleUnaryCall, type Metadata, type ServerUnaryCall } from '@grpc/grpc-js';
+import type { handleUnaryCall, Metadata, ServerUnaryCall, StatusObject } from '@grpc/grpc-js';
 import {
   ANONYMOUS_CALLER,
   runRequest,
@@ -10,7 +10,8 @@ import {
   type OnDenied,
   type RequestDefinition,
 } from '@tidemark/api';
-import { grpcStatus, resetCall, UndecodableRequest } from '@tidemark/grpc';
+import { TidemarkError } from '@tidemark/core';
+import { errorStatus, grpcStatus, resetCall, UndecodableRequest } from '@tidemark/grpc';
 import { MalformedRequest } from '@tidemark/messages';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
@@ -24,14 +25,14 @@ export function errorToGrpcStatus(
   context: Pick<ProcessContext, 'log' | 'onFatal'>,
   thrown: unknown,
   metadata: Metadata,
-): { readonly code: status; readonly details: string } {
+): StatusObject {
   const known = grpcStatus(thrown);
   if (known !== undefined) return known;
   const requestId = requestIdOf(metadata);
   context.log.error({ requestId }, 'a request failed because of a bug');
   context.onFatal(thrown);
   const details = `internal error; see the log of this broker for request ID ${requestId}`;
-  return { code: status.INTERNAL, details };
+  return errorStatus(new TidemarkError('UNKNOWN_SERVER_ERROR', details));
 }
 
 class UnaryCall implements ApiCall {

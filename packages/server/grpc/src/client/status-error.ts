@@ -1,10 +1,12 @@
-// Converts errors from the wire into errors of the error table. gRPC statuses only report transport errors and malformed requests. All
-// other errors arrive as an `ErrorDetail` in a response.
-import { status } from '@grpc/grpc-js';
+// Converts errors from the wire into errors of the error table. A call that fails as a whole has a gRPC status. The
+// errors of single items arrive as an `ErrorDetail` in a response.
+import { status, type Metadata } from '@grpc/grpc-js';
 import { TidemarkError, errorName, errorTable, failure } from '@tidemark/core';
 import type { ErrorName, Failure } from '@tidemark/core';
 import type { ErrorDetailOutput } from '@tidemark/messages';
+import { errorNameInTrailers } from '../error-info.ts';
 
+/** The errors for statuses that do not name one, because they come from gRPC itself or from a proxy. */
 const names = new Map<number, ErrorName>([
   [status.UNAVAILABLE, 'NETWORK_EXCEPTION'],
   // A connection that breaks during a call can result in any of these three statuses.
@@ -26,6 +28,7 @@ const names = new Map<number, ErrorName>([
 export interface StatusLike {
   readonly code: number;
   readonly details: string;
+  readonly metadata?: Metadata | undefined;
 }
 
 export function isStatusLike(error: unknown): error is StatusLike {
@@ -45,7 +48,9 @@ export function errorFromStatus(error: unknown, address: string): TidemarkError 
     return new TidemarkError('UNKNOWN_SERVER_ERROR', `${address}: ${text}`, { cause: error });
   }
   const isTooLarge = error.code === RESOURCE_EXHAUSTED && TOO_LARGE.test(error.details);
-  const name = isTooLarge ? 'MESSAGE_TOO_LARGE' : (names.get(error.code) ?? 'UNKNOWN_SERVER_ERROR');
+  const name =
+    errorNameInTrailers(error.metadata) ??
+    (isTooLarge ? 'MESSAGE_TOO_LARGE' : (names.get(error.code) ?? 'UNKNOWN_SERVER_ERROR'));
   // Tidemark's own messages start with the error name, which TidemarkError adds again.
   const details = error.details.startsWith(`${name}: `)
     ? error.details.slice(name.length + 2)

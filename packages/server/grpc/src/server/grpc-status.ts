@@ -1,22 +1,89 @@
 // Converts errors thrown by request handlers into gRPC statuses. Errors of single items are part of the response.
+// docs/reference/grpc.md tells applications what to do after each status.
 
 import { status, type StatusObject } from '@grpc/grpc-js';
-import { TidemarkError } from '@tidemark/core';
+import { TidemarkError, type ErrorName } from '@tidemark/core';
 import { MalformedRequest } from '@tidemark/messages';
+import { errorTrailers } from '../error-info.ts';
 
-/** Returns the gRPC status for an error thrown by a handler, with a message for the client. Undefined means that the error is a bug. */
-export function grpcStatus(thrown: unknown): Pick<StatusObject, 'code' | 'details'> | undefined {
-  if (thrown instanceof MalformedRequest) {
-    return { code: status.INVALID_ARGUMENT, details: thrown.message };
-  }
-  if (thrown instanceof TidemarkError) {
-    return { code: codeOf(thrown), details: thrown.message };
-  }
-  return undefined;
+/** Clients and proxies accept about 8 KiB of trailers, in which the message appears twice, with escapes. */
+const MAX_MESSAGE_BYTES = 800;
+
+/** Other errors are UNAVAILABLE if they are retriable, and otherwise FAILED_PRECONDITION. */
+const ERRORS_BY_CODE: readonly (readonly [status, readonly ErrorName[]])[] = [
+  [
+    status.INVALID_ARGUMENT,
+    [
+      'INVALID_CONFIG',
+      'INVALID_GROUP_ID',
+      'INVALID_PARTITIONS',
+      'INVALID_RECORD',
+      'INVALID_REGULAR_EXPRESSION',
+      'INVALID_REPLICA_ASSIGNMENT',
+      'INVALID_REPLICATION_FACTOR',
+      'INVALID_REQUEST',
+      'INVALID_REQUIRED_ACKS',
+      'INVALID_TIMESTAMP',
+      'INVALID_TOPIC_EXCEPTION',
+      'MESSAGE_TOO_LARGE',
+      'RECORD_LIST_TOO_LARGE',
+    ],
+  ],
+  [
+    status.NOT_FOUND,
+    ['GROUP_ID_NOT_FOUND', 'RESOURCE_NOT_FOUND', 'UNKNOWN_TOPIC_ID', 'UNKNOWN_TOPIC_OR_PARTITION'],
+  ],
+  [status.ALREADY_EXISTS, ['DUPLICATE_RESOURCE', 'TOPIC_ALREADY_EXISTS']],
+  [
+    status.PERMISSION_DENIED,
+    [
+      'CLUSTER_AUTHORIZATION_FAILED',
+      'GROUP_AUTHORIZATION_FAILED',
+      'TOPIC_AUTHORIZATION_FAILED',
+      'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+    ],
+  ],
+  [status.UNAUTHENTICATED, ['SASL_AUTHENTICATION_FAILED']],
+  [status.RESOURCE_EXHAUSTED, ['THROTTLING_QUOTA_EXCEEDED']],
+  [
+    status.ABORTED,
+    [
+      'FENCED_INSTANCE_ID',
+      'FENCED_MEMBER_EPOCH',
+      'ILLEGAL_GENERATION',
+      'INVALID_PRODUCER_EPOCH',
+      'PRODUCER_FENCED',
+      'STALE_MEMBER_EPOCH',
+      'UNKNOWN_MEMBER_ID',
+    ],
+  ],
+  [status.OUT_OF_RANGE, ['OFFSET_OUT_OF_RANGE']],
+  [status.DATA_LOSS, ['CORRUPT_MESSAGE']],
+  [status.UNAVAILABLE, ['BROKER_NOT_AVAILABLE']],
+  [status.INTERNAL, ['UNKNOWN_SERVER_ERROR']],
+];
+
+const CODES = new Map(ERRORS_BY_CODE.flatMap(([code, names]) => names.map((name) => [name, code] as const)));
+
+/** Returns the status for an error thrown by a handler. Undefined means that the error is a bug. */
+export function grpcStatus(thrown: unknown): StatusObject | undefined {
+  if (thrown instanceof MalformedRequest)
+    return errorStatus(new TidemarkError('INVALID_REQUEST', thrown.message));
+  return thrown instanceof TidemarkError ? errorStatus(thrown) : undefined;
 }
 
-function codeOf({ error, retriable }: TidemarkError): status {
-  if (error === 'THROTTLING_QUOTA_EXCEEDED') return status.RESOURCE_EXHAUSTED;
-  if (error.endsWith('_AUTHORIZATION_FAILED')) return status.PERMISSION_DENIED;
-  return retriable ? status.UNAVAILABLE : status.FAILED_PRECONDITION;
+/** The status has the name of the error at the start of its message, and in a google.rpc.ErrorInfo. */
+export function errorStatus({ error, message, retriable }: TidemarkError): StatusObject {
+  const code = CODES.get(error) ?? (retriable ? status.UNAVAILABLE : status.FAILED_PRECONDITION);
+  const details = shorten(message);
+  return { code, details, metadata: errorTrailers(code, details, error) };
+}
+
+/** A message is long if it quotes a long value. Its end is kept, because that has the next step. */
+function shorten(message: string): string {
+  // The conversion also replaces unpaired surrogates, which a trailer cannot encode.
+  const bytes = Buffer.from(message);
+  if (bytes.length <= MAX_MESSAGE_BYTES) return bytes.toString();
+  const half = MAX_MESSAGE_BYTES / 2;
+  return `${bytes.subarray(0, half).toString()}...${bytes.subarray(-half).toString()}`;
 }
