@@ -16,6 +16,7 @@ export {
 } from './message-stream.ts';
 export * from './node-context.ts';
 export type * from './ports.ts';
+export { timeLeftMs } from './public/call-deadline.ts';
 export { ClientQuotas, maxThrottledBytes } from './quotas/client-quotas.ts';
 export { defineRequest, type ApiCall, type RequestDefinition } from './request.ts';
 export * as requests from './generated/requests.ts';

@@ -14,6 +14,8 @@ export interface ApiCall {
   readonly requestId: string;
   /** True if the client has disconnected or stopped waiting before the response. */
   readonly isClosed: boolean;
+  /** When the client stops waiting, in ms on the monotonic clock. Undefined if it has set no deadline. */
+  readonly deadlineMs?: number | undefined;
   /** Calls `listener` once, when the response has been sent or the client has disconnected. */
   onEnd(listener: () => void): void;
   /**

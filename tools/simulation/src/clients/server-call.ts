@@ -78,6 +78,11 @@ export class ServerCall extends EventEmitter {
     return this.#options.peer;
   }
 
+  /** A simulated client cancels its call at the deadline, but does not announce it. */
+  getDeadline(): number {
+    return Infinity;
+  }
+
   // --- from the client ---
 
   receive(bytes: Buffer): void {

@@ -10,7 +10,7 @@ import {
   type OnDenied,
   type RequestDefinition,
 } from '@tidemark/api';
-import { TidemarkError } from '@tidemark/core';
+import { TidemarkError, type Clock } from '@tidemark/core';
 import { errorStatus, grpcStatus, resetCall, UndecodableRequest } from '@tidemark/grpc';
 import { MalformedRequest } from '@tidemark/messages';
 import { callerOf } from '../security/callers.ts';
@@ -38,8 +38,11 @@ export function errorToGrpcStatus(
 class UnaryCall implements ApiCall {
   readonly #call: ServerUnaryCall<unknown, unknown>;
   readonly caller;
+  readonly deadlineMs;
 
-  constructor(call: ServerUnaryCall<unknown, unknown>) {
+  constructor(call: ServerUnaryCall<unknown, unknown>, clock: Clock) {
+    const leftMs = Number(call.getDeadline()) - Date.now();
+    this.deadlineMs = leftMs === Infinity ? undefined : clock.monotonicMs() + leftMs;
     this.#call = call;
     this.caller = callerOf(call) ?? ANONYMOUS_CALLER;
   }
@@ -75,7 +78,7 @@ export function unaryCallHandler<Context extends ProcessContext, Request, Respon
 ): handleUnaryCall<Request, Response> {
   const { clock, quotas } = context;
   return (call, callback) => {
-    const info = new UnaryCall(call);
+    const info = new UnaryCall(call, clock);
     const respond = async (): Promise<void> => {
       try {
         const { request } = call;
