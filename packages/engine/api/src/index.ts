@@ -17,6 +17,7 @@ export {
 export * from './node-context.ts';
 export type * from './ports.ts';
 export { timeLeftMs } from './public/call-deadline.ts';
+export { invalidTokenError, openToken, sealToken } from './public/token.ts';
 export { ClientQuotas, maxThrottledBytes } from './quotas/client-quotas.ts';
 export { defineRequest, type ApiCall, type RequestDefinition } from './request.ts';
 export * as requests from './generated/requests.ts';
