@@ -3,4 +3,4 @@ export * from './client/index.ts';
 export * from './server/index.ts';
 export type { ServerReflectionResponseOutput } from './generated/grpc/reflection/v1/ServerReflectionResponse.ts';
 export type { ServerReflectionRequest } from './generated/grpc/reflection/v1/ServerReflectionRequest.ts';
-export type { MessageShape, MethodSchema } from './service-codecs.ts';
+export { isPublicPath, type MessageShape, type MethodSchema } from './service-codecs.ts';

@@ -89,10 +89,26 @@ function methodOf(serviceName: string, method: protobuf.Method): MethodDefinitio
     requestStream: method.requestStream === true,
     responseStream: method.responseStream === true,
     requestSerialize: request.serialize,
-    requestDeserialize: request.deserialize,
+    requestDeserialize: isPublicPath(`/${serviceName}`)
+      ? strictDecoder(method.resolvedRequestType!)
+      : request.deserialize,
     responseSerialize: response.serialize,
     responseDeserialize: response.deserialize,
     originalName: `${method.name.charAt(0).toLowerCase()}${method.name.slice(1)}`,
+  };
+}
+
+/** Tells whether a method belongs to the stable API. `path` is `/package.Service/Method`. */
+export const isPublicPath = (path: string): boolean => path.startsWith('/tidemark.v1.');
+
+/** A handler would mistake an unknown enum value for another one, and ignore the second field of a oneof. */
+function strictDecoder(type: protobuf.Type): (bytes: Buffer) => object {
+  return (bytes) => {
+    const message = type.decode(bytes);
+    const problem = type.verify(message);
+    if (problem !== null)
+      throw new RangeError(`${problem}; generate the client from the protos of this broker`);
+    return type.toObject(message, conversion);
   };
 }
 

@@ -47,6 +47,11 @@ describe('service definitions', () => {
     });
   }
 
+  it('reject an unknown enum value in a public request', () => {
+    const { requestSerialize, requestDeserialize } = rpc.queueService.ListQueueJobs;
+    expect(() => requestDeserialize(requestSerialize({ state: 99 as never }))).to.throw('state: enum value');
+  });
+
   it('encode and decode 64-bit integers, optional and repeated fields like proto-loader', () => {
     const reference = (expected['tidemark.internal.v1.LogService'] as ServiceDefinition)['Fetch']!;
     const request = {
