@@ -658,7 +658,7 @@ describe('QueueService', () => {
       const worker = mails.work();
       const job = await worker.next();
       const closing = own.broker.close(600_000);
-      expect(await mails.tryAdd(['late'])).to.deep.equal(['NETWORK_EXCEPTION']);
+      expect(await mails.tryAdd(['late']).catch(String)).to.contain('UNAVAILABLE: NETWORK_EXCEPTION');
       worker.finish(job);
       expect(await worker.ended).to.deep.equal(['NETWORK_EXCEPTION']);
       expect([...worker.lost, ...worker.jobs]).to.deep.equal([]);

@@ -17,6 +17,9 @@ export {
 export * from './node-context.ts';
 export type * from './ports.ts';
 export { timeLeftMs } from './public/call-deadline.ts';
+export { fieldInRange } from './public/field-range.ts';
+export { PublicCalls, shuttingDownError } from './public/public-calls.ts';
+export { definePublicStream, type PublicStreamContext } from './public/public-stream.ts';
 export { invalidTokenError, openToken, sealToken } from './public/token.ts';
 export { ClientQuotas, maxThrottledBytes } from './quotas/client-quotas.ts';
 export { defineRequest, type ApiCall, type RequestDefinition } from './request.ts';

@@ -11,6 +11,8 @@ export interface MessageStream<Received, Sent> {
   readonly isClosed: boolean;
   /** True if the client has not yet taken everything that was sent. */
   readonly isBehind: boolean;
+  /** True if the client sends only the request with which it has opened the stream. */
+  readonly hasSingleRequest?: boolean;
   /** Calls `listener` for each message, in order. Must be set when the stream is opened. A thrown error fails the stream. Produced records are borrowed. */
   onMessage(listener: (message: Received) => void): void;
   /** Calls `listener` when the client sends no more messages. Everything it sent has been received. */

@@ -11,6 +11,7 @@ import type { Authorizer } from './access/authorizer.ts';
 import type { ClientConnections } from './connections/client-connections.ts';
 import type { StreamMemory } from './memory/stream-memory.ts';
 import type { ActivityHistory, RequestLogger, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
+import type { PublicCalls } from './public/public-calls.ts';
 import type { ClientQuotas } from './quotas/client-quotas.ts';
 import type { FetchReaders } from './requests/log/fetch-readers.ts';
 import type { TrafficMeter } from './traffic/traffic-meter.ts';
@@ -43,6 +44,7 @@ export interface NodeContext {
   /** Undefined on a node without the broker role. */
   readonly activity?: ActivityHistory | undefined;
   readonly connections: ClientConnections;
+  readonly publicCalls: PublicCalls;
   /** Undefined if the node has no real disk. Rejects with the file system's error. */
   readonly logDirSpace?: (() => Promise<LogDirSpace>) | undefined;
   /** Returns the address in the notation in which callers' addresses are compared with ACLs, or undefined if it is no IP address. */

@@ -84,7 +84,9 @@ async function respond<Context extends NodeContext, Request, Response extends ob
 /** True if the response or any of its items has an error. */
 function hasError(response: object): boolean {
   if (hasOwnError(response)) return true;
-  return 'results' in response && Array.isArray(response.results) && response.results.some(hasOwnError);
+  const { results, receipts } = response as { readonly results?: unknown; readonly receipts?: unknown };
+  const items = results ?? receipts;
+  return Array.isArray(items) && items.some(hasOwnError);
 }
 
 const hasOwnError = (message: object): boolean => 'error' in message && message.error != null;

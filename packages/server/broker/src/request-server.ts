@@ -12,6 +12,7 @@ import {
   maxThrottledBytes,
   ownerPolicy,
   StreamMemory,
+  PublicCalls,
   TrafficMeter,
   type OnDenied,
 } from '@tidemark/api';
@@ -118,6 +119,7 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     quotas,
     traffic: new TrafficMeter(clock),
     connections,
+    publicCalls: new PublicCalls(clock, broker?.replicas),
     canonicalAddress,
     version: VERSION,
     listenerName: 'CLIENT',

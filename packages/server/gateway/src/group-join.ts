@@ -1,8 +1,8 @@
 // Checks the first request of a consuming client.
 
+import { fieldInRange } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumeJoinOutput } from '@tidemark/messages';
-import { fieldInRange } from './field-range.ts';
 
 export interface GroupJoin {
   readonly groupId: string;

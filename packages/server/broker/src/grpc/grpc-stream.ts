@@ -1,8 +1,9 @@
 // Serves a stream of the API over gRPC.
 
-import { status, type ServerDuplexStream, type ServerWritableStream } from '@grpc/grpc-js';
+import type { ServerDuplexStream, ServerWritableStream } from '@grpc/grpc-js';
 import {
   ANONYMOUS_CALLER,
+  shuttingDownError,
   streams,
   type MessageStream,
   type OnDenied,
@@ -54,6 +55,10 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
 
   get isClosed(): boolean {
     return this.#call.cancelled || this.#call.writableEnded;
+  }
+
+  get hasSingleRequest(): boolean {
+    return this.#requests === undefined;
   }
 
   get isBehind(): boolean {
@@ -137,8 +142,7 @@ export function streamCallHandler<Context extends ProcessContext, Received, Sent
     // On shutdown, the client retries or uses another broker.
     const end = (): void => {
       void (handler.drain?.() ?? Promise.resolve()).then(() => {
-        if (call.cancelled) return;
-        call.emit('error', { code: status.UNAVAILABLE, details: 'this broker is shutting down' });
+        if (!stream.isClosed) stream.fail(shuttingDownError());
       });
     };
     let isClosed = false;
@@ -150,6 +154,8 @@ export function streamCallHandler<Context extends ProcessContext, Received, Sent
       stream.ended();
       handler.close?.();
     };
+    // The lifetime of a stream is no latency, so only its failure is recorded.
+    call.once('error', () => metrics.observe(0, true));
     call.once('cancelled', finish);
     call.once('close', finish);
     endings.add(end);

@@ -35,6 +35,7 @@ import {
   groupService,
   withDecodeLimits,
   healthHandlers,
+  isPublicPath,
   type logService,
   type queueService,
   quorumService,
@@ -161,20 +162,32 @@ const streamsByName = new Map(
   Object.values(allStreams).map((each) => [each.name, each as unknown as AnyStream]),
 );
 
+/** Refuses a public call on a broker that cannot serve it, so that the client tries another one. */
+function whileServing(definition: AnyRequest): AnyRequest {
+  return {
+    ...definition,
+    handle: (context, request, call) => {
+      const error = context.publicCalls.check();
+      if (error !== undefined) throw error;
+      return definition.handle(context, request, call);
+    },
+  };
+}
+
 function registration(
   context: ProcessContext,
   service: ServiceDefinition,
   onDenied: OnDenied,
 ): ServiceRegistration {
   const handlers: Record<string, UntypedHandleCall> = {};
-  for (const name of Object.keys(service)) {
+  for (const [name, { path }] of Object.entries(service)) {
     const request = (requestOfRpc(name) as AnyRequest | undefined) ?? queueRequestsByName.get(name);
     const stream = streamsByName.get(name);
     invariant(request !== undefined || stream !== undefined, 'an RPC has no request in the API', { name });
     handlers[name] = (
       request === undefined
         ? streamCallHandler(context, stream!, onDenied)
-        : unaryCallHandler(context, request, onDenied)
+        : unaryCallHandler(context, isPublicPath(path) ? whileServing(request) : request, onDenied)
     ) as UntypedHandleCall;
   }
   return [service, handlers satisfies UntypedServiceImplementation];

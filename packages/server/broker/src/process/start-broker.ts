@@ -225,13 +225,14 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   }
 }
 
-/** The workers of QueueService end first, while the node still stores their results. */
+/** The streams of the public API end first, while the node still stores what they have received. */
 async function closeNode(
   node: OpenNode,
   { context }: RequestServer,
   graceMs: number,
   clients: ClientFacingServer,
 ): Promise<void> {
+  await context.publicCalls.close(graceMs * JOB_GRACE_PART);
   await context.queueGateway.close(graceMs * JOB_GRACE_PART);
   await node.close(clients);
 }

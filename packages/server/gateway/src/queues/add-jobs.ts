@@ -1,9 +1,8 @@
 // QueueService.AddJobs
 
-import { allowAuthenticated, defineRequest, type ApiCall } from '@tidemark/api';
+import { fieldInRange, allowAuthenticated, defineRequest, type ApiCall } from '@tidemark/api';
 import type { AddOptions, Queue } from '@tidemark/client';
 import type { AddJobResult, AddJobsRequestOutput, AddJobsResponse, NewJobOutput } from '@tidemark/messages';
-import { fieldInRange } from '../field-range.ts';
 import { CALL_BYTES, expectedError, respondWithin } from './queue-call.ts';
 import type { JobData } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';

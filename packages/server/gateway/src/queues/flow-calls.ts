@@ -1,6 +1,6 @@
 // QueueService.AddFlow and GetChildren.
 
-import { allowAuthenticated, defineRequest, type ApiCall } from '@tidemark/api';
+import { fieldInRange, allowAuthenticated, defineRequest, type ApiCall } from '@tidemark/api';
 import type { Flow } from '@tidemark/client';
 import { addFlowWith, childrenOf } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
@@ -12,7 +12,6 @@ import type {
   GetChildrenRequestOutput,
   GetChildrenResponse,
 } from '@tidemark/messages';
-import { fieldInRange } from '../field-range.ts';
 import { jobsBytes, addOptionsOf } from './add-jobs.ts';
 import { defineQueueCall, LARGE_CALL_BYTES } from './manage-jobs.ts';
 import { respondWithin } from './queue-call.ts';

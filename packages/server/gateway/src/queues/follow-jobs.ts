@@ -1,6 +1,7 @@
 // QueueService.WaitForJob and WatchJobs.
 
 import {
+  fieldInRange,
   allowAuthenticated,
   defineRequest,
   defineStream,
@@ -15,7 +16,6 @@ import type {
   WatchJobsRequestOutput,
   WatchJobsResponse,
 } from '@tidemark/messages';
-import { fieldInRange } from '../field-range.ts';
 import { MEMORY_PER_STREAM_BYTES } from '../gateway-memory.ts';
 import { bytesOf, eventMessage } from './job-result-messages.ts';
 import { CALL_BYTES, expectedError, respondWithin } from './queue-call.ts';

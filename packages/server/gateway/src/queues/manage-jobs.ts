@@ -1,6 +1,12 @@
 // The calls of QueueService that count, find, cancel, run, list, resend and discard jobs. None of them creates a queue.
 
-import { allowAuthenticated, defineRequest, type ApiCall, type RequestDefinition } from '@tidemark/api';
+import {
+  fieldInRange,
+  allowAuthenticated,
+  defineRequest,
+  type ApiCall,
+  type RequestDefinition,
+} from '@tidemark/api';
 import type { Queue } from '@tidemark/client';
 import { closeDeadJobs } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
@@ -19,7 +25,6 @@ import type {
   RunJobNowRequestOutput,
   RunJobNowResponse,
 } from '@tidemark/messages';
-import { fieldInRange } from '../field-range.ts';
 import { MEMORY_PER_STREAM_BYTES } from '../gateway-memory.ts';
 import { jobInfoMessage, parseJobState, parseReference } from './job-messages.ts';
 import { completedJobMessage, foundJobMessage } from './job-result-messages.ts';

@@ -1,12 +1,11 @@
 // QueueService.ProcessJobs: runs a worker of the client library, whose handler is at the other end of the stream.
 
-import { defineStream, type StreamHandler } from '@tidemark/api';
+import { fieldInRange, defineStream, type StreamHandler } from '@tidemark/api';
 import { deferred, settledWithin } from '@tidemark/async';
 import { processRemotely, type RemoteProcessing } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import type { ProcessJobsRequestOutput, WorkerStartOutput } from '@tidemark/messages';
 import { fetchBytesPerBroker, shuttingDownError } from '../caller-connection.ts';
-import { fieldInRange } from '../field-range.ts';
 import { LEAVE_TIMEOUT_MS } from '../group-member.ts';
 import { openQueueClient, type QueueClient } from './queue-client.ts';
 import type { QueueServiceContext, WorkerStream } from './queue-gateway.ts';

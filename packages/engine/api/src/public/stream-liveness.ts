@@ -1,0 +1,104 @@
+// The timers of a public stream: when to send a heartbeat, and when to give up on a silent client.
+
+import { DeadlineTimer, TidemarkError, type Clock } from '@tidemark/core';
+import type { LivenessOutput } from '@tidemark/messages';
+import { fieldInRange } from './field-range.ts';
+
+const DEFAULT_HEARTBEAT_INTERVAL_MS = 10_000;
+/** A stream is charged for its memory only from its first request on, so that request must arrive in time. */
+const FIRST_REQUEST_TIMEOUT_MS = 30_000;
+/**
+ * After a pause of this process, timers run before the messages that have arrived meanwhile are read. So a client
+ * counts as silent only if it still is after this time.
+ */
+const RECHECK_MS = 100;
+
+export interface LivenessListener {
+  onHeartbeatDue(): void;
+  onClientSilent(error: TidemarkError): void;
+}
+
+export class StreamLiveness {
+  readonly #clock: Clock;
+  readonly #listener: LivenessListener;
+  readonly #timer: DeadlineTimer;
+  #heartbeatIntervalMs = Infinity;
+  #clientTimeoutMs = FIRST_REQUEST_TIMEOUT_MS;
+  #sentMs: number;
+  /** This time is Infinity while no message of the client can arrive. */
+  #silentSinceMs: number;
+  #isRechecking = false;
+  #isStopped = false;
+
+  constructor(clock: Clock, listener: LivenessListener) {
+    this.#clock = clock;
+    this.#listener = listener;
+    this.#sentMs = clock.monotonicMs();
+    this.#silentSinceMs = this.#sentMs;
+    this.#timer = new DeadlineTimer(clock, () => this.#check());
+    this.#schedule();
+  }
+
+  /** Applies the settings of the first request. Throws INVALID_REQUEST. */
+  configure({ heartbeatIntervalMs = 0, clientTimeoutMs = 0 }: Partial<LivenessOutput>): void {
+    this.#heartbeatIntervalMs =
+      fieldInRange('liveness.heartbeat_interval_ms', heartbeatIntervalMs, 500, 60_000) ??
+      DEFAULT_HEARTBEAT_INTERVAL_MS;
+    this.#clientTimeoutMs =
+      fieldInRange('liveness.client_timeout_ms', clientTimeoutMs, 1_000, 3_600_000) ?? Infinity;
+    this.#schedule();
+  }
+
+  sent(): void {
+    this.#sentMs = this.#clock.monotonicMs();
+  }
+
+  /** Starts the client's time again, because a message has arrived or the broker has resumed reading. */
+  expectClient(): void {
+    this.#silentSinceMs = this.#clock.monotonicMs();
+    this.#isRechecking = false;
+    this.#schedule();
+  }
+
+  /** Stops the client's time, because it has closed its side or the broker does not read. */
+  excuseClient(): void {
+    this.#silentSinceMs = Infinity;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer.cancel();
+  }
+
+  #schedule(): void {
+    if (this.#isStopped) return;
+    this.#timer.setAt(
+      Math.min(this.#sentMs + this.#heartbeatIntervalMs, this.#silentSinceMs + this.#clientTimeoutMs),
+    );
+  }
+
+  #check(): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs >= this.#sentMs + this.#heartbeatIntervalMs) {
+      this.#sentMs = nowMs;
+      this.#listener.onHeartbeatDue();
+    }
+    if (nowMs < this.#silentSinceMs + this.#clientTimeoutMs) this.#schedule();
+    else if (this.#isRechecking) this.#listener.onClientSilent(this.#silenceError());
+    else {
+      this.#isRechecking = true;
+      this.#timer.setAt(nowMs + RECHECK_MS);
+    }
+  }
+
+  #silenceError(): TidemarkError {
+    const nextStep =
+      this.#heartbeatIntervalMs === Infinity
+        ? 'send the first request right after opening a stream'
+        : 'resume the stream, and send heartbeats from a timer or raise liveness.client_timeout_ms';
+    return new TidemarkError(
+      'REQUEST_TIMED_OUT',
+      `the client has sent nothing for ${this.#clientTimeoutMs} ms; ${nextStep}`,
+    );
+  }
+}

@@ -1,0 +1,161 @@
+import { expect } from 'chai';
+import {
+  ANONYMOUS_CALLER,
+  definePublicStream,
+  PublicCalls,
+  timeLeftMs,
+  type MessageStream,
+  type PublicStreamContext,
+} from '@tidemark/api';
+import type { Heartbeat, LivenessOutput } from '@tidemark/messages';
+import { SimClock } from '@tidemark/simulation';
+
+interface Message {
+  readonly kind?: 'data' | 'heartbeat';
+  readonly heartbeat?: Heartbeat;
+  readonly liveness?: LivenessOutput;
+}
+type Stream = MessageStream<Message, Message>;
+
+class FakeTransport implements Stream {
+  readonly caller = ANONYMOUS_CALLER;
+  readonly traceParent = undefined;
+  readonly messages: Message[] = [];
+  hasSingleRequest = false;
+  isBehind = false;
+  status: string | undefined;
+  receive: (message: Message) => void = () => undefined;
+  halfClose: () => void = () => undefined;
+
+  get isClosed(): boolean {
+    return this.status !== undefined;
+  }
+
+  onMessage = (listener: (message: Message) => void) => void (this.receive = listener);
+  onHalfClose = (listener: () => void) => void (this.halfClose = listener);
+  pause = () => undefined;
+  resume = () => undefined;
+  send = (message: Message) => void this.messages.push(message);
+  sent = (message: Message) => Promise.resolve(this.send(message));
+  end = () => void (this.status = 'OK');
+  fail = (thrown: unknown) => void (this.status = String(thrown));
+  reset = () => void (this.status = 'reset');
+}
+
+describe('a public stream', () => {
+  let clock: SimClock;
+  let publicCalls: PublicCalls;
+  let isolate: () => void;
+
+  beforeEach(() => {
+    clock = new SimClock();
+    const replicas = {
+      isIsolated: false,
+      onIsolated(listener: () => void) {
+        isolate = () => {
+          replicas.isIsolated = true;
+          listener();
+        };
+        return () => undefined;
+      },
+    };
+    publicCalls = new PublicCalls(clock, replicas);
+  });
+
+  function open(drained = Promise.resolve()) {
+    const transport = new FakeTransport();
+    const received: Message[] = [];
+    let stream!: Stream;
+    definePublicStream({
+      name: 'Test',
+      liveness: (first) => first.liveness,
+      open: (_context: PublicStreamContext, opened: Stream) => {
+        stream = opened;
+        opened.onMessage((message) => received.push(message));
+        return { drain: () => drained };
+      },
+    }).open({ clock, publicCalls }, transport);
+    const start = (heartbeatIntervalMs: number, clientTimeoutMs: number): void =>
+      transport.receive({ kind: 'data', liveness: { heartbeatIntervalMs, clientTimeoutMs } });
+    return { transport, stream, received, start };
+  }
+
+  it('sends heartbeats only while it is idle and its client reads', async () => {
+    const { transport, stream, start } = open();
+    start(0, 0);
+    await clock.advance(9_000);
+    stream.send({ kind: 'data' });
+    await clock.advance(19_000);
+    transport.isBehind = true;
+    await clock.advance(600_000);
+    expect(transport.messages).to.deep.equal([{ kind: 'data' }, { heartbeat: {} }]);
+    expect(transport.status).to.equal(undefined);
+  });
+
+  it('ends when the heartbeats of its client stop, and hides them from the handler', async () => {
+    const { transport, received, start } = open();
+    start(0, 3_000);
+    for (let beat = 0; beat < 5; beat++) {
+      await clock.advance(2_900);
+      transport.receive({ kind: 'heartbeat' });
+    }
+    expect([transport.status, received.length]).to.deep.equal([undefined, 1]);
+    await clock.advance(3_200);
+    expect(transport.status).to.contain('has sent nothing for 3000 ms');
+  });
+
+  it('does not blame a client whose messages cannot arrive', async () => {
+    const [paused, closed] = [open(), open()];
+    for (const each of [paused, closed]) each.start(0, 1_000);
+    paused.stream.pause();
+    closed.transport.halfClose();
+    await clock.advance(60_000);
+    expect([paused.transport.status, closed.transport.status]).to.deep.equal([undefined, undefined]);
+    paused.stream.resume();
+    paused.transport.isBehind = true;
+    await clock.advance(1_200);
+    expect(paused.transport.status).to.equal('reset');
+  });
+
+  it('ends without a first request, even if heartbeats arrive', async () => {
+    const { transport } = open();
+    await clock.advance(20_000);
+    transport.receive({ kind: 'heartbeat' });
+    await clock.advance(11_000);
+    expect(transport.status).to.contain('send the first request');
+  });
+
+  it('rejects times that it cannot honor', () => {
+    const [tooFast, single] = [open(), open()];
+    tooFast.start(10, 0);
+    expect(tooFast.transport.status).to.contain('heartbeat_interval_ms is 10; use 500 to 60000');
+    single.transport.hasSingleRequest = true;
+    single.start(0, 5_000);
+    expect(single.transport.status).to.contain('cannot send heartbeats');
+  });
+
+  it('ends, and cannot be opened, on an isolated broker', () => {
+    const before = open();
+    isolate();
+    for (const { transport } of [before, open()]) expect(transport.status).to.contain('lost contact');
+  });
+
+  it('ends at a shutdown when it is drained, or when the time is up', async () => {
+    const [quick, stuck] = [open(), open(new Promise(() => undefined))];
+    const closing = publicCalls.close(2_000);
+    await clock.advance(1_000);
+    expect([quick.transport.isClosed, stuck.transport.isClosed]).to.deep.equal([true, false]);
+    await clock.advance(1_000);
+    await closing;
+    for (const { transport } of [quick, stuck, open()]) expect(transport.status).to.contain('shutting down');
+  });
+});
+
+describe('the time that is left for a call', () => {
+  it('ends early enough for the response', () => {
+    const clock = new SimClock();
+    const left = (inMs: number) => timeLeftMs(clock, { deadlineMs: clock.monotonicMs() + inMs }, 30_000);
+    expect([-5, 100, 5_000, 60_000].map(left)).to.deep.equal([1, 90, 4_750, 30_000]);
+    expect(timeLeftMs(clock, {}, 30_000)).to.equal(30_000);
+  });
+});
