@@ -115,3 +115,4 @@ export { correctTimestamps } from './timestamp-correction.ts';
 export * from './job-options.ts';
 export * from './flow-headers.ts';
 export { utf8Bytes, writeUtf8 } from './utf8-writer.ts';
+export { RECORD_ID_HEADER } from './record-id.ts';
