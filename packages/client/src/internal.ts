@@ -4,11 +4,13 @@ export type { CallStream, Connection, Transport } from './connection/transport.t
 export {
   addFlowWith,
   attemptOf,
+  borrowClient,
   childrenOf,
   closeDeadJobs,
   keepResultsAsBytes,
   processRemotely,
 } from './connect/internal-queue-calls.ts';
+export { requireQueueName } from './connect/argument-checks.ts';
 export { JobReleased } from './connect/remote-worker.ts';
 export type { RemoteProcessing, RemoteWorker } from './connect/remote-worker.ts';
 export { exchangeOf } from './request/request-headers.ts';

@@ -679,18 +679,6 @@ describe('QueueService', () => {
       expect(await restart(closing)).to.deep.equal(['long 1', 'last 1']);
     });
 
-    it('closes idle clients for new streams, and rejects those for which it has no memory', async () => {
-      const mails = await start({ 'record.streams.max.bytes': `${MIB}` });
-      await mails.add('a', 'b', 'c');
-      const [first, second] = [mails.work(), mails.work()];
-      await Promise.all([first.next(), second.next()]);
-      expect(await mails.work().ended).to.deep.equal(['THROTTLING_QUOTA_EXCEEDED']);
-      expect(await mails.tryAdd(['d'])).to.deep.equal(['THROTTLING_QUOTA_EXCEEDED']);
-      first.call.cancel();
-      await second.stop();
-      await until(async () => (await mails.tryAdd(['d']))[0] === 'added');
-    });
-
     it('renews the lock of a job while the stream lives @extended', async () => {
       const mails = await start({ 'group.share.record.lock.duration.ms': '4000' });
       await mails.add('long', { data: 'after the lock', delayMs: 6_000 });

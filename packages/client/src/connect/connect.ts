@@ -14,7 +14,12 @@ import { requireInteger } from './argument-checks.ts';
 import type { FormatOptions } from './data-format.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { Queue, type QueueOptions } from './queue.ts';
-import { SharedClients, type CloseOptions, type ErrorListener } from './shared-clients.ts';
+import {
+  SharedClients,
+  type BorrowOptions,
+  type CloseOptions,
+  type ErrorListener,
+} from './shared-clients.ts';
 import { Topic, type TopicOptions } from './topic.ts';
 import type { TransactionBuffer } from './transaction-buffer.ts';
 
@@ -119,6 +124,11 @@ export class Tidemark {
    */
   addFlow(flow: Flow, options: FlowOptions = {}): Promise<AddResult> {
     return addFlow(this.#clients, flow, options, {});
+  }
+
+  /** See `borrowClient` in internal-queue-calls.ts. @internal */
+  borrow(options: BorrowOptions): Tidemark {
+    return new Tidemark(this.#clients.borrow(options));
   }
 
   /** See internal-queue-calls.ts. @internal */

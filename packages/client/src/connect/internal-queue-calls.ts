@@ -10,6 +10,13 @@ import type { JobAttempt } from './job-attempt.ts';
 import type { QueueJob } from './queue-worker.ts';
 import type { ProcessOptions, Queue } from './queue.ts';
 import type { RemoteOptions, RemoteProcessing } from './remote-worker.ts';
+import type { BorrowOptions } from './shared-clients.ts';
+
+/**
+ * Returns a client that uses the connections, producers and metadata of `owner`. Closing it ends only its own
+ * workers, so it need not be closed if it has none. It must be closed before `owner`.
+ */
+export const borrowClient = (owner: Tidemark, options: BorrowOptions): Tidemark => owner.borrow(options);
 
 /** Like `Queue.process`, but a handler that returns has completed its job even if the signal is aborted. */
 export function processRemotely<T>(

@@ -43,6 +43,11 @@ export class QueueDeclaration {
     return declare;
   }
 
+  /** Makes later `Queue` objects declare the queue again. */
+  forget(): void {
+    this.#declarations.clear();
+  }
+
   /** Creates the queue again if it was deleted. Changes nothing otherwise. */
   async renew(): Promise<void> {
     await this.#inTurn(() => this.#queues.declare(this.#name, this.#options));

@@ -19,18 +19,20 @@ import type { WriteStallDetector } from './write-stall-detector.ts';
 export class RecordWriter {
   readonly #options: ClientOptions;
   readonly #stalled: WriteStallDetector;
+  readonly #maxTimeoutMs: number;
   /** The writes that wait for the setup of their topic. */
   readonly #lanes = new CallLanes(ISOLATING_BUFFER_BYTES);
   readonly #finishedSetUps = new WeakSet<Promise<unknown>>();
   #producer: Producer | undefined;
   #isClosed = false;
 
-  constructor(options: ClientOptions, stalled: WriteStallDetector) {
+  constructor(options: ClientOptions, stalled: WriteStallDetector, maxTimeoutMs: number) {
+    this.#maxTimeoutMs = maxTimeoutMs;
     this.#options = options;
     this.#stalled = stalled;
   }
 
-  /** All deadlines must have the same timeout. Throws what `write.setUp` throws. */
+  /** A write that waits behind one with a later deadline can fail late, but is not sent late. Throws what `write.setUp` throws. */
   write(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
     const setUp = write.setUp();
     const isReady = this.#finishedSetUps.has(setUp) && this.#lanes.isIdle(write.record.topic);
@@ -58,7 +60,7 @@ export class RecordWriter {
   async #send(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
     const { record, onStored } = write;
     if (this.#isClosed) throw new TidemarkError('INVALID_REQUEST', 'the client is closed');
-    const producer = (this.#producer ??= this.#newProducer(deadline.timeoutMs));
+    const producer = (this.#producer ??= this.#newProducer(this.#maxTimeoutMs));
     this.#stalled.began(record.topic);
     try {
       const receipt = await producer.sendUntil(record, deadline.atMs);

@@ -37,6 +37,14 @@ export interface WorkerLoop {
   close(timeout: AbortSignal): Promise<void>;
 }
 
+export interface BorrowOptions {
+  readonly onError?: ErrorListener | undefined;
+  /** Can only shorten the `sendTimeout` of the owner. */
+  readonly sendTimeoutMs?: number | undefined;
+  /** This queue is declared on its next use, even if the owner has done so before. */
+  readonly redeclaredQueue?: string | undefined;
+}
+
 const closeOptions = createPropertyCheck<CloseOptions>({ timeout: true });
 const RESTART_BACKOFF = { firstMs: 500, maxMs: 10_000 };
 
@@ -55,20 +63,40 @@ export class SharedClients {
   readonly #calls = new Set<Promise<unknown>>();
   readonly #closing: GracefulClose;
   readonly #sendTimeoutMs: number;
+  /** Set if the clients are borrowed. */
+  readonly #owner: SharedClients | undefined;
   /** The workers have ended. */
   #isClosed = false;
 
-  constructor(options: ClientOptions, onError: ErrorListener, sendTimeoutMs = DEFAULT_SEND_TIMEOUT_MS) {
+  constructor(
+    options: ClientOptions,
+    onError: ErrorListener,
+    sendTimeoutMs = DEFAULT_SEND_TIMEOUT_MS,
+    owner?: SharedClients,
+  ) {
+    this.#owner = owner;
     this.#sendTimeoutMs = sendTimeoutMs;
     this.options = options;
     this.clock = clockOf(options);
     this.onError = onError;
-    this.provisioner = new Provisioner(options);
-    this.workerWirings = new ShareWiringPool(options);
-    this.#records = new RecordWriter(options, this.provisioner.writes);
-    this.#requests = new RecordWriter(options, this.provisioner.writes);
-    this.#transactions = new TransactionWriter(options, 'tidemark', this.provisioner.writes, sendTimeoutMs);
+    this.provisioner = owner?.provisioner ?? new Provisioner(options);
+    this.workerWirings = owner?.workerWirings ?? new ShareWiringPool(options);
+    const { writes } = this.provisioner;
+    this.#records = owner ? owner.#records : new RecordWriter(options, writes, sendTimeoutMs);
+    this.#requests = owner ? owner.#requests : new RecordWriter(options, writes, sendTimeoutMs);
+    this.#transactions = owner
+      ? owner.#transactions
+      : new TransactionWriter(options, 'tidemark', writes, sendTimeoutMs);
     this.#closing = new GracefulClose(this.clock, (timeout) => this.#close(timeout));
+  }
+
+  borrow({
+    onError = this.onError,
+    sendTimeoutMs = Infinity,
+    redeclaredQueue,
+  }: BorrowOptions): SharedClients {
+    if (redeclaredQueue !== undefined) this.provisioner.queue(redeclaredQueue).forget();
+    return new SharedClients(this.options, onError, Math.min(sendTimeoutMs, this.#sendTimeoutMs), this);
   }
 
   /** Serializes the record at once. Records are sent in the order of the calls. `resultOf` gets no receipt in a transaction. */
@@ -93,14 +121,14 @@ export class SharedClients {
     return this.call(async (): Promise<Awaited<T>> => {
       const transaction = new TransactionBuffer();
       const { result, writes } = await transaction.collect(() => work(transaction));
-      if (writes.length > 0) await this.#transactions.commit(writes);
+      if (writes.length > 0) await this.#transactions.commit(writes, undefined, this.sendDeadline());
       return result;
     });
   }
 
   /** Commits the writes of a handler together with the completion of its job. Rejects like `TransactionWriter.commit`. */
   completeJob(writes: readonly BufferedWrite[], job: CompletingJob): Promise<void> {
-    return this.call(() => this.#transactions.commit(writes, job));
+    return this.call(() => this.#transactions.commit(writes, job, this.sendDeadline()));
   }
 
   /** Like `write`, for the jobs of a flow. Without a transaction, they get one of their own, and it rejects like `TransactionWriter.commit`. */
@@ -113,7 +141,7 @@ export class SharedClients {
     return this.call(async () => {
       requireNoTransaction(transaction);
       const writes = create();
-      await this.#transactions.commit(writes);
+      await this.#transactions.commit(writes, undefined, this.sendDeadline());
       return resultOf(writes[0]!.receipt);
     });
   }
@@ -121,7 +149,7 @@ export class SharedClients {
   /** Rejects if the client is closed. Otherwise, `close` waits for the call. */
   async call<T>(work: () => Promise<T>): Promise<T> {
     if (this.#isClosed) throw closedError();
-    const call = work();
+    const call = this.#owner?.call(work) ?? work();
     this.#calls.add(call);
     try {
       return await call;
@@ -179,6 +207,7 @@ export class SharedClients {
     await Promise.all([...this.#workers].map((worker) => worker.within(Infinity)));
     this.#isClosed = true;
     await settledUntil(this.#calls, timeout);
+    if (this.#owner !== undefined) return;
     await Promise.all([
       this.provisioner.close(),
       this.#records.close(CLEANUP_TIMEOUT_MS),

@@ -148,8 +148,11 @@ export class TransactionWriter {
    * Rejects like `Producer.transaction`, at the latest after the timeout. Unless the error is `TransactionOutcomeUnknown`, the transaction is not
    * committed later. The next commit works after any error.
    */
-  async commit(writes: readonly BufferedWrite[], consumed?: Commit['consumed']): Promise<void> {
-    const deadline = new SendDeadline(clockOf(this.#options), this.#timeoutMs);
+  async commit(
+    writes: readonly BufferedWrite[],
+    consumed?: Commit['consumed'],
+    deadline = new SendDeadline(clockOf(this.#options), this.#timeoutMs),
+  ): Promise<void> {
     const lane = [...new Set(writes.map(({ record }) => record.topic))].sort().join(', ');
     const bytes = writes.reduce((sum, write) => sum + writeBytes(write), 0);
     // A worker of a topic limits its rounds itself, and the worker that follows it after a crash waits for this timeout.

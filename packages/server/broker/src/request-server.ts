@@ -14,15 +14,18 @@ import {
   StreamMemory,
   PublicCalls,
   TrafficMeter,
+  type Caller,
   type OnDenied,
 } from '@tidemark/api';
-import { VERSION } from '@tidemark/core';
-import { QueueGateway, type GatewayContext } from '@tidemark/gateway';
+import { invariant, VERSION } from '@tidemark/core';
+import { QueueGateway, type ClusterAccess, type GatewayContext } from '@tidemark/gateway';
 import type { HealthRegistry } from '@tidemark/grpc';
 import type { BrokerServices, OpenNode } from '@tidemark/node';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
-import { clientServices } from './grpc/services.ts';
+import { clientServices, servedMethods } from './grpc/services.ts';
 import { recordActivity } from './metrics/broker-activity.ts';
+import { callerTransport } from './network/caller-transport.ts';
+import type { LocalNode } from './network/local-connection.ts';
 import type { PeerCalls } from './network/peer-calls.ts';
 import { canonicalAddress } from './security/callers.ts';
 import { authorizerOf, NodeSecurity, type ServiceListeners } from './security/node-security.ts';
@@ -40,26 +43,29 @@ export type ServingProcess = Pick<
   ProcessContext,
   'config' | 'clock' | 'tracing' | 'log' | 'metrics' | 'onFatal' | 'logDirSpace'
 > & {
-  /** Without it, the gateway rejects all calls. */
+  /** Only a server without gRPC services may lack it. */
   readonly peerCalls?: GatewayPeers;
 };
 
 /** How the gateway reaches the nodes of the cluster, and serves the gateways of the others. */
-export interface GatewayPeers extends Pick<PeerCalls, 'serve'> {
-  readonly access: GatewayContext['gateway']['connect'];
-}
+export type GatewayPeers = Pick<PeerCalls, 'access' | 'defer' | 'serve'>;
 
 export class RequestServer {
   readonly context: ServerContext;
   readonly #closing = new AbortController();
   readonly security: NodeSecurity;
   readonly #peerCalls: GatewayPeers | undefined;
+  #localNode: LocalNode | undefined;
 
   /** `verifyToken` is undefined if OAUTHBEARER is not enabled. */
   constructor(node: ServingNode, process: ServingProcess, verifyToken?: TokenVerifier) {
     setMaxListeners(0, this.#closing.signal);
     this.#peerCalls = process.peerCalls;
-    this.context = contextOf(node, process, this.#closing.signal);
+    const gateway = {
+      connect: (caller: Caller) => this.#connect(caller),
+      brokerCount: () => node.metadata.image.brokers().length,
+    };
+    this.context = contextOf(node, process, gateway, this.#closing.signal);
     node.metadata.serveForwarded(forwardedRequests(this.context));
     this.security = new NodeSecurity(this.context, verifyToken);
   }
@@ -81,9 +87,27 @@ export class RequestServer {
     this.#closing.abort();
     this.security.close();
   }
+
+  #connect(caller: Caller): ClusterAccess {
+    invariant(this.#peerCalls !== undefined, 'a server with gRPC services can call other nodes');
+    const access = this.#peerCalls.access(caller);
+    this.#localNode ??= {
+      address: access.brokers[0]!,
+      context: { ...this.context, listenerName: 'PEER', listenerKind: 'PEER' },
+      methods: servedMethods(),
+      onDenied: this.security.deniedLog(),
+      defer: this.#peerCalls.defer,
+    };
+    return { ...access, transport: callerTransport(this.#localNode, caller, access.transport) };
+  }
 }
 
-function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSignal): ServerContext {
+function contextOf(
+  node: ServingNode,
+  process: ServingProcess,
+  gateway: GatewayContext['gateway'],
+  closing: AbortSignal,
+): ServerContext {
   const { self, clusterId, metadata, codecs, broker } = node;
   const { config, clock, metrics } = process;
   const quotas = new ClientQuotas(
@@ -103,7 +127,6 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     config.get('record.streams.max.bytes'),
     (caller) => namespaceOfCaller(metadata.image.access, caller) ?? undefined,
   );
-  const gateway = gatewayOf(node, process);
   const shared: ProcessContext = {
     ...process,
     self,
@@ -129,11 +152,4 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
   broker.internalProducer.usePolicy({ ...ownerPolicy(shared), storage: broker.namespaces.limiter });
   const activity = recordActivity(shared, broker);
   return { ...shared, ...broker, activity, codecs, fetchReaders: new FetchReaders(clock) };
-}
-
-function gatewayOf({ metadata }: ServingNode, { peerCalls }: ServingProcess): GatewayContext['gateway'] {
-  return {
-    connect: peerCalls?.access,
-    brokerCount: () => metadata.image.brokers().length,
-  };
 }

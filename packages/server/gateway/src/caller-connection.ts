@@ -2,6 +2,7 @@
 
 import type { Caller, MemoryUse } from '@tidemark/api';
 import { TidemarkError, type Clock } from '@tidemark/core';
+import { consumerBytes } from './client-memory.ts';
 import type { ClusterAccess, GatewayContext } from './context.ts';
 import { MEMORY_PER_STREAM_BYTES } from './gateway-memory.ts';
 
@@ -11,19 +12,15 @@ export interface CallerConnection {
   readonly release: () => void;
 }
 
-/** Throws the error for the caller. */
+/** Admits a stream and its client. Throws the error for the caller. */
 export function connectCaller(
-  { clock, gateway, streamMemory }: GatewayContext,
+  context: GatewayContext,
   caller: Caller,
   use: MemoryUse = 'read',
 ): CallerConnection {
-  const { connect } = gateway;
-  if (connect === undefined) {
-    const text = 'this service needs a PEER listener; add PEER://0.0.0.0:9291 to `listeners` of this broker';
-    throw new TidemarkError('INVALID_CONFIG', text);
-  }
-  const release = streamMemory.admit(caller, MEMORY_PER_STREAM_BYTES, use);
-  return { connection: { ...connect(caller), clock }, release };
+  const { clock, gateway, streamMemory } = context;
+  const release = streamMemory.admit(caller, consumerBytes(context), use);
+  return { connection: { ...gateway.connect(caller), clock }, release };
 }
 
 /** How much data each broker may send ahead to one stream, in bytes. */

@@ -6,7 +6,7 @@ import type { Clock } from '@tidemark/core';
 
 /** Options of a client in this process. */
 export interface ClusterAccess {
-  /** `host:port` */
+  /** Only this broker, as `host:port`. */
   readonly brokers: readonly string[];
   readonly transport: Transport;
   /** From 0 to below 1. Default: `Math.random`. */
@@ -17,11 +17,8 @@ export interface GatewayContext {
   readonly clock: Clock;
   readonly streamMemory: StreamMemory;
   readonly gateway: {
-    /**
-     * Connects a client in this process to the cluster, with the permissions and quotas of `caller`. Undefined if this node has no
-     * PEER listener.
-     */
-    readonly connect: ((caller: Caller) => ClusterAccess) | undefined;
+    /** Connects a client in this process to the cluster, with the permissions and quotas of `caller`. */
+    readonly connect: (caller: Caller) => ClusterAccess;
     /** The number of brokers, which share the memory of a stream. */
     readonly brokerCount: () => number;
   };

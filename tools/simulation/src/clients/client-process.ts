@@ -28,7 +28,8 @@ export class ClientProcess {
       brokers: network.addresses,
       clock: this.clock,
       random: () => prng.below(2 ** 30) / 2 ** 30,
-      transport: network.transport(name, this.clock),
+      // Brokers forward the identities of the clients of RecordService and QueueService.
+      transport: network.transport(name, this.clock, name.startsWith('gateway') ? `User:${name}` : undefined),
     };
   }
 

@@ -64,7 +64,11 @@ export class SimListener implements ClientFacingServer {
     this.clock = clock;
     const tracing = new Tracing(() => undefined, clock);
     const metrics = new RequestMetrics();
-    const peerCalls: GatewayPeers = { access, serve: (services) => this.#register('forwarded', services) };
+    const peerCalls: GatewayPeers = {
+      access,
+      defer: (work) => void clock.after(0, work),
+      serve: (services) => this.#register('forwarded', services),
+    };
     this.#server = new RequestServer(node, { config, clock, tracing, log, metrics, onFatal, peerCalls });
     const listeners: ServiceListeners = {
       serve: (_kind, servicesOf) => {

@@ -171,7 +171,7 @@ const streamEnds = new WeakMap<AbortSignal, Set<() => void>>();
  * Returns the callbacks that end the open streams when the node closes. They share one abort listener, because an event target scans all
  * its listeners on every add and remove, which is slow with 10,000 streams.
  */
-function endingsOf(closing: AbortSignal): Set<() => void> {
+export function endingsOf(closing: AbortSignal): Set<() => void> {
   const known = streamEnds.get(closing);
   if (known !== undefined) return known;
   const ends = new Set<() => void>();

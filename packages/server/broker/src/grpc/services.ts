@@ -1,6 +1,11 @@
 // Maps every RPC of the public API to its request in `api` or `gateway`, by name.
 
-import type { ServiceDefinition, UntypedHandleCall, UntypedServiceImplementation } from '@grpc/grpc-js';
+import type {
+  MethodDefinition,
+  ServiceDefinition,
+  UntypedHandleCall,
+  UntypedServiceImplementation,
+} from '@grpc/grpc-js';
 import {
   requestOfRpc,
   requests,
@@ -174,6 +179,26 @@ function whileServing(definition: AnyRequest): AnyRequest {
   };
 }
 
+/** An RPC with its handler, which is either a request or a stream. */
+export interface ServedMethod {
+  readonly codec: MethodDefinition<unknown, unknown>;
+  readonly request: AnyRequest | undefined;
+  readonly stream: StreamDefinition<ProcessContext, unknown, unknown> | undefined;
+}
+
+/** The RPCs of a broker by their path, for calls from the same process. */
+export function servedMethods(): ReadonlyMap<string, ServedMethod> {
+  const methods = Object.values(definitions).flatMap((define) => Object.entries(define()));
+  return new Map(methods.map(([name, codec]) => [codec.path, { codec, ...findHandler(name) }]));
+}
+
+function findHandler(name: string): Omit<ServedMethod, 'codec'> {
+  const request = (requestOfRpc(name) as AnyRequest | undefined) ?? queueRequestsByName.get(name);
+  const stream = streamsByName.get(name) as ServedMethod['stream'];
+  invariant(request !== undefined || stream !== undefined, 'an RPC has no request in the API', { name });
+  return { request, stream };
+}
+
 function registration(
   context: ProcessContext,
   service: ServiceDefinition,
@@ -181,9 +206,7 @@ function registration(
 ): ServiceRegistration {
   const handlers: Record<string, UntypedHandleCall> = {};
   for (const [name, { path }] of Object.entries(service)) {
-    const request = (requestOfRpc(name) as AnyRequest | undefined) ?? queueRequestsByName.get(name);
-    const stream = streamsByName.get(name);
-    invariant(request !== undefined || stream !== undefined, 'an RPC has no request in the API', { name });
+    const { request, stream } = findHandler(name);
     handlers[name] = (
       request === undefined
         ? streamCallHandler(context, stream!, onDenied)

@@ -7,7 +7,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
-import type { Caller } from '@tidemark/api';
+import { IN_PROCESS_ENDPOINT, type Caller } from '@tidemark/api';
 import type { CallStream, Connection, Transport } from '@tidemark/client/internal';
 import { hostAndPort, type BrokerConfig } from '@tidemark/config';
 import { TidemarkError, type Clock } from '@tidemark/core';
@@ -37,21 +37,20 @@ export interface PeerCallsOptions {
 }
 
 export class PeerCalls {
-  /**
-   * Connects a client that runs in this node to all nodes, including this one, with the identity and the permissions of `caller`. Undefined
-   * if this node has no PEER listener.
-   */
-  readonly access: ((caller: Caller) => ClusterAccess) | undefined;
+  /** Connects a client that runs in this node to the others, with the identity and the permissions of `caller`. */
+  readonly access: (caller: Caller) => ClusterAccess;
+  readonly defer = (work: () => void): void => void setImmediate(work);
   readonly #options: PeerCallsOptions;
   readonly #channels = new Map<string, Channel>();
   #server: CallServer | undefined;
 
   constructor(options: PeerCallsOptions) {
     this.#options = options;
-    const own = options.listeners.advertised.find(({ kind }) => kind === 'PEER');
-    this.access =
-      own &&
-      ((caller) => ({ brokers: [hostAndPort(own.host, own.port)], transport: this.#transport(caller) }));
+    const own = options.listeners.advertised.find(({ kind }) => kind === 'PEER') ?? IN_PROCESS_ENDPOINT;
+    this.access = (caller) => ({
+      brokers: [hostAndPort(own.host, own.port)],
+      transport: this.#transport(caller),
+    });
   }
 
   /** Starts to respond to calls of other nodes. */

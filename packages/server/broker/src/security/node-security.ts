@@ -98,7 +98,7 @@ export class NodeSecurity {
   ): void {
     listeners.serve('CLIENT', (listener, connectionOf) => {
       const own = { ...context, listenerName: listener.name, listenerKind: listener.kind };
-      return this.#intercepted(listener, connectionOf, own, servicesOf(own, this.#deniedLog()));
+      return this.#intercepted(listener, connectionOf, own, servicesOf(own, this.deniedLog()));
     });
   }
 
@@ -109,10 +109,11 @@ export class NodeSecurity {
   ): readonly ServiceRegistration[] {
     // The clients run in the nodes, so they need the addresses for nodes.
     const own = { ...context, listenerName: 'PEER', listenerKind: 'PEER' };
-    return withAuthInterceptor(servicesOf(own, this.#deniedLog()), forwardedCallInterceptor);
+    return withAuthInterceptor(servicesOf(own, this.deniedLog()), forwardedCallInterceptor);
   }
 
-  #deniedLog(): OnDenied {
+  /** Logs denied calls, at a limited rate. */
+  deniedLog(): OnDenied {
     const { clock, log } = this.#parts;
     const rejections = new RejectionLog(clock, log, 'a call was rejected: the principal is not authorized');
     return (rpc, { principal, host }) => rejections.report({ rpc, principal, host });
@@ -126,7 +127,7 @@ export class NodeSecurity {
       context: { ...context, listenerName: name, listenerKind: 'KAFKA' },
       ...this.authenticationOf(name),
       unavailableCause: () => context.backups.awaitedRestore.cause,
-      onDenied: this.#deniedLog(),
+      onDenied: this.deniedLog(),
       onClosed: (remoteAddress, cause) => closed.report({ listener: name, remoteAddress, cause }),
       onFatal: context.onFatal,
     };

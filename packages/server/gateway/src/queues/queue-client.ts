@@ -1,49 +1,66 @@
 // A `Queue` of the client library that runs in this process, with the identity of one caller. It has no options for the queue: callers
 // repeat their calls, so an old process would undo newer changes.
 
-import type { Caller } from '@tidemark/api';
-import { connect, type ConnectOptions, type Queue, type Tidemark } from '@tidemark/client';
-import { keepResultsAsBytes } from '@tidemark/client/internal';
-import { connectCaller } from '../caller-connection.ts';
-import type { GatewayContext } from '../context.ts';
+import type { Caller, MemoryUse } from '@tidemark/api';
+import type { Queue, Tidemark } from '@tidemark/client';
+import { borrowClient, keepResultsAsBytes } from '@tidemark/client/internal';
+import { workerBytes } from '../client-memory.ts';
+import type { CallerClients } from './caller-clients.ts';
+import type { QueueServiceContext } from './queue-gateway.ts';
 
 /** Undefined is a record without a value. */
 export type JobData = Uint8Array | undefined;
 
-export interface QueueClientOptions extends Pick<ConnectOptions, 'onError' | 'sendTimeout'> {
+export interface QueueClientOptions {
   readonly queue: string;
+  readonly onError?: ((error: unknown) => void) | undefined;
+  /** How long a write may take, in ms. The default and the maximum are two minutes. */
+  readonly sendTimeout?: number | undefined;
 }
 
 export interface QueueClient {
   readonly tidemark: Tidemark;
   readonly queue: Queue<JobData>;
-  /** Releases the client's memory in `StreamMemory`. Must be called once. */
+  /** Gives the client back, with its memory in `StreamMemory`. Must be called once. */
   readonly release: () => void;
-  /** Waits for pending calls for up to `timeoutMs`. Never rejects. */
+  /** Closes its workers, and waits for its pending calls for up to `timeoutMs`. Never rejects. */
   readonly close: (timeoutMs: number) => Promise<void>;
 }
 
 export const AS_BYTES = { serializer: (data: JobData) => data!, deserializer: (bytes: Uint8Array) => bytes };
 
-/** Throws the error for the caller, for example for an invalid name. */
+/** Admits the stream of a worker. Throws the error for the caller, for example for an invalid name. */
 export function openQueueClient(
-  context: GatewayContext,
+  context: QueueServiceContext,
   caller: Caller,
-  { queue, onError = () => undefined, sendTimeout }: QueueClientOptions,
+  options: QueueClientOptions,
 ): QueueClient {
-  const { connection, release } = connectCaller(context, caller);
-  const { brokers, ...access } = connection;
-  const config = { 'client.id': caller.clientId };
-  let tidemark: Tidemark | undefined;
-  const close = async (timeout: number): Promise<void> => tidemark?.close({ timeout });
+  const releaseWorker = context.streamMemory.admit(caller, workerBytes(context), 'read');
   try {
-    tidemark = connect(brokers, { ...access, config, onError, sendTimeout });
-    const opened = tidemark.queue<JobData>(queue, AS_BYTES);
-    keepResultsAsBytes(opened);
-    return { tidemark, queue: opened, release, close };
+    // The queue may have been deleted since the shared client has declared it.
+    const client = borrowQueueClient(context.queueGateway.clients, caller, 'read', options, options.queue);
+    const release = (): void => {
+      client.release();
+      releaseWorker();
+    };
+    return { ...client, release };
   } catch (thrown) {
-    release();
-    void close(0);
+    releaseWorker();
     throw thrown;
   }
+}
+
+/** Throws the error for the caller. */
+export function borrowQueueClient(
+  clients: CallerClients,
+  caller: Caller,
+  use: MemoryUse,
+  { queue: name, onError, sendTimeout }: QueueClientOptions,
+  redeclaredQueue?: string,
+): QueueClient {
+  const { shared, release } = clients.acquire(caller, name, use);
+  const tidemark = borrowClient(shared, { onError, sendTimeoutMs: sendTimeout, redeclaredQueue });
+  const queue = tidemark.queue<JobData>(name, AS_BYTES);
+  keepResultsAsBytes(queue);
+  return { tidemark, queue, release, close: (timeout) => tidemark.close({ timeout }) };
 }

@@ -1,21 +1,13 @@
 // What the calls and streams of QueueService share on one broker: clients for reuse, a limit for each queue, and the shutdown.
-//
-// Contract: a client serves one identity and one queue, so no caller gets the permissions of another, and a full queue delays no other.
 
-import type { Caller } from '@tidemark/api';
+import type { Caller, MemoryUse } from '@tidemark/api';
 import { settledWithin } from '@tidemark/async';
 import type { Queue, Tidemark } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import { shuttingDownError } from '../caller-connection.ts';
 import type { GatewayContext } from '../context.ts';
-import { openQueueClient, type JobData, type QueueClient, type QueueClientOptions } from './queue-client.ts';
-
-interface SharedClient {
-  readonly client: QueueClient;
-  calls: number;
-  /** Set while the client has no calls. Keeps it from being closed. */
-  endIdleTime: (() => void) | undefined;
-}
+import { CallerClients } from './caller-clients.ts';
+import { borrowQueueClient, type JobData, type QueueClientOptions } from './queue-client.ts';
 
 export interface WorkerStream {
   /** Waits for running jobs for up to `timeoutMs`, gives the others back, and ends the stream. */
@@ -23,8 +15,6 @@ export interface WorkerStream {
 }
 
 const DEFAULT_SEND_TIMEOUT_MS = 30_000;
-/** A client without calls is closed after this time in ms, or earlier if its memory is needed. */
-const IDLE_MS = 60_000;
 /** The part of the gateway's memory from which a queue accepts no more jobs until some are stored. */
 const PENDING_PART = 1 / 16;
 /** How long a shutdown waits for the cluster to store results and take jobs back, in ms. Other brokers may be stopping, too. */
@@ -35,8 +25,8 @@ export interface QueueServiceContext extends GatewayContext {
 }
 
 export class QueueGateway {
+  readonly clients: CallerClients;
   readonly #context: GatewayContext;
-  readonly #clients = new Map<string, SharedClient>();
   readonly #workers = new Set<WorkerStream>();
   /** The size of the jobs that are not stored yet, by queue. */
   readonly #pendingBytes = new Map<string, number>();
@@ -44,34 +34,26 @@ export class QueueGateway {
 
   constructor(context: GatewayContext) {
     this.#context = context;
+    this.clients = new CallerClients(context);
   }
 
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** Runs a call with the client for this caller and queue. Rejects with the error for the caller. */
+  /** Runs a call with the client of this caller. Rejects with the error for the caller. */
   async call<T>(
     caller: Caller,
     { queue, sendTimeout = DEFAULT_SEND_TIMEOUT_MS }: Omit<QueueClientOptions, 'onError'>,
     work: (queue: Queue<JobData>, tidemark: Tidemark) => Promise<T>,
+    use: MemoryUse = 'write',
   ): Promise<T> {
     if (this.#isClosed) throw shuttingDownError();
-    const key = JSON.stringify([caller.principal, caller.host, caller.clientId, queue, sendTimeout]);
-    const shared = this.#clients.get(key) ?? {
-      client: openQueueClient(this.#context, caller, { queue, sendTimeout }),
-      calls: 0,
-      endIdleTime: undefined,
-    };
-    this.#clients.set(key, shared);
-    shared.endIdleTime?.();
-    shared.endIdleTime = undefined;
-    shared.calls += 1;
+    const client = borrowQueueClient(this.clients, caller, use, { queue, sendTimeout });
     try {
-      return await work(shared.client.queue, shared.client.tidemark);
+      return await work(client.queue, client.tidemark);
     } finally {
-      shared.calls -= 1;
-      if (shared.calls === 0 && this.#clients.has(key)) this.#beginIdleTime(key, shared);
+      client.release();
     }
   }
 
@@ -106,28 +88,12 @@ export class QueueGateway {
    */
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
-    const closing = [
-      ...[...this.#clients.keys()].map((key) => this.#closeClient(key, timeoutMs)),
-      ...[...this.#workers].map((worker) => worker.shutDown(timeoutMs)),
-    ];
-    await settledWithin(this.#context.clock, closing, timeoutMs + CLEANUP_MS);
-  }
-
-  #beginIdleTime(key: string, shared: SharedClient): void {
-    const close = (): void => void this.#closeClient(key, 0);
-    const timer = this.#context.clock.setTimer(IDLE_MS, close);
-    const withdraw = this.#context.streamMemory.offer(close);
-    shared.endIdleTime = () => {
-      timer.cancel();
-      withdraw();
-    };
-  }
-
-  #closeClient(key: string, timeoutMs: number): Promise<void> {
-    const { client, endIdleTime } = this.#clients.get(key)!;
-    this.#clients.delete(key);
-    endIdleTime?.();
-    client.release();
-    return client.close(timeoutMs);
+    const { clock } = this.#context;
+    const endMs = clock.monotonicMs() + timeoutMs;
+    const leftMs = (afterMs: number): number => Math.max(0, Math.ceil(endMs + afterMs - clock.monotonicMs()));
+    // The workers end first, because they store their results with the shared clients.
+    const workers = [...this.#workers].map((worker) => worker.shutDown(timeoutMs));
+    await settledWithin(clock, workers, leftMs(CLEANUP_MS));
+    await settledWithin(clock, [this.clients.close(leftMs(0))], leftMs(CLEANUP_MS));
   }
 }

@@ -20,13 +20,17 @@ export interface MetadataQuery {
   readonly allTopics: boolean;
 }
 
+/** Stands in for the PEER listener that a single node may lack. Only clients in its own process get it. */
+export const IN_PROCESS_ENDPOINT: Endpoint = { name: 'PEER', host: 'this-node.invalid', port: 1 };
+
 /**
  * The broker's address on the listener that the client used. If it has none of that name, its first listener with the same protocol.
  */
 export function clientEndpoint(broker: BrokerImage, listenerName: string): Endpoint | undefined {
   return (
     broker.endpoints.find(({ name }) => name === listenerName) ??
-    broker.endpoints.find(({ name }) => listenerKind(name) === listenerKind(listenerName))
+    broker.endpoints.find(({ name }) => listenerKind(name) === listenerKind(listenerName)) ??
+    (listenerName === 'PEER' ? IN_PROCESS_ENDPOINT : undefined)
   );
 }
 

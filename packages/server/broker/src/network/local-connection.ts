@@ -1,0 +1,179 @@
+// Connects a client in this process to the handlers of this node, without HTTP/2.
+//
+// Contract: a call passes the same ACLs, quotas and codecs as one that another node forwards, and fails with the
+// same errors. Each message takes a turn of the event loop, so a busy client cannot starve sockets and timers.
+
+import { Metadata } from '@grpc/grpc-js';
+import { runRequest, shuttingDownError, type ApiCall, type Caller, type OnDenied } from '@tidemark/api';
+import { abortReason } from '@tidemark/async';
+import type { CallStream, Connection } from '@tidemark/client/internal';
+import { invariant, TidemarkError } from '@tidemark/core';
+import { errorFromStatus, UndecodableRequest, type CallDefinition, type CallOptions } from '@tidemark/grpc';
+import { MalformedRequest } from '@tidemark/messages';
+import type { ProcessContext } from '../grpc/grpc-context.ts';
+import { endingsOf } from '../grpc/grpc-stream.ts';
+import type { ServedMethod } from '../grpc/services.ts';
+import { errorToGrpcStatus } from '../grpc/unary-call.ts';
+import { LocalStream, type LocalRoute } from './local-stream.ts';
+
+/** The same as on a gRPC channel. */
+const DEFAULT_TIMEOUT_MS = 30_000;
+
+export interface LocalNode {
+  /** `host:port` of this node in the metadata of its own clients. */
+  readonly address: string;
+  readonly context: ProcessContext;
+  /** By their path. */
+  readonly methods: ReadonlyMap<string, ServedMethod>;
+  readonly onDenied: OnDenied;
+  readonly defer: (work: () => void) => void;
+}
+
+export class LocalConnection implements Connection {
+  readonly address: string;
+  readonly #node: LocalNode;
+  readonly #caller: Caller;
+  readonly #calls = new Set<{ cancel(): void }>();
+  #isClosed = false;
+
+  constructor(node: LocalNode, caller: Caller) {
+    this.address = node.address;
+    this.#node = node;
+    this.#caller = caller;
+  }
+
+  unary<Request, Response>(
+    method: CallDefinition<Request, Response>,
+    request: Request,
+    { timeoutMs = DEFAULT_TIMEOUT_MS, signal }: CallOptions = {},
+  ): Promise<Response> {
+    const { context, methods, onDenied, defer } = this.#node;
+    const served = methods.get(method.path);
+    invariant(served?.request !== undefined, 'a local call has a handler', { path: method.path });
+    const definition = served.request;
+    if (this.#isClosed) return Promise.reject(closedError());
+    if (signal?.aborted === true) return Promise.reject(abortReason(signal));
+    const route = this.#route(method, served);
+    return new Promise((resolve, reject) => {
+      const fail = (error: Error): void => {
+        reject(error);
+        call.end();
+      };
+      const abort = (): void => fail(abortReason(signal!));
+      const call = new LocalCall(this.#caller, context.clock.monotonicMs() + timeoutMs, fail);
+      const timer = context.clock.setTimer(timeoutMs, () => {
+        const text = `${this.address}: no response to ${method.path} within ${timeoutMs} ms`;
+        fail(new TidemarkError('REQUEST_TIMED_OUT', text));
+      });
+      this.#calls.add(call);
+      signal?.addEventListener('abort', abort);
+      call.onEnd(() => {
+        timer.cancel();
+        this.#calls.delete(call);
+        signal?.removeEventListener('abort', abort);
+      });
+      const respond = async (): Promise<void> => {
+        const received = route.toHandler(request);
+        await new Promise<void>((start) => defer(start));
+        if (!this.#calls.has(call)) return;
+        const response = await runRequest(context, definition, received, call, onDenied);
+        // The end of the call has released the bytes of the response.
+        if (!call.isClosed) resolve(route.toClient(response));
+        call.end();
+      };
+      respond().catch((thrown: unknown) => fail(route.toClientError(thrown)));
+    });
+  }
+
+  stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
+    if (this.#isClosed) throw closedError();
+    const { context, methods, onDenied } = this.#node;
+    const found = methods.get(method.path);
+    invariant(found?.stream !== undefined, 'a local stream has a handler', { path: method.path });
+    const metrics = context.metrics.rpc(found.stream.name);
+    const endings = endingsOf(context.closing);
+    const stream = new LocalStream(this.#route(method, found), this.#caller, () => {
+      metrics.streams -= 1;
+      endings.delete(shutDown);
+      this.#calls.delete(stream);
+    });
+    const { served } = stream;
+    const shutDown = (): void =>
+      void Promise.resolve(served.handler?.drain?.()).then(() => served.fail(shuttingDownError()));
+    metrics.streams += 1;
+    endings.add(shutDown);
+    this.#calls.add(stream);
+    try {
+      if (context.closing.aborted) shutDown();
+      else served.handler = found.stream.open(context, served, onDenied);
+    } catch (thrown) {
+      served.fail(thrown);
+    }
+    return stream;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const call of this.#calls) call.cancel();
+  }
+
+  #route<Request, Response>(
+    client: CallDefinition<Request, Response>,
+    { codec }: ServedMethod,
+  ): LocalRoute<Request, Response> {
+    const { address, context, defer } = this.#node;
+    return {
+      defer,
+      toHandler: (request) => {
+        const received = codec.requestDeserialize(copied(client.requestSerialize(request)));
+        if (received instanceof UndecodableRequest) throw new MalformedRequest(received.reason);
+        return received;
+      },
+      toClient: (response) => client.responseDeserialize(copied(codec.responseSerialize(response))),
+      toClientError: (thrown) => errorFromStatus(errorToGrpcStatus(context, thrown, new Metadata()), address),
+    };
+  }
+}
+
+class LocalCall implements ApiCall {
+  readonly caller: Caller;
+  readonly deadlineMs: number;
+  readonly traceParent = undefined;
+  readonly requestId = 'local';
+  isClosed = false;
+  readonly #fail: (error: Error) => void;
+  readonly #endListeners: (() => void)[] = [];
+
+  constructor(caller: Caller, deadlineMs: number, fail: (error: Error) => void) {
+    this.caller = caller;
+    this.deadlineMs = deadlineMs;
+    this.#fail = fail;
+  }
+
+  onEnd(listener: () => void): void {
+    if (this.isClosed) listener();
+    else this.#endListeners.push(listener);
+  }
+
+  reset(): void {
+    this.cancel();
+  }
+
+  cancel(): void {
+    this.#fail(closedError());
+  }
+
+  end(): void {
+    this.isClosed = true;
+    for (const listener of this.#endListeners.splice(0)) listener();
+  }
+}
+
+/** Hand-written serializers return parts that only support `copy`, although their type is Buffer. */
+function copied(message: Buffer): Buffer {
+  const bytes = Buffer.allocUnsafe(message.byteLength);
+  message.copy(bytes, 0);
+  return bytes;
+}
+
+const closedError = (): TidemarkError => new TidemarkError('NETWORK_EXCEPTION', 'the client is closed');
