@@ -25,6 +25,7 @@ export { ClientQuotas, maxThrottledBytes } from './quotas/client-quotas.ts';
 export { defineRequest, type ApiCall, type RequestDefinition } from './request.ts';
 export * as requests from './generated/requests.ts';
 export { FetchReaders } from './requests/log/fetch-readers.ts';
+export { countFittingRecords, packRecords, partitionRecords } from './requests/records/new-records.ts';
 export * as streams from './generated/streams.ts';
 export { forwardedRequests, requestOfRpc } from './request-table.ts';
 export { runRequest, type OnDenied } from './run-request.ts';

@@ -6655,11 +6655,11 @@ export interface NewRecord {
   'timestampMs'?: (number);
   'deliverAtMs'?: (number);
   'delayMs'?: (number);
+  'id'?: (string);
   '_key'?: "key";
   '_value'?: "value";
   '_timestampMs'?: "timestampMs";
-  '_deliverAtMs'?: "deliverAtMs";
-  '_delayMs'?: "delayMs";
+  'schedule'?: "deliverAtMs"|"delayMs";
 }
 
 export interface NewRecordOutput {
@@ -6669,11 +6669,11 @@ export interface NewRecordOutput {
   'timestampMs'?: (number);
   'deliverAtMs'?: (number);
   'delayMs'?: (number);
+  'id': (string);
   '_key'?: "key";
   '_value'?: "value";
   '_timestampMs'?: "timestampMs";
-  '_deliverAtMs'?: "deliverAtMs";
-  '_delayMs'?: "delayMs";
+  'schedule'?: "deliverAtMs"|"delayMs";
 }
 
 export const Outcome = {
@@ -6874,12 +6874,14 @@ export interface RecordReceipt {
   'error'?: (ItemError | null);
   'partition'?: (number);
   'offset'?: (number);
+  'duplicate'?: (boolean);
 }
 
 export interface RecordReceiptOutput {
   'error': (ItemErrorOutput | null);
   'partition': (number);
   'offset': (number);
+  'duplicate': (boolean);
 }
 
 export interface ResendJobsRequest {
@@ -6922,6 +6924,20 @@ export interface RunJobNowResponse {
 export interface RunJobNowResponseOutput {
   'error': (ItemErrorOutput | null);
   'found': (boolean);
+}
+
+export interface TopicRecords {
+  'topic'?: (string);
+  'partition'?: (number);
+  'records'?: (NewRecord)[];
+  '_partition'?: "partition";
+}
+
+export interface TopicRecordsOutput {
+  'topic': (string);
+  'partition'?: (number);
+  'records': (NewRecordOutput)[];
+  '_partition'?: "partition";
 }
 
 export interface WaitForJobRequest {

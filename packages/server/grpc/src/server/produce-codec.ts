@@ -50,7 +50,7 @@ export function readAcks(reader: MessageReader): AcksOutput {
   return ACKS[code] ?? (code as unknown as AcksOutput);
 }
 
-function readHeader(reader: MessageReader): HeaderOutput {
+export function readHeader(reader: MessageReader): HeaderOutput {
   const header: HeaderOutput = { key: '' };
   while (reader.next()) {
     if (reader.field === 1) header.key = reader.string();

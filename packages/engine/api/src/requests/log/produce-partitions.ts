@@ -1,15 +1,7 @@
 // Validates and appends produce requests for both the unary call and the stream. Requests reach the replica manager synchronously, so that a
 // stream's requests are appended in the order in which they arrive.
 
-import {
-  BufferLease,
-  encodeUtf8,
-  failure,
-  type Failure,
-  isFailure,
-  isSparseView,
-  occupiedBytesOf,
-} from '@tidemark/core';
+import { BufferLease, failure, type Failure, isFailure, isSparseView, occupiedBytesOf } from '@tidemark/core';
 import {
   failureDetail,
   MalformedRequest,
@@ -17,13 +9,7 @@ import {
   type ProducePartitionOutput,
   type ProduceRequestOutput,
 } from '@tidemark/messages';
-import {
-  BatchBuilder,
-  type RecordHeader,
-  type RejectedBatches,
-  DELAY_HEADER,
-  DELIVER_AT_HEADER,
-} from '@tidemark/record';
+import type { RejectedBatches } from '@tidemark/record';
 import type {
   AcksLevel,
   BacklogRejection,
@@ -36,6 +22,7 @@ import type { RequestSpan } from '../../ports.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
 import { handlePartitions, checkEpoch } from '../partition-validation.ts';
+import { checkTimestamp, packRecords } from '../records/new-records.ts';
 import type { ProducePermission } from './produce-permission.ts';
 
 /** Used when `timeout_ms` is 0. Same as the default of request.timeout.ms in Kafka's producer. */
@@ -66,30 +53,6 @@ function acksLevel(acks: ProduceRequestOutput['acks']): AcksLevel | Failure {
   }
 }
 
-/** Encodes plain records as one uncompressed batch. */
-function batchOf(records: ProducePartitionOutput['records'], nowMs: number): Uint8Array | Failure {
-  let bytes = 128;
-  for (const { key, value, headers } of records) {
-    bytes += 32 + (key?.length ?? 0) + (value?.length ?? 0) + headers.length * 32;
-  }
-  const builder = new BatchBuilder({ capacityBytes: bytes });
-  for (const { key, value, headers, timestampMs = nowMs, deliverAtMs, delayMs } of records) {
-    if (!Number.isSafeInteger(timestampMs) || timestampMs < 0) {
-      return failure('INVALID_TIMESTAMP', `timestamp_ms is ${timestampMs}; it must be from 0 to 2^53 - 1`);
-    }
-    const pairs: RecordHeader[] = headers.map((header) => ({ key: header.key, value: header.value ?? null }));
-    if (deliverAtMs !== undefined) pairs.push(numberHeader(DELIVER_AT_HEADER, deliverAtMs));
-    if (delayMs !== undefined) pairs.push(numberHeader(DELAY_HEADER, delayMs));
-    builder.append(timestampMs, key ?? null, value ?? null, pairs);
-  }
-  return builder.build();
-}
-
-const numberHeader = (key: string, value: number): RecordHeader => ({
-  key,
-  value: encodeUtf8(String(value)),
-});
-
 function checkPartition(
   wire: ProducePartitionOutput,
   address: PartitionAddress,
@@ -108,8 +71,11 @@ function checkPartition(
     const text = 'plain records cannot be part of a transaction; send transactional batches instead';
     return failure('INVALID_REQUEST', text);
   }
-  const bytes = batchOf(wire.records, nowMs);
-  return isFailure(bytes) ? bytes : { address, currentLeaderEpoch, bytes, canSplit };
+  for (const record of wire.records) {
+    const invalid = checkTimestamp(record);
+    if (invalid !== undefined) return invalid;
+  }
+  return { address, currentLeaderEpoch, bytes: packRecords(wire.records, nowMs), canSplit };
 }
 
 const errorFields = ({ invalidRecords, fittingRecords, ...failed }: BacklogRejection & RejectedBatches) => ({

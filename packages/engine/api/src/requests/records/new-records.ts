@@ -1,0 +1,125 @@
+// Validates the plain records of a request, assigns them to partitions and packs them into batches.
+// These functions are pure, so every broker assigns a resent record to the same partition.
+
+import { encodeUtf8, failure, TidemarkError, type Failure } from '@tidemark/core';
+import type { NewRecordOutput, TopicRecordsOutput } from '@tidemark/messages';
+import {
+  BATCH_HEADER_BYTES,
+  BatchBuilder,
+  DELAY_HEADER,
+  DELIVER_AT_HEADER,
+  partitionForKey,
+  RECORD_ID_HEADER,
+  utf8Bytes,
+  validateJobId,
+  type BuildOptions,
+  type RecordHeader,
+} from '@tidemark/record';
+
+/** A `NewRecord`, or a `PlainRecord` of the internal API, which has no ID. */
+type UnpackedRecord = Omit<NewRecordOutput, 'id'> & { readonly id?: string };
+
+/** The records of a request that go to one partition, in their order. */
+export interface PartitionRecords {
+  readonly partition: number;
+  readonly records: NewRecordOutput[];
+  /** The position of each record in the request. */
+  readonly indexes: number[];
+}
+
+export interface Partitioning {
+  readonly partitionCount: number;
+  /** The partition for records with neither a key nor an ID. */
+  readonly keylessPartition: number;
+  readonly allowsIds: boolean;
+}
+
+/** Upper bounds for the lengths and deltas in a record and in a header, and for a header that a field adds. */
+const RECORD_FRAME_BYTES = 32;
+const HEADER_FRAME_BYTES = 8;
+const FIELD_HEADER_BYTES = 48;
+
+/** The caller must check that `write.partition` exists. Throws INVALID_REQUEST or INVALID_TIMESTAMP. */
+export function partitionRecords(
+  write: Pick<TopicRecordsOutput, 'partition' | 'records'>,
+  { partitionCount, keylessPartition, allowsIds }: Partitioning,
+): PartitionRecords[] {
+  const groups = new Map<number, PartitionRecords>();
+  write.records.forEach((record, index) => {
+    const invalid = checkTimestamp(record) ?? checkId(record, allowsIds);
+    if (invalid !== undefined) throw new TidemarkError(invalid.error, `record ${index}: ${invalid.message}`);
+    const key = record.key ?? (record.id === '' ? undefined : encodeUtf8(record.id));
+    const partition =
+      write.partition ?? (key === undefined ? keylessPartition : partitionForKey(key, partitionCount));
+    let group = groups.get(partition);
+    if (group === undefined) groups.set(partition, (group = { partition, records: [], indexes: [] }));
+    group.records.push(record);
+    group.indexes.push(index);
+  });
+  return [...groups.values()];
+}
+
+export function checkTimestamp({ timestampMs = 0 }: UnpackedRecord): Failure | undefined {
+  if (Number.isSafeInteger(timestampMs) && timestampMs >= 0) return undefined;
+  return failure('INVALID_TIMESTAMP', `timestamp_ms is ${timestampMs}; it must be from 0 to 2^53 - 1`);
+}
+
+function checkId({ id, headers }: NewRecordOutput, allowsIds: boolean): Failure | undefined {
+  if (headers.some(({ key }) => key === RECORD_ID_HEADER)) {
+    return failure('INVALID_REQUEST', `the header ${RECORD_ID_HEADER} is reserved; use the field id`);
+  }
+  if (id === '') return undefined;
+  const reason = allowsIds ? validateJobId(id) : 'is only supported by ProduceRecords; leave it empty';
+  return reason === undefined ? undefined : failure('INVALID_REQUEST', `id ${reason}`);
+}
+
+/** Returns an upper bound for the size of the record in a batch. */
+export function maxPackedBytes({ key, value, headers, id, deliverAtMs, delayMs }: UnpackedRecord): number {
+  let bytes = RECORD_FRAME_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers)
+    bytes += HEADER_FRAME_BYTES + utf8Bytes(header.key) + (header.value?.length ?? 0);
+  if (id) bytes += FIELD_HEADER_BYTES + utf8Bytes(id);
+  return deliverAtMs === undefined && delayMs === undefined ? bytes : bytes + FIELD_HEADER_BYTES;
+}
+
+/** Returns how many records from `start` on fit into a batch of `maxBytes`. The first one always counts. */
+export function countFittingRecords(
+  records: readonly UnpackedRecord[],
+  start: number,
+  maxBytes: number,
+): number {
+  let bytes = BATCH_HEADER_BYTES;
+  let end = start;
+  for (; end < records.length; end++) {
+    bytes += maxPackedBytes(records[end]!);
+    if (bytes > maxBytes && end > start) break;
+  }
+  return end - start;
+}
+
+/** Encodes at least one record as one uncompressed batch. The timestamps must have been checked. */
+export function packRecords(
+  records: readonly UnpackedRecord[],
+  nowMs: number,
+  options?: BuildOptions,
+): Uint8Array {
+  const capacityBytes = records.reduce((sum, record) => sum + maxPackedBytes(record), BATCH_HEADER_BYTES);
+  const builder = new BatchBuilder({ capacityBytes });
+  for (const record of records) {
+    builder.append(
+      record.timestampMs ?? nowMs,
+      record.key ?? null,
+      record.value ?? null,
+      storedHeaders(record),
+    );
+  }
+  return builder.build(options);
+}
+
+function storedHeaders({ headers, id, deliverAtMs, delayMs }: UnpackedRecord): RecordHeader[] {
+  const stored: RecordHeader[] = headers.map(({ key, value }) => ({ key, value: value ?? null }));
+  if (deliverAtMs !== undefined) stored.push({ key: DELIVER_AT_HEADER, value: encodeUtf8(`${deliverAtMs}`) });
+  if (delayMs !== undefined) stored.push({ key: DELAY_HEADER, value: encodeUtf8(`${delayMs}`) });
+  if (id) stored.push({ key: RECORD_ID_HEADER, value: encodeUtf8(id) });
+  return stored;
+}
