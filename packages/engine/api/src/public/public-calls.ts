@@ -4,6 +4,7 @@
 import { settledWithin } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ReplicaManager } from '@tidemark/replica';
+import { ConsumerStreams } from './consumer-streams.ts';
 
 export interface OpenStream {
   /** Ends the stream at once. */
@@ -24,6 +25,7 @@ const isolatedError = (): TidemarkError =>
 type Isolation = Pick<ReplicaManager, 'isIsolated' | 'onIsolated'>;
 
 export class PublicCalls {
+  readonly consumers = new ConsumerStreams();
   readonly #clock: Clock;
   readonly #replicas: Isolation | undefined;
   readonly #streams = new Set<OpenStream>();

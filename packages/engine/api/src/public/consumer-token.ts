@@ -1,0 +1,19 @@
+// The token with which a consumer resumes, or acknowledges records in a transaction.
+
+import { integer, struct, text } from '@tidemark/codec';
+import { tokenCodec } from './token-codec.ts';
+
+export interface ConsumerToken {
+  readonly groupId: string;
+  /** The ID of the static member (KIP-345), which stays the same when the consumer resumes. */
+  readonly instanceId: string;
+  /** Each stream has its own member ID, so the coordinator can fence a stream that was replaced. */
+  readonly memberId: string;
+  /** The broker that serves the stream. */
+  readonly brokerId: number;
+}
+
+export const consumerToken = tokenCodec(
+  'consumer',
+  struct<ConsumerToken>({ groupId: text, instanceId: text, memberId: text, brokerId: integer(2 ** 31 - 1) }),
+);

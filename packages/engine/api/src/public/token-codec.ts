@@ -1,0 +1,34 @@
+// Encodes the fields of a token into its envelope.
+
+import { FieldReader, FieldWriter, MalformedRecord, type FieldCodec } from '@tidemark/codec';
+import { invalidTokenError, openToken, sealToken, type TokenKind } from './token.ts';
+
+/** This limits the objects into which a hostile token is decoded. */
+const MAX_TOKEN_BYTES = 256 * 1024;
+
+export interface TokenCodec<T> {
+  encode(clusterId: string, value: T): Uint8Array;
+  /** Throws INVALID_REQUEST with the name of the `field`. */
+  decode(clusterId: string, field: string, token: Uint8Array): T;
+}
+
+export function tokenCodec<T>(kind: TokenKind, fields: FieldCodec<T>): TokenCodec<T> {
+  return {
+    encode(clusterId, value) {
+      const writer = new FieldWriter();
+      fields.write(writer, value);
+      return sealToken(kind, clusterId, writer.handOver());
+    },
+    decode(clusterId, field, token) {
+      if (token.length > MAX_TOKEN_BYTES) throw invalidTokenError(kind, field);
+      const reader = new FieldReader(openToken(kind, clusterId, field, token));
+      try {
+        const value = fields.read(reader);
+        if (reader.left === 0) return value;
+      } catch (thrown) {
+        if (!(thrown instanceof MalformedRecord)) throw thrown;
+      }
+      throw invalidTokenError(kind, field);
+    },
+  };
+}
