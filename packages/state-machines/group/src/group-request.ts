@@ -71,6 +71,8 @@ export interface OffsetToCommit {
   readonly metadata: string;
   /** In a seek: the group only moves forward, and must have finished the records before this offset. */
   readonly skipFrom?: number | undefined;
+  /** The group's offset must be in this inclusive range. See `consumer/conditional-commit.ts`. */
+  readonly expected?: { readonly min: number; readonly max: number } | undefined;
 }
 
 export interface CommitOffsetsRequest extends PendingRequest<'commitOffsets'> {
@@ -83,6 +85,8 @@ export interface CommitOffsetsRequest extends PendingRequest<'commitOffsets'> {
   readonly retentionMs?: number | undefined;
   /** An operator moves the group, which may have members. See `handlers/seek.ts`. */
   readonly isSeek?: boolean | undefined;
+  /** The offsets replace no higher ones, neither committed nor pending. */
+  readonly isForwardOnly?: boolean | undefined;
   /** The offsets become visible when this producer's transaction commits. */
   readonly producer?: { readonly producerId: number; readonly producerEpoch: number } | undefined;
 }

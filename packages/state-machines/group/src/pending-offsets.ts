@@ -59,6 +59,12 @@ export class PendingOffsets {
     return new Set(keys.map((key) => parseKey(key).place));
   }
 
+  /** Partitions of the group for which another producer has a pending offset in the latest state. */
+  partitionsExcept(groupId: GroupId, producerId: number | undefined): ReadonlySet<string> {
+    const keys = [...this.#offsets.latest(groupId).keys()].map(parseKey);
+    return new Set(keys.filter((key) => key.producerId !== producerId).map(({ place }) => place));
+  }
+
   /** Tombstones for the pending offsets of a partition, or of the whole group, as far as they are below `endOffset`. */
   tombstones(groupId: GroupId, key?: TopicPartition, endOffset = Infinity): readonly PendingOffsetRecord[] {
     const wanted = key === undefined ? undefined : offsetKey(key);

@@ -20,7 +20,7 @@ import {
   type TransactionalId,
 } from './transaction.ts';
 
-const { array, branded, int8, int16, int32, int64, string, struct, tag } = storedTypes;
+const { array, branded, bytes, int8, int16, int32, int64, string, struct, tag } = storedTypes;
 
 export interface TransactionRecord {
   readonly transactionalId: TransactionalId;
@@ -59,13 +59,15 @@ const transaction = struct({
   lastProducerEpoch: producerEpoch.or(NO_PRODUCER_EPOCH).tagged(10_000),
   /** `transaction.timeout.ms` of a prepared transaction. Other readers see an ongoing transaction with the maximum timeout (KIP-939). */
   preparedTimeoutMs: tag(10_001, int32),
+  commitMetadata: tag(10_002, bytes),
 }).map<Transaction>(
-  ({ stateCode, preparedTimeoutMs, ...fields }) => {
+  ({ stateCode, preparedTimeoutMs, commitMetadata, ...fields }) => {
     const state = transactionStates[stateCode];
     if (state === undefined) throw new MalformedRecord(`has the unknown state ${stateCode}`);
     return {
       state: preparedTimeoutMs === undefined ? state : 'Prepared',
       ...fields,
+      ...(commitMetadata && { commitMetadata }),
       timeoutMs: preparedTimeoutMs ?? fields.timeoutMs,
       // Version 1 uses epochs like version 0.
       clientVersion: fields.clientVersion >= 2 ? 2 : 0,

@@ -45,6 +45,8 @@ export interface PrepareTransactionRequest
 export interface EndTransactionRequest
   extends PendingRequest<'endTransaction'>, ProducerIdAndEpoch, MayNeedProducerId {
   readonly commit: boolean;
+  /** Replaces that of the transactional ID if this request commits the transaction. */
+  readonly commitMetadata?: Uint8Array | undefined;
   readonly clientVersion: ClientTransactionVersion;
 }
 
@@ -64,7 +66,7 @@ type Outcome = { readonly ok: true } | Failure;
 type ProducerResponse = ({ readonly ok: true } & ProducerIdAndEpoch) | Failure;
 
 interface TransactionResponses {
-  readonly initProducerId: ProducerResponse;
+  readonly initProducerId: ProducerResponse & { readonly commitMetadata?: Uint8Array };
   readonly addPartitions: Outcome;
   readonly verifyPartitions: Outcome;
   readonly prepareTransaction: Outcome;

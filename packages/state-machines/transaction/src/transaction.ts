@@ -52,6 +52,8 @@ export interface Transaction {
   /** In state Prepared, the time at which the transaction was prepared. */
   readonly updateTimestampMs: TimestampMs;
   readonly clientVersion: ClientTransactionVersion;
+  /** What a producer has stored with the last commit that had metadata. It tells the next producer what was committed. */
+  readonly commitMetadata?: Uint8Array;
 }
 
 /** The outcome is decided but not yet written to all partitions. */

@@ -643,7 +643,9 @@ export interface CommitOffsetsRequest {
   'groupInstanceId'?: (string);
   'offsets'?: (OffsetToCommit)[];
   'retentionMs'?: (number);
+  'forwardOnly'?: (boolean);
   '_retentionMs'?: "retentionMs";
+  '_forwardOnly'?: "forwardOnly";
 }
 
 export interface CommitOffsetsRequestOutput {
@@ -653,7 +655,9 @@ export interface CommitOffsetsRequestOutput {
   'groupInstanceId': (string);
   'offsets': (OffsetToCommitOutput)[];
   'retentionMs'?: (number);
+  'forwardOnly'?: (boolean);
   '_retentionMs'?: "retentionMs";
+  '_forwardOnly'?: "forwardOnly";
 }
 
 export interface CommitOffsetsResponse {
@@ -2069,6 +2073,8 @@ export interface EndTxnRequest {
   'producerEpoch'?: (number);
   'commit'?: (boolean);
   'transactionVersion'?: (number);
+  'commitMetadata'?: (Uint8Array);
+  '_commitMetadata'?: "commitMetadata";
 }
 
 export interface EndTxnRequestOutput {
@@ -2077,6 +2083,8 @@ export interface EndTxnRequestOutput {
   'producerEpoch': (number);
   'commit': (boolean);
   'transactionVersion': (number);
+  'commitMetadata'?: (Uint8Array);
+  '_commitMetadata'?: "commitMetadata";
 }
 
 export interface EndTxnResponse {
@@ -2105,6 +2113,16 @@ export interface ErrorDetailOutput {
   'message': (string);
   'retriable': (boolean);
   'controller': (ControllerHintOutput | null);
+}
+
+export interface ExpectedOffset {
+  'min'?: (number);
+  'max'?: (number);
+}
+
+export interface ExpectedOffsetOutput {
+  'min': (number);
+  'max': (number);
 }
 
 export interface ExplainAccessRequest {
@@ -2691,12 +2709,16 @@ export interface InitProducerIdResponse {
   'error'?: (ErrorDetail | null);
   'producerId'?: (number);
   'producerEpoch'?: (number);
+  'commitMetadata'?: (Uint8Array);
+  '_commitMetadata'?: "commitMetadata";
 }
 
 export interface InitProducerIdResponseOutput {
   'error': (ErrorDetailOutput | null);
   'producerId': (number);
   'producerEpoch': (number);
+  'commitMetadata'?: (Uint8Array);
+  '_commitMetadata'?: "commitMetadata";
 }
 
 export interface InlineBindings {
@@ -5860,6 +5882,7 @@ export interface TxnOffsetCommitRequest {
   'groupInstanceId'?: (string);
   'offsets'?: (OffsetToCommit)[];
   'transactionVersion'?: (number);
+  'expected'?: (ExpectedOffset)[];
 }
 
 export interface TxnOffsetCommitRequestOutput {
@@ -5872,6 +5895,7 @@ export interface TxnOffsetCommitRequestOutput {
   'groupInstanceId': (string);
   'offsets': (OffsetToCommitOutput)[];
   'transactionVersion': (number);
+  'expected': (ExpectedOffsetOutput)[];
 }
 
 export interface TxnOffsetCommitResponse {

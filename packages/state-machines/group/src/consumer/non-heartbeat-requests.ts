@@ -5,11 +5,18 @@ import { CONSUMER_PROTOCOL_TYPE } from '../classic-group.ts';
 import { NO_MEMBER_ID, type MemberId } from '../group-ids.ts';
 import type { CommittedOffset } from '../group-record.ts';
 import type { LeavingMember, GroupResult, NonHeartbeatRequest } from '../group-request.ts';
-import { deleteOffsets, groupTombstones, storeOffsets, type OffsetsOwner } from '../handlers/offsets.ts';
+import {
+  deleteOffsets,
+  groupTombstones,
+  isConditionalCommit,
+  storeOffsets,
+  type OffsetsOwner,
+} from '../handlers/offsets.ts';
 import { refreshOffsets } from '../handlers/refresh-offsets.ts';
 import { seekGroup } from '../handlers/seek.ts';
 import type { PendingOffsets } from '../pending-offsets.ts';
 import { classicHeartbeat, classicJoin, classicSync } from './classic-member.ts';
+import { checkConditionalCommit } from './conditional-commit.ts';
 import { consumerFencing } from './consumer-fencing.ts';
 import type { ConsumerGroupRecord } from './consumer-group-record.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
@@ -38,8 +45,12 @@ export function handleNonHeartbeatRequest(
         seekGroup(consumerFencing(live, context), request, { latest, pending }, context);
         return;
       }
-      const error = checkConsumerCommit(live, request);
-      if (error === undefined && request.memberId === NO_MEMBER_ID) live.hasOutsideCommits = true;
+      const isConditional = isConditionalCommit(request);
+      const error = isConditional
+        ? checkConditionalCommit(live, request, latest, pending)
+        : checkConsumerCommit(live, request);
+      if (error === undefined && !isConditional && request.memberId === NO_MEMBER_ID)
+        live.hasOutsideCommits = true;
       if (error === undefined) storeOffsets(request, latest, pending, context);
       else context.replies.push({ type: request.type, requestId, response: error });
       return;

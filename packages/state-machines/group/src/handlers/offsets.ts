@@ -5,7 +5,12 @@ import { CONSUMER_PROTOCOL_TYPE, type ClassicGroup } from '../classic-group.ts';
 import { NO_MEMBER_ID, type GroupId } from '../group-ids.ts';
 import type { GroupContext } from '../group-output.ts';
 import type { CommittedOffset, GroupRecord } from '../group-record.ts';
-import type { CommitOffsetsRequest, DeleteOffsetsRequest, GroupResult } from '../group-request.ts';
+import type {
+  CommitOffsetsRequest,
+  DeleteOffsetsRequest,
+  GroupResult,
+  OffsetPartition,
+} from '../group-request.ts';
 import type { GroupSettings } from '../group-settings.ts';
 import { offsetKey } from '../offset-key.ts';
 import { offsetTombstones } from '../offset-tombstones.ts';
@@ -25,6 +30,15 @@ export function offsetMatchesTopicId(
 ): boolean {
   return topicId === undefined || wanted === undefined || topicId === wanted;
 }
+
+/** The offset of a deleted topic with the same name is not returned. */
+export function storedOffset(offsets: Offsets, partition: OffsetPartition): CommittedOffset | undefined {
+  const stored = offsets.get(offsetKey(partition));
+  return stored !== undefined && offsetMatchesTopicId(stored, partition.topicId) ? stored : undefined;
+}
+
+export const isConditionalCommit = ({ offsets }: CommitOffsetsRequest): boolean =>
+  offsets.some(({ expected }) => expected !== undefined);
 
 /** The message is Kafka's. */
 export const groupNotFound = (groupId: GroupId): Failure =>
@@ -90,11 +104,13 @@ const FENCED_BY_SEEK = failure(
 
 /** Adds the records of the offsets to the output. Returns the result of each offset. */
 export function writeOffsets(
-  { groupId, memberId, generation, producer, offsets, retentionMs, isSeek = false }: CommitOffsetsRequest,
+  request: CommitOffsetsRequest,
   stored: Offsets,
   pending: PendingOffsets,
   context: GroupContext,
 ): readonly (TopicPartition & { readonly outcome: GroupResult })[] {
+  const { groupId, memberId, generation, producer, offsets, retentionMs } = request;
+  const { isSeek = false, isForwardOnly = false } = request;
   const { time, settings } = context;
   const expiry =
     retentionMs === undefined
@@ -106,6 +122,12 @@ export function writeOffsets(
     if (wrong !== undefined) return { topic, partition, outcome: wrong };
     const isMoved = isSeek || (generation < 0 && stored.get(offsetKey(requested))?.isMoved === true);
     if (isMoved && memberId !== NO_MEMBER_ID) return { topic, partition, outcome: FENCED_BY_SEEK };
+    const current = isForwardOnly ? storedOffset(stored, requested) : undefined;
+    if (current !== undefined && current.offset > offset) {
+      // The offset is written again, so that the response waits until it is committed.
+      context.records.push({ type: 'offset', groupId, topic, partition, value: current });
+      return { topic, partition, outcome: DONE };
+    }
     const commitTimestampMs = time.timestampMs;
     const isRecreated = partition === 0 && hasReadDeletedTopic(stored, requested);
     const value = {
@@ -120,8 +142,8 @@ export function writeOffsets(
     };
     if (producer === undefined) {
       context.records.push({ type: 'offset', groupId, topic, partition, value });
-      // A skip must not take the group back behind the results of an open transaction.
-      const replacedTo = requested.skipFrom === undefined ? Infinity : offset;
+      // A skip or a forward-only commit must not take the group back behind the results of an open transaction.
+      const replacedTo = requested.skipFrom === undefined && !isForwardOnly ? Infinity : offset;
       context.records.push(...pending.tombstones(groupId, requested, replacedTo));
     } else {
       const { producerId, producerEpoch } = producer;
@@ -139,6 +161,8 @@ export function writeOffsets(
 /** Same rules as Kafka's `ClassicGroup.validateOffsetCommit`. */
 function checkCommit(group: ClassicGroup | undefined, request: CommitOffsetsRequest): Failure | undefined {
   const { memberId, instanceId, generation, groupId, producer } = request;
+  if (isConditionalCommit(request))
+    return failure('UNKNOWN_MEMBER_ID', `Group ${groupId} has no member with the consumer protocol.`);
   const isTransactional = producer !== undefined;
   const isOutside = generation < 0 && memberId === NO_MEMBER_ID && instanceId === undefined;
   if (group === undefined) {

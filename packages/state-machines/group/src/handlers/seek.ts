@@ -7,9 +7,8 @@ import { failure, partitionName, type Failure } from '@tidemark/core';
 import type { GroupContext } from '../group-output.ts';
 import type { CommittedOffset } from '../group-record.ts';
 import type { CommitOffsetsRequest, GroupResult, OffsetToCommit } from '../group-request.ts';
-import { offsetKey } from '../offset-key.ts';
 import type { PendingOffsets } from '../pending-offsets.ts';
-import { offsetMatchesTopicId, writeOffsets } from './offsets.ts';
+import { storedOffset, writeOffsets } from './offsets.ts';
 
 export interface MemberFencing {
   /** Set if a member could undo the move although it was fenced. */
@@ -38,9 +37,8 @@ export function seekGroup(
   }
   const moved: OffsetToCommit[] = [];
   const move = (target: OffsetToCommit): GroupResult => {
-    const { topic, partition, topicId, offset, skipFrom } = target;
-    const stored = latest.get(offsetKey(target));
-    const value = stored !== undefined && offsetMatchesTopicId(stored, topicId) ? stored : undefined;
+    const { topic, partition, offset, skipFrom } = target;
+    const value = storedOffset(latest, target);
     if (skipFrom !== undefined && value !== undefined && value.offset >= offset) {
       // Written again, so that the response waits until this offset is committed.
       context.records.push({ type: 'offset', groupId, topic, partition, value });

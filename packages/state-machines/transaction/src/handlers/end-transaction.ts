@@ -18,6 +18,9 @@ import { completeTransaction, prepareCommitOrAbort, nextProducerIdAndEpoch } fro
 import type { EndTransactionRequest, MarkersWrittenRequest } from '../transaction-request.ts';
 import { isDecided, isEpochExhausted, isOpen, NO_PRODUCER_ID, type Transaction } from '../transaction.ts';
 
+/** Every record of the transactional ID repeats the metadata. */
+const MAX_COMMIT_METADATA_BYTES = 512;
+
 export function endTransaction(
   current: Transaction | undefined,
   request: EndTransactionRequest,
@@ -69,10 +72,15 @@ export function isEndTxnRetry(request: EndingProducer, current: Transaction): bo
 }
 
 function end(current: Transaction, request: EndTransactionRequest, time: ShardTime): TransactionDecision {
-  const { commit, clientVersion } = request;
+  const { commit, clientVersion, commitMetadata } = request;
+  if (commitMetadata !== undefined && commitMetadata.length > MAX_COMMIT_METADATA_BYTES) {
+    const message = `commit_metadata has ${commitMetadata.length} bytes, above the limit of ${MAX_COMMIT_METADATA_BYTES}`;
+    return rejectWith('INVALID_REQUEST', message);
+  }
   const nextProducerId = nextId(current, request);
   if (nextProducerId === undefined) return { response: NEEDS_PRODUCER_ID };
-  const next = prepareCommitOrAbort(current, { commit, clientVersion, nextProducerId }, time);
+  const decided = prepareCommitOrAbort(current, { commit, clientVersion, nextProducerId }, time);
+  const next = commit && commitMetadata !== undefined ? { ...decided, commitMetadata } : decided;
   return { next, response: { ok: true, ...nextProducerIdAndEpoch(next) } };
 }
 

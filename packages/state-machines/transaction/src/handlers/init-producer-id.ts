@@ -93,6 +93,7 @@ function withNewId(
       current === undefined || expected === undefined ? NO_PRODUCER_EPOCH : current.producerEpoch,
     previousProducerId: current?.producerId ?? NO_PRODUCER_ID,
     clientVersion: current?.clientVersion ?? 0,
+    ...(current?.commitMetadata && { commitMetadata: current.commitMetadata }),
     ...idle(timeoutMs, timestampMs),
   });
 }
@@ -111,8 +112,11 @@ function idle(timeoutMs: number, updateTimestampMs: number): Omit<Transaction, K
 }
 
 function onResponse(next: Transaction): TransactionDecision {
-  const { producerId, producerEpoch } = next;
-  return { next, response: { ok: true, producerId, producerEpoch } };
+  const { producerId, producerEpoch, commitMetadata } = next;
+  return {
+    next,
+    response: { ok: true, producerId, producerEpoch, ...(commitMetadata && { commitMetadata }) },
+  };
 }
 
 const keptPrepared = ({ producerId, producerEpoch }: Transaction): TransactionDecision =>

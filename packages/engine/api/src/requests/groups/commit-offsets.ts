@@ -43,6 +43,7 @@ export const commitOffsets = defineRequest({
       memberId: memberIdOf(request.memberId),
       instanceId: instanceIdOf(request.groupInstanceId),
       generation: request.generationId as Generation,
+      isForwardOnly: request.forwardOnly,
       retentionMs: request.retentionMs,
       offsets: request.offsets.map(({ topic, topicId, partition, offset, leaderEpoch, metadata }) => ({
         topic,

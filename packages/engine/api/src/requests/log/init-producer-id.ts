@@ -53,6 +53,11 @@ export const initProducerId = defineRequest({
       }),
     );
     if (!response.ok) return { error: failureDetail(response), producerId: -1, producerEpoch: -1 };
-    return { producerId: response.producerId, producerEpoch: response.producerEpoch };
+    const { commitMetadata } = response;
+    return {
+      producerId: response.producerId,
+      producerEpoch: response.producerEpoch,
+      ...(commitMetadata && { commitMetadata }),
+    };
   },
 });

@@ -14,6 +14,8 @@ export const endTxn = defineRequest({
       type: 'endTransaction',
       ...producerOf(request),
       commit: request.commit,
+      // A view would keep the whole request in memory.
+      commitMetadata: request.commitMetadata && new Uint8Array(request.commitMetadata),
       clientVersion: toTransactionVersion(request.transactionVersion),
     });
     if (!response.ok) return { error: failureDetail(response), producerId: -1, producerEpoch: -1 };

@@ -31,6 +31,12 @@ export const txnOffsetCommit = defineRequest({
   ): Promise<TxnOffsetCommitResponse> {
     const groupId = groupIdOf(request.groupId);
     const { producerId, producerEpoch } = producerOf(request);
+    const { expected } = request;
+    // The counts also differ if ACLs have removed some of the offsets.
+    if (expected.length > 0 && expected.length !== request.offsets.length) {
+      const message = `there are ${expected.length} expected offsets for ${request.offsets.length} permitted ones`;
+      return { error: failureDetail(failure('INVALID_REQUEST', message)) };
+    }
     // Only the coordinator of the group may add it to the transaction.
     const error =
       checkNotQueue(context, groupId, 'INVALID_GROUP_ID') ??
@@ -43,13 +49,14 @@ export const txnOffsetCommit = defineRequest({
       memberId: memberIdOf(request.memberId),
       instanceId: instanceIdOf(request.groupInstanceId),
       generation: request.generationId as Generation,
-      offsets: request.offsets.map(({ topic, topicId, partition, offset, leaderEpoch, metadata }) => ({
+      offsets: request.offsets.map(({ topic, topicId, partition, offset, leaderEpoch, metadata }, at) => ({
         topic,
         topicId: topicIdOf(topicId),
         partition: partition as PartitionIndex,
         offset,
         leaderEpoch: leaderEpoch ?? -1,
         metadata,
+        expected: expected[at],
       })),
     });
     if (!response.ok) return { error: failureDetail(response) };

@@ -67,6 +67,7 @@ export const txnOffsetCommitHandler = defineHandler(txnOffsetCommit, {
     const response = await run(requests.txnOffsetCommit, {
       ...request,
       groupInstanceId: groupInstanceId ?? '',
+      expected: [],
       transactionVersion: version >= 5 ? 2 : 0,
       offsets: topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
