@@ -7,6 +7,7 @@ import type { DiskSpace } from './disk/disk-space.ts';
 import type { OpenFiles } from './disk/open-files.ts';
 import type { SegmentIndexes } from './index/segment-indexes.ts';
 import type { BatchWorker } from './offload/batch-worker.ts';
+import type { ProducerBudget } from './producer/producer-budget.ts';
 import type { TailCacheBudget } from './read/tail-cache.ts';
 import type { SearchIndexCache } from './search/search-index-cache.ts';
 import type { Segment } from './segment/segment.ts';
@@ -48,6 +49,7 @@ export interface LogContext {
   /** See `LogDirSettings`. */
   readonly checkpointBytes: number;
   readonly maxProducerIds: number;
+  readonly producerBudget: ProducerBudget;
   readonly verifyReads: boolean;
   readonly cleaner: CleanerSettings;
   /** Unwritten bytes of all partitions. */

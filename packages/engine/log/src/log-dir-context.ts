@@ -21,6 +21,7 @@ import { OpenFiles } from './disk/open-files.ts';
 import { SegmentIndexCache } from './index/segment-index-cache.ts';
 import type { LogContext, WriteLimits } from './log-context.ts';
 import type { BatchWorker } from './offload/batch-worker.ts';
+import { ProducerBudget } from './producer/producer-budget.ts';
 import { TailCacheBudget } from './read/tail-cache.ts';
 import { SearchIndexCache } from './search/search-index-cache.ts';
 
@@ -60,6 +61,8 @@ export interface LogDirSettings {
   readonly reserveBytes?: number | undefined;
   /** Maximum number of producer ids to remember per partition. Default: 100,000. */
   readonly maxProducerIds?: number | undefined;
+  /** Memory for the producers of all partitions, in bytes. Default: no limit. */
+  readonly producerBytes?: number | undefined;
   /** Whether to check the CRC of batches read from disk. Default: true. */
   readonly verifyReads?: boolean | undefined;
   /** Settings for cleaning compacted logs. */
@@ -90,6 +93,7 @@ export class LogDirContext implements LogContext {
   readonly limits: WriteLimits;
   readonly checkpointBytes: number;
   readonly maxProducerIds: number;
+  readonly producerBudget: ProducerBudget;
   readonly verifyReads: boolean;
   readonly cleaner: CleanerSettings;
   readonly checkpoints: LogDirCheckpoints;
@@ -127,6 +131,7 @@ export class LogDirContext implements LogContext {
     };
     this.checkpointBytes = settings.checkpointBytes ?? 64 * 1024;
     this.maxProducerIds = settings.maxProducerIds ?? 100_000;
+    this.producerBudget = new ProducerBudget(clock, settings.producerBytes ?? Infinity);
     this.verifyReads = settings.verifyReads ?? true;
     this.cleaner = settings.cleaner ?? defaultCleanerSettings;
     this.#events = events;

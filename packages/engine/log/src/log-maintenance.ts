@@ -236,6 +236,7 @@ export class LogMaintenance {
       await this.#context.indexes.retire(segment);
       await this.#context.files.forget(segment.path);
     }
+    this.#context.producerBudget.remove(this.#state.producers);
     this.#onClosed();
   }
 }

@@ -78,7 +78,8 @@ export class PartitionLog {
     this.#times = new TimeLookup(context, state);
     const parts = { writer: this.#writer, maintenance: this.#maintenance, times: this.#times, files };
     this.#cleanup = new LogCleanup(context, state, parts);
-    this.producers = new LogProducers(state);
+    this.producers = new LogProducers(state, context.producerBudget);
+    context.producerBudget.add(state.producers);
     this.search = new LogSearch(context, state, this.#maintenance.host);
   }
 

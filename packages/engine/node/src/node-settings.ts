@@ -61,6 +61,7 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
     config,
     folder: {
       reserveBytes: RESERVE_BYTES,
+      producerBytes: config.get('producer.ids.max.bytes'),
       tailBytes: config.get('log.tail.bytes'),
       indexCacheBytes: config.get('log.index.cache.bytes'),
       searchIndexCacheBytes: config.get('log.search.cache.bytes'),

@@ -4,6 +4,7 @@ import type { Failure, Offset, ProducerId } from '@tidemark/core';
 import type { AppendBatch } from '../append/appender.ts';
 import type { LogState } from '../log-state.ts';
 import type { TransactionStart } from '../transaction/pending-transactions.ts';
+import type { ProducerBudget } from './producer-budget.ts';
 import type { ProducerEntry } from './producer-sequences.ts';
 import { encodeProducerSnapshot } from './producer-snapshot.ts';
 import { SCHEDULED_PRODUCER_ID, type ProducerMarker } from './producer-state.ts';
@@ -12,8 +13,10 @@ const MAX_PRODUCERS_AT_START = 1_000;
 
 export class LogProducers {
   readonly #state: LogState;
+  readonly #budget: ProducerBudget;
 
-  constructor(state: LogState) {
+  constructor(state: LogState, budget: ProducerBudget) {
+    this.#budget = budget;
     this.#state = state;
   }
 
@@ -56,6 +59,11 @@ export class LogProducers {
    */
   mayHaveForgotten(producerId: ProducerId): boolean {
     return this.#state.producers.forgottenAt(this.#state.nextOffset).has(producerId);
+  }
+
+  /** Returns THROTTLING_QUOTA_EXCEEDED if the node has no memory for another producer in this partition. */
+  checkNewProducer(): Failure | undefined {
+    return this.#budget.checkNewProducer(this.#state.producers);
   }
 
   /** Called by a new leader: no producer with an ID from `nextProducerId` on has written to this log yet. */

@@ -39,6 +39,8 @@ export interface ProducerMarker {
 export const SCHEDULED_PRODUCER_ID = Number.MAX_SAFE_INTEGER;
 
 export class ProducerState {
+  /** Called when producers were added. It may call `expire`. */
+  onAdded: ((count: number) => void) | undefined;
   readonly #maxProducers: number;
   /** Producers without an open transaction, least recently used first. */
   readonly #idle = new Map<number, ProducerEntry>();
@@ -312,19 +314,21 @@ export class ProducerState {
     }
     this.#transactions.sort();
     this.#evict();
+    this.onAdded?.(entries.length);
   }
 
   /**
    * Removes producers that were inactive for longer than `expirationMs`. Unlike Kafka, this does not use record timestamps: a producer of
    * old records would expire while it is active, and its next retry would be appended twice. `nowMs` is monotonic. Returns whether
-   * any was removed.
+   * any was removed. The `keptCount` most recently used producers stay in any case.
    */
-  expire(nowMs: number, expirationMs: number): boolean {
+  expire(nowMs: number, expirationMs: number, keptCount = 0): boolean {
     const before = this.#idle.size;
     for (const entry of this.#idle.values()) {
       if (entry.producerId === SCHEDULED_PRODUCER_ID) continue;
       entry.silentSinceMs ??= nowMs;
-      if (nowMs - entry.silentSinceMs >= expirationMs) this.#forget(entry.producerId);
+      if (this.#idle.size > keptCount && nowMs - entry.silentSinceMs >= expirationMs)
+        this.#forget(entry.producerId);
     }
     return this.#idle.size < before;
   }
@@ -341,6 +345,7 @@ export class ProducerState {
     let entry = this.#idle.get(producerId) ?? this.#transactions.open.get(producerId);
     if (entry !== undefined && entry.currentTxnFirstOffset >= 0) return entry;
     if (entry === undefined) {
+      this.onAdded?.(1);
       entry = {
         producerId,
         epoch: -1,

@@ -6,6 +6,7 @@ import { accessModeCheck } from './checks/access-mode.ts';
 import { backlogLimitCheck, type BacklogAdmission } from './checks/backlog-limit.ts';
 import { firstSequenceCheck } from './checks/first-sequence.ts';
 import { leaderCheck } from './checks/leader.ts';
+import { producerLimitCheck } from './checks/producer-limit.ts';
 import { routingCheck } from './checks/routing.ts';
 import { storageLimitCheck, type StorageLimit } from './checks/storage-limit.ts';
 import type { FirstSequenceValidator } from './first-sequence-validator.ts';
@@ -50,6 +51,7 @@ export function createStages(options: StageOptions): readonly AppendStage[] {
     // From here on, `sent` has valid batches.
     accessModeCheck,
     storageLimitCheck(options),
+    producerLimitCheck,
     claimJobIds(options),
     routingCheck(options),
     // From here on, `stored` is what will be appended.

@@ -301,6 +301,12 @@ const logSpecs = {
     dynamic: true,
     doc: 'How long a partition keeps the state of an idempotent producer after its last batch.',
   }),
+  'producer.ids.max.bytes': long(1024 * MIB, {
+    min: 16 * 1024,
+    unit: 'bytes',
+    own: true,
+    doc: 'The memory for the state of idempotent producers, 768 bytes for each producer and replica on this broker. Above half of it, the partitions with the most producers forget those that were silent for two minutes. Above three quarters, they reject new producers with THROTTLING_QUOTA_EXCEEDED. The default is at most a sixth of the heap.',
+  }),
 };
 
 const RACK_AWARE_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSelector';
@@ -386,11 +392,11 @@ const networkSpecs = {
     own: true,
     doc: 'The maximum total size of fetched data that waits to be sent, for all connections. When it is reached, further fetches wait. The default is lower if the node has little memory.',
   }),
-  'record.streams.max.bytes': long(128 * MIB, {
+  'record.streams.max.bytes': long(512 * MIB, {
     min: 0,
     unit: 'bytes',
     own: true,
-    doc: 'The memory for RecordService and QueueService, which clients in any language use (docs/guides/clients.md). Each stream reserves 512 KiB, and so does each client for each queue that it has called in the last minute. When it is reached, new streams and calls end with THROTTLING_QUOTA_EXCEEDED, and clients should try another broker. The default is lower if the node has little memory.',
+    doc: 'The memory for RecordService and QueueService, which clients in any language use (docs/guides/clients.md). Three quarters are for open streams, an eighth is for data on its way to readers, and an eighth for data from writers (docs/operations/memory.md). When a part is full, new calls fail with RESOURCE_EXHAUSTED, and open streams wait. The default is lower if the node has little memory.',
   }),
   'fetch.max.bytes': int(55 * MIB, {
     min: 1024,
