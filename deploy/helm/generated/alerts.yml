@@ -171,6 +171,12 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has its fetch memory full'
           description: 'Consumers that read too slowly hold it.'
+      - alert: TidemarkCallersRefused
+        expr: increase(tidemark_stream_memory_refusals[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} refuses gRPC calls for lack of memory'
+          description: 'The part "{{ $labels.part }}" of record.streams.max.bytes is full. See docs/operations/memory.md.'
       - alert: TidemarkDiskHangs
         expr: tidemark_disk_hanging == 1
         labels: { severity: critical }

@@ -25,9 +25,9 @@ export class SharedCapacity {
     return true;
   }
 
-  fits(namespace: string | undefined, amount: number): boolean {
+  fits(namespace: string | undefined, amount: number, max = this.max): boolean {
     const reserve = namespace === undefined ? 0 : this.usedBy(namespace) + amount;
-    return this.#used + amount + reserve <= this.max;
+    return this.#used + amount + reserve <= max;
   }
 
   release(namespace: string | undefined, amount = 1): void {

@@ -11,6 +11,7 @@ import {
   isBrokerContext,
   maxThrottledBytes,
   ownerPolicy,
+  serveMemoryRefusals,
   StreamMemory,
   PublicCalls,
   TrafficMeter,
@@ -67,6 +68,7 @@ export class RequestServer {
     };
     this.context = contextOf(node, process, gateway, this.#closing.signal);
     node.metadata.serveForwarded(forwardedRequests(this.context));
+    if (process.peerCalls !== undefined) serveMemoryRefusals(this.context);
     this.security = new NodeSecurity(this.context, verifyToken);
   }
 

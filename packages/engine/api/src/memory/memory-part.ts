@@ -45,6 +45,11 @@ export class MemoryPart {
     return wouldOvertake || !this.#fits(namespace, bytes) ? undefined : this.charge(namespace, bytes);
   }
 
+  /** True if the bytes would also fit into a part of only `maxBytes`. */
+  fitsWithin(namespace: Namespace, bytes: number, maxBytes: number): boolean {
+    return this.#capacity.fits(namespace, bytes, maxBytes);
+  }
+
   charge(namespace: Namespace, bytes: number): ReleaseMemory {
     this.#capacity.charge(namespace, bytes);
     let isReleased = false;

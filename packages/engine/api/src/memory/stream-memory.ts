@@ -66,14 +66,13 @@ export class StreamMemory {
     const namespace = this.#findNamespace(caller);
     const part = this.#parts.streams;
     const maxBytes = use === 'read' ? Math.floor(part.maxBytes * READER_SHARE) : part.maxBytes;
-    for (;;) {
-      const release = part.usedBytes + bytes <= maxBytes ? part.tryReserve(namespace, bytes) : undefined;
-      if (release !== undefined) return release;
+    while (!part.fitsWithin(namespace, bytes, maxBytes)) {
       const [reclaim] = this.#reclaimable;
       if (reclaim === undefined) throw this.#refuse(caller, bytes, 'streams', maxBytes);
       this.#reclaimable.delete(reclaim);
       reclaim();
     }
+    return part.charge(namespace, bytes);
   }
 
   /**

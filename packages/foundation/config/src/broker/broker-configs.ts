@@ -301,7 +301,7 @@ const logSpecs = {
     dynamic: true,
     doc: 'How long a partition keeps the state of an idempotent producer after its last batch.',
   }),
-  'producer.ids.max.bytes': long(1024 * MIB, {
+  'producer.ids.max.bytes': long(320 * MIB, {
     min: 16 * 1024,
     unit: 'bytes',
     own: true,

@@ -8,6 +8,7 @@ import { NodeClock } from '../process/node-clock.ts';
 import { addDiskGauges } from './disk-gauges.ts';
 import { singleSample, type AddGauge } from './gauge.ts';
 import { followerLag } from './partition-metrics.ts';
+import { addStreamMemoryGauges } from './stream-memory-gauges.ts';
 
 /** Kafka's rule for PartitionsWithLateTransactionsCount: this time after `transaction.max.timeout.ms`. */
 const LATE_TRANSACTION_MS = 5 * 60_000;
@@ -60,6 +61,7 @@ export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
       { labels: { of: 'nodes' }, value: received.PEER.abandonedCount },
     ],
   );
+  addStreamMemoryGauges(add, context.streamMemory);
   addDiskGauges(add, disk, folder);
   if (context.replicas !== undefined) addReplicaGauges(add, context.replicas, context);
 }

@@ -24,7 +24,6 @@ const minimums = {
   'fetch.max.bytes': () => 4 * MIB,
   'queued.max.response.bytes': (config) => Math.max(8 * MIB, config.get('fetch.max.bytes')),
   'replica.fetch.window.bytes': (config) => config.get('replica.fetch.response.max.bytes'),
-  'record.streams.max.bytes': () => 8 * MIB,
   'log.tail.bytes': () => 4 * MIB,
   'log.index.cache.bytes': () => 4 * MIB,
   'log.search.cache.bytes': () => 4 * MIB,
@@ -39,19 +38,28 @@ export function withMemoryDefaults(
   limitBytes = memoryShareBytes(config),
   heapBytes = getHeapStatistics().heap_size_limit,
 ): BrokerConfig {
-  const withinHeap = withJobIdsIn(config, heapBytes);
+  const withinHeap = withHeapShares(config, heapBytes);
   for (let step = STEPS; ; step--) {
     const lowered = scaled(withinHeap, step / STEPS);
     if (step === 0 || memoryNeededBytes(lowered, heapBytes) <= limitBytes - MARGIN_BYTES) return lowered;
   }
 }
 
-/** Job IDs are objects in the heap, and get up to a quarter of it. */
-function withJobIdsIn(config: BrokerConfig, heapBytes: number): BrokerConfig {
-  const name = 'job.ids.max.bytes';
-  const value = Math.max(1, Math.floor(heapBytes / 4 / MIB)) * MIB;
-  if (config.isSet(name) || value >= config.get(name)) return config;
-  return config.overlaid(new Map([[name, { value, source: SOURCE }]]));
+/** These settings limit objects in the heap. Each default is at most this part of it. */
+const heapShares = [
+  ['job.ids.max.bytes', 1 / 4],
+  ['producer.ids.max.bytes', 1 / 6],
+  ['record.streams.max.bytes', 1 / 2],
+] as const;
+
+function withHeapShares(config: BrokerConfig, heapBytes: number): BrokerConfig {
+  let result = config;
+  for (const [name, share] of heapShares) {
+    const value = Math.max(1, Math.floor((heapBytes * share) / MIB)) * MIB;
+    if (!config.isSet(name) && value < config.get(name))
+      result = result.overlaid(new Map([[name, { value, source: SOURCE }]]));
+  }
+  return result;
 }
 
 function scaled(config: BrokerConfig, factor: number): BrokerConfig {

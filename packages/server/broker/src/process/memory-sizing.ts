@@ -3,7 +3,7 @@
 
 import { getHeapStatistics } from 'node:v8';
 import type { Logger } from 'pino';
-import { maxThrottledBytes } from '@tidemark/api';
+import { maxThrottledBytes, STREAM_MEMORY_SHARES } from '@tidemark/api';
 import type { BrokerConfig } from '@tidemark/config';
 import { defaultCoordinatorLimits } from '@tidemark/coordinators';
 import { MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
@@ -41,7 +41,9 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
     ),
     // Responses as read from the log and as sent.
     '2 x queued.max.response.bytes': 2 * config.get('queued.max.response.bytes'),
-    'record.streams.max.bytes': config.get('record.streams.max.bytes'),
+    // The rest of it is for open streams, which are in the heap.
+    'record.streams.max.bytes / 4':
+      config.get('record.streams.max.bytes') * (1 - STREAM_MEMORY_SHARES.streams),
     // zlib's output and the buffer into which it is joined. Node decompresses one batch at a time.
     '2 x max.inflated.batch.bytes': 2 * config.get('max.inflated.batch.bytes'),
     // The tables are copied when they grow.

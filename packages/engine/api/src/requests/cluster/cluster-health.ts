@@ -11,6 +11,7 @@ import { partitionHealth, type UnhealthyPartitionCount } from './partition-healt
 
 export type HealthProblem =
   | 'hanging-disks'
+  | 'refused-callers'
   | 'no-controller'
   | 'offline-partitions'
   | 'unopened-replicas'
@@ -52,6 +53,8 @@ export interface HealthInputs {
   readonly damaged?: readonly ReportedReplica[] | undefined;
   /** Nodes that report a hanging disk. */
   readonly hanging?: readonly NodeId[] | undefined;
+  /** Brokers that have recently refused callers for lack of memory. */
+  readonly refusing?: readonly BrokerId[] | undefined;
   readonly tiering?: readonly TieringReport[] | undefined;
 }
 
@@ -69,6 +72,7 @@ export function healthReasons(inputs: HealthInputs): readonly HealthReason[] {
     ...quorumReasons(inputs),
     ...hostReasons(inputs),
     ...partitionReasons(inputs),
+    ...memoryReasons(inputs),
     ...tieringReasons(inputs),
     ...restoreReasons(inputs),
   ];
@@ -89,6 +93,21 @@ function diskReasons({ image, quorum, hanging = [] }: HealthInputs): HealthReaso
       detail: `${counted(hanging.length, 'node')} with a disk that does not respond: ${nodes}`,
       remedy: 'check the storage; the node returns without a restart when its disk works again',
       command: 'tidemark cluster info',
+    },
+  ];
+}
+
+function memoryReasons({ refusing = [] }: HealthInputs): HealthReason[] {
+  if (refusing.length === 0) return [];
+  const brokers = named(refusing.slice(0, MAX_NAMED).map(String), refusing.length);
+  return [
+    {
+      severity: 'warning',
+      what: 'refused-callers',
+      detail: `${counted(refusing.length, 'broker')} refused gRPC calls for lack of memory in the last minute: ${brokers}`,
+      remedy:
+        'close unused streams, spread the clients over more brokers, or raise record.streams.max.bytes (docs/operations/memory.md)',
+      command: 'tidemark connection list',
     },
   ];
 }

@@ -5,6 +5,7 @@ import type { BrokerId } from '@tidemark/core';
 import type { DescribeClusterHealthRequestOutput, DescribeClusterHealthResponse } from '@tidemark/messages';
 import { collectTieringProblems, type TieringReport } from '@tidemark/tiering';
 import { onCluster } from '../../access/access-rule.ts';
+import { findRefusingBrokers } from '../../memory/refusing-brokers.ts';
 import { forwardToController, defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 import { notControllerError } from '../quorum/controller-hint.ts';
@@ -21,7 +22,7 @@ export const describeClusterHealth = defineRequest({
     request: DescribeClusterHealthRequestOutput,
   ): Promise<DescribeClusterHealthResponse> {
     if (!mayRespond(context, request)) return { error: notControllerError(context) };
-    const tiering = await tieringReports(context);
+    const [tiering, refusing] = await Promise.all([tieringReports(context), findRefusingBrokers(context)]);
     // The read barrier detects a leader that has lost its majority without noticing. It then has either stepped down or returns the error.
     if (isQuorumLeader(context)) {
       const error = await waitForReadBarrier(context, request);
@@ -33,7 +34,17 @@ export const describeClusterHealth = defineRequest({
     const unopened = isQuorumLeader(context) ? metadata.sessions?.offlineReplicas(image) : undefined;
     const damaged = isQuorumLeader(context) ? metadata.sessions?.damagedReplicas(image) : undefined;
     const hanging = context.disk?.hangingNodes;
-    const reasons = healthReasons({ self, image, quorum, config, unopened, damaged, hanging, tiering });
+    const reasons = healthReasons({
+      self,
+      image,
+      quorum,
+      config,
+      unopened,
+      damaged,
+      hanging,
+      tiering,
+      refusing,
+    });
     return {
       healthy: reasons.length === 0,
       reasons: reasons.map(({ severity, ...rest }) => ({

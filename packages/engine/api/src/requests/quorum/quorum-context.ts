@@ -37,6 +37,7 @@ export interface QuorumContext {
   readonly clock: Clock;
   readonly metadata: ClusterMetadataNode;
   readonly disk?: Pick<DiskStatus, 'hangingNodes'> | undefined;
+  readonly streamMemory?: { readonly hasRefusedRecently: boolean };
   /** Only on brokers. */
   readonly storeProblems?: BrokerServices['storeProblems'];
 }
