@@ -34,6 +34,8 @@ export interface ConnectOptions extends Pick<
    * Nothing is sent after it. From 100 ms. Default: `'2m'`.
    */
   readonly sendTimeout?: Duration | undefined;
+  /** See `ClientOptions`. @internal */
+  readonly freesBuffers?: boolean | undefined;
 }
 
 const connectOptions = createPropertyCheck<ConnectOptions>({
@@ -45,6 +47,7 @@ const connectOptions = createPropertyCheck<ConnectOptions>({
   clock: true,
   random: true,
   transport: true,
+  freesBuffers: true,
 });
 
 /**

@@ -74,7 +74,7 @@ export class ProducerSender {
   readonly #brokers = new Map<number, Broker>();
   /** For the streams with in-flight batches of partitions that their broker no longer leads. */
   readonly #deposedTimers = new Map<Stream, Timer>();
-  readonly #frames = new BufferPool({ maxIdleBytes: MAX_IDLE_FRAME_BYTES });
+  readonly #frames: BufferPool;
   #nextCorrelationId = 1;
   #scheduled = false;
   readonly #timer: DeadlineTimer;
@@ -82,6 +82,7 @@ export class ProducerSender {
 
   constructor(options: SenderOptions) {
     this.#options = options;
+    this.#frames = new BufferPool({ maxIdleBytes: options.settings.freesBuffers ? 0 : MAX_IDLE_FRAME_BYTES });
     const { compression, transactionalId } = options.settings;
     this.#build = { compression, codecs: options.codecs, isTransactional: transactionalId !== '' };
     this.#outcomes = new ProduceResponseHandler({

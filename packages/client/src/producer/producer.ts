@@ -111,7 +111,7 @@ export class Producer<K = Bytes, V = Bytes> {
 
   /** Throws INVALID_CONFIG for an invalid address or setting. */
   constructor(options: ProducerOptions<K, V>) {
-    this.#settings = producerSettings(options.config);
+    this.#settings = { ...producerSettings(options.config), freesBuffers: options.freesBuffers };
     this.#wiring = createWiring(options);
     const { clock, random, connections, metadata } = this.#wiring;
     const settings = this.#settings;

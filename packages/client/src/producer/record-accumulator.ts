@@ -221,6 +221,7 @@ export class RecordAccumulator {
     this.#hold(batch, -batch.reservedBytes);
     const { builder } = batch;
     const keep =
+      this.#options.settings.freesBuffers !== true &&
       // An unsent request on a closed connection may still reference the memory.
       batch.uncopied === 0 &&
       builder.capacityBytes <= 2 * this.#batchSize + 1024 &&

@@ -39,6 +39,7 @@ const properties = {
   onTopic: true,
   prefetchesShortJobs: true,
   checksPartitions: true,
+  freesBuffers: true,
   isolatesTopics: true,
   maxThrottledAttempts: true,
   skipTopicCreation: true,

@@ -30,6 +30,8 @@ export interface ClientOptions extends MisplacedSettings {
   readonly channel?: ChannelOptions | undefined;
   /** Replaces gRPC, together with `channel` and the `security.protocol` settings. Used by simulations. */
   readonly transport?: Transport | undefined;
+  /** Producers keep no unused buffers. A broker sets it, because it has a client for each caller. @internal */
+  readonly freesBuffers?: boolean | undefined;
   /** Metadata refreshes create no topics, even with `auto.create.topics.enable`. Default: false. */
   readonly skipTopicCreation?: boolean | undefined;
 }

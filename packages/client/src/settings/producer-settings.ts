@@ -12,6 +12,8 @@ export interface ProducerSettings {
   readonly lingerMs: number;
   readonly batchSizeBytes: number;
   readonly bufferMemoryBytes: number;
+  /** See `ClientOptions`. */
+  readonly freesBuffers?: boolean | undefined;
   readonly maxBlockMs: number;
   readonly unknownTopicTimeoutMs: number;
   readonly maxInFlight: number;

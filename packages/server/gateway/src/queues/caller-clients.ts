@@ -73,7 +73,8 @@ export class CallerClients {
     const releaseMemory = streamMemory.admit(caller, callerClientBytes(this.#context), use);
     const { brokers, ...access } = gateway.connect(caller);
     const config = { 'client.id': caller.clientId };
-    const tidemark = connect(brokers, { ...access, clock, config, onError: () => undefined });
+    const options = { ...access, clock, config, freesBuffers: true, onError: () => undefined };
+    const tidemark = connect(brokers, options);
     const client: CallerClient = {
       identity,
       tidemark,
