@@ -171,7 +171,7 @@ describe('a SASL listener', () => {
     expect(await describe_(eve)).to.equal('served');
     await secured.createUser('eve', 'another');
     expect(await describe_(eve)).to.equal(status.UNAUTHENTICATED);
-    expect((await ended).code).to.equal(status.UNAUTHENTICATED);
+    expect((await ended).code).to.equal(status.UNAVAILABLE);
     const { token } = await secured.authenticate('eve', 'another');
     const again = secured.caller('CLIENT_SASL', { authorization: `Bearer ${token}` });
     expect(await describe_(again)).to.equal('served');
@@ -292,7 +292,7 @@ describe('a SASL listener', () => {
     const [before, current] = [await streamWith('old'), await streamWith('new')];
     expect(await alter({ discardPrevious: [name] })).to.deep.equal([undefined]);
     expect(await describe_(before.caller)).to.equal(status.UNAUTHENTICATED);
-    expect((await before.ended).code).to.equal(status.UNAUTHENTICATED);
+    expect((await before.ended).code).to.equal(status.UNAVAILABLE);
     await current.echo();
     expect(await describe_(current.caller)).to.equal('served');
     expect((await secured.authenticate('fay', 'old')).error).to.equal('SASL_AUTHENTICATION_FAILED');

@@ -1,7 +1,14 @@
 // A broker with a SASL listener, an authorizer and clients for several users. Each call carries a token like that of a real client. A
 // second listener without authentication, whose clients are ANONYMOUS, is for the test's own administration.
 
-import { type Metadata, Client, credentials, InterceptingCall, type Interceptor } from '@grpc/grpc-js';
+import {
+  type ChannelCredentials,
+  type Metadata,
+  Client,
+  credentials,
+  InterceptingCall,
+  type Interceptor,
+} from '@grpc/grpc-js';
 import type { AclBinding } from '@tidemark/controller';
 import type { ScramMechanism } from '@tidemark/core';
 import { authService, securityService, type CallDefinition } from '@tidemark/grpc';
@@ -17,7 +24,11 @@ export type Binding = Pick<AclBinding, 'resourceType' | 'resourceName' | 'princi
 export class TestCaller {
   readonly client: Client;
 
-  constructor(port: number, headers: Readonly<Record<string, string>> = {}) {
+  constructor(
+    port: number,
+    headers: Readonly<Record<string, string>> = {},
+    secured = credentials.createInsecure(),
+  ) {
     const named: Interceptor = (options, nextCall) =>
       new InterceptingCall(nextCall(options), {
         start: (metadata: Metadata, listener, next) => {
@@ -25,7 +36,7 @@ export class TestCaller {
           next(metadata, listener);
         },
       });
-    this.client = new Client(`127.0.0.1:${port}`, credentials.createInsecure(), {
+    this.client = new Client(`127.0.0.1:${port}`, secured, {
       'grpc.use_local_subchannel_pool': 1,
       interceptors: [named],
     });
@@ -79,8 +90,12 @@ export class SecuredBroker {
     return this.broker.broker.ports.get(listener)!;
   }
 
-  caller(listener = 'CLIENT_SASL', headers: Readonly<Record<string, string>> = {}): TestCaller {
-    const made = new TestCaller(this.port(listener), headers);
+  caller(
+    listener = 'CLIENT_SASL',
+    headers: Readonly<Record<string, string>> = {},
+    secured?: ChannelCredentials,
+  ): TestCaller {
+    const made = new TestCaller(this.port(listener), headers, secured);
     this.#callers.push(made);
     return made;
   }

@@ -10,6 +10,7 @@ import type { TokenSession, TokenSessions } from '../src/security/token-sessions
 describe('streams with an expired session', () => {
   const session = {} as TokenSession;
   let isGood: boolean;
+  let isRenewable: boolean;
   let clock: SimClock;
   let streams: StreamSessionMonitor;
   const notified: unknown[] = [];
@@ -26,8 +27,12 @@ describe('streams with an expired session', () => {
 
   beforeEach(() => {
     isGood = true;
+    isRenewable = false;
     clock = new SimClock();
-    streams = new StreamSessionMonitor(clock, { isGood: () => isGood } as unknown as TokenSessions);
+    streams = new StreamSessionMonitor(clock, {
+      isGood: () => isGood,
+      isRenewable: () => isRenewable,
+    } as unknown as TokenSessions);
     notified.length = 0;
     resets.length = 0;
   });
@@ -35,7 +40,14 @@ describe('streams with an expired session', () => {
     streams.close();
   });
 
-  it('receive UNAUTHENTICATED once and end', async () => {
+  it('receive UNAVAILABLE if the client can log in again', async () => {
+    watched();
+    [isGood, isRenewable] = [false, true];
+    await clock.advance(1_000);
+    expect(notified).to.deep.equal([status.UNAVAILABLE]);
+  });
+
+  it('receive UNAUTHENTICATED once and end if the user was deleted', async () => {
     const call = watched();
     await clock.advance(5_000);
     expect(notified).to.deep.equal([]);

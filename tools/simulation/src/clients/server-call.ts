@@ -46,6 +46,7 @@ export class ServerCall extends EventEmitter {
     requests: {
       onMessage: (listener) => void this.on('data', listener),
       onHalfClose: (listener) => void this.on('end', listener),
+      setWaiting: () => undefined,
       pause: () => {
         this.#isPaused = true;
       },

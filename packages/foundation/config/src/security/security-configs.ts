@@ -37,7 +37,7 @@ export const securitySpecs = {
   'sasl.enabled.mechanisms': list<ScramMechanism | 'OAUTHBEARER' | 'PLAIN'>(scramMechanisms, {
     values: ['OAUTHBEARER', 'PLAIN', ...scramMechanisms],
     valuesNote: 'GSSAPI (Kerberos) is not supported.',
-    doc: 'The mechanisms that clients can use on SASL listeners. OAUTHBEARER accepts signed JWTs. PLAIN is only available on KAFKA listeners. It uses the same users and passwords as SCRAM, but sends the password to the broker, so use it only with TLS.',
+    doc: 'The mechanisms that clients can use on SASL listeners. OAUTHBEARER accepts signed JWTs. gRPC clients can send the password of a SCRAM user as a Basic header over TLS. PLAIN is only available on KAFKA listeners. It uses the same users and passwords as SCRAM, but sends the password to the broker, so use it only with TLS.',
   }),
   ...oauthbearerSpecs,
   'sasl.server.max.receive.size': int(524_288, {
@@ -53,6 +53,10 @@ export const securitySpecs = {
     max: 10_000,
     unit: 'ms',
     doc: 'How long to delay the response to a failed authentication.',
+  }),
+  'trusted.proxies': list([], {
+    own: true,
+    doc: 'The IP addresses or networks of proxies in front of the gRPC listeners, such as `10.0.0.5,10.0.1.0/24`. For their calls, the header `x-forwarded-for` gives the address of the client for ACLs and the limit on failed logins, and `x-forwarded-proto: https` allows a password on a SASL_PLAINTEXT listener. The proxies must set both headers.',
   }),
   'authorizer.class.name': string('', {
     check: (value) =>

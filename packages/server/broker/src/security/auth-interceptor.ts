@@ -1,24 +1,21 @@
 // Runs a gate before every RPC of a listener. The gate wraps the services when they are registered, so that no handler can bypass it.
 
-import type { ServerDuplexStream, ServerUnaryCall, status, UntypedHandleCall } from '@grpc/grpc-js';
-import type { ServiceRegistration } from '@tidemark/grpc';
+import type { ServerDuplexStream, ServerUnaryCall, StatusObject, UntypedHandleCall } from '@grpc/grpc-js';
+import type { TidemarkError } from '@tidemark/core';
+import { directCallOf, errorStatus, type ServiceRegistration } from '@tidemark/grpc';
 
 /** The common properties of all four gRPC call types. */
 export type AnyServerCall = Pick<ServerUnaryCall<unknown, unknown>, 'getPeer' | 'metadata'> & object;
-
-export interface CallRejection {
-  readonly code: status;
-  readonly details: string;
-}
 
 /** Returns undefined if the call may proceed. `path` is `/package.Service/Method`. */
 export type AuthInterceptor = (
   path: string,
   call: AnyServerCall,
   isStream: boolean,
-) => CallRejection | undefined | Promise<CallRejection | undefined>;
+) => TidemarkError | undefined | Promise<TidemarkError | undefined>;
 
-type Callback = (error: CallRejection) => void;
+type Callback = (status: StatusObject) => void;
+type Proceed = (error: TidemarkError | undefined) => void;
 
 export function withAuthInterceptor(
   services: readonly ServiceRegistration[],
@@ -43,14 +40,37 @@ function interceptHandler(
 ): UntypedHandleCall {
   const inner = handler as (call: AnyServerCall, callback?: Callback) => void;
   const outer = (call: AnyServerCall, callback?: Callback): void => {
-    const proceed = (error: CallRejection | undefined): void => {
+    const proceed: Proceed = (error) => {
       if (error === undefined) inner(call, callback);
-      else if (callback !== undefined) callback(error);
-      else (call as ServerDuplexStream<unknown, unknown>).emit('error', error);
+      else if (callback !== undefined) callback(errorStatus(error));
+      else (call as ServerDuplexStream<unknown, unknown>).emit('error', errorStatus(error));
     };
     const decision = interceptor(path, call, callback === undefined);
-    if (decision instanceof Promise) void decision.then(proceed);
+    if (decision instanceof Promise) proceedLater(call, decision, proceed);
     else proceed(decision);
   };
   return outer as UntypedHandleCall;
+}
+
+/**
+ * The client is still unknown while its call waits. So the request counts against the listener's memory, and is
+ * dropped as soon as the call ends.
+ */
+function proceedLater(
+  call: AnyServerCall,
+  decision: Promise<TidemarkError | undefined>,
+  proceed: Proceed,
+): void {
+  const waiting = call as ServerUnaryCall<unknown, unknown>;
+  const { requests } = directCallOf(call);
+  const dropRequest = (): void => {
+    waiting.request = undefined;
+  };
+  waiting.once('cancelled', dropRequest);
+  requests.setWaiting(true);
+  void decision.then((error) => {
+    waiting.off('cancelled', dropRequest);
+    requests.setWaiting(false);
+    if (!waiting.cancelled) proceed(error);
+  });
 }

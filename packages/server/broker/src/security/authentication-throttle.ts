@@ -1,6 +1,9 @@
 // Slows down password guessing. Responses to failed authentications are delayed, and after too many failures within a minute the pair of
 // address and user is blocked for the rest of that minute. The address alone would not work: many clients can share one address, and a
 // single client with an old password would lock out the others.
+//
+// If the broker sees the password, repeating it is no further guess. So a client that sends an old password with each
+// call blocks only that password, and not the other clients of its user.
 
 import { sleep } from '@tidemark/async';
 import { RecentMap, type Clock } from '@tidemark/core';
@@ -14,10 +17,18 @@ interface Window {
   readonly endsAtMs: number;
   /** The result of `credentialsOf` at the start of the window. */
   readonly credentials: readonly unknown[];
+  /** The failures whose password is unknown. */
   failures: number;
+  /** The failures by `passwordKey`, for the passwords that are wrong or not yet checked. */
+  readonly passwords: Map<string, number>;
 }
 
-const loginKey = (address: string, user: string): string => `${address}\0${user}`;
+const isBlocked = ({ failures, passwords }: Window): boolean => failures + passwords.size >= MAX_FAILURES;
+
+/** The start of a keyed digest is enough to tell the passwords of one window apart. */
+const passwordKey = (digest: string): string => digest.slice(0, 12);
+
+export const loginKey = (address: string, user: string): string => `${address}\0${user}`;
 
 export class AuthenticationThrottle {
   readonly #clock: Clock;
@@ -43,21 +54,47 @@ export class AuthenticationThrottle {
   waitMs(address: string, user: string): number {
     const nowMs = this.#clock.monotonicMs();
     const window = this.#windowOf(address, user, nowMs);
-    return window === undefined || window.failures < MAX_FAILURES ? 0 : window.endsAtMs - nowMs;
+    return window === undefined || !isBlocked(window) ? 0 : window.endsAtMs - nowMs;
   }
 
-  /** Records a failure. Resolves when the error may be returned to the client. */
-  failed(address: string, user: string): Promise<void> {
+  /**
+   * Returns false if the password with this digest must not be checked. Otherwise, it counts as a guess until
+   * `acceptPassword`, so that a client cannot send many guesses before the first one has failed.
+   */
+  tryPassword(address: string, user: string, digest: string): boolean {
+    const window = this.#openWindow(address, user);
+    const failures = window.passwords.get(passwordKey(digest));
+    if (failures !== undefined) return failures < MAX_FAILURES;
+    if (isBlocked(window)) return false;
+    window.passwords.set(passwordKey(digest), 0);
+    return true;
+  }
+
+  acceptPassword(address: string, user: string, digest: string): void {
     const key = loginKey(address, user);
+    const window = this.#windows.get(key);
+    window?.passwords.delete(passwordKey(digest));
+    if (window?.failures === 0 && window.passwords.size === 0) this.#windows.delete(key);
+  }
+
+  /** Records a failure, with the digest of the password if that is known. Resolves when the error may be returned. */
+  failed(address: string, user: string, digest?: string): Promise<void> {
+    const window = this.#openWindow(address, user);
+    if (digest === undefined) window.failures += 1;
+    else window.passwords.set(passwordKey(digest), (window.passwords.get(passwordKey(digest)) ?? 0) + 1);
+    return sleep(this.#clock, this.#delayMs);
+  }
+
+  #openWindow(address: string, user: string): Window {
     const nowMs = this.#clock.monotonicMs();
     const window = this.#windowOf(address, user, nowMs) ?? {
       endsAtMs: nowMs + WINDOW_MS,
       credentials: this.#credentialsOf(user),
       failures: 0,
+      passwords: new Map<string, number>(),
     };
-    window.failures += 1;
-    this.#windows.set(key, window);
-    return sleep(this.#clock, this.#delayMs);
+    this.#windows.set(loginKey(address, user), window);
+    return window;
   }
 
   /** Returns the current window. Undefined if it has expired or the user's credentials have changed. */

@@ -1,16 +1,18 @@
-// Identifies the client of a call by its TLS certificate or its token. The token is either one that AuthService has issued, or a JWT of an
-// identity provider. Listeners that require authentication reject unknown clients, except on open calls.
+// Identifies the client of a call by its TLS certificate or its `authorization` header. Listeners that require
+// authentication reject unknown clients, except on open calls.
 
-import { status } from '@grpc/grpc-js';
 import type { Caller, ClientConnections } from '@tidemark/api';
 import { ANONYMOUS, isSasl, isTls, listenerProtocol, type BrokerConfig } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
 import { CLIENT_ID_HEADER } from '@tidemark/grpc';
-import { normalizeIpAddress, subjectOf, type PeerConnection } from '@tidemark/net';
+import { subjectOf, type PeerConnection } from '@tidemark/net';
 import { GrpcConnections } from '../grpc/grpc-connections.ts';
-import type { AnyServerCall, CallRejection } from './auth-interceptor.ts';
+import type { AnyServerCall } from './auth-interceptor.ts';
+import { CallOrigins } from './call-origin.ts';
 import { CertificatePrincipals } from './certificate-principals.ts';
-import type { JwtAuthenticator } from './jwt-authenticator.ts';
-import type { TokenSession, TokenSessions } from './token-sessions.ts';
+import { authenticateHeader, type HeaderAuthenticatorOptions } from './header-authenticator.ts';
+import { loginError, type FailedLogin } from './scram-authenticator.ts';
+import type { TokenSession } from './token-sessions.ts';
 
 /** Maximum length of a client id in characters. Longer ids are truncated. */
 const MAX_CLIENT_ID = 255;
@@ -20,14 +22,11 @@ export interface IdentifiedCaller {
   readonly session: TokenSession | undefined;
 }
 
-export interface CallerIdentifierOptions {
+export interface CallerIdentifierOptions extends HeaderAuthenticatorOptions {
   readonly config: BrokerConfig;
   readonly listenerName: string;
   readonly connectionOf: (peer: string) => PeerConnection | undefined;
   readonly connections: ClientConnections;
-  readonly sessions: TokenSessions;
-  /** Undefined if OAUTHBEARER is not enabled. */
-  readonly tokens: JwtAuthenticator | undefined;
 }
 
 export function createCallerIdentifier(
@@ -35,8 +34,9 @@ export function createCallerIdentifier(
 ): (
   call: AnyServerCall,
   isOpen: boolean,
-) => IdentifiedCaller | CallRejection | Promise<IdentifiedCaller | CallRejection> {
-  const { config, listenerName, connectionOf, connections, sessions, tokens } = options;
+) => IdentifiedCaller | TidemarkError | Promise<IdentifiedCaller | TidemarkError> {
+  const { config, listenerName, connectionOf, connections } = options;
+  const origins = new CallOrigins(config, listenerName);
   const clients = new GrpcConnections(connections, listenerName);
   const protocol = listenerProtocol(config, listenerName);
   const principals = isTls(protocol) ? new CertificatePrincipals(config, listenerName) : undefined;
@@ -56,50 +56,39 @@ export function createCallerIdentifier(
   return (call, isOpen) => {
     const connection = connectionOf(call.getPeer());
     // The connection has just closed, so the client will not receive this error.
-    if (connection === undefined) return { code: status.UNAVAILABLE, details: 'the connection is closed' };
+    if (connection === undefined) return new TidemarkError('NETWORK_EXCEPTION', 'the connection is closed');
     const client = clients.of(connection, call.metadata);
-    const of = (principal: string, session?: TokenSession): IdentifiedCaller | CallRejection => {
-      const host = normalizeIpAddress(connection.remoteAddress);
-      const caller = { principal, host, clientId: clientIdOf(call), connection: client };
+    const origin = origins.find(call, connection);
+    const clientId = clientIdOf(call);
+    const of = (principal: string, session?: TokenSession): IdentifiedCaller | TidemarkError => {
+      const caller = { principal, host: origin.host, clientId, connection: client };
       // A health check or a renewed login does not make the connection anonymous.
       if (client === undefined || isOpen) return { caller, session };
       const error = connections.identify(client, caller);
       if (error === undefined) return { caller, session };
-      connections.closeRejected(client);
-      return { code: status.RESOURCE_EXHAUSTED, details: error.message };
+      // The connection of a proxy may carry the calls of other users, too.
+      if (client.identity.principal === ANONYMOUS) connections.closeRejected(client);
+      return new TidemarkError('THROTTLING_QUOTA_EXCEEDED', error.message);
     };
     if (isOpen) return of(ANONYMOUS);
     if (!isSasl(protocol)) {
       const principal = certified(connection);
-      return principal === undefined ? unauthenticated : of(principal);
+      return principal === undefined
+        ? new TidemarkError('SASL_AUTHENTICATION_FAILED', UNMAPPED)
+        : of(principal);
     }
-    const token = tokenOf(call);
-    const session = sessions.find(token);
-    if (session !== undefined) return of(session.principal, session);
-    if (tokens === undefined || !isJwt(token)) return unauthenticated;
-    // A JWT is verified once, and then found like other tokens.
-    return tokens.login(token, normalizeIpAddress(connection.remoteAddress)).then((step) => {
-      if ('error' in step) return { code: status.UNAUTHENTICATED, details: step.error.message };
-      sessions.remember(token, step);
-      return of(step.principal, step);
-    });
+    const finish = (outcome: TokenSession | FailedLogin): IdentifiedCaller | TidemarkError =>
+      'error' in outcome ? loginError(outcome) : of(outcome.principal, outcome);
+    const outcome = authenticateHeader(options, headerOf(call, 'authorization'), origin, connection);
+    return outcome instanceof Promise ? outcome.then(finish) : finish(outcome);
   };
 }
 
-const isJwt = (token: string): boolean => token.includes('.');
-
-const unauthenticated: CallRejection = {
-  code: status.UNAUTHENTICATED,
-  details: 'authentication required: use AuthService',
-};
+const UNMAPPED = 'no rule in ssl.principal.mapping.rules matches the subject of the client certificate';
 
 function headerOf(call: AnyServerCall, name: string): string {
   const [value] = call.metadata.get(name);
   return typeof value === 'string' ? value : '';
-}
-
-function tokenOf(call: AnyServerCall): string {
-  return /^Bearer ([\w.-]+)$/.exec(headerOf(call, 'authorization'))?.[1] ?? '';
 }
 
 function clientIdOf(call: AnyServerCall): string {

@@ -1,7 +1,7 @@
 // The identity of a client in the calls that a node makes for it. Only other nodes can connect to the PEER listener, which receives them.
 
-import { status } from '@grpc/grpc-js';
 import type { Caller } from '@tidemark/api';
+import { TidemarkError } from '@tidemark/core';
 import type { CallHeaders } from '@tidemark/grpc';
 import type { AuthInterceptor } from './auth-interceptor.ts';
 import { rememberCaller } from './callers.ts';
@@ -19,7 +19,7 @@ export const forwardedCallInterceptor: AuthInterceptor = (_path, call) => {
   const parts = typeof text === 'string' ? text.split('.') : [];
   const [principal, host, clientId] = parts.map((each) => Buffer.from(each, 'base64url').toString());
   if (principal === undefined || host === undefined || clientId === undefined) {
-    return { code: status.INVALID_ARGUMENT, details: 'PEER only accepts calls of other nodes' };
+    return new TidemarkError('INVALID_REQUEST', 'PEER only accepts calls of other nodes');
   }
   rememberCaller(call, { principal, host, clientId });
   return undefined;

@@ -11,7 +11,7 @@ import {
 } from '@tidemark/api';
 import { ANONYMOUS, isSasl, listenerProtocol, type Listener } from '@tidemark/config';
 import { acceptedScramCredentials, type ScramCredential } from '@tidemark/controller';
-import { scramMechanisms, type ScramMechanism } from '@tidemark/core';
+import { scramMechanisms } from '@tidemark/core';
 import type { ServiceRegistration } from '@tidemark/grpc';
 import type { KafkaService, SaslMechanisms } from '@tidemark/kafka';
 import { subjectOf, type ConnectionThrottle } from '@tidemark/net';
@@ -24,6 +24,7 @@ import { CertificatePrincipals } from './certificate-principals.ts';
 import { clientAuthInterceptor } from './client-auth-interceptor.ts';
 import { forwardedCallInterceptor } from './forwarded-caller.ts';
 import { JwtAuthenticator } from './jwt-authenticator.ts';
+import { PasswordAuthenticator } from './password-authenticator.ts';
 import { RejectionLog } from './rejection-log.ts';
 import { saslMechanisms } from './sasl-mechanisms.ts';
 import { ScramAuthenticator } from './scram-authenticator.ts';
@@ -59,6 +60,7 @@ export function authorizerOf({ config, metadata }: Pick<Parts, 'config' | 'metad
 export class NodeSecurity {
   readonly #parts: Parts;
   readonly #logins: ScramAuthenticator;
+  readonly #passwords: PasswordAuthenticator;
   readonly #tokens: JwtAuthenticator | undefined;
   readonly #streams: StreamSessionMonitor;
 
@@ -74,15 +76,23 @@ export class NodeSecurity {
       acceptedScramCredentials(metadata.image.access, user, mechanism, clock.wallMs());
     const lifetimeMs = config.get('connections.max.reauth.ms');
     const sessions = new TokenSessions({ clock, lifetimeMs, credentialsOf });
+    const exchanges = new ScramExchanges(clock, () => metadata.image.access);
+    const limit = new AuthenticationThrottle(clock, config.get('connection.failed.authentication.delay.ms'),
+        (user) => scramMechanisms.flatMap((mechanism) => credentialsOf(user, mechanism)));
     this.#logins = new ScramAuthenticator({
-      exchanges: new ScramExchanges(clock, () => metadata.image.access),
+      exchanges,
       sessions,
-      limit: new AuthenticationThrottle(
-        clock,
-        config.get('connection.failed.authentication.delay.ms'),
-        (user) => scramMechanisms.flatMap((mechanism) => credentialsOf(user, mechanism)),
-      ),
+      limit,
       rejections: new RejectionLog(clock, log, 'an authentication failed'),
+      metrics: metrics.security,
+    });
+    // gRPC and the console check passwords even if PLAIN is disabled, but not those of a disabled SCRAM mechanism.
+    const enabled = config.get('sasl.enabled.mechanisms');
+    const usable = scramMechanisms.filter((each) => enabled.includes('PLAIN') || enabled.includes(each));
+    this.#passwords = new PasswordAuthenticator({
+      findCredential: (user, password) => exchanges.findCredential(usable, user, password),
+      logins: this.#logins,
+      limit,
       metrics: metrics.security,
     });
     this.#tokens =
@@ -145,12 +155,8 @@ export class NodeSecurity {
   }
 
   #saslMechanisms(): SaslMechanisms {
-    const { config, clock, metadata } = this.#parts;
-    const mechanismsOf = (user: string): readonly ScramMechanism[] =>
-      scramMechanisms.filter((mechanism) =>
-        acceptedScramCredentials(metadata.image.access, user, mechanism, clock.wallMs()).some(Boolean),
-      );
-    return saslMechanisms({ config, logins: this.#logins, tokens: this.#tokens, mechanismsOf });
+    const { config } = this.#parts;
+    return saslMechanisms({ config, logins: this.#logins, tokens: this.#tokens, passwords: this.#passwords });
   }
 
   /** Wraps the services of a client listener in its gate. */
@@ -167,6 +173,7 @@ export class NodeSecurity {
       connectionOf,
       connections: context.connections,
       sessions: this.#logins.sessions,
+      passwords: this.#passwords,
       tokens: this.#tokens,
       streams: this.#streams,
       metrics: metrics.security,

@@ -1,19 +1,13 @@
-// The SASL mechanisms of KAFKA and CONSOLE listeners. PLAIN uses the same credentials as SCRAM: the broker runs the client's part of a SCRAM exchange
-// with the password that it received. The same limits and delays therefore apply. OAUTHBEARER verifies a JWT.
+// The SASL mechanisms of KAFKA and CONSOLE listeners. PLAIN uses the same credentials, limits and delays as SCRAM.
+// OAUTHBEARER verifies a JWT.
 
 import { userPrincipal, type BrokerConfig } from '@tidemark/config';
-import {
-  isScramMechanism,
-  scramMechanisms,
-  TidemarkError,
-  type ErrorName,
-  type ScramMechanism,
-} from '@tidemark/core';
+import { isScramMechanism, type ScramMechanism } from '@tidemark/core';
 import type { SaslExchange, SaslLogin, SaslMechanisms } from '@tidemark/kafka';
-import { ScramClient } from '@tidemark/net';
 import type { JwtAuthenticator } from './jwt-authenticator.ts';
 import { parseOauthbearerMessage } from './oauthbearer-message.ts';
-import type { FailedLogin, ScramAuthenticator } from './scram-authenticator.ts';
+import { MAX_LOGIN_BYTES, type PasswordAuthenticator } from './password-authenticator.ts';
+import { loginError, type FailedLogin, type ScramAuthenticator } from './scram-authenticator.ts';
 import type { FinishedScramExchange } from './scram-exchanges.ts';
 import type { TokenSession } from './token-sessions.ts';
 
@@ -22,21 +16,16 @@ export interface SaslMechanismsOptions {
   readonly logins: ScramAuthenticator;
   /** Undefined if OAUTHBEARER is not enabled. */
   readonly tokens: JwtAuthenticator | undefined;
-  /** The SCRAM mechanisms for which the user has a password. */
-  readonly mechanismsOf: (user: string) => readonly ScramMechanism[];
+  readonly passwords: PasswordAuthenticator;
 }
 
-/** RFC 4616 has no limit. Names and passwords in SCRAM messages have this one, too. */
-const MAX_PLAIN_BYTES = 4096;
 const NOTHING = new Uint8Array(0);
 /** Notifies an OAUTHBEARER client that its token is not accepted. The client responds with one more message before the exchange fails. */
 const INVALID_TOKEN = Buffer.from('{"status":"invalid_token"}');
 
 export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
-  const { config, logins, tokens, mechanismsOf } = options;
+  const { config, logins, tokens, passwords } = options;
   const enabled = config.get('sasl.enabled.mechanisms');
-  // The console checks passwords even if PLAIN is disabled. It must not accept one that no client could use.
-  const usable = scramMechanisms.filter((each) => enabled.includes('PLAIN') || enabled.includes(each));
   const loginOf = (session: TokenSession): SaslLogin => ({
     principal: session.principal,
     lifetimeMs: logins.sessions.lifetimeMs(session),
@@ -65,18 +54,13 @@ export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
       const [authorizationId, user = '', password = '', ...rest] = Buffer.from(message)
         .toString('utf8')
         .split('\0');
-      if (user === '' || password === '' || rest.length > 0 || message.length > MAX_PLAIN_BYTES) {
-        throw errorOf(await logins.reject(host, '', 'a PLAIN message is malformed'));
+      if (user === '' || password === '' || rest.length > 0 || message.length > MAX_LOGIN_BYTES) {
+        throw loginError(await logins.reject(host, '', 'a PLAIN message is malformed'));
       }
       if (authorizationId !== '' && authorizationId !== user) {
-        throw errorOf(await logins.reject(host, user, 'a PLAIN message asks to act as another user'));
+        throw loginError(await logins.reject(host, user, 'a PLAIN message asks to act as another user'));
       }
-      const mechanism = mechanismsOf(user).find((each) => usable.includes(each)) ?? usable[0]!;
-      const client = new ScramClient(mechanism, user, password);
-      const { exchangeId, serverFirst } = accepted(await logins.start(mechanism, client.first, host));
-      const final = await client.final(serverFirst);
-      const finished = accepted(await logins.finish(exchangeId, final, host));
-      return { message: NOTHING, login: passwordLogin(finished) };
+      return { message: NOTHING, login: loginOf(accepted(await passwords.login({ user, password, host }))) };
     },
   });
 
@@ -84,10 +68,10 @@ export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
     let rejected: FailedLogin | undefined;
     return {
       async next(message) {
-        if (rejected !== undefined) throw errorOf(rejected);
+        if (rejected !== undefined) throw loginError(rejected);
         const parsed = parseOauthbearerMessage(message);
         if (parsed === undefined)
-          throw errorOf(await own.reject(host, 'an OAUTHBEARER message is malformed'));
+          throw loginError(await own.reject(host, 'an OAUTHBEARER message is malformed'));
         const { token, authorizationId } = parsed;
         const step = await own.login(token, host, authorizationId);
         if (!('error' in step)) return { message: NOTHING, login: loginOf(step) };
@@ -109,9 +93,6 @@ export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
 
 /** Throws the error of a rejected login. */
 function accepted<Step extends object>(step: Step | FailedLogin): Step {
-  if ('error' in step) throw errorOf(step);
+  if ('error' in step) throw loginError(step);
   return step;
 }
-
-const errorOf = ({ error }: FailedLogin): TidemarkError =>
-  new TidemarkError(error.name as ErrorName, error.message);

@@ -1,7 +1,7 @@
 // Authenticates users with SCRAM for every protocol. All failures return the same error after the same delay, so that a client cannot tell
 // what was wrong.
 
-import type { ScramMechanism } from '@tidemark/core';
+import { TidemarkError, type ErrorName, type ScramMechanism } from '@tidemark/core';
 import { errorDetail, type ResponseError } from '@tidemark/messages';
 import { parseClientFirst, ScramError } from '@tidemark/net';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
@@ -22,6 +22,9 @@ export interface FailedLogin {
   readonly error: ResponseError;
 }
 
+export const loginError = ({ error }: FailedLogin): TidemarkError =>
+  new TidemarkError(error.name as ErrorName, error.message);
+
 const failed: FailedLogin = {
   error: errorDetail(
     'SASL_AUTHENTICATION_FAILED',
@@ -31,7 +34,7 @@ const failed: FailedLogin = {
 const over: FailedLogin = {
   error: errorDetail('ILLEGAL_SASL_STATE', 'the authentication exchange has ended: start again'),
 };
-const busy: FailedLogin = {
+export const blockedLogin: FailedLogin = {
   error: errorDetail('THROTTLING_QUOTA_EXCEEDED', 'too many failed authentications; try again later'),
 };
 
@@ -58,8 +61,8 @@ export class ScramAuthenticator {
     const { exchanges, limit } = this.#options;
     try {
       const first = parseClientFirst(clientFirst);
-      if (limit.waitMs(host, first.user) > 0) return busy;
-      return exchanges.start(mechanism, first, host) ?? busy;
+      if (limit.waitMs(host, first.user) > 0) return blockedLogin;
+      return exchanges.start(mechanism, first, host) ?? blockedLogin;
     } catch (thrown) {
       if (!(thrown instanceof ScramError)) throw thrown;
       return this.reject(host, UNKNOWN_USER, thrown.message);
@@ -77,7 +80,7 @@ export class ScramAuthenticator {
       // Checks the limit again, because a client could start many exchanges before the first one fails.
       const isListenedTo = limit.waitMs(host, user) === 0;
       const finished = exchanges.finish(exchangeId, clientFinal);
-      if (!isListenedTo) return busy;
+      if (!isListenedTo) return blockedLogin;
       if (finished === undefined) return await this.reject(host, user);
       metrics.authentications.succeeded += 1;
       return finished;
@@ -90,7 +93,7 @@ export class ScramAuthenticator {
   }
 
   /** Records a failure. Resolves when the error may be returned to the client. */
-  async reject(host: string, user: string, cause?: string): Promise<FailedLogin> {
+  async reject(host: string, user: string, cause?: string, passwordDigest?: string): Promise<FailedLogin> {
     const { limit, metrics, rejections } = this.#options;
     metrics.authentications.failed += 1;
     rejections.report({
@@ -98,7 +101,7 @@ export class ScramAuthenticator {
       ...(user === UNKNOWN_USER ? {} : { user }),
       ...(cause === undefined ? {} : { cause }),
     });
-    await limit.failed(host, user);
+    await limit.failed(host, user, passwordDigest);
     return failed;
   }
 }

@@ -3,7 +3,7 @@
 // attempt. Only the proof fails. Each proof is checked against two keys, so that the response time does not reveal whether the user exists
 // or whether a previous password is still valid.
 
-import { createHash, createHmac, randomBytes } from 'node:crypto';
+import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import {
   acceptedScramCredentials,
   DECOY_CREDENTIAL_KEY,
@@ -15,6 +15,7 @@ import {
   finishScramExchange,
   newNonce,
   ScramError,
+  scramKeysOf,
   serverFirstMessage,
   type ScramClientFirst,
   type ScramVerifier,
@@ -119,6 +120,26 @@ export class ScramExchanges {
       if (!(thrown instanceof ScramError)) throw thrown;
       return undefined;
     }
+  }
+
+  /**
+   * Returns the credential that a clear password matches. A wrong password is hashed for each of the mechanisms, so
+   * that the response time does not reveal which of them the user has.
+   */
+  async findCredential(
+    mechanisms: readonly ScramMechanism[],
+    user: string,
+    password: string,
+  ): Promise<ScramCredential | undefined> {
+    for (const mechanism of mechanisms) {
+      const accepted = acceptedScramCredentials(this.#access(), user, mechanism, this.#clock.wallMs());
+      const decoy = this.#decoy(user, mechanism);
+      const { salt, iterations } = accepted[0] ?? decoy;
+      const { storedKey } = await scramKeysOf(mechanism, password, iterations, salt);
+      const found = accepted.find((credential) => timingSafeEqual((credential ?? decoy).storedKey, storedKey));
+      if (found !== undefined) return found;
+    }
+    return undefined;
   }
 
   #decoy(user: string, mechanism: ScramMechanism) {

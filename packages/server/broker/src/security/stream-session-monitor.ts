@@ -1,9 +1,10 @@
-// Ends streams whose session has expired or whose credential was removed, within a second. The client then authenticates again and opens a
-// new stream. A client that does not read would miss the error and could keep writing, so its stream is reset at the next check.
+// Ends streams whose session has expired or whose credential was changed, within a second. The status is UNAVAILABLE,
+// after which clients resume, unless the user was deleted. A client that does not read would miss the error and could
+// keep writing, so its stream is reset at the next check.
 
-import { status, type ServerDuplexStream } from '@grpc/grpc-js';
-import type { Clock, Timer } from '@tidemark/core';
-import { resetCall } from '@tidemark/grpc';
+import type { ServerDuplexStream } from '@grpc/grpc-js';
+import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
+import { errorStatus, resetCall } from '@tidemark/grpc';
 import type { AnyServerCall } from './auth-interceptor.ts';
 import type { TokenSession, TokenSessions } from './token-sessions.ts';
 
@@ -53,10 +54,13 @@ export class StreamSessionMonitor {
         if (this.#sessions.isGood(session)) continue;
         this.#streams.delete(call);
         this.#notified.add(call);
-        (call as ServerDuplexStream<unknown, unknown>).emit('error', {
-          code: status.UNAUTHENTICATED,
-          details: 'the session has expired; authenticate again',
-        });
+        const error = this.#sessions.isRenewable(session)
+          ? new TidemarkError(
+              'NETWORK_EXCEPTION',
+              'the login has expired or the password has changed: resume with a current token or password',
+            )
+          : new TidemarkError('SASL_AUTHENTICATION_FAILED', `${session.principal} was deleted`);
+        (call as ServerDuplexStream<unknown, unknown>).emit('error', errorStatus(error));
       }
       this.#timer = this.#streams.size + this.#notified.size === 0 ? undefined : this.#next();
     });

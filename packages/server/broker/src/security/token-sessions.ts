@@ -4,7 +4,7 @@
 
 import { createHash, randomBytes } from 'node:crypto';
 import type { ScramCredential } from '@tidemark/controller';
-import { RecentMap, type Clock } from '@tidemark/core';
+import { RecentMap, scramMechanisms, type Clock } from '@tidemark/core';
 
 export interface TokenSession {
   readonly principal: string;
@@ -86,7 +86,17 @@ export class TokenSessions {
   /** Checks whether a session is still valid. Open streams are checked repeatedly. */
   isGood({ credential, expiresAtMs }: TokenSession): boolean {
     if (this.#options.clock.monotonicMs() >= expiresAtMs) return false;
+    return credential === undefined || this.accepts(credential);
+  }
+
+  /** Returns false if the session's user has no password any more, so that another login would fail. */
+  isRenewable({ credential }: TokenSession): boolean {
     if (credential === undefined) return true;
+    return scramMechanisms.some((each) => this.#options.credentialsOf(credential.user, each).some(Boolean));
+  }
+
+  /** Checks whether the user can still log in with the credential. */
+  accepts(credential: ScramCredential): boolean {
     const { storedKey } = credential;
     return this.#options
       .credentialsOf(credential.user, credential.mechanism)

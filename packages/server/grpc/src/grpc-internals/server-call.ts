@@ -33,6 +33,8 @@ export interface RequestSource {
   /** Both are idempotent. A paused call reads nothing from its client. */
   pause(): void;
   resume(): void;
+  /** While a call waits for its handler, all of its single request counts against the listener's memory. Can end the call. */
+  setWaiting(isWaiting: boolean): void;
 }
 
 /**
@@ -115,6 +117,6 @@ export const peerName = (remoteAddress: string, remotePort: number | undefined):
   `${remoteAddress}:${remotePort}`;
 
 /** Checks that grpc-js still has an internal member. */
-function requireInternal(isPresent: boolean, member: string): asserts isPresent {
+export function requireInternal(isPresent: boolean, member: string): asserts isPresent {
   invariant(isPresent, `@grpc/grpc-js has ${member}, which packages/server/grpc/src/grpc-internals uses`);
 }

@@ -73,8 +73,10 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   #queuedBytes = 0;
   /** Estimated size of the decoded message of a call that `keeps` it. */
   #keptBytes = 0;
-  /** Size of the single message that grpc-js holds until the end of the request stream. */
-  #unendedBytes = 0;
+  /** Size of the single message, as far as `#keptBytes` does not cover it. */
+  #singleBytes = 0;
+  /** grpc-js holds the single message until the end of the request stream, and authentication may hold it longer. */
+  #isSingleWaiting = true;
   #isDone = false;
 
   constructor(call: BaseCall, options: RequestReaderOptions) {
@@ -133,6 +135,11 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#flowLater();
   }
 
+  setWaiting(isWaiting: boolean): void {
+    this.#isSingleWaiting = isWaiting;
+    this.#count();
+  }
+
   abandon(): void {
     const details =
       'the node has no memory for more incoming requests, and this one uses the most; try again later';
@@ -178,7 +185,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#isDelivering = false;
     const isWaiting = this.#wanted > 0 && queue.length === 0;
     const isHalfClosed = isWaiting && this.#isHalfClosePending;
-    if (isHalfClosed) this.#unendedBytes = 0;
+    if (isHalfClosed) this.#isSingleWaiting = false;
     this.#count();
     if (this.#isDone) return;
     this.#setStreamPaused(!isWaiting);
@@ -192,7 +199,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     const keptBytes = keeps ? Math.max(0, occupiedBytes - USUAL_REQUEST_BYTES) * OBJECTS_FACTOR : 0;
     this.#queuedBytes -= occupiedBytes;
     this.#keptBytes += keptBytes;
-    if (isSingle) this.#unendedBytes += Math.max(0, occupiedBytes - keptBytes);
+    if (isSingle) this.#singleBytes += Math.max(0, occupiedBytes - keptBytes);
     this.#wanted -= 1;
     let message: unknown;
     try {
@@ -225,7 +232,11 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   /** Can end this call. */
   #count(): void {
     if (this.#isDone) return;
-    const bytes = this.#assembler.occupiedBytes + this.#queuedBytes + this.#keptBytes + this.#unendedBytes;
+    const bytes =
+      this.#assembler.occupiedBytes +
+      this.#queuedBytes +
+      this.#keptBytes +
+      (this.#isSingleWaiting ? this.#singleBytes : 0);
     this.#options.memory.hold(this, bytes);
   }
 
