@@ -10,12 +10,15 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import type { PeerConnection, ReceiveMemory } from '@tidemark/net';
+import { nodeClock } from '../client/node-clock.ts';
 import { peerName } from '../grpc-internals/server-call.ts';
+import { onServerSession } from '../grpc-internals/server-sessions.ts';
+import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
 import { messageDeadlineInterceptor } from './message-deadline.ts';
 import { pooledResponseInterceptor } from './pooled-responses.ts';
 import { requestReaderInterceptor } from './request-reader.ts';
 
-export interface CallLimits {
+export interface CallLimits extends KeepaliveLimits {
   /**
    * Maximum size of a message in bytes (`socket.request.max.bytes`). Calls with a larger one fail with RESOURCE_EXHAUSTED before the
    * message is read.
@@ -27,11 +30,6 @@ export interface CallLimits {
   readonly maxStreamsPerConnection: number;
   /** Maximum memory of one HTTP/2 session in MB, as measured by Node. Above it, new streams are rejected. */
   readonly maxSessionMemoryMb: number;
-  /** Connections without calls are closed after this time, in ms (`connections.max.idle.ms`). */
-  readonly maxIdleMs: number;
-  /** Time without data until the peer is pinged, in ms. It must respond within `keepaliveTimeoutMs`. */
-  readonly keepaliveMs: number;
-  readonly keepaliveTimeoutMs: number;
 }
 
 /** Length of the HTTP/2 client preface: `PRI * HTTP/2.0`, empty lines and `SM`. */
@@ -56,9 +54,6 @@ export class CallServer {
       'grpc.max_concurrent_streams': limits.maxStreamsPerConnection,
       'grpc-node.max_session_memory': limits.maxSessionMemoryMb,
       'grpc.max_connection_idle_ms': limits.maxIdleMs,
-      'grpc.keepalive_time_ms': limits.keepaliveMs,
-      'grpc.keepalive_timeout_ms': limits.keepaliveTimeoutMs,
-      'grpc.keepalive_permit_without_calls': 1,
       'grpc.enable_channelz': 0,
       // The first two interceptors need the call object of grpc-js itself.
       interceptors: [
@@ -69,6 +64,7 @@ export class CallServer {
     });
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
+    onServerSession(this.#server, (session) => keepAlive(nodeClock, limits, session, session.socket));
   }
 
   /** Serves the calls of a connection. TLS must already be established. */

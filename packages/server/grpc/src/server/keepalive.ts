@@ -1,0 +1,83 @@
+// Closes the connection of a peer that has gone. Contract: any byte from the peer is a sign of life. grpc-js accepts
+// only the response to its ping, which waits behind all the data that a slow reader has not taken yet.
+
+import type { Clock } from '@tidemark/core';
+
+export interface KeepaliveLimits {
+  /** The time between two pings, in ms. */
+  readonly keepaliveMs: number;
+  /** A peer is lost if it has sent nothing for `keepaliveMs`, and a ping has been unanswered for this time, in ms. */
+  readonly keepaliveTimeoutMs: number;
+  /** Connections without calls are closed after this time, in ms (`connections.max.idle.ms`). */
+  readonly maxIdleMs: number;
+}
+
+export interface PingedSession {
+  readonly destroyed: boolean;
+  readonly remoteSettings: { readonly initialWindowSize?: number | undefined };
+  ping(callback: (error: Error | null) => void): unknown;
+  destroy(): void;
+  once(event: 'close', listener: () => void): unknown;
+}
+
+interface ByteCounts {
+  readonly bytesRead: number;
+  readonly bytesWritten: number;
+}
+
+/** A peer that announces this window does not use the flow control of HTTP/2 (RFC 9113, section 5.2.2). */
+const UNLIMITED_WINDOW_BYTES = 2 ** 31 - 1;
+/** More than the pings and heartbeats of an idle connection. */
+const MIN_BACKLOG_BYTES = 1024;
+
+/**
+ * nginx has no flow control towards the broker. While its client is behind, it stops reading the connection, so it
+ * sees no ping, and on a stream without requests it sends nothing. Such a peer gets `maxIdleMs` to catch up.
+ */
+export function keepAlive(
+  clock: Clock,
+  limits: KeepaliveLimits,
+  session: PingedSession,
+  socket: ByteCounts,
+): void {
+  const { keepaliveMs, keepaliveTimeoutMs, maxIdleMs } = limits;
+  let { bytesRead } = socket;
+  // Time is counted in checks, so that a pause of this process does not count against the peer.
+  let silentMs = 0;
+  let sincePingMs = 0;
+  let isPingPending = false;
+  /** What the peer must have read to answer the last ping that it has answered. */
+  let confirmedBytes = 0;
+
+  const ping = (): void => {
+    const { bytesWritten } = socket;
+    isPingPending = true;
+    sincePingMs = 0;
+    session.ping((error) => {
+      if (error !== null) return;
+      isPingPending = false;
+      confirmedBytes = bytesWritten;
+    });
+  };
+  const isLost = (): boolean => {
+    if (!isPingPending || silentMs < keepaliveMs) return false;
+    const mayBeBehind =
+      session.remoteSettings.initialWindowSize === UNLIMITED_WINDOW_BYTES &&
+      socket.bytesWritten - confirmedBytes > MIN_BACKLOG_BYTES;
+    return !mayBeBehind || silentMs >= maxIdleMs;
+  };
+  const check = (): void => {
+    if (session.destroyed) return;
+    silentMs = socket.bytesRead === bytesRead ? silentMs + keepaliveTimeoutMs : 0;
+    sincePingMs += keepaliveTimeoutMs;
+    ({ bytesRead } = socket);
+    if (isLost()) {
+      session.destroy();
+      return;
+    }
+    if (!isPingPending && sincePingMs >= keepaliveMs) ping();
+    timer = clock.setTimer(keepaliveTimeoutMs, check);
+  };
+  let timer = clock.setTimer(keepaliveTimeoutMs, check);
+  session.once('close', () => timer.cancel());
+}
