@@ -177,6 +177,17 @@ export class FirstContact {
   async #evaluate(address: string): Promise<ProbedAddress> {
     const finding = await this.#options.probe(address);
     const failure = this.#failures.get(address);
+    if (
+      finding.state === 'http2' &&
+      failure?.retriable === true &&
+      grpcStatusOf(failure) === 'UNIMPLEMENTED'
+    ) {
+      return {
+        address,
+        state: 'unreachable',
+        cause: 'another server responds, or a proxy without a route to a broker',
+      };
+    }
     if (finding.state !== 'http2' || failure === undefined || failure.retriable) {
       return { ...finding, address };
     }
@@ -205,7 +216,8 @@ function describe(evaluated: readonly ProbedAddress[]): string {
 
 /** A node's other listeners also speak gRPC, but lack the client services. */
 function ofAnotherListener(error: unknown): TidemarkError | undefined {
-  if (!(error instanceof TidemarkError) || grpcStatusOf(error) !== 'UNIMPLEMENTED') return undefined;
+  if (!(error instanceof TidemarkError) || error.retriable || grpcStatusOf(error) !== 'UNIMPLEMENTED')
+    return undefined;
   const remedy = error.detail.includes('StartAuthentication')
     ? 'this listener has no SASL; set security.protocol to PLAINTEXT or SSL'
     : `this may be the PEER listener; ${WRONG_LISTENER_HINT}`;

@@ -17,7 +17,9 @@ const names = new Map<number, ErrorName>([
   [status.INVALID_ARGUMENT, 'INVALID_REQUEST'],
   [status.OUT_OF_RANGE, 'INVALID_REQUEST'],
   [status.FAILED_PRECONDITION, 'INVALID_REQUEST'],
-  [status.UNIMPLEMENTED, 'INVALID_REQUEST'],
+  // A proxy without a route responds with HTTP 404, and one whose broker has just stopped may respond with 500.
+  [status.UNIMPLEMENTED, 'NETWORK_EXCEPTION'],
+  [status.UNKNOWN, 'NETWORK_EXCEPTION'],
   // A quota, or a broker without free memory. Both are temporary.
   [status.RESOURCE_EXHAUSTED, 'THROTTLING_QUOTA_EXCEEDED'],
   [status.UNAUTHENTICATED, 'SASL_AUTHENTICATION_FAILED'],
@@ -40,6 +42,16 @@ const RESOURCE_EXHAUSTED: number = status.RESOURCE_EXHAUSTED;
 /** The messages with which grpc-js reports that a message is too large, on either side. */
 const TOO_LARGE = /message (larger than max|that decompresses to a size larger|with a size larger)/;
 
+const UNIMPLEMENTED: number = status.UNIMPLEMENTED;
+/** The message with which grpc-js, and so a node, rejects a call that its listener does not serve. */
+const NO_SUCH_METHOD = 'The server does not implement the method';
+
+function inferErrorName({ code, details }: StatusLike): ErrorName {
+  if (code === RESOURCE_EXHAUSTED && TOO_LARGE.test(details)) return 'MESSAGE_TOO_LARGE';
+  if (code === UNIMPLEMENTED && details.startsWith(NO_SUCH_METHOD)) return 'INVALID_REQUEST';
+  return names.get(code) ?? 'UNKNOWN_SERVER_ERROR';
+}
+
 /** Converts the error of a failed call. The gRPC error becomes the `cause`. */
 export function errorFromStatus(error: unknown, address: string): TidemarkError {
   if (error instanceof TidemarkError) return error;
@@ -47,10 +59,7 @@ export function errorFromStatus(error: unknown, address: string): TidemarkError 
     const text = error instanceof Error ? error.message : String(error);
     return new TidemarkError('UNKNOWN_SERVER_ERROR', `${address}: ${text}`, { cause: error });
   }
-  const isTooLarge = error.code === RESOURCE_EXHAUSTED && TOO_LARGE.test(error.details);
-  const name =
-    errorNameInTrailers(error.metadata) ??
-    (isTooLarge ? 'MESSAGE_TOO_LARGE' : (names.get(error.code) ?? 'UNKNOWN_SERVER_ERROR'));
+  const name = errorNameInTrailers(error.metadata) ?? inferErrorName(error);
   // Tidemark's own messages start with the error name, which TidemarkError adds again.
   const details = error.details.startsWith(`${name}: `)
     ? error.details.slice(name.length + 2)
