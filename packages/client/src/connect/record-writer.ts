@@ -2,6 +2,7 @@
 //
 // Contract: the records of a topic are sent in the order of the calls. A call ends by its deadline, and its record is not sent afterwards. A topic or
 // partition that accepts nothing does not delay the others.
+import { deferred, type Deferred } from '@tidemark/async';
 import { clientConfigs } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { PartitionsChanged } from '../producer/outdated-batches.ts';
@@ -16,14 +17,25 @@ import type { SendDeadline } from './send-deadline.ts';
 import { writeBytes, type BufferedWrite } from './transaction-buffer.ts';
 import type { WriteStallDetector } from './write-stall-detector.ts';
 
+type Acks = NonNullable<BufferedWrite['acks']>;
+
+/** The records of a topic that a producer has not completed. */
+interface PendingSends {
+  readonly acks: Acks;
+  count: number;
+  /** Exists if a write waits for them. */
+  completed?: Deferred;
+}
+
 export class RecordWriter {
   readonly #options: ClientOptions;
   readonly #stalled: WriteStallDetector;
   readonly #maxTimeoutMs: number;
-  /** The writes that wait for the setup of their topic. */
+  /** The writes that wait for the setup of their topic, or for its records with other `acks`. */
   readonly #lanes = new CallLanes(ISOLATING_BUFFER_BYTES);
   readonly #finishedSetUps = new WeakSet<Promise<unknown>>();
-  #producer: Producer | undefined;
+  readonly #producers = new Map<Acks, Producer>();
+  readonly #pending = new Map<string, PendingSends>();
   #isClosed = false;
 
   constructor(options: ClientOptions, stalled: WriteStallDetector, maxTimeoutMs: number) {
@@ -35,13 +47,22 @@ export class RecordWriter {
   /** A write that waits behind one with a later deadline can fail late, but is not sent late. Throws what `write.setUp` throws. */
   write(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
     const setUp = write.setUp();
-    const isReady = this.#finishedSetUps.has(setUp) && this.#lanes.isIdle(write.record.topic);
+    const isReady =
+      this.#finishedSetUps.has(setUp) &&
+      this.#lanes.isIdle(write.record.topic) &&
+      this.#sendsWithOtherAcks(write) === undefined;
     return isReady ? this.#send(write, deadline) : this.#sendAfter(setUp, write, deadline);
   }
 
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
-    await this.#producer?.close({ timeoutMs });
+    await Promise.all([...this.#producers.values()].map((producer) => producer.close({ timeoutMs })));
+  }
+
+  /** Each value of `acks` has its own producer, so the write could overtake these records. */
+  #sendsWithOtherAcks({ record, acks = 'all' }: BufferedWrite): PendingSends | undefined {
+    const pending = this.#pending.get(record.topic);
+    return pending?.acks === acks ? undefined : pending;
   }
 
   async #sendAfter(setUp: Promise<unknown>, write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
@@ -52,15 +73,23 @@ export class RecordWriter {
       if (!this.#finishedSetUps.has(setUp) || deadline.leftMs === 0)
         await deadline.waitForSetUp(topic, setUp);
       this.#finishedSetUps.add(setUp);
+      const earlier = this.#sendsWithOtherAcks(write);
+      if (earlier !== undefined)
+        await deadline.waitForSetUp(topic, (earlier.completed ??= deferred()).promise);
       return { receipt: this.#send(write, deadline) };
     });
     return receipt;
   }
 
   async #send(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
-    const { record, onStored } = write;
+    const { record, onStored, acks = 'all' } = write;
     if (this.#isClosed) throw new TidemarkError('INVALID_REQUEST', 'the client is closed');
-    const producer = (this.#producer ??= this.#newProducer(this.#maxTimeoutMs));
+    let producer = this.#producers.get(acks);
+    if (producer === undefined)
+      this.#producers.set(acks, (producer = this.#newProducer(this.#maxTimeoutMs, acks)));
+    let pending = this.#pending.get(record.topic);
+    if (pending === undefined) this.#pending.set(record.topic, (pending = { acks, count: 0 }));
+    pending.count += 1;
     this.#stalled.began(record.topic);
     try {
       const receipt = await producer.sendUntil(record, deadline.atMs);
@@ -72,13 +101,22 @@ export class RecordWriter {
       throw error;
     } finally {
       this.#stalled.ended(record.topic);
+      pending.count -= 1;
+      if (pending.count === 0) {
+        this.#pending.delete(record.topic);
+        pending.completed?.resolve();
+      }
     }
   }
 
-  #newProducer(timeoutMs: number): Producer {
+  #newProducer(timeoutMs: number, acks: Acks): Producer {
     const shared = this.#options.config;
     const config = {
       ...shared,
+      acks,
+      // Without sequence numbers, a second request could overtake one that is retried. With acks=0, none is retried.
+      // The one batch is as large as the five that are otherwise in flight.
+      ...(acks === 1 && { 'max.in.flight.requests.per.connection': 1, 'batch.size': 80 * 1024 }),
       'buffer.memory': ISOLATING_BUFFER_BYTES,
       'delivery.timeout.ms': timeoutMs,
       'linger.ms': 0,

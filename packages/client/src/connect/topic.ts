@@ -1,5 +1,6 @@
 // A topic whose records are processed in order and exactly once. It is created on first use.
-import { deadLetterTopicName } from '@tidemark/core';
+import { inspect } from 'node:util';
+import { deadLetterTopicName, TidemarkError } from '@tidemark/core';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { requireDeadLetterTopic, requireHandler, requireName, requireInteger } from './argument-checks.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
@@ -13,6 +14,12 @@ import { TopicProcessor } from './topic-processor.ts';
 export interface TopicOptions<T> extends FormatOptions<T> {
   /** Applies when the topic is created. Each partition is processed by one worker of a group. Default: `num.partitions` of the cluster. */
   readonly partitions?: number | undefined;
+  /**
+   * Which replicas must have a record before `send` resolves: all in-sync replicas, the leader (`1`), or none (`0`).
+   * With `1`, a failure of the leader can lose or repeat records, and `0` also hides errors. Transactions and dead
+   * letters always use `all`. Default: `'all'`.
+   */
+  readonly acks?: 0 | 1 | 'all' | undefined;
 }
 
 export interface TopicProcessOptions extends RetryOptions, TimeLimitOptions {
@@ -22,6 +29,7 @@ export interface TopicProcessOptions extends RetryOptions, TimeLimitOptions {
 
 const topicOptions = createPropertyCheck<TopicOptions<never>>({
   partitions: true,
+  acks: true,
   serializer: true,
   deserializer: true,
 });
@@ -53,22 +61,27 @@ export class Topic<T = unknown> {
   readonly name: string;
   readonly #clients: SharedClients;
   readonly #format: DataFormat<T>;
+  readonly #acks: 0 | 1 | 'all';
   readonly #setUp: () => Promise<void>;
 
   /** @internal */
   constructor(clients: SharedClients, name: string, options: TopicOptions<T>) {
     requireName('topic', name);
     requireKnownProperties('topic', topicOptions, options);
-    const { partitions } = options;
+    const { partitions, acks = 'all' } = options;
+    if (![0, 1, 'all'].includes(acks)) {
+      throw new TidemarkError('INVALID_REQUEST', `acks is ${inspect(acks)}; use 'all', 1 or 0`);
+    }
     requireInteger('partitions', partitions, 1);
     this.name = name;
+    this.#acks = acks;
     this.#clients = clients;
     this.#format = new DataFormat(name, options);
     this.#setUp = clients.provisioner.declareTopic({ name, partitions });
   }
 
   /**
-   * Appends a record, and resolves when it is stored. In a transaction, it resolves at once, and the record is stored with the commit. Rejects
+   * Appends a record, and resolves when it is stored as `acks` demands. In a transaction, it resolves at once, and the record is stored with the commit. Rejects
    * with INVALID_RECORD if `data` cannot be serialized, and with the errors of `Producer.send`.
    */
   send(data: T, options: SendOptions = {}): Promise<void> {
@@ -78,6 +91,7 @@ export class Topic<T = unknown> {
         return {
           record: toProducerRecord(this.name, this.#format.encode(data), options),
           setUp: this.#setUp,
+          acks: this.#acks,
         };
       },
       options.transaction,

@@ -25,6 +25,8 @@ export interface BufferedWrite {
   readonly setUp: () => Promise<unknown>;
   /** Called when the record is stored, or once after the commit of a transaction. Must not reject. */
   readonly onStored?: (topicId: string) => Promise<void> | undefined;
+  /** Default: `all`, which transactions always use. */
+  readonly acks?: 0 | 1 | 'all';
   /** Set for a job of a flow, which stores it. */
   readonly flow?: BufferedFlow;
   /** Set when the transaction of the record is committed. */
