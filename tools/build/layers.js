@@ -176,7 +176,7 @@ export const layers = {
   },
   grpc: {
     kind: 'edge',
-    imports: ['core', 'messages', 'net'],
+    imports: ['core', 'messages', 'async', 'net'],
     libraries: ['@grpc/grpc-js', 'protobufjs'],
   },
   kafka: {

@@ -1,4 +1,4 @@
-// Client settings other than `-X`: a properties file (`--command-config`, as in Kafka's tools) and the TLS options.
+// Client settings other than `-X`: a properties file (`--command-config`, as in Kafka's tools) and the options for TLS and tokens.
 import { readFileSync } from 'node:fs';
 import { parseProperties } from '@tidemark/config';
 import { usageFailure } from './exit.ts';
@@ -42,5 +42,39 @@ export function tlsSettings(
     ...(tlsCa === undefined ? {} : { 'ssl.truststore.location': tlsCa }),
     ...(tlsCert === undefined ? {} : { 'ssl.keystore.location': tlsCert }),
     ...(tlsKey === undefined ? {} : { 'ssl.keystore.key.location': tlsKey }),
+  };
+}
+
+export interface TokenOptions {
+  readonly token?: string | undefined;
+  readonly tokenFile?: string | undefined;
+}
+
+/**
+ * A token replaces the login of the properties file, and an option takes precedence over the environment. It is sent
+ * over TLS, unless the `earlier` settings select SASL_PLAINTEXT.
+ */
+export function tokenSettings(
+  options: TokenOptions,
+  environment: Readonly<Record<string, string | undefined>>,
+  earlier: Readonly<Record<string, string>>,
+): Readonly<Record<string, string>> {
+  const hasOption = (options.token ?? options.tokenFile) !== undefined;
+  const { token = '', tokenFile = '' } = hasOption
+    ? options
+    : { token: environment['TIDEMARK_TOKEN'], tokenFile: environment['TIDEMARK_TOKEN_FILE'] };
+  if (token === '' && tokenFile === '') {
+    if (hasOption) throw usageFailure('--token or --token-file is empty');
+    return {};
+  }
+  if (token !== '' && tokenFile !== '')
+    throw usageFailure('a token and a token file are both set', 'use one of them');
+  return {
+    'security.protocol': earlier['security.protocol'] === 'SASL_PLAINTEXT' ? 'SASL_PLAINTEXT' : 'SASL_SSL',
+    'sasl.mechanism': 'OAUTHBEARER',
+    'sasl.oauthbearer.token': token,
+    'sasl.oauthbearer.token.location': tokenFile,
+    'sasl.username': '',
+    'sasl.jaas.config': '',
   };
 }

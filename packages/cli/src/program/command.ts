@@ -11,7 +11,7 @@ import {
   type CommandHandler,
 } from '../command-context.ts';
 import { CommandFailure, toCommandFailure } from '../exit.ts';
-import { commandConfig, tlsSettings } from '../command-config.ts';
+import { commandConfig, tlsSettings, tokenSettings, type TokenOptions } from '../command-config.ts';
 import type { Interruption } from '../interruption.ts';
 import { isOperationError } from '../operation-hints.ts';
 import { parseBytes, parseCount, parseDurationMs } from '../output/quantity.ts';
@@ -48,7 +48,7 @@ export const bytesArgument = (what: string): ((text: string) => number) =>
 export const durationArgument = (what: string): ((text: string) => number) =>
   asArgument((text) => parseDurationMs(text, what));
 
-interface SharedOptions {
+interface SharedOptions extends TokenOptions {
   readonly brokers?: string;
   readonly namespace?: string;
   readonly timeout?: number;
@@ -122,7 +122,14 @@ export function withClusterOptions(
       connection('--tls-ca <file>', 'use TLS and trust the certificate authorities in this PEM file'),
     )
     .addOption(connection('--tls-cert <file>', 'use TLS with the client certificate in this PEM file'))
-    .addOption(connection('--tls-key <file>', 'private key, if it is not in the certificate file'));
+    .addOption(connection('--tls-key <file>', 'private key, if it is not in the certificate file'))
+    .addOption(connection('--token <jwt>', 'use TLS and log in with this token (env TIDEMARK_TOKEN)'))
+    .addOption(
+      connection(
+        '--token-file <file>',
+        'read the token from this file, also to renew it (env TIDEMARK_TOKEN_FILE)',
+      ),
+    );
 }
 
 /** Adds `--namespace` to the command and to its subcommands, as far as they connect to a cluster. */
@@ -150,12 +157,13 @@ function allOptions(command: Command): object {
   return Object.assign({}, ...path.map((at) => at.opts())) as object;
 }
 
-/** Order of precedence: `-X`, then the TLS options, then the properties file. */
+/** Order of precedence: `-X`, then the options for a token and TLS, then the properties file. */
 function clientSettings(host: ProgramHost, options: SharedOptions): Readonly<Record<string, string>> {
   const file = commandConfig(options.commandConfig ?? host.io.environment['TIDEMARK_COMMAND_CONFIG']);
+  const withTls = { ...file, ...tlsSettings(options, file) };
   return {
-    ...file,
-    ...tlsSettings(options, file),
+    ...withTls,
+    ...tokenSettings(options, host.io.environment, withTls),
     ...parseKeyValues(options.clientConfig ?? []),
   };
 }

@@ -25,7 +25,7 @@ import type { TransactionBuffer } from './transaction-buffer.ts';
 
 export interface ConnectOptions extends Pick<
   ClientOptions,
-  'channel' | 'clock' | 'config' | 'namespace' | 'random' | 'transport'
+  'channel' | 'clock' | 'config' | 'namespace' | 'random' | 'tokenProvider' | 'transport'
 > {
   /** Receives the errors of handlers, and errors of workers, which try again. If it fails itself, that becomes a process warning. Default: emits a process warning. */
   readonly onError?: ErrorListener | undefined;
@@ -43,6 +43,7 @@ const connectOptions = createPropertyCheck<ConnectOptions>({
   namespace: true,
   onError: true,
   sendTimeout: true,
+  tokenProvider: true,
   channel: true,
   clock: true,
   random: true,
@@ -65,7 +66,8 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
   }
   requireKnownProperties('connect', connectOptions, options);
   if (Object.hasOwn(options.config ?? {}, 'acks')) {
-    const text = 'connect() always uses acks=all; remove `acks`, or set it in the config of a `Producer`';
+    const text =
+      '`acks` is no setting of connect(), because jobs and transactions need acks=all; use topic(name, { acks })';
     throw new TidemarkError('INVALID_CONFIG', text);
   }
   resolveClientConfig(clientConfigs, options.config);

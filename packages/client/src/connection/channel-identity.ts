@@ -1,22 +1,72 @@
 // Builds TLS and SASL credentials from the client's settings. Files are read at startup, so that a missing file fails at once, and again
 // for each connection, so that renewed certificates take effect without a restart.
+import { readFileSync } from 'node:fs';
 import { isSasl, isTls, saslLogin, type ClientConfig } from '@tidemark/config';
-import { TidemarkError } from '@tidemark/core';
-import { tlsCredentials, type ChannelOptions } from '@tidemark/grpc';
+import { TidemarkError, type Clock } from '@tidemark/core';
+import { BearerTokens, tlsCredentials, type ChannelOptions, type TokenProvider } from '@tidemark/grpc';
 import { TlsMaterialError, readTlsMaterial, type TlsFiles, type TlsMaterial } from '@tidemark/net';
 
 /** Returns the client id, login and credentials to present to brokers. */
 export function channelIdentity(
   config: ClientConfig,
+  clock: Clock,
+  tokenProvider: TokenProvider | undefined,
 ): Pick<ChannelOptions, 'clientId' | 'login' | 'credentials'> {
   const clientId = config.get('client.id');
   return {
     ...channelCredentials(config),
     ...(clientId === '' ? {} : { clientId }),
-    ...(isSasl(config.get('security.protocol'))
-      ? { login: { mechanism: config.get('sasl.mechanism'), ...saslLogin(config as never) } }
-      : {}),
+    ...channelLogin(config, clock, tokenProvider),
   };
+}
+
+function channelLogin(
+  config: ClientConfig,
+  clock: Clock,
+  tokenProvider: TokenProvider | undefined,
+): Pick<ChannelOptions, 'login'> {
+  if (tokenProvider !== undefined && typeof tokenProvider !== 'function') {
+    throw new TidemarkError(
+      'INVALID_CONFIG',
+      'tokenProvider is not a function; set sasl.oauthbearer.token for a fixed token',
+    );
+  }
+  const mechanism = isSasl(config.get('security.protocol')) ? config.get('sasl.mechanism') : undefined;
+  const token = config.get('sasl.oauthbearer.token');
+  const file = config.get('sasl.oauthbearer.token.location');
+  const providers = tokenProvider === undefined ? [] : [tokenProvider];
+  if (token !== '') providers.push(() => token);
+  if (file !== '') providers.push(openTokenFile(file));
+  if (mechanism === 'OAUTHBEARER') {
+    if (providers.length === 1) return { login: new BearerTokens(providers[0]!, clock) };
+    const text = `OAUTHBEARER has ${providers.length} sources of a token; set one of tokenProvider, sasl.oauthbearer.token and sasl.oauthbearer.token.location`;
+    throw new TidemarkError('INVALID_CONFIG', text);
+  }
+  if (providers.length > 0) {
+    const text =
+      'a token is set, but would not be sent; set security.protocol=SASL_SSL and sasl.mechanism=OAUTHBEARER';
+    throw new TidemarkError('INVALID_CONFIG', text);
+  }
+  return mechanism === undefined ? {} : { login: { mechanism, ...saslLogin(config as never) } };
+}
+
+function openTokenFile(file: string): TokenProvider {
+  const read = (): string => {
+    const token = readFileSync(file, 'utf8');
+    // The file may be in the middle of a replacement. Unlike an invalid token, this error is retried.
+    if (token === '') throw new Error(`${file} is empty`);
+    return token;
+  };
+  try {
+    read();
+  } catch (cause) {
+    throw new TidemarkError(
+      'INVALID_CONFIG',
+      `sasl.oauthbearer.token.location: ${(cause as Error).message}`,
+      { cause },
+    );
+  }
+  return read;
 }
 
 function channelCredentials(config: ClientConfig): Pick<ChannelOptions, 'credentials'> {

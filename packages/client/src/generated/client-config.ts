@@ -23,16 +23,20 @@ export interface ClientConfigOptions {
   readonly 'bootstrap.timeout.ms'?: ConfigNumber | undefined;
   /** How long a call waits for a topic that does not exist, in case it was just created. The timeout of the call, such as max.block.ms, also applies. -1: only the timeout of the call applies. _long, ms · default `2000` · at least 0 · Tidemark only_ */
   readonly 'unknown.topic.timeout.ms'?: ConfigNumber | undefined;
-  /** The security protocol of the brokers’ listener: PLAINTEXT, SSL (TLS), SASL_PLAINTEXT or SASL_SSL. The SASL protocols require a user name and a password. _enum · default `PLAINTEXT` · one of `PLAINTEXT`, `SSL`, `SASL_PLAINTEXT`, `SASL_SSL`_ */
+  /** The security protocol of the brokers’ listener: PLAINTEXT, SSL (TLS), SASL_PLAINTEXT or SASL_SSL. The SASL protocols require a user name and a password, or a token. _enum · default `PLAINTEXT` · one of `PLAINTEXT`, `SSL`, `SASL_PLAINTEXT`, `SASL_SSL`_ */
   readonly 'security.protocol'?: 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL' | undefined;
-  /** The SCRAM mechanism to authenticate with. The password itself is never sent. _enum · default `SCRAM-SHA-256` · one of `SCRAM-SHA-256`, `SCRAM-SHA-512`_ */
-  readonly 'sasl.mechanism'?: 'SCRAM-SHA-256' | 'SCRAM-SHA-512' | undefined;
+  /** The mechanism to authenticate with. SCRAM never sends the password itself. OAUTHBEARER sends a JWT of an identity provider. _enum · default `SCRAM-SHA-256` · one of `SCRAM-SHA-256`, `SCRAM-SHA-512`, `OAUTHBEARER`_ */
+  readonly 'sasl.mechanism'?: 'SCRAM-SHA-256' | 'SCRAM-SHA-512' | 'OAUTHBEARER' | undefined;
   /** The user name for SASL authentication. _string · default empty · Tidemark only_ */
   readonly 'sasl.username'?: string | undefined;
   /** The password for SASL authentication. _password · default empty · Tidemark only_ */
   readonly 'sasl.password'?: string | undefined;
   /** The user name and password in the format of Kafka clients: `org.apache.kafka.common.security.scram.ScramLoginModule required username="..." password="...";` _password · default empty_ */
   readonly 'sasl.jaas.config'?: string | undefined;
+  /** The JWT for OAUTHBEARER. It cannot be renewed, so a program that outlives it needs `sasl.oauthbearer.token.location` or the client option `tokenProvider`. _password · default empty · Tidemark only_ */
+  readonly 'sasl.oauthbearer.token'?: string | undefined;
+  /** A file with the JWT for OAUTHBEARER. It is read again before the token expires. _string · default empty · Tidemark only_ */
+  readonly 'sasl.oauthbearer.token.location'?: string | undefined;
   /** The format of the key store. Only PEM is supported. _enum · default `PEM` · one of `PEM`_ */
   readonly 'ssl.keystore.type'?: 'PEM' | undefined;
   /** A PEM file with the certificate to present, followed by any intermediate certificates. It also contains the private key, unless ssl.keystore.key.location is set. _string · default empty_ */
@@ -73,6 +77,8 @@ export interface ClientConfigOptions {
   /** @deprecated Did you mean sasl.username? */ readonly saslUsername?: UnknownSetting<'Did you mean sasl.username?'>;
   /** @deprecated Did you mean sasl.password? */ readonly saslPassword?: UnknownSetting<'Did you mean sasl.password?'>;
   /** @deprecated Did you mean sasl.jaas.config? */ readonly saslJaasConfig?: UnknownSetting<'Did you mean sasl.jaas.config?'>;
+  /** @deprecated Did you mean sasl.oauthbearer.token? */ readonly saslOauthbearerToken?: UnknownSetting<'Did you mean sasl.oauthbearer.token?'>;
+  /** @deprecated Did you mean sasl.oauthbearer.token.location? */ readonly saslOauthbearerTokenLocation?: UnknownSetting<'Did you mean sasl.oauthbearer.token.location?'>;
   /** @deprecated Did you mean ssl.keystore.type? */ readonly sslKeystoreType?: UnknownSetting<'Did you mean ssl.keystore.type?'>;
   /** @deprecated Did you mean ssl.keystore.location? */ readonly sslKeystoreLocation?: UnknownSetting<'Did you mean ssl.keystore.location?'>;
   /** @deprecated Did you mean ssl.keystore.key.location? */ readonly sslKeystoreKeyLocation?: UnknownSetting<'Did you mean ssl.keystore.key.location?'>;

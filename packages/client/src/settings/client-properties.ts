@@ -11,6 +11,7 @@ const properties = {
   brokers: true,
   namespace: true,
   config: true,
+  tokenProvider: true,
   groupId: true,
   topics: true,
   bindings: true,

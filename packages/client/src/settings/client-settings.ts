@@ -22,6 +22,11 @@ export interface ClientOptions extends MisplacedSettings {
   readonly namespace?: string | undefined;
   /** Settings by their Kafka names, e.g. `{ 'request.timeout.ms': 10_000 }`. */
   readonly config?: ClientConfigOptions | undefined;
+  /**
+   * Returns a JWT for `sasl.mechanism=OAUTHBEARER`. It is called again after 80% of the token's lifetime, and when a
+   * broker rejects the token. If it throws or takes more than 10 s, the client tries again, as during an outage.
+   */
+  readonly tokenProvider?: (() => string | Promise<string>) | undefined;
   /** Source of time. Default: the system clock. */
   readonly clock?: Clock | undefined;
   /** Uniform over [0, 1), for jitter and sticky partitions. Default: Math.random. */
@@ -53,11 +58,12 @@ export const clockOf = ({ clock }: Pick<ClientOptions, 'clock'>): Clock => clock
 
 /** The options with which a client creates another one. Settings that only one kind of client has are left out. */
 export function sharedOptions(options: ClientOptions): ClientOptions {
-  const { brokers, namespace, clock, random, channel, transport, skipTopicCreation } = options;
+  const { brokers, namespace, tokenProvider, clock, random, channel, transport, skipTopicCreation } = options;
   const config = Object.entries(options.config ?? {}).filter(([name]) => name in clientConfigs.specs);
   return {
     brokers,
     namespace,
+    tokenProvider,
     clock,
     random,
     channel,
@@ -83,7 +89,7 @@ export function createWiring(options: ClientOptions): Wiring {
       requestTimeoutMs,
       connectTimeoutMs: config.getInt('socket.connection.setup.timeout.ms'),
       maxReconnectBackoffMs: config.getInt('reconnect.backoff.max.ms'),
-      ...channelIdentity(config),
+      ...channelIdentity(config, clock, options.tokenProvider),
       ...options.channel,
     });
   const bootstrapTimeoutMs = config.getInt('bootstrap.timeout.ms');

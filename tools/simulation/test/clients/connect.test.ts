@@ -271,7 +271,7 @@ describe('a queue', () => {
       expect(await failureOf(queue.add(1, { jobId: 'a' } as never))).to.contain('use id');
       expect(await failureOf(queue.add(1, { priority: 10 }))).to.contain('from 0 to 9');
       expect(() => connect('host:1', { config: { linger: 5 } as never })).to.throw('INVALID_CONFIG');
-      expect(() => connect('host:1', { config: { acks: 1 } as never })).to.throw('config of a `Producer`');
+      expect(() => connect('host:1', { config: { acks: 1 } as never })).to.throw('topic(name, { acks })');
     }),
   );
 });

@@ -29,7 +29,13 @@ interface ServerOptions extends NodeOptions {
 }
 
 /** Environment variables with the prefix of broker settings that belong to the CLI. */
-export const COMMAND_VARIABLES = ['TIDEMARK_BROKERS', 'TIDEMARK_COMMAND_CONFIG', 'TIDEMARK_DEBUG'] as const;
+export const COMMAND_VARIABLES = [
+  'TIDEMARK_BROKERS',
+  'TIDEMARK_COMMAND_CONFIG',
+  'TIDEMARK_DEBUG',
+  'TIDEMARK_TOKEN',
+  'TIDEMARK_TOKEN_FILE',
+] as const;
 
 export async function configInputs(
   context: CommandContext,

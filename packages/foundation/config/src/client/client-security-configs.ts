@@ -37,11 +37,11 @@ export function saslLogin(config: ClientSecurityConfig): {
 export const clientSecuritySpecs = {
   'security.protocol': oneOf(securityProtocols, 'PLAINTEXT', {
     scope,
-    doc: 'The security protocol of the brokers’ listener: PLAINTEXT, SSL (TLS), SASL_PLAINTEXT or SASL_SSL. The SASL protocols require a user name and a password.',
+    doc: 'The security protocol of the brokers’ listener: PLAINTEXT, SSL (TLS), SASL_PLAINTEXT or SASL_SSL. The SASL protocols require a user name and a password, or a token.',
   }),
-  'sasl.mechanism': oneOf(scramMechanisms, 'SCRAM-SHA-256', {
+  'sasl.mechanism': oneOf([...scramMechanisms, 'OAUTHBEARER'], 'SCRAM-SHA-256', {
     scope,
-    doc: 'The SCRAM mechanism to authenticate with. The password itself is never sent.',
+    doc: 'The mechanism to authenticate with. SCRAM never sends the password itself. OAUTHBEARER sends a JWT of an identity provider.',
   }),
   'sasl.username': string('', { scope, own: true, doc: 'The user name for SASL authentication.' }),
   'sasl.password': password('', { scope, own: true, doc: 'The password for SASL authentication.' }),
@@ -49,6 +49,16 @@ export const clientSecuritySpecs = {
     scope,
     check: (value) => (value === '' || jaasLogin(value as string) !== undefined ? undefined : badJaas),
     doc: 'The user name and password in the format of Kafka clients: `org.apache.kafka.common.security.scram.ScramLoginModule required username="..." password="...";`',
+  }),
+  'sasl.oauthbearer.token': password('', {
+    scope,
+    own: true,
+    doc: 'The JWT for OAUTHBEARER. It cannot be renewed, so a program that outlives it needs `sasl.oauthbearer.token.location` or the client option `tokenProvider`.',
+  }),
+  'sasl.oauthbearer.token.location': string('', {
+    scope,
+    own: true,
+    doc: 'A file with the JWT for OAUTHBEARER. It is read again before the token expires.',
   }),
   ...tlsSpecs(scope),
 };
@@ -62,8 +72,19 @@ const tlsKeys = ['ssl.keystore.location', 'ssl.keystore.key.location', 'ssl.trus
 export const checkClientSecurity: ConfigRule<typeof clientSecuritySpecs> = (config) => {
   const protocol = config.get('security.protocol');
   const { user, password: secret } = saslLogin(config);
-  if (isSasl(protocol) && (user === '' || secret === '')) {
-    const remedy = 'Set sasl.username and sasl.password, or sasl.jaas.config.';
+  const usesToken = config.get('sasl.mechanism') === 'OAUTHBEARER';
+  if (usesToken && user !== '') {
+    return [
+      config.problem(
+        'sasl.mechanism',
+        'is OAUTHBEARER, but a user name is set',
+        'Use a token or a password.',
+      ),
+    ];
+  }
+  if (isSasl(protocol) && !usesToken && (user === '' || secret === '')) {
+    const remedy =
+      'Set sasl.username and sasl.password, or sasl.jaas.config. For a token, set sasl.mechanism=OAUTHBEARER.';
     return [
       config.problem('security.protocol', `is ${protocol}, but no user name and password are set`, remedy),
     ];

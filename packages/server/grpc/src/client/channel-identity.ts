@@ -1,18 +1,17 @@
-// Adds the client id and, on listeners that require authentication, a token to a channel's calls. The token results from a SCRAM exchange
-// with the broker. If the broker rejects the token, because it has expired or was revoked, the affected calls fail with
-// UNAVAILABLE. They were not executed and can be retried. The next call requests a new token.
+// Adds the client id and, on listeners that require authentication, a token to a channel's calls. The token is a JWT, or
+// results from a SCRAM exchange with the broker. If the broker rejects the token and another one may be accepted, the
+// affected calls fail with UNAVAILABLE. They were not executed and can be retried. The next call gets a new token.
 
 import { InterceptingCall, ListenerBuilder, Metadata, status, type Interceptor } from '@grpc/grpc-js';
 import { TidemarkError, type ScramMechanism } from '@tidemark/core';
 import { ScramClient, ScramError } from '@tidemark/net';
 import { authService } from '../definitions.ts';
+import { BearerTokens, RENEW_AFTER, type Token } from './bearer-tokens.ts';
 import type { CallDefinition } from './call-definition.ts';
 import { throwFromDetail } from './status-error.ts';
 
 export const CLIENT_ID_HEADER = 'tidemark-client-id';
 const AUTH_PREFIX = '/tidemark.internal.v1.AuthService/';
-/** A token is renewed when this fraction of its lifetime is left, so that it does not expire during a call. */
-const RENEW_AT = 0.2;
 
 export interface ScramLogin {
   readonly mechanism: ScramMechanism;
@@ -22,17 +21,12 @@ export interface ScramLogin {
 
 export interface ChannelIdentityOptions {
   readonly clientId?: string | undefined;
-  readonly login?: ScramLogin | undefined;
+  readonly login?: ScramLogin | BearerTokens | undefined;
   readonly monotonicMs: () => number;
   readonly unary: <Request, Response>(
     method: CallDefinition<Request, Response>,
     request: Request,
   ) => Promise<Response>;
-}
-
-interface Token {
-  readonly text: string;
-  readonly renewAtMs: number;
 }
 
 export class ChannelIdentity {
@@ -109,29 +103,39 @@ export class ChannelIdentity {
   #listener(token: Token) {
     return new ListenerBuilder()
       .withOnReceiveStatus((received, next) => {
-        if (received.code !== status.UNAUTHENTICATED) {
+        const { login } = this.#options;
+        if (
+          received.code !== status.UNAUTHENTICATED ||
+          (login instanceof BearerTokens && !login.reject(token))
+        ) {
           next(received);
           return;
         }
         if (this.#token === token) this.#token = undefined;
         const details = `the session has ended, for example with a restart of the broker; the next request logs in again (${received.details})`;
-        next({ ...received, code: status.UNAVAILABLE, details });
+        // The broker's trailers would still name the final error.
+        next({ code: status.UNAVAILABLE, details, metadata: new Metadata() });
       })
       .build();
   }
 
   #current(): Promise<Token> {
+    const { login, monotonicMs } = this.#options;
+    if (login instanceof BearerTokens) return login.current();
     const token = this.#token;
-    if (token !== undefined && this.#options.monotonicMs() < token.renewAtMs) return Promise.resolve(token);
-    this.#pending ??= this.#login().finally(() => {
+    if (
+      token !== undefined &&
+      monotonicMs() - token.obtainedAtMs < (token.expiresAtMs - token.obtainedAtMs) * RENEW_AFTER
+    )
+      return Promise.resolve(token);
+    this.#pending ??= this.#login(login!).finally(() => {
       this.#pending = undefined;
     });
     return this.#pending;
   }
 
-  async #login(): Promise<Token> {
-    const { login, unary, monotonicMs } = this.#options;
-    const { mechanism, user, password } = login!;
+  async #login({ mechanism, user, password }: ScramLogin): Promise<Token> {
+    const { unary, monotonicMs } = this.#options;
     const client = new ScramClient(mechanism, user, password);
     const startedMs = monotonicMs();
     const begun = await unary(authService.StartAuthentication, { mechanism, clientFirst: client.first });
@@ -143,8 +147,8 @@ export class ChannelIdentity {
     if (!client.isServer(done.serverFinal))
       throw new ScramError('the server could not prove that it knows the password');
     const lifetimeMs = done.sessionLifetimeMs;
-    const renewAtMs = lifetimeMs === 0 ? Infinity : startedMs + lifetimeMs * (1 - RENEW_AT);
-    this.#token = { text: done.token, renewAtMs };
+    const expiresAtMs = lifetimeMs === 0 ? Infinity : startedMs + lifetimeMs;
+    this.#token = { text: done.token, obtainedAtMs: startedMs, expiresAtMs };
     return this.#token;
   }
 }

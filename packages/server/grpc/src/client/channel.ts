@@ -19,6 +19,7 @@ import { ConnectorCredentials } from '../grpc-internals/connector-credentials.ts
 import { allowPreframedMessages } from '../grpc-internals/preframed-messages.ts';
 import { WithoutIpServerName } from '../grpc-internals/server-name.ts';
 import { probeAddress, type AddressFinding, hostNameOf } from './address-probe.ts';
+import type { BearerTokens } from './bearer-tokens.ts';
 import type { CallDefinition } from './call-definition.ts';
 import { ChannelIdentity, type ScramLogin } from './channel-identity.ts';
 import { nodeClock } from './node-clock.ts';
@@ -42,7 +43,7 @@ export interface ChannelOptions {
   /** `client.id`, sent with every call. */
   readonly clientId?: string;
   /** The credentials for listeners that require authentication. */
-  readonly login?: ScramLogin;
+  readonly login?: ScramLogin | BearerTokens;
 }
 
 export interface CallOptions {
