@@ -5,7 +5,7 @@ import { folderOf } from './layers.js';
 
 /** An index exports every `export const NAME = declaredWith(...)` in `src/requests` of its package. */
 const indexes = [
-  { name: 'api', file: 'requests.ts', declaredWith: 'defineRequest' },
+  { name: 'api', file: 'requests.ts', declaredWith: 'defineRequest|defineAdminCall' },
   { name: 'api', file: 'streams.ts', declaredWith: 'defineStream|definePublicStream' },
   { name: 'kafka', file: 'apis.ts', declaredWith: 'defineApi' },
   { name: 'kafka', file: 'handlers.ts', declaredWith: 'defineHandler' },

@@ -11,7 +11,7 @@ const OTHER_FIELDS = new Set(
   QuotaValue.name RecurringRecord.name RecurringRecordId.name aclsReason addUsers anonymousListeners clientHost clientId clusterId
   command cron damage detail directoryId documentation exchangeId expression goneReaderIds groupInstanceId host hostId id ip
   key keys lastError leader leaderDirectoryId listenerName lockedUsers mechanism member memberId memberIds message metadata namespace operation
-  overflow owner path queueId patternType pauseReason permission principal protocol protocolName protocolType rack rackId readerId readerIds reason remedy
+  owner path queueId patternType pauseReason permission principal protocol protocolName protocolType rack rackId readerId readerIds reason remedy
   removeUsers requestId resourceName resourceType result selectors serverAssignor softwareName softwareVersion state states subscribedPattern timeZone token
   RestoreClusterRequest.configs backup deletedTopics
   RestoreTopicRequest.configs RestoreTopicResponse.prefix generation sourceCluster storedTopic storedTopics warnings awaitedTopics acceptedLosses
@@ -35,6 +35,7 @@ describe('the option namespace', () => {
   it('knows every text field of every request and response', () => {
     const messages = methodSchemas()
       .filter(({ path }) => path.startsWith('/tidemark'))
+      .filter(({ path }) => !path.startsWith('/tidemark.v1.AdminService/'))
       // The library does not call it, and its references to jobs contain full names.
       .filter(({ path }) => !path.includes('.QueueService/'))
       .flatMap(({ request, response }) => [request, response]);

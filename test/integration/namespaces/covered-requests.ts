@@ -27,12 +27,15 @@ export const grpcCoverage: Coverage = {
     OffsetForLeaderEpoch PrepareTxn Produce ProduceRecords ProduceStream PutRecurringRecords ReassignPartitions RefreshOffsets
     RemoveVoter RescheduleRecords SearchRecords SeekGroup ShareSeek ShareAcknowledge ShareDescribeRecords ShareFetch ShareGroupHeartbeat
     ShareGroupHeartbeatStream ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
+    AddPartitions AlterConfig AlterQueue CreateTopic DeclareQueue DeleteConsumerGroup DeleteQueue DeleteTopic DescribeConfig
+    DescribeConsumerGroup DescribeQueue DescribeTopic ResetConsumerGroup
     AddFlow AddParents GetChildren
     AddJobs CancelJob DiscardJobs FindJob GetJobCounts ListQueueJobs ProcessJobs ResendJobs RunJobNow WaitForJob WatchJobs JobEventStream
-    AlterQueue DeclareQueue DeleteQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreCluster RestoreTopic WatchMetadata`),
+    UpdateQueue EnsureQueue RemoveQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreCluster RestoreTopic WatchMetadata`),
   neverDenied: {
     // The name of the queue is checked as that of its group.
     AlterQueue: 'topic',
+    UpdateQueue: 'topic',
     // The ID is only compared with that of the queue's topic.
     AddParents: 'topicId',
     // The topic only selects from the bindings that the user may see.
@@ -44,6 +47,7 @@ export const grpcCoverage: Coverage = {
     ShareGroupHeartbeatStream: 'topicId',
   },
   filtered: names(`
+    ListConsumerGroups ListQueues ListTopics
     DescribeReplicas ListConfiguredGroups ListGroups ListTopicGroups ListTopicNames ListSchedules ListTransactions PollPreparedTransactions`),
   public: names(`
     Check DescribeCluster FinishAuthentication ServerReflectionInfo StartAuthentication Watch`),

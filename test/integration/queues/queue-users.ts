@@ -1,7 +1,7 @@
 // The three kinds of client of a queue behind one interface, for guarantees.test.ts. Each uses only what its own API or protocol has.
 import { deferred } from '@tidemark/async';
 import type { Tidemark } from '@tidemark/client';
-import { adminService, queueService } from '@tidemark/grpc';
+import { publicAdminService, queueService } from '@tidemark/grpc';
 import type { TestCaller } from '../../../packages/server/broker/test/security-harness.ts';
 import { until } from '../../eventually.ts';
 import { GrpcQueue, textOf } from './grpc-queue.ts';
@@ -99,6 +99,6 @@ export const grpcUser = (caller: TestCaller): QueueUser => ({
       caller.call(queueService.GetJobCounts, { queue }),
       caller.call(queueService.ListQueueJobs, { queue, state: 'QUEUE_JOB_STATE_DEAD' }),
     ]),
-  setPaused: (queue, paused) => caller.call(adminService.AlterQueue, { queue, options: { paused } }),
+  setPaused: (queue, paused) => caller.call(publicAdminService.AlterQueue, { queue, options: { paused } }),
   resendAll: (queue) => caller.call(queueService.ResendJobs, { queue, all: true }),
 });

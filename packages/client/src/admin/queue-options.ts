@@ -1,6 +1,12 @@
 // The options of a queue that the cluster stores, and their form in requests and responses.
 import { inspect } from 'node:util';
-import { MAX_BACKLOG_RECORDS, MAX_RATE_WINDOW_MS, overflowPolicies } from '@tidemark/config';
+import {
+  MAX_BACKLOG_RECORDS,
+  MAX_RATE_WINDOW_MS,
+  overflowFromWire,
+  overflowPolicies,
+  overflowToWire,
+} from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import type { DescribedQueueOutput, QueueOptions as WireOptions } from '@tidemark/messages';
 import { requireInteger } from '../connect/argument-checks.ts';
@@ -128,7 +134,7 @@ export function toWireOptions(options: QueueChanges): WireOptions {
   };
 }
 
-/** The fields of `DeclareQueueRequest` for the options. Throws INVALID_REQUEST. */
+/** The fields of `EnsureQueueRequest` for the options. Throws INVALID_REQUEST. */
 export function toWireDeclaration(options: NewQueueOptions) {
   const { partitions, replicationFactor } = options;
   requireInteger('partitions', partitions, 1, 2 ** 31 - 1);
@@ -144,7 +150,11 @@ export function toQueueDescription(queue: DescribedQueueOutput): QueueDescriptio
   const { attempts, backoff, rateLimit, maxBacklog, deduplicationWindowMs, paused } = queue.options!;
   const { jobs, bytes, overflow } = maxBacklog!;
   const kept = queue.options!.keepFinished!;
-  const backlog = { ...(jobs > 0 && { jobs }), ...(bytes > 0 && { bytes }), overflow } as MaxBacklog;
+  const backlog = {
+    ...(jobs > 0 && { jobs }),
+    ...(bytes > 0 && { bytes }),
+    overflow: overflowFromWire(overflow),
+  };
   return {
     name: queue.queue,
     id: queue.queueId,
@@ -236,5 +246,5 @@ function toWireMaxBacklog(limit: MaxBacklog | null) {
     const text = `maxBacklog.overflow is ${inspect(overflow)}; use 'reject' or 'dead-letter'`;
     throw new TidemarkError('INVALID_REQUEST', text);
   }
-  return { jobs: jobs ?? 0, bytes: bytes ?? 0, overflow: overflow ?? '' };
+  return { jobs: jobs ?? 0, bytes: bytes ?? 0, overflow: overflowToWire(overflow) };
 }

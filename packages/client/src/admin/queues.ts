@@ -96,7 +96,7 @@ export class QueueCalls {
     requireQueueName(queue);
     requireKnownProperties('queues.create', newQueueOptions, options);
     const request = { queue, ...toWireDeclaration(options), createOnly: true, validateOnly };
-    const { error, isCreated } = await this.#context.any.change(adminService.DeclareQueue, request);
+    const { error, isCreated } = await this.#context.any.change(adminService.EnsureQueue, request);
     throwFromDetail(error);
     if (!isCreated) throw new TidemarkError('DUPLICATE_RESOURCE', `the queue ${queue} already exists`);
   }
@@ -108,7 +108,7 @@ export class QueueCalls {
     sinceMs = this.#startedAtMs,
   ): Promise<{ readonly optionsError: TidemarkError | undefined }> {
     const { any, wiring } = this.#context;
-    const { error, optionsError } = await any.read(adminService.DeclareQueue, {
+    const { error, optionsError } = await any.read(adminService.EnsureQueue, {
       queue,
       ...toWireDeclaration(options),
       // Each retry reads it again.
@@ -129,7 +129,7 @@ export class QueueCalls {
   async alter(queue: string, changes: QueueChanges, { validateOnly = false } = {}): Promise<void> {
     requireKnownProperties('queues.alter', queueChanges, changes);
     const request = { queue, options: toWireOptions(changes), validateOnly };
-    throwFromDetail((await this.#context.any.change(adminService.AlterQueue, request)).error);
+    throwFromDetail((await this.#context.any.change(adminService.UpdateQueue, request)).error);
   }
 
   /**
@@ -137,7 +137,7 @@ export class QueueCalls {
    * application adds creates the queue again. Rejects with RESOURCE_NOT_FOUND.
    */
   async delete(queue: string, { id = '' } = {}): Promise<void> {
-    throwFromDetail((await this.#context.any.change(adminService.DeleteQueue, { queue, queueId: id })).error);
+    throwFromDetail((await this.#context.any.change(adminService.RemoveQueue, { queue, queueId: id })).error);
   }
 
   /** Undefined if no queue has this name. With `allowStale`, the options can be outdated, but no controller is needed for an existing queue. */

@@ -17,6 +17,8 @@ export {
 } from './message-stream.ts';
 export * from './node-context.ts';
 export type * from './ports.ts';
+export { defineAdminCall, requireName } from './public/admin-call.ts';
+export { pageByName } from './public/name-page.ts';
 export { timeLeftMs } from './public/call-deadline.ts';
 export type { StoredPosition } from './public/consumer-streams.ts';
 export { consumerToken, type ConsumerToken } from './public/consumer-token.ts';

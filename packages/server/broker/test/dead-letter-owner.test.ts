@@ -176,7 +176,7 @@ describe('the owner of a dead-letter topic', () => {
   });
 
   it('reports the jobs of a queue before its first worker', async () => {
-    await secured.admin.call(adminService.DeclareQueue, { queue: 'idle', partitionCount: 1 });
+    await secured.admin.call(adminService.EnsureQueue, { queue: 'idle', partitionCount: 1 });
     const partitions = [{ topic: 'idle', partition: 0, batches: batchOf(['a', 'b']) }];
     await until(
       async () => (await secured.admin.call(logService.Produce, { partitions })).results[0]!.error === null,

@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { connect, UnrecoverableError } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { adminService, logService, securityService } from '@tidemark/grpc';
-import type { DeclareQueueRequest, JobEventStreamResponseOutput } from '@tidemark/messages';
+import type { EnsureQueueRequest, JobEventStreamResponseOutput } from '@tidemark/messages';
 import { until } from '../../../../test/eventually.ts';
 import { batchOf } from './harness.ts';
 import { group, GROUP, topic, TOPIC } from './rpc-cases.ts';
@@ -23,8 +23,8 @@ describe('the permissions of a queue', () => {
   });
   after(() => secured.stop());
 
-  const declare = async (request: DeclareQueueRequest): Promise<string> => {
-    const { error, optionsError, isCreated } = await ann.call(adminService.DeclareQueue, request);
+  const declare = async (request: EnsureQueueRequest): Promise<string> => {
+    const { error, optionsError, isCreated } = await ann.call(adminService.EnsureQueue, request);
     return error?.name ?? (optionsError ? `kept: ${optionsError.name}` : isCreated ? 'created' : 'exists');
   };
 
@@ -47,7 +47,7 @@ describe('the permissions of a queue', () => {
   });
 
   it('let a producer share the declaration, but not change it', async () => {
-    await secured.admin.call(adminService.DeclareQueue, {
+    await secured.admin.call(adminService.EnsureQueue, {
       queue: 'shared',
       options: { attempts: 3 },
       createOnly: true,
@@ -60,13 +60,13 @@ describe('the permissions of a queue', () => {
   });
 
   it('hide it from lists without describe', async () => {
-    await secured.admin.call(adminService.DeclareQueue, { queue: 'secret' });
+    await secured.admin.call(adminService.EnsureQueue, { queue: 'secret' });
     const { results } = await ann.call(adminService.DescribeQueues, {});
     expect(results.map(({ queue }) => queue)).not.to.include('secret');
   });
 
   it('apply to its dead letters, except for writing and unless an ACL denies that topic', async () => {
-    await secured.admin.call(adminService.DeclareQueue, { queue: 'mails' });
+    await secured.admin.call(adminService.EnsureQueue, { queue: 'mails' });
     const dead = { topic: 'mails-dead', partition: 0 };
     const read = async () =>
       (await ann.call(logService.Fetch, { partitions: [dead] })).results[0]!.error?.name;
@@ -80,10 +80,10 @@ describe('the permissions of a queue', () => {
   });
 
   it('do not let a user delete it together with a topic for which an ACL denies that', async () => {
-    for (const queue of ['audited', 'free']) await secured.admin.call(adminService.DeclareQueue, { queue });
+    for (const queue of ['audited', 'free']) await secured.admin.call(adminService.EnsureQueue, { queue });
     const denial = { ...topic('delete', 'audited-dead'), permission: 'deny' } as const;
     await secured.allow(denial, topic('delete', 'audited'), topic('delete', 'free'));
-    const remove = async (queue: string) => (await ann.call(adminService.DeleteQueue, { queue })).error;
+    const remove = async (queue: string) => (await ann.call(adminService.RemoveQueue, { queue })).error;
     expect(await remove('free')).to.equal(null);
     expect((await remove('audited'))?.message).to.contain('audited-dead');
   });
@@ -140,7 +140,7 @@ describe('the permissions of a queue', () => {
   });
 
   it('let a user read results with read on its topic or on its event log, until that is denied', async () => {
-    const { error } = await secured.admin.call(adminService.DeclareQueue, { queue: 'results' });
+    const { error } = await secured.admin.call(adminService.EnsureQueue, { queue: 'results' });
     expect(error).to.equal(null);
     const { path, requestSerialize, responseDeserialize } = logService.JobEventStream;
     const open = () => {
@@ -163,7 +163,7 @@ describe('the permissions of a queue', () => {
 
   it('let a user without access to its group wait for a job whose dead letter is not stored yet', async () => {
     const queue = 'waits';
-    await secured.admin.call(adminService.DeclareQueue, { queue, options: { attempts: 1 } });
+    await secured.admin.call(adminService.EnsureQueue, { queue, options: { attempts: 1 } });
     await secured.allow(topic('write', queue), topic('read', `${queue}-job-events`));
     const brokers = [`127.0.0.1:${secured.port('CLIENT')}`];
     const admin = new Admin({ brokers });
@@ -190,7 +190,7 @@ describe('the permissions of a queue', () => {
 
   it('let a user list the children of a flow only with write on it, and read on their queues', async () => {
     for (const queue of ['parents', 'children'])
-      await secured.admin.call(adminService.DeclareQueue, { queue });
+      await secured.admin.call(adminService.EnsureQueue, { queue });
     const parents = [{ id: 'root', token: 'too short', children: [{ queue: 'children', id: 'a' }] }];
     const request = { queue: 'parents', parents, transaction: { transactionalId: 'flows' } };
     const add = async () => (await ann.call(logService.AddParents, request)).error?.message;
@@ -213,8 +213,7 @@ describe('the permissions of a queue', () => {
     await secured.admin.call(securityService.AlterClientQuotas, {
       alterations: [{ entity: { user: 'bob' }, changes: values }],
     });
-    const create = async (queue: string) =>
-      (await bob.call(adminService.DeclareQueue, { queue })).error?.name;
+    const create = async (queue: string) => (await bob.call(adminService.EnsureQueue, { queue })).error?.name;
     expect([await create('big1'), await create('big2'), await create('big1')]).to.deep.equal([
       undefined,
       'THROTTLING_QUOTA_EXCEEDED',

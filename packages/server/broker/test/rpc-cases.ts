@@ -229,8 +229,13 @@ export const cases: Readonly<Record<string, Case>> = {
     topic('describe'),
     TOPIC,
   ),
-  'AdminService/AlterQueue': on(adminService.AlterQueue, { queue: 'payers' }, group('alter-configs'), GROUP),
-  'AdminService/DeleteQueue': on(adminService.DeleteQueue, { queue: 'orders' }, topic('delete'), TOPIC),
+  'AdminService/UpdateQueue': on(
+    adminService.UpdateQueue,
+    { queue: 'payers' },
+    group('alter-configs'),
+    GROUP,
+  ),
+  'AdminService/RemoveQueue': on(adminService.RemoveQueue, { queue: 'orders' }, topic('delete'), TOPIC),
   'AdminService/DeleteTopics': on(
     adminService.DeleteTopics,
     { topics: [{ name: 'orders' }] },

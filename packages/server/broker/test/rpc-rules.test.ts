@@ -54,7 +54,7 @@ const definitions = {
 
 /** RPCs that are tested below or fully covered by their rule. */
 const elsewhere: Readonly<Record<string, string>> = {
-  'AdminService/DeclareQueue': 'several permissions, in queue-permissions.test.ts',
+  'AdminService/EnsureQueue': 'several permissions, in queue-permissions.test.ts',
   'LogService/ProduceStream': 'a stream, below',
   'LogService/FetchStream': 'a stream, below',
   'LogService/ShareStream': 'a stream, below',

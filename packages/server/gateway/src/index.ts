@@ -15,3 +15,4 @@ export {
 export { processJobs } from './queues/process-jobs.ts';
 export { QueueGateway } from './queues/queue-gateway.ts';
 export { addFlow, getChildren } from './queues/flow-calls.ts';
+export * as adminRequests from './admin/index.ts';

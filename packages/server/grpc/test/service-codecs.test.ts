@@ -14,6 +14,7 @@ const SERVICES: readonly (readonly [string, object])[] = [
   ['tidemark.internal.v1.ScheduleService', rpc.scheduleService],
   ['tidemark.v1.QueueService', rpc.queueService],
   ['tidemark.v1.RecordService', rpc.recordService],
+  ['tidemark.v1.AdminService', rpc.publicAdminService],
   ['tidemark.internal.v1.SecurityService', rpc.securityService],
   ['tidemark.internal.v1.TransactionService', rpc.transactionService],
   ['grpc.health.v1.Health', rpc.healthService],

@@ -18,6 +18,20 @@ import {
 } from './share-backlog.ts';
 import { shareRetryPolicy } from './share-retry.ts';
 
+const OVERFLOW_POLICIES = {
+  QUEUE_OVERFLOW_UNSPECIFIED: undefined,
+  QUEUE_OVERFLOW_REJECT: 'reject',
+  QUEUE_OVERFLOW_DEAD_LETTER: 'dead-letter',
+} as const;
+
+type QueueOverflow = keyof typeof OVERFLOW_POLICIES;
+type Policy = (typeof OVERFLOW_POLICIES)[QueueOverflow];
+
+export const overflowFromWire = (overflow: QueueOverflow): Policy => OVERFLOW_POLICIES[overflow];
+
+export const overflowToWire = (policy: Policy): QueueOverflow =>
+  (Object.keys(OVERFLOW_POLICIES) as QueueOverflow[]).find((name) => OVERFLOW_POLICIES[name] === policy)!;
+
 /** Has the fields of the message `QueueOptions`, which documents them. */
 export interface QueueOptionValues {
   readonly attempts: number;
@@ -25,7 +39,7 @@ export interface QueueOptionValues {
   readonly jitter: number;
   readonly rateLimit: { readonly max: number; readonly perMs: number };
   readonly maxActive: number;
-  readonly maxBacklog: { readonly jobs: number; readonly bytes: number; readonly overflow: string };
+  readonly maxBacklog: { readonly jobs: number; readonly bytes: number; readonly overflow: QueueOverflow };
   readonly deduplicationWindowMs: number;
   readonly keepFinished: { readonly ageMs: number; readonly bytes: number };
   readonly paused: boolean;
@@ -87,11 +101,11 @@ const options: { readonly [Name in keyof QueueOptionValues]: QueueOption<QueueOp
   },
   maxBacklog: {
     settings: [BACKLOG_MAX_RECORDS_CONFIG, BACKLOG_MAX_BYTES_CONFIG, BACKLOG_OVERFLOW_CONFIG],
-    write: ({ jobs, bytes, overflow }) => [jobs || UNLIMITED, bytes || UNLIMITED, overflow || undefined],
+    write: ({ jobs, bytes, overflow }) => [jobs || UNLIMITED, bytes || UNLIMITED, overflowFromWire(overflow)],
     read: (config) => ({
       jobs: zeroIfUnlimited(config.get(BACKLOG_MAX_RECORDS_CONFIG)),
       bytes: zeroIfUnlimited(config.get(BACKLOG_MAX_BYTES_CONFIG)),
-      overflow: config.get(BACKLOG_OVERFLOW_CONFIG),
+      overflow: overflowToWire(config.get(BACKLOG_OVERFLOW_CONFIG)),
     }),
   },
   deduplicationWindowMs: {

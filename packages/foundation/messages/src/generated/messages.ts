@@ -284,26 +284,6 @@ export interface AlterNamespaceResponseOutput {
   'error': (ErrorDetailOutput | null);
 }
 
-export interface AlterQueueRequest {
-  'queue'?: (string);
-  'options'?: (QueueOptions | null);
-  'validateOnly'?: (boolean);
-}
-
-export interface AlterQueueRequestOutput {
-  'queue': (string);
-  'options': (QueueOptionsOutput | null);
-  'validateOnly': (boolean);
-}
-
-export interface AlterQueueResponse {
-  'error'?: (ErrorDetail | null);
-}
-
-export interface AlterQueueResponseOutput {
-  'error': (ErrorDetailOutput | null);
-}
-
 export interface AlterScramCredentialResult {
   'user'?: (string);
   'mechanism'?: (string);
@@ -1169,38 +1149,6 @@ export interface DeadLetterOriginOutput {
   'offset': (number);
 }
 
-export interface DeclareQueueRequest {
-  'queue'?: (string);
-  'options'?: (QueueOptions | null);
-  'processAgeMs'?: (number);
-  'partitionCount'?: (number);
-  'replicationFactor'?: (number);
-  'createOnly'?: (boolean);
-  'validateOnly'?: (boolean);
-}
-
-export interface DeclareQueueRequestOutput {
-  'queue': (string);
-  'options': (QueueOptionsOutput | null);
-  'processAgeMs': (number);
-  'partitionCount': (number);
-  'replicationFactor': (number);
-  'createOnly': (boolean);
-  'validateOnly': (boolean);
-}
-
-export interface DeclareQueueResponse {
-  'error'?: (ErrorDetail | null);
-  'isCreated'?: (boolean);
-  'optionsError'?: (ErrorDetail | null);
-}
-
-export interface DeclareQueueResponseOutput {
-  'error': (ErrorDetailOutput | null);
-  'isCreated': (boolean);
-  'optionsError': (ErrorDetailOutput | null);
-}
-
 export interface DeleteAclsRequest {
   'filters'?: (Acl)[];
 }
@@ -1287,24 +1235,6 @@ export interface DeleteOffsetsResponse {
 export interface DeleteOffsetsResponseOutput {
   'error': (ErrorDetailOutput | null);
   'results': (GroupPartitionResultOutput)[];
-}
-
-export interface DeleteQueueRequest {
-  'queue'?: (string);
-  'queueId'?: (string);
-}
-
-export interface DeleteQueueRequestOutput {
-  'queue': (string);
-  'queueId': (string);
-}
-
-export interface DeleteQueueResponse {
-  'error'?: (ErrorDetail | null);
-}
-
-export interface DeleteQueueResponseOutput {
-  'error': (ErrorDetailOutput | null);
 }
 
 export interface DeleteRecordsPartition {
@@ -1961,22 +1891,6 @@ export interface DescribedNamespaceOutput {
   'anonymousListeners': (string)[];
 }
 
-export interface DescribedQueue {
-  'queue'?: (string);
-  'queueId'?: (string);
-  'partitionCount'?: (number);
-  'replicationFactor'?: (number);
-  'options'?: (QueueOptions | null);
-}
-
-export interface DescribedQueueOutput {
-  'queue': (string);
-  'queueId': (string);
-  'partitionCount': (number);
-  'replicationFactor': (number);
-  'options': (QueueOptionsOutput | null);
-}
-
 export interface DescribedScramCredential {
   'user'?: (string);
   'mechanism'?: (string);
@@ -2097,6 +2011,38 @@ export interface EndTxnResponseOutput {
   'error': (ErrorDetailOutput | null);
   'producerId': (number);
   'producerEpoch': (number);
+}
+
+export interface EnsureQueueRequest {
+  'queue'?: (string);
+  'options'?: (QueueOptions | null);
+  'processAgeMs'?: (number);
+  'partitionCount'?: (number);
+  'replicationFactor'?: (number);
+  'createOnly'?: (boolean);
+  'validateOnly'?: (boolean);
+}
+
+export interface EnsureQueueRequestOutput {
+  'queue': (string);
+  'options': (QueueOptionsOutput | null);
+  'processAgeMs': (number);
+  'partitionCount': (number);
+  'replicationFactor': (number);
+  'createOnly': (boolean);
+  'validateOnly': (boolean);
+}
+
+export interface EnsureQueueResponse {
+  'error'?: (ErrorDetail | null);
+  'isCreated'?: (boolean);
+  'optionsError'?: (ErrorDetail | null);
+}
+
+export interface EnsureQueueResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'isCreated': (boolean);
+  'optionsError': (ErrorDetailOutput | null);
 }
 
 export interface ErrorDetail {
@@ -4133,82 +4079,6 @@ export interface PutRecurringRecordsResponseOutput {
   'results': (RecurringChangeOutput)[];
 }
 
-export interface QueueBacklogLimit {
-  'jobs'?: (number);
-  'bytes'?: (number);
-  'overflow'?: (string);
-}
-
-export interface QueueBacklogLimitOutput {
-  'jobs': (number);
-  'bytes': (number);
-  'overflow': (string);
-}
-
-export interface QueueBackoff {
-  'initialMs'?: (number);
-  'delaysMs'?: (number)[];
-}
-
-export interface QueueBackoffOutput {
-  'initialMs': (number);
-  'delaysMs': (number)[];
-}
-
-export interface QueueFinishedRetention {
-  'ageMs'?: (number);
-  'bytes'?: (number);
-}
-
-export interface QueueFinishedRetentionOutput {
-  'ageMs': (number);
-  'bytes': (number);
-}
-
-export interface QueueOptions {
-  'attempts'?: (number);
-  'backoff'?: (QueueBackoff | null);
-  'rateLimit'?: (QueueRateLimit | null);
-  'maxBacklog'?: (QueueBacklogLimit | null);
-  'deduplicationWindowMs'?: (number);
-  'paused'?: (boolean);
-  'jitter'?: (number | string);
-  'keepFinished'?: (QueueFinishedRetention | null);
-  'maxActive'?: (number);
-  '_attempts'?: "attempts";
-  '_maxActive'?: "maxActive";
-  '_deduplicationWindowMs'?: "deduplicationWindowMs";
-  '_paused'?: "paused";
-  '_jitter'?: "jitter";
-}
-
-export interface QueueOptionsOutput {
-  'attempts'?: (number);
-  'backoff': (QueueBackoffOutput | null);
-  'rateLimit': (QueueRateLimitOutput | null);
-  'maxBacklog': (QueueBacklogLimitOutput | null);
-  'deduplicationWindowMs'?: (number);
-  'paused'?: (boolean);
-  'jitter'?: (number);
-  'keepFinished': (QueueFinishedRetentionOutput | null);
-  'maxActive'?: (number);
-  '_attempts'?: "attempts";
-  '_maxActive'?: "maxActive";
-  '_deduplicationWindowMs'?: "deduplicationWindowMs";
-  '_paused'?: "paused";
-  '_jitter'?: "jitter";
-}
-
-export interface QueueRateLimit {
-  'max'?: (number);
-  'perMs'?: (number);
-}
-
-export interface QueueRateLimitOutput {
-  'max': (number);
-  'perMs': (number);
-}
-
 export const QuorumMembership = {
   QUORUM_MEMBERSHIP_UNSPECIFIED: 'QUORUM_MEMBERSHIP_UNSPECIFIED',
   QUORUM_MEMBERSHIP_VOTER: 'QUORUM_MEMBERSHIP_VOTER',
@@ -4524,6 +4394,24 @@ export interface RememberedRebalanceOutput {
   'cause': (RebalanceCauseOutput);
   'memberIds': (string)[];
   'detail': (string);
+}
+
+export interface RemoveQueueRequest {
+  'queue'?: (string);
+  'queueId'?: (string);
+}
+
+export interface RemoveQueueRequestOutput {
+  'queue': (string);
+  'queueId': (string);
+}
+
+export interface RemoveQueueResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface RemoveQueueResponseOutput {
+  'error': (ErrorDetailOutput | null);
 }
 
 export interface RemoveVoterRequest {
@@ -5942,6 +5830,26 @@ export interface UnregisterBrokerResponseOutput {
   'error': (ErrorDetailOutput | null);
 }
 
+export interface UpdateQueueRequest {
+  'queue'?: (string);
+  'options'?: (QueueOptions | null);
+  'validateOnly'?: (boolean);
+}
+
+export interface UpdateQueueRequestOutput {
+  'queue': (string);
+  'options': (QueueOptionsOutput | null);
+  'validateOnly': (boolean);
+}
+
+export interface UpdateQueueResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface UpdateQueueResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
 export interface UpgradeMetadataVersionRequest {
   'level'?: (number);
   'validateOnly'?: (boolean);
@@ -6075,6 +5983,60 @@ export interface AddJobsResponse {
 export interface AddJobsResponseOutput {
   'error': (ItemErrorOutput | null);
   'results': (AddJobResultOutput)[];
+}
+
+export interface AddPartitionsRequest {
+  'topic'?: (string);
+  'totalCount'?: (number);
+}
+
+export interface AddPartitionsRequestOutput {
+  'topic': (string);
+  'totalCount': (number);
+}
+
+export interface AddPartitionsResponse {
+}
+
+export interface AddPartitionsResponseOutput {
+}
+
+export interface AlterConfigRequest {
+  'topic'?: (string);
+  'group'?: (string);
+  'configs'?: ({[key: string]: string});
+  'removeConfigs'?: (string)[];
+  'resource'?: "topic"|"group";
+}
+
+export interface AlterConfigRequestOutput {
+  'topic'?: (string);
+  'group'?: (string);
+  'configs': ({[key: string]: string});
+  'removeConfigs': (string)[];
+  'resource'?: "topic"|"group";
+}
+
+export interface AlterConfigResponse {
+}
+
+export interface AlterConfigResponseOutput {
+}
+
+export interface AlterQueueRequest {
+  'queue'?: (string);
+  'options'?: (QueueOptions | null);
+}
+
+export interface AlterQueueRequestOutput {
+  'queue': (string);
+  'options': (QueueOptionsOutput | null);
+}
+
+export interface AlterQueueResponse {
+}
+
+export interface AlterQueueResponseOutput {
 }
 
 export interface AwaitedChild {
@@ -6232,6 +6194,135 @@ export interface ConsumeRecordsResponseOutput {
   'lostIds': (number)[];
 }
 
+export interface ConsumerGroupMember {
+  'memberId'?: (string);
+  'instanceId'?: (string);
+  'clientId'?: (string);
+  'host'?: (string);
+}
+
+export interface ConsumerGroupMemberOutput {
+  'memberId': (string);
+  'instanceId': (string);
+  'clientId': (string);
+  'host': (string);
+}
+
+export const ConsumerGroupState = {
+  CONSUMER_GROUP_STATE_UNSPECIFIED: 'CONSUMER_GROUP_STATE_UNSPECIFIED',
+  CONSUMER_GROUP_STATE_EMPTY: 'CONSUMER_GROUP_STATE_EMPTY',
+  CONSUMER_GROUP_STATE_REBALANCING: 'CONSUMER_GROUP_STATE_REBALANCING',
+  CONSUMER_GROUP_STATE_STABLE: 'CONSUMER_GROUP_STATE_STABLE',
+} as const;
+
+export type ConsumerGroupState =
+  | 'CONSUMER_GROUP_STATE_UNSPECIFIED'
+  | 0
+  | 'CONSUMER_GROUP_STATE_EMPTY'
+  | 1
+  | 'CONSUMER_GROUP_STATE_REBALANCING'
+  | 2
+  | 'CONSUMER_GROUP_STATE_STABLE'
+  | 3
+
+export type ConsumerGroupStateOutput = typeof ConsumerGroupState[keyof typeof ConsumerGroupState]
+
+export interface CreateTopicRequest {
+  'topic'?: (string);
+  'partitionCount'?: (number);
+  'replicationFactor'?: (number);
+  'configs'?: ({[key: string]: string});
+}
+
+export interface CreateTopicRequestOutput {
+  'topic': (string);
+  'partitionCount': (number);
+  'replicationFactor': (number);
+  'configs': ({[key: string]: string});
+}
+
+export interface CreateTopicResponse {
+  'topicId'?: (string);
+  'partitionCount'?: (number);
+  'replicationFactor'?: (number);
+}
+
+export interface CreateTopicResponseOutput {
+  'topicId': (string);
+  'partitionCount': (number);
+  'replicationFactor': (number);
+}
+
+export interface DeclareQueueRequest {
+  'queue'?: (string);
+  'options'?: (QueueOptions | null);
+  'partitionCount'?: (number);
+  'replicationFactor'?: (number);
+  'processAgeMs'?: (number);
+}
+
+export interface DeclareQueueRequestOutput {
+  'queue': (string);
+  'options': (QueueOptionsOutput | null);
+  'partitionCount': (number);
+  'replicationFactor': (number);
+  'processAgeMs': (number);
+}
+
+export interface DeclareQueueResponse {
+  'created'?: (boolean);
+}
+
+export interface DeclareQueueResponseOutput {
+  'created': (boolean);
+}
+
+export interface DeleteConsumerGroupRequest {
+  'group'?: (string);
+}
+
+export interface DeleteConsumerGroupRequestOutput {
+  'group': (string);
+}
+
+export interface DeleteConsumerGroupResponse {
+}
+
+export interface DeleteConsumerGroupResponseOutput {
+}
+
+export interface DeleteQueueRequest {
+  'queue'?: (string);
+  'queueId'?: (string);
+}
+
+export interface DeleteQueueRequestOutput {
+  'queue': (string);
+  'queueId': (string);
+}
+
+export interface DeleteQueueResponse {
+}
+
+export interface DeleteQueueResponseOutput {
+}
+
+export interface DeleteTopicRequest {
+  'topic'?: (string);
+  'topicId'?: (string);
+}
+
+export interface DeleteTopicRequestOutput {
+  'topic': (string);
+  'topicId': (string);
+}
+
+export interface DeleteTopicResponse {
+}
+
+export interface DeleteTopicResponseOutput {
+}
+
 export interface DeliveredJob {
   'deliveryId'?: (number);
   'data'?: (Uint8Array);
@@ -6254,6 +6345,134 @@ export interface DeliveredJobOutput {
   'topic': (string);
   'name': (string);
   'lastAttempt': (boolean);
+}
+
+export interface DescribeConfigRequest {
+  'topic'?: (string);
+  'group'?: (string);
+  'names'?: (string)[];
+  'resource'?: "topic"|"group";
+}
+
+export interface DescribeConfigRequestOutput {
+  'topic'?: (string);
+  'group'?: (string);
+  'names': (string)[];
+  'resource'?: "topic"|"group";
+}
+
+export interface DescribeConfigResponse {
+  'configs'?: ({[key: string]: DescribedConfig});
+}
+
+export interface DescribeConfigResponseOutput {
+  'configs': ({[key: string]: DescribedConfigOutput});
+}
+
+export interface DescribeConsumerGroupRequest {
+  'group'?: (string);
+}
+
+export interface DescribeConsumerGroupRequestOutput {
+  'group': (string);
+}
+
+export interface DescribeConsumerGroupResponse {
+  'state'?: (ConsumerGroupState);
+  'members'?: (ConsumerGroupMember)[];
+  'partitions'?: (PartitionProgress)[];
+}
+
+export interface DescribeConsumerGroupResponseOutput {
+  'state': (ConsumerGroupStateOutput);
+  'members': (ConsumerGroupMemberOutput)[];
+  'partitions': (PartitionProgressOutput)[];
+}
+
+export interface DescribeQueueRequest {
+  'queue'?: (string);
+}
+
+export interface DescribeQueueRequestOutput {
+  'queue': (string);
+}
+
+export interface DescribeQueueResponse {
+  'queue'?: (DescribedQueue | null);
+}
+
+export interface DescribeQueueResponseOutput {
+  'queue': (DescribedQueueOutput | null);
+}
+
+export interface DescribeTopicRequest {
+  'topic'?: (string);
+}
+
+export interface DescribeTopicRequestOutput {
+  'topic': (string);
+}
+
+export interface DescribeTopicResponse {
+  'topicId'?: (string);
+  'partitions'?: (DescribedPartition)[];
+}
+
+export interface DescribeTopicResponseOutput {
+  'topicId': (string);
+  'partitions': (DescribedPartitionOutput)[];
+}
+
+export interface DescribedConfig {
+  'value'?: (string);
+  'overridden'?: (boolean);
+}
+
+export interface DescribedConfigOutput {
+  'value': (string);
+  'overridden': (boolean);
+}
+
+export interface DescribedPartition {
+  'partition'?: (number);
+  'leader'?: (number);
+  'replicas'?: (number)[];
+  'inSyncReplicas'?: (number)[];
+  'startOffset'?: (number);
+  'endOffset'?: (number);
+  'error'?: (ItemError | null);
+  '_leader'?: "leader";
+  '_startOffset'?: "startOffset";
+  '_endOffset'?: "endOffset";
+}
+
+export interface DescribedPartitionOutput {
+  'partition': (number);
+  'leader'?: (number);
+  'replicas': (number)[];
+  'inSyncReplicas': (number)[];
+  'startOffset'?: (number);
+  'endOffset'?: (number);
+  'error': (ItemErrorOutput | null);
+  '_leader'?: "leader";
+  '_startOffset'?: "startOffset";
+  '_endOffset'?: "endOffset";
+}
+
+export interface DescribedQueue {
+  'queue'?: (string);
+  'queueId'?: (string);
+  'partitionCount'?: (number);
+  'replicationFactor'?: (number);
+  'options'?: (QueueOptions | null);
+}
+
+export interface DescribedQueueOutput {
+  'queue': (string);
+  'queueId': (string);
+  'partitionCount': (number);
+  'replicationFactor': (number);
+  'options': (QueueOptionsOutput | null);
 }
 
 export interface DiscardJobsRequest {
@@ -6580,6 +6799,28 @@ export interface JobResultOutput {
   '_delayMs'?: "delayMs";
 }
 
+export interface ListConsumerGroupsRequest {
+  'prefix'?: (string);
+  'pageSize'?: (number);
+  'pageToken'?: (string);
+}
+
+export interface ListConsumerGroupsRequestOutput {
+  'prefix': (string);
+  'pageSize': (number);
+  'pageToken': (string);
+}
+
+export interface ListConsumerGroupsResponse {
+  'groups'?: (ListedConsumerGroup)[];
+  'nextPageToken'?: (string);
+}
+
+export interface ListConsumerGroupsResponseOutput {
+  'groups': (ListedConsumerGroupOutput)[];
+  'nextPageToken': (string);
+}
+
 export interface ListQueueJobsRequest {
   'queue'?: (string);
   'state'?: (QueueJobState);
@@ -6602,6 +6843,72 @@ export interface ListQueueJobsResponse {
 export interface ListQueueJobsResponseOutput {
   'error': (ItemErrorOutput | null);
   'jobs': (JobInfoOutput)[];
+}
+
+export interface ListQueuesRequest {
+  'prefix'?: (string);
+  'pageSize'?: (number);
+  'pageToken'?: (string);
+}
+
+export interface ListQueuesRequestOutput {
+  'prefix': (string);
+  'pageSize': (number);
+  'pageToken': (string);
+}
+
+export interface ListQueuesResponse {
+  'queues'?: (DescribedQueue)[];
+  'nextPageToken'?: (string);
+}
+
+export interface ListQueuesResponseOutput {
+  'queues': (DescribedQueueOutput)[];
+  'nextPageToken': (string);
+}
+
+export interface ListTopicsRequest {
+  'prefix'?: (string);
+  'pageSize'?: (number);
+  'pageToken'?: (string);
+}
+
+export interface ListTopicsRequestOutput {
+  'prefix': (string);
+  'pageSize': (number);
+  'pageToken': (string);
+}
+
+export interface ListTopicsResponse {
+  'topics'?: (ListedTopic)[];
+  'nextPageToken'?: (string);
+}
+
+export interface ListTopicsResponseOutput {
+  'topics': (ListedTopicOutput)[];
+  'nextPageToken': (string);
+}
+
+export interface ListedConsumerGroup {
+  'group'?: (string);
+  'state'?: (ConsumerGroupState);
+}
+
+export interface ListedConsumerGroupOutput {
+  'group': (string);
+  'state': (ConsumerGroupStateOutput);
+}
+
+export interface ListedTopic {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partitionCount'?: (number);
+}
+
+export interface ListedTopicOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partitionCount': (number);
 }
 
 export interface Liveness {
@@ -6722,6 +7029,32 @@ export type Outcome =
 
 export type OutcomeOutput = typeof Outcome[keyof typeof Outcome]
 
+export interface PartitionProgress {
+  'topic'?: (string);
+  'partition'?: (number);
+  'memberId'?: (string);
+  'committedOffset'?: (number);
+  'endOffset'?: (number);
+  'lag'?: (number);
+  'error'?: (ItemError | null);
+  '_committedOffset'?: "committedOffset";
+  '_endOffset'?: "endOffset";
+  '_lag'?: "lag";
+}
+
+export interface PartitionProgressOutput {
+  'topic': (string);
+  'partition': (number);
+  'memberId': (string);
+  'committedOffset'?: (number);
+  'endOffset'?: (number);
+  'lag'?: (number);
+  'error': (ItemErrorOutput | null);
+  '_committedOffset'?: "committedOffset";
+  '_endOffset'?: "endOffset";
+  '_lag'?: "lag";
+}
+
 export interface ProcessJobsRequest {
   'start'?: (WorkerStart | null);
   'slots'?: (number);
@@ -6774,6 +7107,38 @@ export interface ProduceRecordsResponse {
 export interface ProduceRecordsResponseOutput {
   'receipts': (RecordReceiptOutput)[];
   'error': (ItemErrorOutput | null);
+}
+
+export interface QueueBacklogLimit {
+  'jobs'?: (number);
+  'bytes'?: (number);
+  'overflow'?: (QueueOverflow);
+}
+
+export interface QueueBacklogLimitOutput {
+  'jobs': (number);
+  'bytes': (number);
+  'overflow': (QueueOverflowOutput);
+}
+
+export interface QueueBackoff {
+  'initialMs'?: (number);
+  'delaysMs'?: (number)[];
+}
+
+export interface QueueBackoffOutput {
+  'initialMs': (number);
+  'delaysMs': (number)[];
+}
+
+export interface QueueFinishedRetention {
+  'ageMs'?: (number);
+  'bytes'?: (number);
+}
+
+export interface QueueFinishedRetentionOutput {
+  'ageMs': (number);
+  'bytes': (number);
 }
 
 export interface QueueJobEvent {
@@ -6866,6 +7231,66 @@ export type QueueJobState =
 
 export type QueueJobStateOutput = typeof QueueJobState[keyof typeof QueueJobState]
 
+export interface QueueOptions {
+  'attempts'?: (number);
+  'backoff'?: (QueueBackoff | null);
+  'rateLimit'?: (QueueRateLimit | null);
+  'maxBacklog'?: (QueueBacklogLimit | null);
+  'deduplicationWindowMs'?: (number);
+  'paused'?: (boolean);
+  'maxActive'?: (number);
+  'jitter'?: (number | string);
+  'keepFinished'?: (QueueFinishedRetention | null);
+  '_attempts'?: "attempts";
+  '_maxActive'?: "maxActive";
+  '_deduplicationWindowMs'?: "deduplicationWindowMs";
+  '_paused'?: "paused";
+  '_jitter'?: "jitter";
+}
+
+export interface QueueOptionsOutput {
+  'attempts'?: (number);
+  'backoff': (QueueBackoffOutput | null);
+  'rateLimit': (QueueRateLimitOutput | null);
+  'maxBacklog': (QueueBacklogLimitOutput | null);
+  'deduplicationWindowMs'?: (number);
+  'paused'?: (boolean);
+  'maxActive'?: (number);
+  'jitter'?: (number);
+  'keepFinished': (QueueFinishedRetentionOutput | null);
+  '_attempts'?: "attempts";
+  '_maxActive'?: "maxActive";
+  '_deduplicationWindowMs'?: "deduplicationWindowMs";
+  '_paused'?: "paused";
+  '_jitter'?: "jitter";
+}
+
+export const QueueOverflow = {
+  QUEUE_OVERFLOW_UNSPECIFIED: 'QUEUE_OVERFLOW_UNSPECIFIED',
+  QUEUE_OVERFLOW_REJECT: 'QUEUE_OVERFLOW_REJECT',
+  QUEUE_OVERFLOW_DEAD_LETTER: 'QUEUE_OVERFLOW_DEAD_LETTER',
+} as const;
+
+export type QueueOverflow =
+  | 'QUEUE_OVERFLOW_UNSPECIFIED'
+  | 0
+  | 'QUEUE_OVERFLOW_REJECT'
+  | 1
+  | 'QUEUE_OVERFLOW_DEAD_LETTER'
+  | 2
+
+export type QueueOverflowOutput = typeof QueueOverflow[keyof typeof QueueOverflow]
+
+export interface QueueRateLimit {
+  'max'?: (number);
+  'perMs'?: (number);
+}
+
+export interface QueueRateLimitOutput {
+  'max': (number);
+  'perMs': (number);
+}
+
 export interface ReceivedRecord {
   'id'?: (number);
   'topic'?: (string);
@@ -6930,6 +7355,38 @@ export interface ResendJobsResponseOutput {
   'count': (number);
 }
 
+export interface ResetConsumerGroupRequest {
+  'group'?: (string);
+  'topic'?: (string);
+  'edge'?: (TopicEdge);
+  'timestampMs'?: (number);
+  'offsets'?: (ResetOffsets | null);
+  'target'?: "edge"|"timestampMs"|"offsets";
+}
+
+export interface ResetConsumerGroupRequestOutput {
+  'group': (string);
+  'topic': (string);
+  'edge'?: (TopicEdgeOutput);
+  'timestampMs'?: (number);
+  'offsets'?: (ResetOffsetsOutput | null);
+  'target'?: "edge"|"timestampMs"|"offsets";
+}
+
+export interface ResetConsumerGroupResponse {
+}
+
+export interface ResetConsumerGroupResponseOutput {
+}
+
+export interface ResetOffsets {
+  'byPartition'?: ({[key: number]: number});
+}
+
+export interface ResetOffsetsOutput {
+  'byPartition': ({[key: number]: number});
+}
+
 export interface RunJobNowRequest {
   'queue'?: (string);
   'id'?: (string);
@@ -6949,6 +7406,22 @@ export interface RunJobNowResponseOutput {
   'error': (ItemErrorOutput | null);
   'found': (boolean);
 }
+
+export const TopicEdge = {
+  TOPIC_EDGE_UNSPECIFIED: 'TOPIC_EDGE_UNSPECIFIED',
+  TOPIC_EDGE_EARLIEST: 'TOPIC_EDGE_EARLIEST',
+  TOPIC_EDGE_LATEST: 'TOPIC_EDGE_LATEST',
+} as const;
+
+export type TopicEdge =
+  | 'TOPIC_EDGE_UNSPECIFIED'
+  | 0
+  | 'TOPIC_EDGE_EARLIEST'
+  | 1
+  | 'TOPIC_EDGE_LATEST'
+  | 2
+
+export type TopicEdgeOutput = typeof TopicEdge[keyof typeof TopicEdge]
 
 export interface TopicRecords {
   'topic'?: (string);

@@ -20,6 +20,7 @@ import { invariant } from '@tidemark/core';
 import {
   addFlow,
   addJobs,
+  adminRequests,
   cancelJob,
   consumeRecords,
   discardJobs,
@@ -42,6 +43,7 @@ import {
   healthHandlers,
   isPublicPath,
   type logService,
+  publicAdminService,
   type queueService,
   quorumService,
   scheduleService,
@@ -59,6 +61,7 @@ import type { ProcessContext } from './grpc-context.ts';
 import { streamCallHandler } from './grpc-stream.ts';
 import { unaryCallHandler } from './unary-call.ts';
 
+const ADMIN_SERVICE = 'tidemark.v1.AdminService';
 const GROUP_SERVICE = 'tidemark.internal.v1.GroupService';
 const LOG_SERVICE = 'tidemark.internal.v1.LogService';
 const SCHEDULE_SERVICE = 'tidemark.internal.v1.ScheduleService';
@@ -67,6 +70,7 @@ const RECORD_SERVICE = 'tidemark.v1.RecordService';
 const TRANSACTION_SERVICE = 'tidemark.internal.v1.TransactionService';
 /** Services that require the broker role. */
 const BROKER_SERVICES: ReadonlySet<string> = new Set([
+  ADMIN_SERVICE,
   GROUP_SERVICE,
   LOG_SERVICE,
   SCHEDULE_SERVICE,
@@ -78,6 +82,7 @@ const BROKER_SERVICES: ReadonlySet<string> = new Set([
 const definitions = {
   'tidemark.internal.v1.AdminService': () => withDecodeLimits(adminService),
   'tidemark.internal.v1.ClusterService': () => withDecodeLimits(clusterService),
+  [ADMIN_SERVICE]: () => withDecodeLimits(publicAdminService),
   [GROUP_SERVICE]: () => withDecodeLimits(groupService),
   [LOG_SERVICE]: () => serverLogService(),
   [QUEUE_SERVICE]: () => serverQueueService(),
@@ -156,12 +161,16 @@ type RequestsFor<Rpcs, Context> = {
 // Fails to compile if a request has other types than its RPC, needs a broker where there may be none, or is missing (run `make generate`).
 requests satisfies RequestsFor<NodeRpcs, NodeContext> & RequestsFor<BrokerRpcs, BrokerContext>;
 queueRequests satisfies RequestsFor<typeof queueService, ProcessContext>;
+({ ...requests, ...adminRequests }) satisfies RequestsFor<typeof publicAdminService, ProcessContext>;
 
 type AnyRequest = RequestDefinition<ProcessContext, unknown, object>;
 type AnyStream = StreamDefinition<ProcessContext, object, object>;
 
 const queueRequestsByName = new Map(
-  Object.values(queueRequests).map((each) => [each.name, each as unknown as AnyRequest]),
+  Object.values({ ...queueRequests, ...adminRequests }).map((each) => [
+    each.name,
+    each as unknown as AnyRequest,
+  ]),
 );
 const streamsByName = new Map(
   Object.values(allStreams).map((each) => [each.name, each as unknown as AnyStream]),

@@ -1,9 +1,9 @@
-// AdminService.DeclareQueue. Every process sends it for each queue that it uses, so a declaration that changes nothing does not reach the controller.
+// AdminService.EnsureQueue. Every process sends it for each queue that it uses, so a declaration that changes nothing does not reach the controller.
 
 import { queueOptionChanges } from '@tidemark/config';
 import { CLUSTER_RESOURCE, newlyDeclared, topicsToAdopt, type ConfigChange } from '@tidemark/controller';
 import { deadLetterTopicName, failure, isFailure, type Failure } from '@tidemark/core';
-import { failureDetail, type DeclareQueueRequestOutput, type DeclareQueueResponse } from '@tidemark/messages';
+import { failureDetail, type EnsureQueueRequestOutput, type EnsureQueueResponse } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { authorizationErrorMessage, withHint } from '../../access/authorization-messages.ts';
@@ -15,14 +15,14 @@ import { submitToController, waitForLocalReplicas } from '../controller-submit.t
 import { checkNoRestoreAwaited } from '../restore/awaited-restore.ts';
 import { authorizeOptions, catchUp, chargeMutations } from './queue-requests.ts';
 
-export const declareQueue = defineRequest({
-  name: 'DeclareQueue',
+export const ensureQueue = defineRequest({
+  name: 'EnsureQueue',
   allow: checkedByHandler,
   async handle(
     context: NodeContext,
-    request: DeclareQueueRequestOutput,
+    request: EnsureQueueRequestOutput,
     call: ApiCall,
-  ): Promise<DeclareQueueResponse> {
+  ): Promise<EnsureQueueResponse> {
     const response = await declare(context, request, call);
     return isFailure(response) ? { error: failureDetail(response) } : response;
   },
@@ -30,9 +30,9 @@ export const declareQueue = defineRequest({
 
 async function declare(
   context: NodeContext,
-  request: DeclareQueueRequestOutput,
+  request: EnsureQueueRequestOutput,
   call: ApiCall,
-): Promise<DeclareQueueResponse | Failure> {
+): Promise<EnsureQueueResponse | Failure> {
   const { authorizer, metadata } = context;
   const { queue: name, processAgeMs, createOnly } = request;
   const { caller } = call;
@@ -65,11 +65,11 @@ async function declare(
 
 async function submitDeclaration(
   context: NodeContext,
-  request: DeclareQueueRequestOutput,
+  request: EnsureQueueRequestOutput,
   call: ApiCall,
   changes: readonly ConfigChange[],
   mayCreate: boolean,
-): Promise<DeclareQueueResponse | Failure> {
+): Promise<EnsureQueueResponse | Failure> {
   const { authorizer, metadata } = context;
   const {
     queue: name,
@@ -118,7 +118,7 @@ function deniedTopic(
 
 function chargeCreation(
   context: NodeContext,
-  { partitionCount, validateOnly }: DeclareQueueRequestOutput,
+  { partitionCount, validateOnly }: EnsureQueueRequestOutput,
   caller: Caller,
 ): Failure | undefined {
   const jobPartitions = Math.max(0, partitionCount) || context.config.get('num.partitions');

@@ -1,8 +1,8 @@
-// AdminService.DeleteQueue. It waits for all brokers, which would otherwise tell the next declaration that the queue exists.
+// AdminService.RemoveQueue. It waits for all brokers, which would otherwise tell the next declaration that the queue exists.
 
 import { queueNotFound, type QueueImage } from '@tidemark/controller';
 import { deadLetterTopicName, failure, isFailure, jobEventsTopicName, type Failure } from '@tidemark/core';
-import { failureDetail, type DeleteQueueRequestOutput, type DeleteQueueResponse } from '@tidemark/messages';
+import { failureDetail, type RemoveQueueRequestOutput, type RemoveQueueResponse } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import { authorizationErrorMessage } from '../../access/authorization-messages.ts';
 import type { Caller } from '../../access/caller.ts';
@@ -11,14 +11,14 @@ import { defineRequest, type ApiCall } from '../../request.ts';
 import { submitToController } from '../controller-submit.ts';
 import { catchUp, chargeMutations, onQueue } from './queue-requests.ts';
 
-export const deleteQueue = defineRequest({
-  name: 'DeleteQueue',
+export const removeQueue = defineRequest({
+  name: 'RemoveQueue',
   allow: onQueue('delete'),
   async handle(
     context: NodeContext,
-    request: DeleteQueueRequestOutput,
+    request: RemoveQueueRequestOutput,
     call: ApiCall,
-  ): Promise<DeleteQueueResponse> {
+  ): Promise<RemoveQueueResponse> {
     const failed = (await catchUp(context)) ?? (await remove(context, request, call));
     return failed === undefined ? {} : { error: failureDetail(failed) };
   },
@@ -26,7 +26,7 @@ export const deleteQueue = defineRequest({
 
 async function remove(
   context: NodeContext,
-  { queue: name, queueId }: DeleteQueueRequestOutput,
+  { queue: name, queueId }: RemoveQueueRequestOutput,
   call: ApiCall,
 ): Promise<Failure | undefined> {
   const { image } = context.metadata;

@@ -1,9 +1,9 @@
-// AdminService.AlterQueue. It waits for all brokers, also if nothing has changed: an earlier request may not have waited to the end.
+// AdminService.UpdateQueue. It waits for all brokers, also if nothing has changed: an earlier request may not have waited to the end.
 
 import { queueOptionChanges } from '@tidemark/config';
 import { queueNotFound } from '@tidemark/controller';
 import { isFailure, type Failure } from '@tidemark/core';
-import { failureDetail, type AlterQueueRequestOutput, type AlterQueueResponse } from '@tidemark/messages';
+import { failureDetail, type UpdateQueueRequestOutput, type UpdateQueueResponse } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -11,14 +11,14 @@ import { checkBacklogLimit } from '../admin/backlog-limit.ts';
 import { submitToController } from '../controller-submit.ts';
 import { catchUp } from './queue-requests.ts';
 
-export const alterQueue = defineRequest({
-  name: 'AlterQueue',
+export const updateQueue = defineRequest({
+  name: 'UpdateQueue',
   allow: { kind: 'resource', operation: 'alter-configs', type: 'group', name: 'queue', error: 'error' },
   async handle(
     context: NodeContext,
-    request: AlterQueueRequestOutput,
+    request: UpdateQueueRequestOutput,
     call: ApiCall,
-  ): Promise<AlterQueueResponse> {
+  ): Promise<UpdateQueueResponse> {
     const failed = (await catchUp(context)) ?? (await alter(context, request, call));
     return failed === undefined ? {} : { error: failureDetail(failed) };
   },
@@ -26,7 +26,7 @@ export const alterQueue = defineRequest({
 
 async function alter(
   context: NodeContext,
-  { queue: name, options, validateOnly }: AlterQueueRequestOutput,
+  { queue: name, options, validateOnly }: UpdateQueueRequestOutput,
   call: ApiCall,
 ): Promise<Failure | undefined> {
   if (context.metadata.image.queue(name) === undefined) return queueNotFound(name);

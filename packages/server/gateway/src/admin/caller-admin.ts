@@ -1,0 +1,15 @@
+// Runs the calls of the public AdminService that need other brokers, on an `Admin` of the caller.
+
+import type { ApiCall } from '@tidemark/api';
+import { Admin } from '@tidemark/client/admin';
+import { connectCaller } from '../caller-connection.ts';
+import type { GatewayContext } from '../context.ts';
+
+/** Returns a client that is closed when the call ends. Each of its operations keeps trying for `timeoutMs`. */
+export function openAdmin(context: GatewayContext, call: ApiCall, timeoutMs: number): Admin {
+  const { connection, release } = connectCaller(context, call.caller, 'write');
+  const config = { 'default.api.timeout.ms': timeoutMs, 'request.timeout.ms': timeoutMs };
+  const admin = new Admin({ ...connection, config });
+  call.onEnd(() => void admin.close().finally(release));
+  return admin;
+}

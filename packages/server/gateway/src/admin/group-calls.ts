@@ -1,0 +1,169 @@
+// The public calls for consumer groups. Queues and Kafka Connect have groups, too, which these calls treat as
+// not found, so that they cannot repeat or drop jobs.
+
+import { defineAdminCall, pageByName, requireName } from '@tidemark/api';
+import type { Admin, GroupInfo, GroupSeekTarget } from '@tidemark/client/admin';
+import { partitionName, TidemarkError } from '@tidemark/core';
+import type {
+  ConsumerGroupState,
+  DeleteConsumerGroupRequestOutput,
+  DeleteConsumerGroupResponse,
+  DescribeConsumerGroupRequestOutput,
+  DescribeConsumerGroupResponse,
+  ListConsumerGroupsRequestOutput,
+  ListConsumerGroupsResponse,
+  PartitionProgress,
+  ResetConsumerGroupRequestOutput,
+  ResetConsumerGroupResponse,
+} from '@tidemark/messages';
+import type { GatewayContext } from '../context.ts';
+import { openAdmin } from './caller-admin.ts';
+import { describePartitions, lookupTimeoutMs } from './describe-topic.ts';
+
+export const listConsumerGroups = defineAdminCall(
+  'ListConsumerGroups',
+  async (
+    context: GatewayContext,
+    request: ListConsumerGroupsRequestOutput,
+    call,
+    timeoutMs,
+  ): Promise<ListConsumerGroupsResponse> => {
+    const { groups, incomplete } = await openAdmin(context, call, timeoutMs).groups.list();
+    if (incomplete[0] !== undefined) throw incomplete[0].error;
+    const { items, nextPageToken } = pageByName(
+      request,
+      groups.filter(isConsumerGroup),
+      ({ groupId }) => groupId,
+    );
+    return {
+      groups: items.map(({ groupId, state }) => ({ group: groupId, state: toWireState(state) })),
+      nextPageToken,
+    };
+  },
+);
+
+export const describeConsumerGroup = defineAdminCall(
+  'DescribeConsumerGroup',
+  async (
+    context: GatewayContext,
+    request: DescribeConsumerGroupRequestOutput,
+    call,
+    timeoutMs,
+  ): Promise<DescribeConsumerGroupResponse> => {
+    const admin = openAdmin(context, call, lookupTimeoutMs(timeoutMs));
+    const group = await findConsumerGroup(admin, request.group);
+    const members = group.members.map(({ memberId, groupInstanceId, clientId, clientHost }) => ({
+      memberId,
+      instanceId: groupInstanceId,
+      clientId,
+      host: clientHost,
+    }));
+    return { state: toWireState(group.state), members, partitions: await describeProgress(admin, group) };
+  },
+);
+
+export const resetConsumerGroup = defineAdminCall(
+  'ResetConsumerGroup',
+  async (
+    context: GatewayContext,
+    request: ResetConsumerGroupRequestOutput,
+    call,
+    timeoutMs,
+  ): Promise<ResetConsumerGroupResponse> => {
+    requireName('topic', request.topic);
+    const admin = openAdmin(context, call, timeoutMs);
+    const [{ groupId }, targets] = [
+      await findConsumerGroup(admin, request.group),
+      await seekTargets(admin, request),
+    ];
+    for (const { error } of await admin.groups.seek(groupId, targets)) if (error !== undefined) throw error;
+    return {};
+  },
+);
+
+export const deleteConsumerGroup = defineAdminCall(
+  'DeleteConsumerGroup',
+  async (
+    context: GatewayContext,
+    { group }: DeleteConsumerGroupRequestOutput,
+    call,
+    timeoutMs,
+  ): Promise<DeleteConsumerGroupResponse> => {
+    const admin = openAdmin(context, call, timeoutMs);
+    await findConsumerGroup(admin, group);
+    await admin.groups.delete(group);
+    return {};
+  },
+);
+
+/** A group that has only positions has no protocol type. */
+const isConsumerGroup = ({ type, protocolType }: Pick<GroupInfo, 'type' | 'protocolType'>): boolean =>
+  type !== 'share' && ['consumer', ''].includes(protocolType);
+
+function toWireState(state: GroupInfo['state']): ConsumerGroupState {
+  if (state === 'Empty' || state === 'Dead') return 'CONSUMER_GROUP_STATE_EMPTY';
+  return state === 'Stable' ? 'CONSUMER_GROUP_STATE_STABLE' : 'CONSUMER_GROUP_STATE_REBALANCING';
+}
+
+async function findConsumerGroup(admin: Admin, name: string): Promise<GroupInfo> {
+  requireName('group', name);
+  const group = await admin.groups.describe(name);
+  if (isConsumerGroup(group)) return group;
+  const text = `${name} is a ${group.protocolType} group, not a consumer group; manage it with "tidemark queue" or "tidemark group"`;
+  throw new TidemarkError('GROUP_ID_NOT_FOUND', text);
+}
+
+async function describeProgress(admin: Admin, { groupId, members }: GroupInfo): Promise<PartitionProgress[]> {
+  const known = new Map<string, PartitionProgress>();
+  const add = (topic: string, partition: number, fields: PartitionProgress): void => {
+    const key = partitionName(topic, partition);
+    known.set(key, { topic, partition, ...known.get(key), ...fields });
+  };
+  for (const { memberId, partitions } of members)
+    for (const { topic, partition } of partitions) add(topic, partition, { memberId });
+  for (const { topic, partition, offset } of await admin.groups.listOffsets(groupId))
+    add(topic, partition, { committedOffset: offset });
+
+  // A topic that is deleted or hidden from the caller has no partitions.
+  const topics = await admin.topics.describeMany(
+    [...new Set([...known.values()].map(({ topic }) => topic!))].sort(),
+  );
+  const described = await Promise.all(topics.map((topic) => describePartitions(admin, topic)));
+  return topics.flatMap(({ name }, at) =>
+    described[at]!.flatMap(({ partition, startOffset = 0, endOffset, error = null }): PartitionProgress[] => {
+      const progress = known.get(partitionName(name, partition!));
+      if (progress === undefined) return [];
+      if (endOffset === undefined) return [{ ...progress, error }];
+      const lag = Math.max(0, endOffset - Math.max(startOffset, progress.committedOffset ?? 0));
+      return [{ ...progress, endOffset, lag }];
+    }),
+  );
+}
+
+const EDGES = {
+  TOPIC_EDGE_UNSPECIFIED: undefined,
+  TOPIC_EDGE_EARLIEST: 'start',
+  TOPIC_EDGE_LATEST: 'end',
+} as const;
+
+async function seekTargets(
+  admin: Admin,
+  { topic, edge, timestampMs, offsets }: ResetConsumerGroupRequestOutput,
+): Promise<GroupSeekTarget[]> {
+  const { partitions } = await admin.topics.describe(topic);
+  const to = timestampMs === undefined ? edge && EDGES[edge] : { timestampMs };
+  const targets =
+    to === undefined
+      ? Object.entries(offsets?.byPartition ?? {}).map(([partition, offset]) => ({
+          topic,
+          partition: Number(partition),
+          to: offset,
+        }))
+      : partitions.map(({ partition }) => ({ topic, partition, to }));
+  if (targets.length === 0 || [edge, timestampMs, offsets].filter((field) => field != null).length > 1)
+    throw new TidemarkError('INVALID_REQUEST', 'set exactly one of edge, timestamp_ms and offsets');
+  const unknown = targets.find(({ partition }) => partitions[partition] === undefined);
+  if (unknown === undefined) return targets;
+  const text = `${topic} has no partition ${unknown.partition}; use 0 to ${partitions.length - 1}`;
+  throw new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', text);
+}
