@@ -109,7 +109,7 @@ describe('the security of the console', () => {
       expect((await visitor().get('session')).text).to.equal('{"loginMethods":["password","token"]}');
       const { text } = await visitor().login('unknown', 'wrong');
       for (let guess = 0; guess < 30; guess++)
-        await expectResponse(visitor().login('guessed', 'wrong'), 401, text);
+        await expectResponse(visitor().login('guessed', `wrong ${guess}`), 401, text);
       await expectResponse(visitor().login('guessed', PASSWORD), 429);
     });
 

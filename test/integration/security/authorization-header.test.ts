@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { status, type ChannelCredentials, type ServiceError } from '@grpc/grpc-js';
+import { connectivityState, status, type ChannelCredentials, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
@@ -118,6 +118,24 @@ describe('the authorization header', () => {
     });
     expect(await outcome(carl)).to.match(/^UNAUTHENTICATED/);
     expect((await ended)[0]).to.include({ code: status.UNAUTHENTICATED });
+  });
+
+  it('keeps a shared connection when one of its users is over the limit of a namespace @extended', async () => {
+    const create = ['namespace', 'create', 'few', '--user', 'dora', '--max-connections', '1'];
+    await secured.createUser('dora', 'secret');
+    const { code, stderr } = await runInProcess([...create, '--brokers', `127.0.0.1:${secured.broker.port}`]);
+    expect(code, stderr).to.equal(0);
+    await outcome(overTls(basic('dora:secret')));
+    const headers = basic('bob:secret');
+    const shared = overTls(headers);
+    expect(await outcome(shared)).to.equal('OK');
+    Object.assign(headers, basic('dora:secret'));
+    const own = overTls(headers);
+    for (const caller of [shared, own]) expect(await outcome(caller)).to.match(/^RESOURCE_EXHAUSTED/);
+    const isOpen = ({ client }: TestCaller): boolean =>
+      client.getChannel().getConnectivityState(false) === connectivityState.READY;
+    await until(() => !isOpen(own));
+    expect(isOpen(shared)).to.equal(true);
   });
 
   it('tells the clients of a trusted proxy apart', async () => {

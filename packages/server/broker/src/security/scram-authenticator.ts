@@ -32,7 +32,10 @@ const failed: FailedLogin = {
   ),
 };
 const over: FailedLogin = {
-  error: errorDetail('ILLEGAL_SASL_STATE', 'the authentication exchange has ended: start again'),
+  error: errorDetail(
+    'ILLEGAL_SASL_STATE',
+    'the authentication exchange has ended, or a load balancer has sent its start to another broker: start again at the address of one broker',
+  ),
 };
 export const blockedLogin: FailedLogin = {
   error: errorDetail('THROTTLING_QUOTA_EXCEEDED', 'too many failed authentications; try again later'),
