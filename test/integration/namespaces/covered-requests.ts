@@ -24,7 +24,7 @@ export const grpcCoverage: Coverage = {
     DescribeScramCredentials DescribeShareGroupOffsets DescribeTraffic DescribeTransactions ElectLeaders EndTxn ExplainAccess
     Fetch FetchOffsets FetchStream FindCoordinator FindJobs FindTransactionCoordinators GetMetadata Heartbeat InitProducerId
     JoinGroup LeaveGroup ListConnections ListDeadLetters ListJobs ListOffsets ListPartitionReassignments ListRecurringRecords ListScheduledRecords
-    OffsetForLeaderEpoch PrepareTxn Produce ProduceRecords ProduceStream PutRecurringRecords ReassignPartitions RefreshOffsets
+    OffsetForLeaderEpoch PrepareTxn Produce ProduceRecords ProduceRecordStream ForwardProduce ProduceStream PutRecurringRecords ReassignPartitions RefreshOffsets
     RemoveVoter RescheduleRecords SearchRecords SeekGroup ShareSeek ShareAcknowledge ShareDescribeRecords ShareFetch ShareGroupHeartbeat
     ShareGroupHeartbeatStream ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
     AddPartitions AlterConfig AlterQueue CreateTopic DeclareQueue DeleteConsumerGroup DeleteQueue DeleteTopic DescribeConfig

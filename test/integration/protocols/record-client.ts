@@ -5,20 +5,9 @@ import type {
   ConsumeAcknowledge,
   ConsumeRecordsRequest,
   ConsumeRecordsResponseOutput,
-  ProduceRecordsRequest,
-  ProduceRecordsResponseOutput,
   ReceivedRecordOutput,
 } from '@tidemark/messages';
 import { TestStream } from '../../../packages/server/broker/test/harness.ts';
-
-type ProduceStream = TestStream<ProduceRecordsRequest, ProduceRecordsResponseOutput>;
-
-export const producing = (client: Client): ProduceStream => {
-  const { path, requestSerialize, responseDeserialize } = recordService.ProduceRecords;
-  return new TestStream<ProduceRecordsRequest, ProduceRecordsResponseOutput>(
-    client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize),
-  );
-};
 
 /** A client of ConsumeRecords. */
 export class Member {

@@ -3,7 +3,8 @@ import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { eventually } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../cluster.ts';
-import { Member, producing, valuesOf } from './record-client.ts';
+import { produce } from './producing-client.ts';
+import { Member, valuesOf } from './record-client.ts';
 
 const PARTITIONS = 3;
 
@@ -34,13 +35,9 @@ describe('RecordService in a cluster @extended', () => {
 
   /** Sends one record to each partition. Each has another leader. */
   async function write(node: ClusterNode, value: string): Promise<void> {
-    const stream = producing(connect(node));
+    const client = connect(node);
     for (let partition = 0; partition < PARTITIONS; partition++) {
-      stream.send({ topic: 'orders', partition, records: [{ value: Buffer.from(value) }] });
-    }
-    stream.call.end?.();
-    for (let response = await stream.next(); response !== undefined; response = await stream.next()) {
-      expect(response.receipts[0]?.error).to.equal(null);
+      await produce(client, { topic: 'orders', partition, records: [{ value: Buffer.from(value) }] });
     }
   }
 

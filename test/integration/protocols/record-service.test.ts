@@ -10,7 +10,8 @@ import { eventually } from '../../eventually.ts';
 import { SecuredBroker, type Binding } from '../../../packages/server/broker/test/security-harness.ts';
 import { examples, isAvailable, processed } from '../../clients/examples.ts';
 import { needs } from '../../requirements.ts';
-import { Member, producing, valuesOf } from './record-client.ts';
+import { produce } from './producing-client.ts';
+import { Member, valuesOf } from './record-client.ts';
 
 const SETTINGS = {
   listeners: 'CLIENT://127.0.0.1:0,CLIENT_SASL://127.0.0.1:0,PEER://127.0.0.1:0,HTTP://127.0.0.1:0',
@@ -41,12 +42,11 @@ describe('RecordService', () => {
     new Member(client(), { join: { group, topics: [topic], ...join } });
 
   async function write(...values: readonly string[]): Promise<void> {
-    const stream = producing(client());
-    stream.send({ topic, records: values.map((value) => ({ value: Buffer.from(value) })) });
-    stream.call.end?.();
-    const response = await stream.next();
-    expect(response?.receipts.map(({ error }) => error)).to.deep.equal(values.map(() => null));
-    expect(await stream.next()).to.equal(undefined);
+    const receipts = await produce(client(), {
+      topic,
+      records: values.map((value) => ({ value: Buffer.from(value) })),
+    });
+    expect(receipts.map(({ error }) => error)).to.deep.equal(values.map(() => null));
   }
 
   async function shareFromStart(): Promise<void> {
@@ -57,56 +57,6 @@ describe('RecordService', () => {
     });
     expect(results[0]?.error).to.equal(null);
   }
-
-  describe('ProduceRecords', () => {
-    it('responds to every request in order, with a receipt for each record', async () => {
-      await broker.broker.createTopic(`${topic}-wide`, 8);
-      const stream = producing(client());
-      const key = Buffer.from('ann');
-      stream.send({ topic: `${topic}-wide`, records: [{ key }, { key }] });
-      stream.send({ topic, records: [{ value: Buffer.alloc(1_500_000) }, { value: key }] });
-      stream.send({ topic });
-      stream.send({ topic, partition: 0, records: [{ value: key, headers: [{ key: 'h' }] }] });
-      stream.call.end?.();
-      const first = await stream.next();
-      const [one, two] = first!.receipts;
-      expect([one!.offset, two!.offset]).to.deep.equal([0, 1]);
-      expect(two!.partition).to.equal(one!.partition);
-      const [large, small] = (await stream.next())!.receipts;
-      expect(large?.error).to.include({ name: 'MESSAGE_TOO_LARGE', retriable: false });
-      expect(small?.error).to.equal(null);
-      expect((await stream.next())?.receipts).to.deep.equal([]);
-      expect((await stream.next())?.receipts).to.deep.equal([{ error: null, partition: 0, offset: 1 }]);
-      expect(await stream.next()).to.equal(undefined);
-    });
-
-    it('uses the acks of the first request, and ends the stream if they change', async () => {
-      const stream = producing(client());
-      const request = { topic, records: [{ value: Buffer.from('a') }] };
-      stream.send({ ...request, acks: 'ACKS_NONE' });
-      stream.send(request);
-      stream.send({ ...request, acks: 'ACKS_ALL' });
-      expect((await stream.next())?.receipts[0]).to.include({ error: null, offset: -1 });
-      expect((await stream.next())?.receipts[0]).to.include({ error: null, offset: -1 });
-      expect((await stream.next())?.error?.name).to.equal('INVALID_REQUIRED_ACKS');
-      expect(await stream.next()).to.equal(undefined);
-    });
-  });
-
-  it('delivers records later if they have a delay @extended', async () => {
-    const stream = producing(client());
-    const value = (text: string): Buffer => Buffer.from(text);
-    stream.send({
-      topic,
-      partition: 0,
-      records: [{ value: value('later'), delayMs: 300 }, { value: value('now') }],
-    });
-    stream.call.end?.();
-    expect((await stream.next())!.receipts.map(({ error }) => error)).to.deep.equal([null, null]);
-    const member = new Member(client(), { join: { group: topic, topics: [topic] } });
-    expect(valuesOf(await member.take(2))).to.deep.equal(['now', 'later']);
-    await member.leave();
-  });
 
   describe('ConsumeRecords with a consumer group', () => {
     it('delivers records in order and stores the acknowledgements before the stream ends', async () => {
@@ -142,11 +92,8 @@ describe('RecordService', () => {
       topic = `${topic}-two`;
       await broker.broker.createTopic(topic, 2);
       const toBoth = async (value: string): Promise<void> => {
-        const stream = producing(client());
         for (const partition of [0, 1])
-          stream.send({ topic, partition, records: [{ value: Buffer.from(value) }] });
-        stream.call.end?.();
-        while ((await stream.next()) !== undefined);
+          await produce(client(), { topic, partition, records: [{ value: Buffer.from(value) }] });
       };
       await toBoth('old');
       const first = member();
@@ -338,14 +285,6 @@ describe('RecordService', () => {
 
   it('has the permissions of the client', async () => {
     const ann = await broker.as('ann');
-    const sent = async (): Promise<string | undefined> => {
-      const stream = producing(ann.client);
-      stream.send({ topic, records: [{ value: Buffer.from('from ann') }] });
-      stream.call.end?.();
-      const response = await stream.next();
-      expect(await stream.next()).to.equal(undefined);
-      return response?.receipts[0]?.error?.name;
-    };
     const binding = (resourceType: 'group' | 'topic', operation: Binding['operation']): Binding => ({
       resourceType,
       operation,
@@ -353,14 +292,13 @@ describe('RecordService', () => {
       resourceName: resourceType === 'topic' ? topic : group,
     });
     const join = { group, topics: [topic] };
-    expect(await sent()).to.equal('TOPIC_AUTHORIZATION_FAILED');
     for (const shared of [false, true]) {
       const rejected = new Member(ann.client, { join: { ...join, shared } });
       await rejected.end();
       expect(rejected.errors.filter((name) => name === 'GROUP_AUTHORIZATION_FAILED')).to.have.length(1);
     }
     await broker.allow(binding('topic', 'write'), binding('topic', 'read'), binding('group', 'read'));
-    expect(await sent()).to.equal(undefined);
+    await write('from ann');
     const permitted = new Member(ann.client, { join });
     expect(valuesOf(await permitted.take(1))).to.deep.equal(['from ann']);
     await permitted.leave();

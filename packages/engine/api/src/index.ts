@@ -33,6 +33,7 @@ export { defineRequest, type ApiCall, type RequestDefinition } from './request.t
 export * as requests from './generated/requests.ts';
 export { FetchReaders } from './requests/log/fetch-readers.ts';
 export { countFittingRecords, packRecords, partitionRecords } from './requests/records/new-records.ts';
+export { RecordWriters, type RecordsContext } from './requests/records/record-writers.ts';
 export * as streams from './generated/streams.ts';
 export { forwardedRequests, requestOfRpc } from './request-table.ts';
 export { runRequest, type OnDenied } from './run-request.ts';

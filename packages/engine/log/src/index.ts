@@ -27,7 +27,12 @@ export type { ReadBatches, ReadOptions, ReadResult } from './read/log-reader.ts'
 export { PartitionLog } from './partition-log.ts';
 export { parsePartitionName, type PartitionName } from './partition-name.ts';
 export { decodeProducerSnapshot } from './producer/producer-snapshot.ts';
-export type { ProducerBatch, ProducerEntry } from './producer/producer-sequences.ts';
+export {
+  addSequence,
+  sequenceDistance,
+  type ProducerBatch,
+  type ProducerEntry,
+} from './producer/producer-sequences.ts';
 export type { ProducerMarker } from './producer/producer-state.ts';
 export { findRecordByTime, largestRecordTime, type TimestampedOffset } from './read/record-time.ts';
 export { LeaderEpochCache } from './recovery/leader-epoch-cache.ts';

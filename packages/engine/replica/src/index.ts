@@ -12,6 +12,8 @@ export * from './replica-observer.ts';
 export * from './requests.ts';
 export * from './retention-floors.ts';
 export * from './topic-settings.ts';
+export { addSequence } from '@tidemark/log';
+export type { StoredPrefix } from './produce/resent-batch.ts';
 export * from './produce/transaction-participants.ts';
 export * from './produce/transactions.ts';
 export { findTopicIn } from './hosted-partitions.ts';

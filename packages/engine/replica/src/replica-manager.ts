@@ -107,6 +107,8 @@ export class ReplicaManager implements TransactionPartitions {
   readonly routes = new GroupRoutes(() => this.image);
   readonly groupSelectors = new GroupSelectors(() => this.image, this.routes);
   readonly trimmer: BatchTrimmer;
+  /** Resolving the settings of a topic is too slow to do for each batch. */
+  #batchLimits: { readonly image: MetadataImage; readonly byTopic: Map<TopicName, number> } | undefined;
 
   constructor(options: ReplicaManagerOptions) {
     const { self, brokerEpoch, clock, limits, replication, onError } = options;
@@ -270,6 +272,15 @@ export class ReplicaManager implements TransactionPartitions {
       joins: this.#joins,
       firstSequences: this.#firstSequences,
     });
+  }
+
+  /** Returns `max.message.bytes`, also for a topic without a replica here. */
+  maxBatchBytes(topic: TopicName): number {
+    const { image } = this.#options.metadata;
+    if (this.#batchLimits?.image !== image) this.#batchLimits = { image, byTopic: new Map() };
+    const { byTopic } = this.#batchLimits;
+    if (!byTopic.has(topic)) byTopic.set(topic, this.#options.settings(image, topic).maxBatchBytes);
+    return byTopic.get(topic)!;
   }
 
   /** The error with which Produce would reject the batches, also for a topic without a replica here. `addedBytes` do not count against `max.message.bytes`. */

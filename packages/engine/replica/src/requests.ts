@@ -73,6 +73,8 @@ export interface ProduceRequest {
   /** Optional. */
   readonly trace?: ProduceTrace | undefined;
   readonly traffic?: AppendObserver | undefined;
+  /** An earlier attempt may have stored some of the records. `produce/resent-batch.ts` has the rules. */
+  readonly isResend?: boolean | undefined;
 }
 
 /** The result of a successful append. */

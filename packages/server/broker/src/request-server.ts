@@ -3,6 +3,7 @@
 
 import { setMaxListeners } from 'node:events';
 import {
+  ANONYMOUS_CALLER,
   ClientConnections,
   ClientQuotas,
   FetchReaders,
@@ -14,13 +15,15 @@ import {
   serveMemoryRefusals,
   StreamMemory,
   PublicCalls,
+  RecordWriters,
   TrafficMeter,
   type Caller,
   type OnDenied,
+  type RecordsContext,
 } from '@tidemark/api';
 import { invariant, VERSION } from '@tidemark/core';
 import { QueueGateway, type ClusterAccess, type GatewayContext } from '@tidemark/gateway';
-import type { HealthRegistry } from '@tidemark/grpc';
+import { logService, type HealthRegistry } from '@tidemark/grpc';
 import type { BrokerServices, OpenNode } from '@tidemark/node';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
 import { clientServices, servedMethods } from './grpc/services.ts';
@@ -153,5 +156,12 @@ function contextOf(
   if (broker === undefined) return shared;
   broker.internalProducer.usePolicy({ ...ownerPolicy(shared), storage: broker.namespaces.limiter });
   const activity = recordActivity(shared, broker);
-  return { ...shared, ...broker, activity, codecs, fetchReaders: new FetchReaders(clock) };
+  const context = { ...shared, ...broker, activity, codecs, fetchReaders: new FetchReaders(clock) };
+  // Each forwarded batch names its own caller.
+  const recordWriters = new RecordWriters(context, (address) =>
+    gateway.connect(ANONYMOUS_CALLER).transport(address).stream(logService.ForwardProduce),
+  );
+  closing.addEventListener('abort', () => recordWriters.router.close());
+  const complete: ProcessContext & RecordsContext = { ...context, recordWriters };
+  return complete;
 }

@@ -1,6 +1,5 @@
 export { consumeRecords } from './consume-records.ts';
 export type { ClusterAccess, GatewayContext } from './context.ts';
-export { produceRecords } from './produce-records.ts';
 export { addJobs } from './queues/add-jobs.ts';
 export { waitForJob, watchJobs } from './queues/follow-jobs.ts';
 export {

@@ -10,7 +10,7 @@ interface Fallible {
 }
 
 interface ProduceResponse extends Fallible {
-  readonly receipts?: readonly Fallible[];
+  readonly result?: { readonly receipts: readonly Fallible[] };
 }
 
 interface ConsumeResponse extends Fallible {
@@ -65,12 +65,14 @@ export function recordServiceClient({ addresses, topic, acks }: Target): StreamC
     maxPendingSends: Infinity,
     openWriter: () => {
       const waiting: (() => void)[] = [];
-      const stream = openStream(nextAddress(), 'ProduceRecords', ({ receipts = [] }) => {
-        for (const receipt of receipts) check(receipt);
+      const stream = openStream(nextAddress(), 'ProduceRecordStream', ({ result }) => {
+        if (result === undefined) return;
+        for (const receipt of result.receipts) check(receipt);
         waiting.shift()!();
       });
+      stream.write({ start: { topics: [topic], acks: acks === 'all' ? 'ACKS_ALL' : 'ACKS_LEADER' } });
       const produce = (partition: number, records: readonly object[]): Promise<void> => {
-        stream.write({ topic, partition, records, acks: acks === 'all' ? 'ACKS_ALL' : 'ACKS_LEADER' });
+        stream.write({ write: { topic, partition, records } });
         return new Promise((resolve) => waiting.push(resolve));
       };
       return Promise.resolve({

@@ -67,7 +67,7 @@ export class GatewayLoad extends ApplicationLoad {
   }
 
   #produce(): void {
-    void this.#keepOpen('gateway-producer', recordService.ProduceRecords, (send, process) => {
+    void this.#keepOpen('gateway-producer', recordService.ProduceRecordStream, (send, process) => {
       const unanswered: number[][] = [];
       const write = (): void => {
         if (this.faultsStopped && this.#stored.size > 0) return;
@@ -77,13 +77,15 @@ export class GatewayLoad extends ApplicationLoad {
           value: encodeUtf8(`${each}`),
         }));
         unanswered.push(numbers);
-        send({ topic: TOPIC, records });
+        send({ write: { topic: TOPIC, records } });
         process.clock.after(this.prng.below(2 * this.options.pauseMs), write);
       };
+      send({ start: { topics: [TOPIC] } });
       write();
-      return ({ receipts }) => {
+      return ({ result }) => {
+        if (result == null) return;
         const numbers = unanswered.shift()!;
-        receipts.forEach(({ error, partition, offset }, at) => {
+        result.receipts.forEach(({ error, partition, offset }, at) => {
           if (error === null) this.#stored.set(`${partition}:${offset}`, numbers[at]!);
         });
       };

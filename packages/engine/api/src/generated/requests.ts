@@ -84,6 +84,7 @@ export { addVoter } from '../requests/quorum/add-voter.ts';
 export { describeQuorum } from '../requests/quorum/describe-quorum.ts';
 export { removeVoter } from '../requests/quorum/remove-voter.ts';
 export { transferLeadership } from '../requests/quorum/transfer-leadership.ts';
+export { produceRecords } from '../requests/records/produce-records.ts';
 export { listStoredTopics } from '../requests/restore/list-stored-topics.ts';
 export { resolveDoubtfulObjects } from '../requests/restore/resolve-doubtful-objects.ts';
 export { restoreCluster } from '../requests/restore/restore-cluster.ts';

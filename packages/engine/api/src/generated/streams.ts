@@ -5,4 +5,6 @@ export { shareGroupHeartbeatStream } from '../requests/groups/share-group-heartb
 export { jobEventStream } from '../requests/jobs/job-event-stream.ts';
 export { fetchStream } from '../requests/log/fetch-stream.ts';
 export { produceStream } from '../requests/log/produce-stream.ts';
+export { forwardProduce } from '../requests/records/forward-produce.ts';
+export { produceRecordStream } from '../requests/records/produce-record-stream.ts';
 export { shareStream } from '../requests/share/share-stream.ts';

@@ -11,6 +11,7 @@ import { awaitAcks, outcomeOf, receiptOf } from './acknowledgement.ts';
 import { AppendTiming } from './append-timing.ts';
 import type { AppendStage, PendingAppend } from './pending-append.ts';
 import { Production, type PendingProduce } from './production.ts';
+import { findStoredPrefix } from './resent-batch.ts';
 import { createStages, type StageOptions } from './stages.ts';
 
 export interface ProducePathOptions extends StageOptions {
@@ -110,9 +111,10 @@ export class ProducePath {
     return undefined;
   }
 
-  #reject({ production, at, entry, partition }: Append, failed: Failure): void {
+  #reject(append: Append, failed: Failure): void {
+    const { production, at, entry, partition } = append;
     this.#options.firstSequences.rejected(entry, partition);
-    production.rejected(at, outcomeOf(partition, failed));
+    production.rejected(at, outcomeOf(partition, findStoredPrefix(append) ?? failed));
   }
 
   #append(append: Append): void {

@@ -16,6 +16,7 @@ import { claimJobIds } from './preparations/claim-job-ids.ts';
 import { countSchedules, type ScheduleLimit } from './preparations/count-schedules.ts';
 import { joinTransaction } from './preparations/join-transaction.ts';
 import { validateRecords } from './preparations/validate-records.ts';
+import { resendCheck } from './resent-batch.ts';
 import type { TransactionVerifications } from './transaction-verifications.ts';
 import type { TransactionVerifier } from './transactions.ts';
 import type { UnroutableRecords } from './unroutable-records.ts';
@@ -47,6 +48,7 @@ export interface StageOptions extends ProduceFeatures, RulesOptions {
 export function createStages(options: StageOptions): readonly AppendStage[] {
   return [
     leaderCheck(options),
+    resendCheck,
     validateRecords(options),
     // From here on, `sent` has valid batches.
     accessModeCheck,

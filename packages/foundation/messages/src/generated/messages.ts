@@ -2447,6 +2447,74 @@ export type FollowingState =
 
 export type FollowingStateOutput = typeof FollowingState[keyof typeof FollowingState]
 
+export interface ForwardProduceRequest {
+  'batches'?: (ForwardedBatch)[];
+}
+
+export interface ForwardProduceRequestOutput {
+  'batches': (ForwardedBatchOutput)[];
+}
+
+export interface ForwardProduceResponse {
+  'results'?: (ForwardedResult)[];
+}
+
+export interface ForwardProduceResponseOutput {
+  'results': (ForwardedResultOutput)[];
+}
+
+export interface ForwardedBatch {
+  'correlationId'?: (number);
+  'principal'?: (string);
+  'host'?: (string);
+  'clientId'?: (string);
+  'traceparent'?: (string);
+  'acks'?: (Acks);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'leaderEpoch'?: (number);
+  'batch'?: (Uint8Array);
+  'isResend'?: (boolean);
+  'transactionalId'?: (string);
+}
+
+export interface ForwardedBatchOutput {
+  'correlationId': (number);
+  'principal': (string);
+  'host': (string);
+  'clientId': (string);
+  'traceparent': (string);
+  'acks': (AcksOutput);
+  'topicId': (string);
+  'partition': (number);
+  'leaderEpoch': (number);
+  'batch': (Uint8Array);
+  'isResend': (boolean);
+  'transactionalId': (string);
+}
+
+export interface ForwardedResult {
+  'correlationId'?: (number);
+  'throttleMs'?: (number);
+  'error'?: (ErrorDetail | null);
+  'baseOffset'?: (number);
+  'duplicate'?: (boolean);
+  'droppedRecords'?: (number)[];
+  'storedRecords'?: (number);
+  'acceptableRecords'?: (number);
+}
+
+export interface ForwardedResultOutput {
+  'correlationId': (number);
+  'throttleMs': (number);
+  'error': (ErrorDetailOutput | null);
+  'baseOffset': (number);
+  'duplicate': (boolean);
+  'droppedRecords': (number)[];
+  'storedRecords': (number);
+  'acceptableRecords': (number);
+}
+
 export interface GetMetadataRequest {
   'topics'?: (TopicRef)[];
   'allTopics'?: (boolean);
@@ -7083,6 +7151,34 @@ export interface ProcessJobsResponseOutput {
   'error': (ItemErrorOutput | null);
 }
 
+export interface ProduceRecordStreamRequest {
+  'start'?: (ProducerStart | null);
+  'write'?: (TopicRecords | null);
+  'heartbeat'?: (Heartbeat | null);
+  'kind'?: "start"|"write"|"heartbeat";
+}
+
+export interface ProduceRecordStreamRequestOutput {
+  'start'?: (ProducerStartOutput | null);
+  'write'?: (TopicRecordsOutput | null);
+  'heartbeat'?: (HeartbeatOutput | null);
+  'kind'?: "start"|"write"|"heartbeat";
+}
+
+export interface ProduceRecordStreamResponse {
+  'started'?: (ProducerStarted | null);
+  'result'?: (WriteResult | null);
+  'heartbeat'?: (Heartbeat | null);
+  'kind'?: "started"|"result"|"heartbeat";
+}
+
+export interface ProduceRecordStreamResponseOutput {
+  'started'?: (ProducerStartedOutput | null);
+  'result'?: (WriteResultOutput | null);
+  'heartbeat'?: (HeartbeatOutput | null);
+  'kind'?: "started"|"result"|"heartbeat";
+}
+
 export interface ProduceRecordsRequest {
   'topic'?: (string);
   'partition'?: (number);
@@ -7101,12 +7197,34 @@ export interface ProduceRecordsRequestOutput {
 
 export interface ProduceRecordsResponse {
   'receipts'?: (RecordReceipt)[];
-  'error'?: (ItemError | null);
 }
 
 export interface ProduceRecordsResponseOutput {
   'receipts': (RecordReceiptOutput)[];
-  'error': (ItemErrorOutput | null);
+}
+
+export interface ProducerStart {
+  'topics'?: (string)[];
+  'acks'?: (Acks);
+  'resumeToken'?: (Uint8Array);
+  'resendCount'?: (number);
+  'liveness'?: (Liveness | null);
+}
+
+export interface ProducerStartOutput {
+  'topics': (string)[];
+  'acks': (AcksOutput);
+  'resumeToken': (Uint8Array);
+  'resendCount': (number);
+  'liveness': (LivenessOutput | null);
+}
+
+export interface ProducerStarted {
+  'resumeToken'?: (Uint8Array);
+}
+
+export interface ProducerStartedOutput {
+  'resumeToken': (Uint8Array);
 }
 
 export interface QueueBacklogLimit {
@@ -7493,4 +7611,14 @@ export interface WorkerStart {
 export interface WorkerStartOutput {
   'queue': (string);
   'maxProcessingMs': (number);
+}
+
+export interface WriteResult {
+  'receipts'?: (RecordReceipt)[];
+  'resumeToken'?: (Uint8Array);
+}
+
+export interface WriteResultOutput {
+  'receipts': (RecordReceiptOutput)[];
+  'resumeToken': (Uint8Array);
 }

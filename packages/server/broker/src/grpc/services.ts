@@ -10,9 +10,9 @@ import {
   requestOfRpc,
   requests,
   streams,
-  type BrokerContext,
   type NodeContext,
   type OnDenied,
+  type RecordsContext,
   type RequestDefinition,
   type StreamDefinition,
 } from '@tidemark/api';
@@ -29,7 +29,6 @@ import {
   getJobCounts,
   listQueueJobs,
   processJobs,
-  produceRecords,
   resendJobs,
   runJobNow,
   waitForJob,
@@ -116,7 +115,7 @@ export function clientServices(
   ];
 }
 
-const allStreams = { ...streams, consumeRecords, processJobs, produceRecords, watchJobs };
+const allStreams = { ...streams, consumeRecords, processJobs, watchJobs };
 const queueRequests = {
   addFlow,
   addJobs,
@@ -159,7 +158,7 @@ type RequestsFor<Rpcs, Context> = {
 };
 
 // Fails to compile if a request has other types than its RPC, needs a broker where there may be none, or is missing (run `make generate`).
-requests satisfies RequestsFor<NodeRpcs, NodeContext> & RequestsFor<BrokerRpcs, BrokerContext>;
+requests satisfies RequestsFor<NodeRpcs, NodeContext> & RequestsFor<BrokerRpcs, RecordsContext>;
 queueRequests satisfies RequestsFor<typeof queueService, ProcessContext>;
 ({ ...requests, ...adminRequests }) satisfies RequestsFor<typeof publicAdminService, ProcessContext>;
 

@@ -12,11 +12,15 @@ export function recordActivity(
   const recorder = new ActivityRecorder({
     clock,
     counters() {
-      const [unary, streamed] = [
+      const [unary, streamed, forwarded] = [
         metrics.rpc('Produce').latency.buckets,
         metrics.rpc('ProduceStream').latency.buckets,
+        metrics.rpc('ForwardProduce').latency.buckets,
       ];
-      return { ...traffic.totals, produceLatencyCounts: unary.map((count, at) => count + streamed[at]!) };
+      return {
+        ...traffic.totals,
+        produceLatencyCounts: unary.map((count, at) => count + streamed[at]! + forwarded[at]!),
+      };
     },
     async backlog() {
       const [consumerLag = -1, waitingJobs = -1] = await Promise.all([

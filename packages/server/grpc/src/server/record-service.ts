@@ -1,11 +1,16 @@
 // The definition of RecordService for servers. Its produce requests are limited in size and in items, like those of LogService.
 
-import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
+import type { ServiceDefinition } from '@grpc/grpc-js';
 import { TidemarkError } from '@tidemark/core';
-import type { NewRecordOutput, ProduceRecordsRequestOutput } from '@tidemark/messages';
+import type {
+  NewRecordOutput,
+  ProduceRecordsRequestOutput,
+  ProduceRecordStreamRequestOutput,
+  TopicRecordsOutput,
+} from '@tidemark/messages';
 import { recordService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
-import { withDecodeLimits } from './decode-limits.ts';
+import { MAX_CONTROL_REQUEST_BYTES, withDecodeLimits } from './decode-limits.ts';
 import { newItemBudget, readAcks, readHeader, chargeItemBudget, type ItemBudget } from './produce-codec.ts';
 
 /** The size limit of a request, which equals the largest message that gRPC clients accept by default. */
@@ -49,32 +54,71 @@ function readNewRecord(reader: MessageReader, allowance: ItemBudget): NewRecordO
   return record;
 }
 
+/** Reads a field that TopicRecords and ProduceRecordsRequest have in common, and skips any other. */
+function readWriteField(reader: MessageReader, write: TopicRecordsOutput, allowance: ItemBudget): void {
+  if (reader.field === 1) write.topic = reader.string();
+  else if (reader.field === 2) {
+    write.partition = reader.int32();
+    write._partition = 'partition';
+  } else if (reader.field === 3) {
+    chargeItemBudget(allowance);
+    write.records.push(readNewRecord(reader.nested(), allowance));
+  } else reader.skip();
+}
+
+function readTopicRecords(reader: MessageReader, allowance: ItemBudget): TopicRecordsOutput {
+  const write: TopicRecordsOutput = { topic: '', records: [] };
+  while (reader.next()) readWriteField(reader, write, allowance);
+  return write;
+}
+
+function checkSize({ length }: Buffer, maxBytes = MAX_REQUEST_BYTES): void {
+  if (length <= maxBytes) return;
+  const text = `the request has ${length} bytes, above the limit of ${maxBytes}; divide its records`;
+  throw new TidemarkError('MESSAGE_TOO_LARGE', text);
+}
+
 export function decodeProduceRecordsRequest(bytes: Buffer): ProduceRecordsRequestOutput {
-  if (bytes.length > MAX_REQUEST_BYTES) {
-    const text = `the request has ${bytes.length} bytes, above the limit of ${MAX_REQUEST_BYTES}; divide its records, or use LogService.Produce`;
-    throw new TidemarkError('MESSAGE_TOO_LARGE', text);
-  }
+  checkSize(bytes);
   const allowance = newItemBudget();
   const request: ProduceRecordsRequestOutput = { topic: '', records: [], acks: 'ACKS_UNSPECIFIED' };
   const reader = new MessageReader(bytes);
   while (reader.next()) {
-    if (reader.field === 1) request.topic = reader.string();
-    else if (reader.field === 2) {
-      request.partition = reader.int32();
-      request._partition = 'partition';
-    } else if (reader.field === 3) {
-      chargeItemBudget(allowance);
-      request.records.push(readNewRecord(reader.nested(), allowance));
-    } else if (reader.field === 4) request.acks = readAcks(reader);
-    else reader.skip();
+    if (reader.field === 4) request.acks = readAcks(reader);
+    else readWriteField(reader, request, allowance);
   }
   return request;
 }
 
+function decodeProduceRecordStreamRequest(bytes: Buffer): ProduceRecordStreamRequestOutput {
+  checkSize(bytes);
+  let write: TopicRecordsOutput | undefined;
+  let kinds = 0;
+  for (const reader = new MessageReader(bytes); reader.next();) {
+    if (reader.field <= 3 && ++kinds > 1) {
+      throw new TidemarkError(
+        'INVALID_REQUEST',
+        'a message must have only one of start, write and heartbeat',
+      );
+    }
+    if (reader.field === 2) write = readTopicRecords(reader.nested(), newItemBudget());
+    else reader.skip();
+  }
+  if (write !== undefined) return { kind: 'write', write };
+  checkSize(bytes, MAX_CONTROL_REQUEST_BYTES);
+  return recordService.ProduceRecordStream.requestDeserialize(bytes);
+}
+
+/** The calls with records, and their decoders. */
+const decoders = {
+  ProduceRecords: decodeProduceRecordsRequest,
+  ProduceRecordStream: decodeProduceRecordStreamRequest,
+};
+
 export function serverRecordService(): ServiceDefinition {
-  const ProduceRecords = {
-    ...recordService.ProduceRecords,
-    requestDeserialize: decodeProduceRecordsRequest,
-  } as MethodDefinition<unknown, unknown>;
-  return withDecodeLimits({ ...recordService, ProduceRecords }, ['ProduceRecords']);
+  const service: Record<string, object> = { ...recordService };
+  for (const [name, requestDeserialize] of Object.entries(decoders)) {
+    service[name] = { ...service[name], requestDeserialize };
+  }
+  return withDecodeLimits(service, Object.keys(decoders));
 }

@@ -20,25 +20,24 @@ export const getMetadata = defineRequest({
     request: GetMetadataRequestOutput,
     call: ApiCall,
   ): Promise<GetMetadataResponse> {
-    if (context.config.get('auto.create.topics.enable') && !request.skipTopicCreation) {
-      await createMissing(context, request, call);
-    }
+    if (!request.skipTopicCreation) await autoCreateTopics(context, request.topics, call);
     return metadataResponse(context, request, topicPermission(context, call.caller, 'describe'));
   },
 });
 
-/** Creates the missing topics. If this fails, the response reports them as unknown. */
-async function createMissing(
+/** Creates the missing topics if auto.create.topics.enable is set. If this fails, they remain unknown. */
+export async function autoCreateTopics(
   context: NodeContext,
-  request: GetMetadataRequestOutput,
+  requested: GetMetadataRequestOutput['topics'],
   call: ApiCall,
 ): Promise<void> {
+  if (!context.config.get('auto.create.topics.enable')) return;
   const { caller } = call;
   const { image } = context.metadata;
   const mayCreate = (name: string): boolean =>
     context.authorizer.allows(caller, 'create', 'cluster', CLUSTER_RESOURCE) ||
     context.authorizer.allows(caller, 'create', 'topic', name);
-  const missing = request.topics.filter(
+  const missing = requested.filter(
     ({ name, topicId }) =>
       topicId === '' &&
       isTopicName(name) &&

@@ -16,6 +16,7 @@ import type {
   ProduceOutcome,
   ProducePartition,
   PartitionAddress,
+  StoredPrefix,
 } from '@tidemark/replica';
 import type { BrokerContext } from '../../node-context.ts';
 import type { RequestSpan } from '../../ports.ts';
@@ -31,12 +32,12 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 export interface InFlightProduce {
   readonly acks: AcksLevel;
   /** In request order. */
-  readonly results: Promise<readonly ProducePartitionResponse[]>;
+  readonly results: Promise<readonly (ProducePartitionResponse & Pick<StoredPrefix, 'storedRecords'>)[]>;
   /** Resolves when the log no longer needs the request's bytes. */
   readonly released: Promise<void>;
 }
 
-function acksLevel(acks: ProduceRequestOutput['acks']): AcksLevel | Failure {
+export function acksLevel(acks: ProduceRequestOutput['acks']): AcksLevel | Failure {
   switch (acks) {
     case 'ACKS_NONE':
       return 'none';
@@ -78,10 +79,16 @@ function checkPartition(
   return { address, currentLeaderEpoch, bytes: packRecords(wire.records, nowMs), canSplit };
 }
 
-const errorFields = ({ invalidRecords, fittingRecords, ...failed }: BacklogRejection & RejectedBatches) => ({
+const errorFields = ({
+  invalidRecords,
+  fittingRecords,
+  storedRecords,
+  ...failed
+}: BacklogRejection & RejectedBatches & StoredPrefix) => ({
   error: failureDetail(failed),
   ...(invalidRecords && { invalidRecords }),
   ...(fittingRecords !== undefined && { fittingRecords }),
+  ...(storedRecords !== undefined && { storedRecords }),
 });
 
 export function toProducePartitionResponse(
@@ -118,6 +125,8 @@ export interface ProduceArrival {
   readonly traceParent: string | undefined;
   readonly traffic: CallerTraffic;
   readonly quota: CallerQuotas;
+  /** See `ForwardedBatch.is_resend`. */
+  readonly isResend?: boolean;
 }
 
 /** Validates and appends in call order. `results` resolves when `acks` is satisfied. Throws `MalformedRequest`. */
@@ -149,6 +158,7 @@ export function startProduce(
         chargeTime: (workedMs) => void arrival.quota.use('request_percentage', workedMs),
         supportsJoin: !partitionsAdded,
         headerRule: permission.headerRule(),
+        isResend: arrival.isResend,
         trace,
         traffic: arrival.traffic,
       });

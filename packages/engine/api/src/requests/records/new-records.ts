@@ -123,3 +123,10 @@ function storedHeaders({ headers, id, deliverAtMs, delayMs }: UnpackedRecord): R
   if (id) stored.push({ key: RECORD_ID_HEADER, value: encodeUtf8(id) });
   return stored;
 }
+
+/**
+ * Spreads consecutive numbers over the partitions with Fibonacci hashing. With a remainder instead, a client that
+ * alternates between two topics would use only half of the partitions of each.
+ */
+export const spreadPartition = (number: number, partitionCount: number): number =>
+  Math.floor(((Math.imul(number, 0x9e3779b1) >>> 0) / 2 ** 32) * partitionCount);

@@ -4,17 +4,22 @@ import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
 import type { ConsumeRecordsRequest as _tidemark_v1_ConsumeRecordsRequest, ConsumeRecordsRequestOutput as _tidemark_v1_ConsumeRecordsRequestOutput } from '@tidemark/messages';
 import type { ConsumeRecordsResponse as _tidemark_v1_ConsumeRecordsResponse, ConsumeRecordsResponseOutput as _tidemark_v1_ConsumeRecordsResponseOutput } from '@tidemark/messages';
+import type { ProduceRecordStreamRequest as _tidemark_v1_ProduceRecordStreamRequest, ProduceRecordStreamRequestOutput as _tidemark_v1_ProduceRecordStreamRequestOutput } from '@tidemark/messages';
+import type { ProduceRecordStreamResponse as _tidemark_v1_ProduceRecordStreamResponse, ProduceRecordStreamResponseOutput as _tidemark_v1_ProduceRecordStreamResponseOutput } from '@tidemark/messages';
 import type { ProduceRecordsRequest as _tidemark_v1_ProduceRecordsRequest, ProduceRecordsRequestOutput as _tidemark_v1_ProduceRecordsRequestOutput } from '@tidemark/messages';
 import type { ProduceRecordsResponse as _tidemark_v1_ProduceRecordsResponse, ProduceRecordsResponseOutput as _tidemark_v1_ProduceRecordsResponseOutput } from '@tidemark/messages';
 
 export interface RecordServiceHandlers extends grpc.UntypedServiceImplementation {
   ConsumeRecords: grpc.handleBidiStreamingCall<_tidemark_v1_ConsumeRecordsRequestOutput, _tidemark_v1_ConsumeRecordsResponse>;
   
-  ProduceRecords: grpc.handleBidiStreamingCall<_tidemark_v1_ProduceRecordsRequestOutput, _tidemark_v1_ProduceRecordsResponse>;
+  ProduceRecordStream: grpc.handleBidiStreamingCall<_tidemark_v1_ProduceRecordStreamRequestOutput, _tidemark_v1_ProduceRecordStreamResponse>;
+  
+  ProduceRecords: grpc.handleUnaryCall<_tidemark_v1_ProduceRecordsRequestOutput, _tidemark_v1_ProduceRecordsResponse>;
   
 }
 
 export interface RecordServiceDefinition extends grpc.ServiceDefinition {
   ConsumeRecords: MethodDefinition<_tidemark_v1_ConsumeRecordsRequest, _tidemark_v1_ConsumeRecordsResponse, _tidemark_v1_ConsumeRecordsRequestOutput, _tidemark_v1_ConsumeRecordsResponseOutput>
+  ProduceRecordStream: MethodDefinition<_tidemark_v1_ProduceRecordStreamRequest, _tidemark_v1_ProduceRecordStreamResponse, _tidemark_v1_ProduceRecordStreamRequestOutput, _tidemark_v1_ProduceRecordStreamResponseOutput>
   ProduceRecords: MethodDefinition<_tidemark_v1_ProduceRecordsRequest, _tidemark_v1_ProduceRecordsResponse, _tidemark_v1_ProduceRecordsRequestOutput, _tidemark_v1_ProduceRecordsResponseOutput>
 }

@@ -22,6 +22,8 @@ import type { FetchStreamRequest as _tidemark_internal_v1_FetchStreamRequest, Fe
 import type { FetchStreamResponse as _tidemark_internal_v1_FetchStreamResponse, FetchStreamResponseOutput as _tidemark_internal_v1_FetchStreamResponseOutput } from '@tidemark/messages';
 import type { FindJobsRequest as _tidemark_internal_v1_FindJobsRequest, FindJobsRequestOutput as _tidemark_internal_v1_FindJobsRequestOutput } from '@tidemark/messages';
 import type { FindJobsResponse as _tidemark_internal_v1_FindJobsResponse, FindJobsResponseOutput as _tidemark_internal_v1_FindJobsResponseOutput } from '@tidemark/messages';
+import type { ForwardProduceRequest as _tidemark_internal_v1_ForwardProduceRequest, ForwardProduceRequestOutput as _tidemark_internal_v1_ForwardProduceRequestOutput } from '@tidemark/messages';
+import type { ForwardProduceResponse as _tidemark_internal_v1_ForwardProduceResponse, ForwardProduceResponseOutput as _tidemark_internal_v1_ForwardProduceResponseOutput } from '@tidemark/messages';
 import type { InitProducerIdRequest as _tidemark_internal_v1_InitProducerIdRequest, InitProducerIdRequestOutput as _tidemark_internal_v1_InitProducerIdRequestOutput } from '@tidemark/messages';
 import type { InitProducerIdResponse as _tidemark_internal_v1_InitProducerIdResponse, InitProducerIdResponseOutput as _tidemark_internal_v1_InitProducerIdResponseOutput } from '@tidemark/messages';
 import type { JobEventStreamRequest as _tidemark_internal_v1_JobEventStreamRequest, JobEventStreamRequestOutput as _tidemark_internal_v1_JobEventStreamRequestOutput } from '@tidemark/messages';
@@ -74,6 +76,8 @@ export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
   
   FindJobs: grpc.handleUnaryCall<_tidemark_internal_v1_FindJobsRequestOutput, _tidemark_internal_v1_FindJobsResponse>;
   
+  ForwardProduce: grpc.handleBidiStreamingCall<_tidemark_internal_v1_ForwardProduceRequestOutput, _tidemark_internal_v1_ForwardProduceResponse>;
+  
   InitProducerId: grpc.handleUnaryCall<_tidemark_internal_v1_InitProducerIdRequestOutput, _tidemark_internal_v1_InitProducerIdResponse>;
   
   JobEventStream: grpc.handleBidiStreamingCall<_tidemark_internal_v1_JobEventStreamRequestOutput, _tidemark_internal_v1_JobEventStreamResponse>;
@@ -117,6 +121,7 @@ export interface LogServiceDefinition extends grpc.ServiceDefinition {
   Fetch: MethodDefinition<_tidemark_internal_v1_FetchRequest, _tidemark_internal_v1_FetchResponse, _tidemark_internal_v1_FetchRequestOutput, _tidemark_internal_v1_FetchResponseOutput>
   FetchStream: MethodDefinition<_tidemark_internal_v1_FetchStreamRequest, _tidemark_internal_v1_FetchStreamResponse, _tidemark_internal_v1_FetchStreamRequestOutput, _tidemark_internal_v1_FetchStreamResponseOutput>
   FindJobs: MethodDefinition<_tidemark_internal_v1_FindJobsRequest, _tidemark_internal_v1_FindJobsResponse, _tidemark_internal_v1_FindJobsRequestOutput, _tidemark_internal_v1_FindJobsResponseOutput>
+  ForwardProduce: MethodDefinition<_tidemark_internal_v1_ForwardProduceRequest, _tidemark_internal_v1_ForwardProduceResponse, _tidemark_internal_v1_ForwardProduceRequestOutput, _tidemark_internal_v1_ForwardProduceResponseOutput>
   InitProducerId: MethodDefinition<_tidemark_internal_v1_InitProducerIdRequest, _tidemark_internal_v1_InitProducerIdResponse, _tidemark_internal_v1_InitProducerIdRequestOutput, _tidemark_internal_v1_InitProducerIdResponseOutput>
   JobEventStream: MethodDefinition<_tidemark_internal_v1_JobEventStreamRequest, _tidemark_internal_v1_JobEventStreamResponse, _tidemark_internal_v1_JobEventStreamRequestOutput, _tidemark_internal_v1_JobEventStreamResponseOutput>
   ListDeadLetters: MethodDefinition<_tidemark_internal_v1_ListDeadLettersRequest, _tidemark_internal_v1_ListDeadLettersResponse, _tidemark_internal_v1_ListDeadLettersRequestOutput, _tidemark_internal_v1_ListDeadLettersResponseOutput>

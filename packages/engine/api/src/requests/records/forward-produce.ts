@@ -1,0 +1,107 @@
+// LogService.ForwardProduce: appends the batches that another broker has packed for its clients.
+//
+// Contract: all clients of that broker share the stream, so it never pauses. A batch that would have to wait for a
+// quota or for memory is not appended, and its result says when to send it again.
+
+import { isSparseView, TidemarkError } from '@tidemark/core';
+import type {
+  ForwardedBatchOutput,
+  ForwardedResult,
+  ForwardProduceRequestOutput,
+  ForwardProduceResponse,
+} from '@tidemark/messages';
+import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { startProduce } from '../log/produce-partitions.ts';
+import { producePermission } from '../log/produce-permission.ts';
+
+/** How long the leader waits for its followers before the sender has to ask again. */
+const COMMIT_TIMEOUT_MS = 5_000;
+const MEMORY_BACKOFF_MS = 50;
+
+type Stream = MessageStream<ForwardProduceRequestOutput, ForwardProduceResponse>;
+
+export const forwardProduce = defineStream({
+  name: 'ForwardProduce',
+  open(context: BrokerContext, stream: Stream): StreamHandler {
+    // Each batch names its own principal, so a client could act as any user.
+    if (context.listenerKind !== 'PEER') {
+      const text = 'only brokers can call ForwardProduce; use ProduceRecords';
+      stream.fail(new TidemarkError('CLUSTER_AUTHORIZATION_FAILED', text));
+      return {};
+    }
+    const results: ForwardedResult[] = [];
+    const flush = (): void => {
+      if (!stream.isClosed) stream.send({ results: results.splice(0) });
+    };
+    const respond = (result: ForwardedResult): void => {
+      if (results.push(result) === 1) context.clock.setTimer(0, flush);
+    };
+    stream.onMessage(({ batches }) => {
+      for (const batch of batches) {
+        // The log keeps recent batches in memory, and a small one must not keep its whole message there.
+        if (isSparseView(batch.batch)) batch.batch = new Uint8Array(batch.batch);
+        appendForwarded(context, batch).then(respond, (thrown: unknown) => stream.fail(thrown));
+      }
+    });
+    stream.onHalfClose(() => stream.end());
+    return {};
+  },
+});
+
+/** Appends a batch with the permissions and quotas of its client, and resolves when its `acks` are satisfied. */
+export async function appendForwarded(
+  context: BrokerContext,
+  forwarded: ForwardedBatchOutput,
+): Promise<ForwardedResult> {
+  const { clock, metrics, replicas } = context;
+  const { correlationId, principal, host, clientId, batch } = forwarded;
+  const caller = { principal, host, clientId };
+  const quota = context.quotas.of(caller);
+  for (const name of ['producer_byte_rate', 'request_percentage'] as const) {
+    const throttleMs = Math.ceil(Math.min(quota.waitMs(name), 2 ** 30));
+    if (throttleMs === 0) continue;
+    metrics.security.throttled(name);
+    return { correlationId, throttleMs };
+  }
+  const bytes = batch.length;
+  if (!replicas.requestBudget.tryAcquire(bytes)) return { correlationId, throttleMs: MEMORY_BACKOFF_MS };
+
+  const { acks, topicId, partition, leaderEpoch, transactionalId, isResend } = forwarded;
+  const partitions = [
+    {
+      topic: '',
+      topicId,
+      partition,
+      currentLeaderEpoch: leaderEpoch,
+      batches: batch,
+      records: [],
+      canSplit: true,
+    },
+  ];
+  const receivedMs = clock.monotonicMs();
+  const traceParent = forwarded.traceparent || undefined;
+  const { results, released } = startProduce(
+    context,
+    { acks, timeoutMs: COMMIT_TIMEOUT_MS, partitions, transactionalId, partitionsAdded: false },
+    { bytes, receivedMs, traceParent, traffic: context.traffic.of(caller), quota, isResend },
+    producePermission(context, caller),
+  );
+  void released.then(() => replicas.requestBudget.release(bytes));
+  quota.use('producer_byte_rate', bytes);
+  quota.use('request_percentage', clock.monotonicMs() - receivedMs);
+
+  const result = (await results)[0]!;
+  const rpc = metrics.rpc('ForwardProduce');
+  rpc.requestBytes += bytes;
+  rpc.observe(clock.monotonicMs() - receivedMs, result.error !== undefined);
+  return {
+    correlationId,
+    error: result.error ?? null,
+    baseOffset: result.baseOffset,
+    duplicate: result.duplicate,
+    droppedRecords: [...(result.duplicateJobs ?? [])],
+    storedRecords: result.storedRecords ?? 0,
+    acceptableRecords: result.fittingRecords ?? result.invalidRecords?.[0] ?? -1,
+  };
+}

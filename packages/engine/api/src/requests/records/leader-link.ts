@@ -1,0 +1,110 @@
+// The stream on which this broker forwards the batches of all its clients to one other broker.
+
+import { failure, type Clock, type Failure, type Timer } from '@tidemark/core';
+import {
+  failureDetail,
+  type ForwardedBatchOutput,
+  type ForwardedResult,
+  type ForwardProduceRequest,
+  type ForwardProduceResponse,
+} from '@tidemark/messages';
+
+/** A call of LogService.ForwardProduce. */
+export interface ForwardStream {
+  on(event: 'data', listener: (response: ForwardProduceResponse) => void): unknown;
+  on(event: 'error', listener: (cause: unknown) => void): unknown;
+  on(event: 'end', listener: () => void): unknown;
+  write(request: ForwardProduceRequest): unknown;
+  cancel(): void;
+}
+
+export type OnResult = (result: ForwardedResult) => void;
+
+/** Batches share a message up to this size. */
+const MESSAGE_BYTES = 512 * 1024;
+/** An estimate for the fields that accompany a batch. */
+const FIELD_BYTES = 256;
+/** The link is closed if no result arrives in an interval of this length, although batches wait for one. */
+const SILENCE_MS = 15_000;
+
+export class LeaderLink {
+  readonly address: string;
+  readonly #clock: Clock;
+  readonly #stream: ForwardStream;
+  readonly #pending = new Map<
+    number,
+    { readonly batch: ForwardedBatchOutput; readonly onResult: OnResult }
+  >();
+  #unsent: ForwardedBatchOutput[] = [];
+  #unsentBytes = 0;
+  #watchdog: Timer | undefined;
+  #hasHeard = false;
+  #isClosed = false;
+
+  constructor(clock: Clock, address: string, stream: ForwardStream) {
+    this.address = address;
+    this.#clock = clock;
+    this.#stream = stream;
+    stream.on('data', ({ results = [] }) => {
+      this.#hasHeard = true;
+      for (const result of results) this.#settle(result.correlationId!, result);
+    });
+    stream.on('error', (cause) =>
+      this.close(cause instanceof Error ? cause.message : 'the stream has failed'),
+    );
+    stream.on('end', () => this.close('it has ended the stream'));
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** The batch is sent by the next `flush` at the latest. */
+  add(batch: ForwardedBatchOutput, onResult: OnResult): void {
+    const bytes = batch.batch.length + FIELD_BYTES;
+    this.#pending.set(batch.correlationId, { batch, onResult });
+    if (this.#unsentBytes + bytes > MESSAGE_BYTES) this.flush();
+    this.#unsent.push(batch);
+    this.#unsentBytes += bytes;
+  }
+
+  flush(): void {
+    if (this.#unsent.length === 0 || this.#isClosed) return;
+    const batches = this.#unsent;
+    this.#unsent = [];
+    this.#unsentBytes = 0;
+    if (this.#watchdog === undefined) this.#watch();
+    this.#stream.write({ batches });
+  }
+
+  /** Stops waiting for the batches for which `check` returns an error. They may still be appended. */
+  abandon(check: (batch: ForwardedBatchOutput) => Failure | undefined): void {
+    for (const [correlationId, { batch }] of this.#pending) {
+      const failed = check(batch);
+      if (failed !== undefined) this.#settle(correlationId, { error: failureDetail(failed) });
+    }
+  }
+
+  close(cause: string): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#watchdog?.cancel();
+    this.#stream.cancel();
+    this.abandon(() => failure('NETWORK_EXCEPTION', `the partition's leader has not responded: ${cause}`));
+  }
+
+  #settle(correlationId: number, result: ForwardedResult): void {
+    const pending = this.#pending.get(correlationId);
+    this.#pending.delete(correlationId);
+    pending?.onResult(result);
+  }
+
+  #watch(): void {
+    this.#hasHeard = false;
+    this.#watchdog = this.#clock.setTimer(SILENCE_MS, () => {
+      this.#watchdog = undefined;
+      if (!this.#hasHeard) this.close(`it was silent for ${SILENCE_MS} ms`);
+      else if (this.#pending.size > 0) this.#watch();
+    });
+  }
+}

@@ -1,0 +1,119 @@
+// Takes batches to the leaders of their partitions, which it finds in the metadata image of this broker. The local
+// leader is called directly. The batches of one turn of the event loop share a message to each other leader.
+
+import { hostAndPort } from '@tidemark/config';
+import type { MetadataImage, PartitionImage } from '@tidemark/controller';
+import { failure, isFailure, type BrokerId, type Failure, type TopicId } from '@tidemark/core';
+import type { ForwardedBatchOutput } from '@tidemark/messages';
+import type { BrokerContext } from '../../node-context.ts';
+import { clientEndpoint } from '../cluster/metadata-responses.ts';
+import { appendForwarded } from './forward-produce.ts';
+import { LeaderLink, type ForwardStream, type OnResult } from './leader-link.ts';
+
+/** Calls LogService.ForwardProduce on the PEER listener at `host:port`. Failures are events of the stream. */
+export type OpenForwardStream = (address: string) => ForwardStream;
+
+export type RoutedBatch = Omit<ForwardedBatchOutput, 'correlationId' | 'leaderEpoch'>;
+
+export class LeaderRouter {
+  readonly #context: BrokerContext;
+  readonly #open: OpenForwardStream;
+  readonly #links = new Map<BrokerId, LeaderLink>();
+  #senders: (() => void)[] = [];
+  #nextCorrelationId = 0;
+  #turn = 0;
+  #isClosed = false;
+
+  constructor(context: BrokerContext, open: OpenForwardStream) {
+    this.#context = context;
+    this.#open = open;
+    context.metadata.onImage((image) => this.#leaveFormerLeaders(image));
+  }
+
+  /** Counts the turns in which batches were sent. */
+  get turn(): number {
+    return this.#turn;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Calls `sender` at the end of this turn, when all requests that have arrived together are queued. */
+  schedule(sender: () => void): void {
+    if (this.#senders.push(sender) === 1) this.#context.clock.setTimer(0, () => this.#flush());
+  }
+
+  /** Only a scheduled sender may call this. Returns an error if nothing was sent, and otherwise calls `onResult` later. */
+  send(batch: RoutedBatch, onResult: OnResult): Failure | undefined {
+    if (this.#isClosed) return failure('NETWORK_EXCEPTION', 'this broker is shutting down');
+    const { metadata, self } = this.#context;
+    const partition = findPartition(metadata.image, batch);
+    if (partition === undefined || partition.leader < 0) {
+      return failure('LEADER_NOT_AVAILABLE', `partition ${batch.partition} has no leader; try again later`);
+    }
+    const forwarded = {
+      correlationId: this.#nextCorrelationId++,
+      leaderEpoch: partition.leaderEpoch,
+      ...batch,
+    };
+    if (partition.leader === self) {
+      void appendForwarded(this.#context, forwarded).then(onResult);
+      return undefined;
+    }
+    const link = this.#link(partition.leader as BrokerId);
+    if (isFailure(link)) return link;
+    link.add(forwarded, onResult);
+    return undefined;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const link of this.#links.values()) link.close('this broker is shutting down');
+  }
+
+  #flush(): void {
+    const senders = this.#senders;
+    this.#senders = [];
+    this.#turn += 1;
+    for (const sender of senders) sender();
+    for (const link of this.#links.values()) link.flush();
+  }
+
+  #link(leader: BrokerId): LeaderLink | Failure {
+    let link = this.#links.get(leader);
+    if (link !== undefined && !link.isClosed) return link;
+    const address = peerAddress(this.#context.metadata.image, leader);
+    if (address === undefined) {
+      return failure(
+        'LEADER_NOT_AVAILABLE',
+        `the leader, broker ${leader}, is fenced or has no PEER listener`,
+      );
+    }
+    link = new LeaderLink(this.#context.clock, address, this.#open(address));
+    this.#links.set(leader, link);
+    return link;
+  }
+
+  /** A frozen or isolated leader never responds, so its batches must not wait for a timeout. */
+  #leaveFormerLeaders(image: MetadataImage): void {
+    for (const [broker, link] of this.#links) {
+      if (peerAddress(image, broker) !== link.address) link.close(`broker ${broker} was fenced`);
+      link.abandon((batch) =>
+        findPartition(image, batch)?.leader === broker ? undefined : failure('NOT_LEADER_OR_FOLLOWER'),
+      );
+      if (link.isClosed) this.#links.delete(broker);
+    }
+  }
+}
+
+const findPartition = (
+  image: MetadataImage,
+  { topicId, partition }: RoutedBatch,
+): PartitionImage | undefined => image.topicById(topicId as TopicId)?.partitions[partition];
+
+function peerAddress(image: MetadataImage, id: BrokerId): string | undefined {
+  const broker = image.broker(id);
+  const endpoint = broker === undefined || broker.fenced ? undefined : clientEndpoint(broker, 'PEER');
+  return endpoint && hostAndPort(endpoint.host, endpoint.port);
+}

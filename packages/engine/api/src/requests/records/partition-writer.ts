@@ -1,0 +1,245 @@
+// Stores the records of one identity in one partition, once and in order, through changes of its leader.
+//
+// Contract: one batch is in flight, and the records that arrive meanwhile form the next one. So nothing can overtake
+// a refused record. Each record has a sequence, and the leader reports how many records of a resent batch it has.
+// Another broker can therefore resend the same records in batches with other boundaries.
+
+import { Backoff } from '@tidemark/async';
+import type { TopicImage } from '@tidemark/controller';
+import { failure, isFailure, type Failure } from '@tidemark/core';
+import { addSequence } from '@tidemark/replica';
+import type { AcksOutput } from '@tidemark/messages';
+import type { Caller } from '../../access/caller.ts';
+import { judgeBatch, type BatchVerdict } from './batch-verdict.ts';
+import { packRecords, type PartitionRecords } from './new-records.ts';
+import type { PendingWrite } from './pending-write.ts';
+import type { PartitionProducer } from './producer-pool.ts';
+import { NOT_ATTEMPTED, RecordQueue } from './record-queue.ts';
+import type { RecordsContext } from './record-writers.ts';
+
+export interface PartitionWriterOptions {
+  readonly caller: Caller;
+  readonly acks: AcksOutput;
+  readonly topic: Pick<TopicImage, 'id' | 'name'>;
+  readonly partition: number;
+  /** Without a producer, the writer borrows one whenever it has records. */
+  readonly producer?: PartitionProducer | undefined;
+  /** The writes are unrelated calls. Otherwise, all writes fail after the first error. */
+  readonly isShared: boolean;
+  readonly onIdle?: () => void;
+}
+
+/** How long retriable errors are retried before the client is told. */
+export const RETRY_MS = 5_000;
+const BACKOFF = { firstMs: 10, maxMs: 200 };
+const MAX_BATCH_BYTES = 1024 * 1024;
+/** A throttled batch is sent again after this time at the latest, because the quota may have been raised. */
+const MAX_THROTTLE_MS = 1_000;
+const THROTTLED = failure('THROTTLING_QUOTA_EXCEEDED', 'the client has exceeded its quota; send more slowly');
+const NOT_SENT = failure('REQUEST_TIMED_OUT', 'the call ended before the record was sent');
+
+export class PartitionWriter {
+  readonly #context: RecordsContext;
+  readonly #options: PartitionWriterOptions;
+  readonly #queue: RecordQueue;
+  readonly #poolKey: string;
+  #producer: PartitionProducer | undefined;
+  /** The writer is scheduled, or waits for a result, a producer ID or a timer. */
+  #isActive = false;
+  /** The numbers of records at the head of the queue that are in flight, and that earlier attempts may have stored. */
+  #flightCount = 0;
+  #doubtCount = 0;
+  /** The limit is lowered to find a refused record, and doubles with each stored batch. */
+  #maxRecords = Infinity;
+  #failing: { readonly sinceMs: number; readonly backoff: Backoff } | undefined;
+  #lastCause: Failure | undefined;
+  #hasSyncedMetadata = false;
+  /** The error for all further records. */
+  #stopped: Failure | undefined;
+
+  constructor(context: RecordsContext, options: PartitionWriterOptions) {
+    this.#context = context;
+    this.#options = options;
+    this.#queue = new RecordQueue(options.topic.name);
+    this.#poolKey = `${options.topic.id}/${options.partition}`;
+    this.#producer = options.producer;
+  }
+
+  /** Resent writes must be added before all others. The write is never settled during this call. */
+  add(write: PendingWrite, group: PartitionRecords): void {
+    this.#queue.add(write, group);
+    if (write.options.isResent) this.#doubtCount += group.records.length;
+    if (!this.#isActive) this.#schedule();
+  }
+
+  /** Fails the records of `write` if none of them may have reached the log. Only shared writers support this. */
+  withdraw(write: PendingWrite): void {
+    this.#queue.withdraw(write, Math.max(this.#flightCount, this.#doubtCount), this.#lastCause ?? NOT_SENT);
+  }
+
+  /** Sends no further batch. With `NOT_ATTEMPTED`, the remaining records count as refused. */
+  stop(cause = NOT_SENT): void {
+    this.#stopped ??= cause;
+  }
+
+  #schedule(): void {
+    this.#isActive = true;
+    this.#context.recordWriters.router.schedule(() => this.#advance());
+  }
+
+  #advance(): void {
+    const { topic, onIdle } = this.#options;
+    if (this.#stopped === NOT_ATTEMPTED) {
+      while (this.#queue.firstWrite !== undefined) this.#queue.refuseFirst(NOT_ATTEMPTED);
+    }
+    if (this.#queue.firstWrite === undefined) {
+      this.#isActive = false;
+      this.#returnProducer();
+      onIdle?.();
+    } else if (this.#stopped !== undefined) this.#interrupt(this.#stopped);
+    else if (this.#context.metadata.image.topicById(topic.id) === undefined) {
+      // Records that were stored are gone, too.
+      this.#doubtCount = 0;
+      this.#interrupt(failure('UNKNOWN_TOPIC_ID', `topic ${topic.name} was deleted`));
+    } else {
+      this.#producer ??= this.#context.recordWriters.producers.borrow(this.#poolKey);
+      if (this.#producer === undefined) void this.#createProducer();
+      else this.#send(this.#producer);
+    }
+  }
+
+  async #createProducer(): Promise<void> {
+    const producerId = await this.#context.producerIds.next();
+    if (isFailure(producerId)) return this.#retry(producerId);
+    this.#producer = { producerId, producerEpoch: 0, nextSequence: 0 };
+    this.#schedule();
+  }
+
+  #send({ producerId, producerEpoch, nextSequence, transactionalId = '' }: PartitionProducer): void {
+    const { clock, recordWriters, replicas, streamMemory } = this.#context;
+    const { caller, acks, topic, partition, isShared } = this.#options;
+    const isResend = this.#doubtCount > 0;
+    // New records never join a resent batch, so they cannot be mistaken for duplicates.
+    const maxCount = isResend ? Math.min(this.#doubtCount, this.#maxRecords) : this.#maxRecords;
+    const records = this.#queue.peek(maxCount, Math.min(MAX_BATCH_BYTES, replicas.maxBatchBytes(topic.name)));
+    const isTransactional = transactionalId !== '';
+    const batch = packRecords(records, clock.wallMs(), {
+      producerId,
+      producerEpoch,
+      baseSequence: nextSequence,
+      isTransactional,
+    });
+    const { principal, host, clientId } = caller;
+    const traceparent = this.#queue.firstWrite!.options.traceParent ?? '';
+    const recordCount = records.length;
+    const release = streamMemory.charge(caller, batch.length, 'write');
+    const finish = (verdict: BatchVerdict): void => {
+      release();
+      this.#flightCount = 0;
+      this.#apply(verdict, recordCount);
+    };
+    this.#flightCount = recordCount;
+    const unsent = recordWriters.router.send(
+      {
+        principal,
+        host,
+        clientId,
+        traceparent,
+        acks,
+        topicId: topic.id,
+        partition,
+        batch,
+        isResend,
+        transactionalId,
+      },
+      (result) => finish(judgeBatch({ recordCount, isResend, isShared }, result)),
+    );
+    if (unsent !== undefined) finish({ kind: 'retry', cause: unsent, mayBeStored: false });
+  }
+
+  #apply(verdict: BatchVerdict, recordCount: number): void {
+    switch (verdict.kind) {
+      case 'stored':
+        this.#producer!.nextSequence = addSequence(this.#producer!.nextSequence, verdict.count);
+        this.#doubtCount = Math.max(0, this.#doubtCount - verdict.count);
+        this.#maxRecords *= 2;
+        this.#forgetErrors();
+        this.#queue.confirm(this.#options.acks === 'ACKS_NONE' ? { ...verdict, baseOffset: -1 } : verdict);
+        return this.#schedule();
+      case 'throttled':
+        this.#lastCause = THROTTLED;
+        for (const { options } of this.#queue.writes) options.memory?.moveToThrottled();
+        return this.#sleep(Math.min(verdict.waitMs, MAX_THROTTLE_MS));
+      case 'split':
+        this.#maxRecords = verdict.count;
+        return this.#schedule();
+      case 'retry':
+        if (verdict.mayBeStored) this.#doubtCount = Math.max(this.#doubtCount, recordCount);
+        return this.#retry(verdict.cause);
+      case 'refused':
+        if (!this.#options.isShared) this.stop(NOT_ATTEMPTED);
+        this.#returnProducer();
+        this.#forgetErrors();
+        this.#queue.refuseFirst(verdict.cause);
+        return this.#schedule();
+      case 'outOfSequence':
+      case 'unknown':
+        return void this.#leaveSequence(verdict.kind, verdict.cause);
+    }
+  }
+
+  /**
+   * A former leader lacks the batches that its successor has stored, and reports a gap until it learns of its
+   * replacement. So the verdict counts only if it is repeated after this broker has updated its metadata.
+   */
+  async #leaveSequence(kind: 'outOfSequence' | 'unknown', cause: Failure): Promise<void> {
+    if (!this.#hasSyncedMetadata && cause.error !== 'DUPLICATE_SEQUENCE_NUMBER') {
+      const synced = await this.#context.metadata.readBarrier(RETRY_MS);
+      if (isFailure(synced)) return this.#interrupt(synced);
+      this.#hasSyncedMetadata = true;
+      return this.#schedule();
+    }
+    if (kind === 'unknown' || this.#options.producer !== undefined) return this.#interrupt(cause);
+    // The log has lost batches of the borrowed producer, or a client has used its ID.
+    this.#producer = undefined;
+    this.#doubtCount = 0;
+    this.#hasSyncedMetadata = false;
+    await this.#createProducer();
+  }
+
+  #retry(cause: Failure): void {
+    const { clock, recordWriters } = this.#context;
+    const failing = (this.#failing ??= { sinceMs: clock.monotonicMs(), backoff: new Backoff(BACKOFF) });
+    this.#lastCause = cause;
+    this.#hasSyncedMetadata = false;
+    if (clock.monotonicMs() - failing.sinceMs >= RETRY_MS || recordWriters.router.isClosed)
+      this.#interrupt(cause);
+    else this.#sleep(failing.backoff.next());
+  }
+
+  #sleep(delayMs: number): void {
+    this.#context.clock.setTimer(delayMs, () => this.#schedule());
+  }
+
+  #interrupt(cause: Failure): void {
+    const doubtCount = this.#doubtCount;
+    if (!this.#options.isShared) this.stop(cause);
+    this.#returnProducer();
+    this.#forgetErrors();
+    this.#queue.interrupt(cause, doubtCount);
+    this.#schedule();
+  }
+
+  #returnProducer(): void {
+    if (this.#producer === undefined || this.#options.producer !== undefined) return;
+    this.#context.recordWriters.producers.giveBack(this.#poolKey, this.#producer, this.#doubtCount > 0);
+    this.#producer = undefined;
+    this.#doubtCount = 0;
+  }
+
+  #forgetErrors(): void {
+    this.#failing = undefined;
+    this.#lastCause = undefined;
+    this.#hasSyncedMetadata = false;
+  }
+}

@@ -1,0 +1,59 @@
+// Collects the receipts for the records of one request, which the writers of several partitions report.
+
+import type { Failure } from '@tidemark/core';
+import { failureDetail, type RecordReceipt, type ResponseError } from '@tidemark/messages';
+import type { ClientConnection } from '../../connections/client-connection.ts';
+import type { WriteMemory } from './write-memory.ts';
+
+export interface PendingWriteOptions {
+  readonly recordCount: number;
+  /** An earlier stream may have stored the records. */
+  readonly isResent: boolean;
+  readonly traceParent: string | undefined;
+  readonly connection: ClientConnection | undefined;
+  /** It is released when all records have a receipt. */
+  readonly memory?: WriteMemory;
+  readonly onSettled: () => void;
+}
+
+/** After this many errors, a repeated one has no message, because clients limit the size of a response. */
+const MAX_ERROR_MESSAGES = 1_000;
+
+export class PendingWrite {
+  readonly options: PendingWriteOptions;
+  /** The receipts have the order of the records. There are gaps until the write is settled. */
+  readonly receipts: RecordReceipt[];
+  /** The first error for which the client has to send records again. Refusals of records do not count. */
+  interruption: Failure | undefined;
+  #missing: number;
+  #errorCount = 0;
+  #lastFailure: Failure | undefined;
+
+  constructor(options: PendingWriteOptions) {
+    this.options = options;
+    this.receipts = new Array<RecordReceipt>(options.recordCount);
+    this.#missing = options.recordCount;
+  }
+
+  get isSettled(): boolean {
+    return this.#missing === 0;
+  }
+
+  get errorCount(): number {
+    return this.#errorCount;
+  }
+
+  settle(index: number, receipt: RecordReceipt): void {
+    this.receipts[index] = receipt;
+    if (--this.#missing > 0) return;
+    this.options.memory?.release();
+    this.options.onSettled();
+  }
+
+  fail(index: number, partition: number, failed: Failure): void {
+    const error: ResponseError = failureDetail(failed);
+    if (++this.#errorCount > MAX_ERROR_MESSAGES && failed === this.#lastFailure) error.message = '';
+    this.#lastFailure = failed;
+    this.settle(index, { error, partition, offset: -1 });
+  }
+}

@@ -1,0 +1,122 @@
+// RecordService.ProduceRecords: stores the records of one call. Concurrent calls of an identity share batches and a
+// borrowed producer ID, so a call leaves no state behind, and the retries of this broker store nothing twice.
+
+import type { TopicImage } from '@tidemark/controller';
+import { errorName, TidemarkError } from '@tidemark/core';
+import {
+  errorDetail,
+  type AcksOutput,
+  type ProduceRecordsRequestOutput,
+  type ProduceRecordsResponse,
+  type RecordReceipt,
+} from '@tidemark/messages';
+import { checkedByHandler } from '../../access/access-rule.ts';
+import { timeLeftMs } from '../../public/call-deadline.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { partitionRecords, spreadPartition, type PartitionRecords } from './new-records.ts';
+import type { PartitionWriter } from './partition-writer.ts';
+import { PendingWrite } from './pending-write.ts';
+import type { RecordsContext } from './record-writers.ts';
+import { checkWrite, findWritableTopic, requestedAcks, resolveWritableTopic } from './writable-topic.ts';
+import { WriteMemory, writeMemoryBytes } from './write-memory.ts';
+
+/** The limit for a call without a deadline. It equals the default of `delivery.timeout.ms`. */
+const MAX_CALL_MS = 120_000;
+const UNCONFIRMED = errorDetail(
+  'REQUEST_TIMED_OUT',
+  'the record was not confirmed in time, but may still be stored',
+);
+
+export const produceRecords = defineRequest({
+  name: 'ProduceRecords',
+  allow: checkedByHandler,
+  recordBytes: ({ records }) => writeMemoryBytes(records),
+  async handle(
+    context: RecordsContext,
+    request: ProduceRecordsRequestOutput,
+    call: ApiCall,
+  ): Promise<ProduceRecordsResponse> {
+    const acks = requestedAcks(request.acks);
+    let topic = findWritableTopic(context, call.caller, request);
+    checkWrite(request);
+    if (topic === undefined) {
+      const release = context.streamMemory.admit(call.caller, writeMemoryBytes(request.records), 'write');
+      topic = await resolveWritableTopic(context, call, request).finally(release);
+    }
+    if (call.isClosed) throw new TidemarkError('REQUEST_TIMED_OUT', 'the call has ended');
+    const receipts = await store(context, request, call, topic, acks);
+    if (receipts.some(({ error }) => error == null)) return { receipts };
+    // Any other status would tell the client that nothing was stored.
+    const { error } = receipts.find((each) => each.error!.name === 'REQUEST_TIMED_OUT') ?? receipts[0]!;
+    throw new TidemarkError(errorName(error!.code!), error!.message);
+  },
+});
+
+function store(
+  context: RecordsContext,
+  request: ProduceRecordsRequestOutput,
+  call: ApiCall,
+  topic: TopicImage,
+  acks: AcksOutput,
+): Promise<RecordReceipt[]> {
+  const { clock, recordWriters } = context;
+  const { caller, traceParent } = call;
+  const groups = partitionRecords(request, {
+    partitionCount: topic.partitions.length,
+    keylessPartition: availablePartition(topic, recordWriters.router.turn),
+    allowsIds: true,
+  });
+  return new Promise((resolve, reject) => {
+    const writers: PartitionWriter[] = [];
+    const enqueue = (): void => {
+      for (const group of groups) {
+        const writer = recordWriters.shared(context, { caller, acks, topic, partition: group.partition });
+        writer.add(write, group);
+        writers.push(writer);
+      }
+    };
+    const giveUp = (): void => {
+      if (write.isSettled) return;
+      timer.cancel();
+      if (writers.length === 0) {
+        memory.release();
+        const text = 'the records have waited for memory (record.streams.max.bytes); try again later';
+        reject(new TidemarkError('THROTTLING_QUOTA_EXCEEDED', text));
+        return;
+      }
+      for (const writer of writers) writer.withdraw(write);
+      resolve(receiptsSoFar(write, groups));
+    };
+    const memory = new WriteMemory(context, caller, request.records, enqueue);
+    const timer = clock.setTimer(timeLeftMs(clock, call, MAX_CALL_MS), giveUp);
+    const write = new PendingWrite({
+      recordCount: request.records.length,
+      isResent: false,
+      traceParent,
+      connection: caller.connection,
+      memory,
+      onSettled: () => {
+        timer.cancel();
+        resolve(write.receipts);
+      },
+    });
+    if (!memory.isWaiting) enqueue();
+    call.onEnd(giveUp);
+  });
+}
+
+function receiptsSoFar(write: PendingWrite, groups: readonly PartitionRecords[]): RecordReceipt[] {
+  const receipts = [...write.receipts];
+  for (const { partition, indexes } of groups) {
+    for (const index of indexes) receipts[index] ??= { error: UNCONFIRMED, partition, offset: -1 };
+  }
+  return receipts;
+}
+
+/** The calls of one turn use the same partition for their records without a key, so that they share a batch. */
+function availablePartition({ partitions }: TopicImage, turn: number): number {
+  const chosen = spreadPartition(turn, partitions.length);
+  if (partitions[chosen]!.leader >= 0) return chosen;
+  const available = partitions.filter(({ leader }) => leader >= 0);
+  return available[spreadPartition(turn, available.length)]?.partition ?? chosen;
+}

@@ -1,0 +1,121 @@
+// The state of a producer's stream after its last result. It is pure, and is the payload of the resume token.
+//
+// Contract: the partition and the sequence of a record depend only on this state and on the writes before it. So
+// an old stream that is still running stores the same records under the same sequences as the stream that resumes
+// it, and the log keeps one copy.
+
+import { FieldReader, FieldWriter, MalformedRecord } from '@tidemark/codec';
+import type { TopicImage } from '@tidemark/controller';
+import { FIRST_INTERNAL_PRODUCER_ID, decodeUtf8, type TopicId } from '@tidemark/core';
+import { addSequence } from '@tidemark/replica';
+import type { TopicRecordsOutput } from '@tidemark/messages';
+import { partitionRecords, spreadPartition, type PartitionRecords } from './new-records.ts';
+
+export const MAX_SESSION_TOPICS = 100;
+/** Replaces the sequence of a partition that has refused a record, and takes no further ones. */
+export const REFUSED = 2 ** 31;
+const MAX_INT32 = 2 ** 31 - 1;
+
+export interface SessionTopic {
+  /** The number of partitions over which keys are spread. The topic may have more by now. */
+  partitionCount: number;
+  /** The next sequence of each partition to which the session has written. */
+  readonly sequences: Map<number, number>;
+}
+
+export class ProducerSession {
+  readonly producerId: number;
+  readonly topics = new Map<TopicId, SessionTopic>();
+  /** The number of writes with a result. It wraps around like a sequence. */
+  #writeCount = 0;
+  #hasRefusal = false;
+
+  constructor(producerId: number, topics: readonly TopicImage[]) {
+    this.producerId = producerId;
+    for (const { id, partitions } of topics) {
+      this.topics.set(id, { partitionCount: partitions.length, sequences: new Map() });
+    }
+  }
+
+  /** Returns undefined if the bytes are not a session. */
+  static decode(payload: Uint8Array): ProducerSession | undefined {
+    const reader = new FieldReader(payload);
+    try {
+      const session = new ProducerSession(reader.unsigned(FIRST_INTERNAL_PRODUCER_ID - 1), []);
+      session.#writeCount = reader.unsigned(MAX_INT32);
+      for (let topics = reader.unsigned(MAX_SESSION_TOPICS); topics > 0; topics--) {
+        const id = decodeUtf8(reader.bytes(reader.count())) as TopicId;
+        const topic = { partitionCount: reader.unsigned(MAX_INT32), sequences: new Map<number, number>() };
+        if (topic.partitionCount === 0) return undefined;
+        for (let partitions = reader.count(); partitions > 0; partitions--) {
+          session.#setSequence(topic, reader.unsigned(MAX_INT32), reader.unsigned(REFUSED));
+        }
+        session.topics.set(id, topic);
+      }
+      return reader.left === 0 ? session : undefined;
+    } catch (thrown) {
+      if (thrown instanceof MalformedRecord) return undefined;
+      throw thrown;
+    }
+  }
+
+  get hasRefusal(): boolean {
+    return this.#hasRefusal;
+  }
+
+  encode(): Uint8Array {
+    const writer = new FieldWriter();
+    writer.unsigned(this.producerId);
+    writer.unsigned(this.#writeCount);
+    writer.unsigned(this.topics.size);
+    for (const [id, { partitionCount, sequences }] of this.topics) {
+      writer.text(id);
+      writer.unsigned(partitionCount);
+      writer.unsigned(sequences.size);
+      sequences.forEach((sequence, partition) => {
+        writer.unsigned(partition);
+        writer.unsigned(sequence);
+      });
+    }
+    return writer.handOver();
+  }
+
+  /** Returns whether the session is about exactly these topics, and names only partitions that they have. */
+  matches(topics: readonly TopicImage[]): boolean {
+    const matchesTopic = ({ id, partitions: { length } }: TopicImage): boolean => {
+      const topic = this.topics.get(id);
+      if (topic === undefined || topic.partitionCount > length) return false;
+      return [...topic.sequences.keys()].every((partition) => partition < length);
+    };
+    return topics.length === this.topics.size && topics.every(matchesTopic);
+  }
+
+  /** Partitions a write that follows `pendingCount` writes without a result. Throws like `partitionRecords`. */
+  plan(
+    { partitionCount }: SessionTopic,
+    write: TopicRecordsOutput,
+    pendingCount: number,
+  ): PartitionRecords[] {
+    const number = this.producerId + addSequence(this.#writeCount, pendingCount);
+    const keylessPartition = spreadPartition(number, partitionCount);
+    return partitionRecords(write, { partitionCount, keylessPartition, allowsIds: false });
+  }
+
+  /** Moves the session past the oldest write without a result. `isStored` takes the index of one of its records. */
+  advance(
+    topic: SessionTopic,
+    groups: readonly Omit<PartitionRecords, 'records'>[],
+    isStored: (index: number) => boolean,
+  ): void {
+    this.#writeCount = addSequence(this.#writeCount, 1);
+    for (const { partition, indexes } of groups) {
+      const next = addSequence(topic.sequences.get(partition) ?? 0, indexes.length);
+      this.#setSequence(topic, partition, isStored(indexes.at(-1)!) ? next : REFUSED);
+    }
+  }
+
+  #setSequence(topic: SessionTopic, partition: number, sequence: number): void {
+    topic.sequences.set(partition, sequence);
+    this.#hasRefusal ||= sequence === REFUSED;
+  }
+}

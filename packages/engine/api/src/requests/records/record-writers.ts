@@ -1,0 +1,42 @@
+// What the calls and streams that produce plain records share on one broker.
+
+import type { BrokerContext } from '../../node-context.ts';
+import { LeaderRouter, type OpenForwardStream } from './leader-router.ts';
+import { PartitionWriter, type PartitionWriterOptions } from './partition-writer.ts';
+import { ProducerPool } from './producer-pool.ts';
+
+export interface RecordsContext extends BrokerContext {
+  readonly recordWriters: RecordWriters;
+}
+
+export class RecordWriters {
+  readonly router: LeaderRouter;
+  readonly producers = new ProducerPool();
+  /** A writer is removed as soon as it has no records. */
+  readonly #shared = new Map<string, PartitionWriter>();
+
+  constructor(context: BrokerContext, open: OpenForwardStream) {
+    this.router = new LeaderRouter(context, open);
+  }
+
+  /** Returns the writer for the unary calls of an identity. The caller must add records to it at once. */
+  shared(
+    context: RecordsContext,
+    {
+      caller,
+      acks,
+      topic,
+      partition,
+    }: Pick<PartitionWriterOptions, 'acks' | 'caller' | 'partition' | 'topic'>,
+  ): PartitionWriter {
+    const { principal, host, clientId } = caller;
+    const key = `${topic.id} ${partition} ${acks} ${host} ${principal.length} ${principal}${clientId}`;
+    let writer = this.#shared.get(key);
+    if (writer === undefined) {
+      const onIdle = (): void => void this.#shared.delete(key);
+      writer = new PartitionWriter(context, { caller, acks, topic, partition, isShared: true, onIdle });
+      this.#shared.set(key, writer);
+    }
+    return writer;
+  }
+}

@@ -1,0 +1,193 @@
+// Stores the writes of a started ProduceRecordStream, and turns them into results and tokens in their order.
+
+import { errorName, TidemarkError, type ErrorName, type Failure } from '@tidemark/core';
+import type { TopicRecordsOutput, WriteResult } from '@tidemark/messages';
+import { sealToken } from '../../public/token.ts';
+import type { ApiCall } from '../../request.ts';
+import type { PartitionRecords } from './new-records.ts';
+import { PartitionWriter, type PartitionWriterOptions } from './partition-writer.ts';
+import { PendingWrite } from './pending-write.ts';
+import { REFUSED, type SessionTopic } from './producer-session.ts';
+import type { StartedProducer } from './producer-start.ts';
+import { NOT_ATTEMPTED } from './record-queue.ts';
+import type { RecordsContext } from './record-writers.ts';
+import type { WriteMemory } from './write-memory.ts';
+
+interface AcceptedWrite {
+  readonly write: PendingWrite;
+  readonly topic: SessionTopic;
+  /** The records are left out, because their memory is released while the result may still wait for its turn. */
+  readonly groups: readonly Omit<PartitionRecords, 'records'>[];
+  /** The number of partitions that the token of this write's result has for the topic. */
+  readonly partitionCount: number;
+}
+
+const NO_TOKEN = new Uint8Array(0);
+const START_ANEW = 'start a new stream without a token';
+const REUSED = 'resume_token was already used for other writes, or resend_count is too low';
+const SEQUENCE_ERRORS: Partial<Record<ErrorName, string>> = {
+  DUPLICATE_SEQUENCE_NUMBER: REUSED,
+  OUT_OF_ORDER_SEQUENCE_NUMBER: `a partition has lost records in a restore or an unclean election, or ${REUSED}`,
+  UNKNOWN_PRODUCER_ID:
+    'a partition no longer remembers this producer, so the resent writes may have been stored',
+};
+
+export class StreamProducer {
+  readonly #context: RecordsContext;
+  readonly #call: ApiCall;
+  readonly #started: StartedProducer;
+  readonly #onSettled: () => void;
+  readonly #pending: AcceptedWrite[] = [];
+  /** The writers are dropped whenever all writes have a result, because the session then has their state. */
+  readonly #writers = new Map<string, PartitionWriter>();
+  #resendsLeft: number;
+  #firstRefusal: TidemarkError | undefined;
+  #hasNewPartitions = false;
+
+  constructor(context: RecordsContext, call: ApiCall, started: StartedProducer, onSettled: () => void) {
+    this.#context = context;
+    this.#call = call;
+    this.#started = started;
+    this.#onSettled = onSettled;
+    this.#resendsLeft = started.resendCount;
+  }
+
+  get isIdle(): boolean {
+    return this.#pending.length === 0;
+  }
+
+  get resendsLeft(): number {
+    return this.#resendsLeft;
+  }
+
+  /**
+   * The error with which the stream ends after a refused record. The resent writes get their results first, because
+   * an earlier stream may have stored their records for other partitions.
+   */
+  get refusal(): TidemarkError | undefined {
+    if (!this.#started.session.hasRefusal || this.#resendsLeft > 0) return undefined;
+    return (
+      this.#firstRefusal ??
+      new TidemarkError('OPERATION_NOT_ATTEMPTED', `an earlier record was refused; ${START_ANEW}`)
+    );
+  }
+
+  token(): Uint8Array {
+    const { acks, session } = this.#started;
+    return acks === 'ACKS_ALL' ? sealToken('producer', this.#context.clusterId, session.encode()) : NO_TOKEN;
+  }
+
+  /** Returns whether this broker knows the partition that the write names. Throws INVALID_REQUEST. */
+  knowsPartition({ topic, partition = 0 }: TopicRecordsOutput): boolean {
+    return partition < (this.#partitionCount(this.#findTopic(topic)) ?? Infinity);
+  }
+
+  /** Throws if no record of the write is stored by this stream. */
+  add(request: TopicRecordsOutput, memory: WriteMemory): void {
+    if (this.#hasNewPartitions) {
+      throw new TidemarkError(
+        'LEADER_NOT_AVAILABLE',
+        'partitions were added to a topic; resume the stream to use them',
+      );
+    }
+    const { acks, session } = this.#started;
+    const named = this.#findTopic(request.topic);
+    const topic = session.topics.get(named.id)!;
+    const isResent = this.#resendsLeft > 0;
+    // A resent record must go to the same partition as before. So the first new write still uses the old count, and
+    // its token has the new one. No stream has seen a later write, and the next stream must present that token.
+    const partitionCount = (isResent ? undefined : this.#partitionCount(named)) ?? topic.partitionCount;
+    if (acks !== 'ACKS_ALL') topic.partitionCount = partitionCount;
+    const groups = session.plan(topic, request, this.#pending.length);
+    this.#hasNewPartitions = partitionCount > topic.partitionCount;
+    if (isResent) this.#resendsLeft -= 1;
+    const { traceParent, caller } = this.#call;
+    const write = new PendingWrite({
+      recordCount: request.records.length,
+      isResent,
+      traceParent,
+      connection: caller.connection,
+      memory,
+      onSettled: this.#onSettled,
+    });
+    for (const group of groups) this.#writer(named, topic, group.partition).add(write, group);
+    const positions = groups.map(({ partition, indexes }) => ({ partition, indexes }));
+    this.#pending.push({ write, topic, groups: positions, partitionCount });
+  }
+
+  /** Returns the result of the oldest write if it has one. Throws if that write has to be sent again. */
+  takeResult(): { readonly result: WriteResult; readonly memoryBytes: number } | undefined {
+    const oldest = this.#pending[0];
+    if (oldest === undefined || !oldest.write.isSettled) return undefined;
+    const { write, topic, groups, partitionCount } = oldest;
+    const { receipts, interruption } = write;
+    if (interruption !== undefined) throw interruptionError(interruption);
+    this.#pending.shift();
+    this.#started.session.advance(topic, groups, (index) => receipts[index]!.error == null);
+    topic.partitionCount = Math.max(topic.partitionCount, partitionCount);
+    if (write.errorCount > 0 && this.#firstRefusal === undefined) {
+      const { code, message } = receipts.find(({ error }) => error != null)!.error!;
+      this.#firstRefusal = new TidemarkError(
+        errorName(code!),
+        `a record was refused (${message}); ${START_ANEW}`,
+      );
+    }
+    if (this.isIdle) this.#writers.clear();
+    return { result: { receipts, resumeToken: this.token() }, memoryBytes: write.options.memory!.bytes };
+  }
+
+  /** Drops the records that have not been sent to their leader. */
+  stop(): void {
+    for (const writer of this.#writers.values()) writer.stop();
+  }
+
+  #findTopic(name: string): PartitionWriterOptions['topic'] {
+    const topic = this.#started.topics.get(name);
+    if (topic !== undefined) return topic;
+    throw new TidemarkError(
+      'INVALID_REQUEST',
+      `write.topic is "${name}", which is not in start.topics; list it there`,
+    );
+  }
+
+  /** Returns undefined for a deleted topic, which its writers report. */
+  #partitionCount({ id }: PartitionWriterOptions['topic']): number | undefined {
+    return this.#context.metadata.image.topicById(id)?.partitions.length;
+  }
+
+  #writer(
+    topic: PartitionWriterOptions['topic'],
+    { sequences }: SessionTopic,
+    partition: number,
+  ): PartitionWriter {
+    const key = `${topic.id}/${partition}`;
+    let writer = this.#writers.get(key);
+    if (writer !== undefined) return writer;
+    const { acks, session } = this.#started;
+    const nextSequence = sequences.get(partition) ?? 0;
+    // With weaker acks, a failover can leave a gap in the sequences. A borrowed producer is then replaced.
+    const producer =
+      acks === 'ACKS_ALL' ? { producerId: session.producerId, producerEpoch: 0, nextSequence } : undefined;
+    const { caller } = this.#call;
+    writer = new PartitionWriter(this.#context, {
+      caller,
+      acks,
+      topic,
+      partition,
+      producer,
+      isShared: false,
+    });
+    if (nextSequence === REFUSED) writer.stop(NOT_ATTEMPTED);
+    this.#writers.set(key, writer);
+    return writer;
+  }
+}
+
+function interruptionError({ error, message }: Failure): TidemarkError {
+  const explanation = SEQUENCE_ERRORS[error];
+  if (explanation !== undefined) return new TidemarkError(error, `${explanation}; ${START_ANEW}`);
+  // RESOURCE_EXHAUSTED would tell the client that nothing was stored, but other partitions may have had space.
+  if (error === 'THROTTLING_QUOTA_EXCEEDED')
+    return new TidemarkError('REQUEST_TIMED_OUT', `${error}: ${message}`);
+  return new TidemarkError(error, message);
+}
