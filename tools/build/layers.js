@@ -211,7 +211,11 @@ export const layers = {
     ],
     libraries: ['@opentelemetry/api'],
   },
-  gateway: { kind: 'edge', imports: ['core', 'messages', 'async', 'api', 'client'], libraries: [] },
+  gateway: {
+    kind: 'edge',
+    imports: ['core', 'codec', 'messages', 'async', 'api', 'grpc', 'client'],
+    libraries: [],
+  },
   operations: {
     kind: 'edge',
     imports: ['core', 'config', 'record', 'filter', 'controller', 'schedule', 'async', 'grpc', 'client'],

@@ -75,6 +75,8 @@ const elsewhere: Readonly<Record<string, string>> = {
   'TransactionService/AddPartitionsToTxn': 'two questions, below',
   'TransactionService/AddOffsetsToTxn': 'two questions, below',
   'TransactionService/TxnOffsetCommit': 'three questions, below',
+  'TransactionService/NotifyConsumer': 'two questions: commit-transaction-permissions.test.ts',
+  'RecordService/CommitTransaction': 'four questions: commit-transaction-permissions.test.ts',
   'TransactionService/PollPreparedTransactions': 'returns each transaction once, below',
   ...Object.fromEntries(
     Object.keys(queueService).map((name) => [

@@ -15,3 +15,4 @@ export { processJobs } from './queues/process-jobs.ts';
 export { QueueGateway } from './queues/queue-gateway.ts';
 export { addFlow, getChildren } from './queues/flow-calls.ts';
 export * as adminRequests from './admin/index.ts';
+export { commitTransaction } from './transactions/commit-transaction.ts';

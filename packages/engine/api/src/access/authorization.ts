@@ -30,7 +30,7 @@ import {
 import type { Authorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 
-const errors: Readonly<Record<AclResourceType, ErrorName>> = {
+export const authorizationErrors: Readonly<Record<AclResourceType, ErrorName>> = {
   topic: 'TOPIC_AUTHORIZATION_FAILED',
   group: 'GROUP_AUTHORIZATION_FAILED',
   cluster: 'CLUSTER_AUTHORIZATION_FAILED',
@@ -83,7 +83,7 @@ export class Authorization {
         if (this.#onCluster(rule.operation)) return permitted(request);
         this.#parts.onDenied();
         throw new TidemarkError(
-          errors.cluster,
+          authorizationErrors.cluster,
           this.#withHint(authorizationErrorMessage(this.#parts.caller, rule.operation, 'cluster')),
         );
       case 'clusterOrTopic':
@@ -110,7 +110,7 @@ export class Authorization {
   }
 
   #error(type: AclResourceType, message: string): ResponseError {
-    return errorDetail(errors[type], this.#withHint(message));
+    return errorDetail(authorizationErrors[type], this.#withHint(message));
   }
 
   #withHint(message: string): string {

@@ -116,6 +116,7 @@ export { describeTransactions } from '../requests/transactions/describe-transact
 export { endTxn } from '../requests/transactions/end-txn.ts';
 export { findTransactionCoordinators } from '../requests/transactions/find-transaction-coordinators.ts';
 export { listTransactions } from '../requests/transactions/list-transactions.ts';
+export { notifyConsumer } from '../requests/transactions/notify-consumer.ts';
 export { pollPreparedTransactions } from '../requests/transactions/poll-prepared-transactions.ts';
 export { prepareTxn } from '../requests/transactions/prepare-txn.ts';
 export { txnOffsetCommit } from '../requests/transactions/txn-offset-commit.ts';

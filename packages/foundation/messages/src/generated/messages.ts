@@ -3769,6 +3769,26 @@ export type NodeRole =
 
 export type NodeRoleOutput = typeof NodeRole[keyof typeof NodeRole]
 
+export interface NotifyConsumerRequest {
+  'groupId'?: (string);
+  'memberId'?: (string);
+  'offsets'?: (OffsetToCommit)[];
+}
+
+export interface NotifyConsumerRequestOutput {
+  'groupId': (string);
+  'memberId': (string);
+  'offsets': (OffsetToCommitOutput)[];
+}
+
+export interface NotifyConsumerResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface NotifyConsumerResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
 export interface OffsetForLeaderEpochPartition {
   'topic'?: (string);
   'topicId'?: (string);
@@ -6200,6 +6220,30 @@ export type ChildState =
 
 export type ChildStateOutput = typeof ChildState[keyof typeof ChildState]
 
+export interface CommitTransactionRequest {
+  'writes'?: (TopicRecords)[];
+  'consumed'?: (ConsumedRecords | null);
+  'sequence'?: (TransactionSequence | null);
+  'identity'?: "consumed"|"sequence";
+}
+
+export interface CommitTransactionRequestOutput {
+  'writes': (TopicRecordsOutput)[];
+  'consumed'?: (ConsumedRecordsOutput | null);
+  'sequence'?: (TransactionSequenceOutput | null);
+  'identity'?: "consumed"|"sequence";
+}
+
+export interface CommitTransactionResponse {
+  'duplicate'?: (boolean);
+  'receipts'?: (RecordReceipt)[];
+}
+
+export interface CommitTransactionResponseOutput {
+  'duplicate': (boolean);
+  'receipts': (RecordReceiptOutput)[];
+}
+
 export interface ConsumeAcknowledge {
   'ids'?: (number)[];
   'outcome'?: (Outcome);
@@ -6260,6 +6304,16 @@ export interface ConsumeRecordsResponseOutput {
   'acknowledgedIds': (number)[];
   'error': (ItemErrorOutput | null);
   'lostIds': (number)[];
+}
+
+export interface ConsumedRecords {
+  'resumeToken'?: (Uint8Array);
+  'deliveryIds'?: (Uint8Array)[];
+}
+
+export interface ConsumedRecordsOutput {
+  'resumeToken': (Uint8Array);
+  'deliveryIds': (Uint8Array)[];
 }
 
 export interface ConsumerGroupMember {
@@ -7553,6 +7607,16 @@ export interface TopicRecordsOutput {
   'partition'?: (number);
   'records': (NewRecordOutput)[];
   '_partition'?: "partition";
+}
+
+export interface TransactionSequence {
+  'transactionalId'?: (string);
+  'number'?: (number);
+}
+
+export interface TransactionSequenceOutput {
+  'transactionalId': (string);
+  'number': (number);
 }
 
 export interface WaitForJobRequest {

@@ -22,6 +22,7 @@ import {
   addJobs,
   adminRequests,
   cancelJob,
+  commitTransaction,
   consumeRecords,
   discardJobs,
   findJob,
@@ -158,7 +159,8 @@ type RequestsFor<Rpcs, Context> = {
 };
 
 // Fails to compile if a request has other types than its RPC, needs a broker where there may be none, or is missing (run `make generate`).
-requests satisfies RequestsFor<NodeRpcs, NodeContext> & RequestsFor<BrokerRpcs, RecordsContext>;
+({ ...requests, commitTransaction }) satisfies RequestsFor<NodeRpcs, NodeContext> &
+  RequestsFor<BrokerRpcs, RecordsContext & ProcessContext>;
 queueRequests satisfies RequestsFor<typeof queueService, ProcessContext>;
 ({ ...requests, ...adminRequests }) satisfies RequestsFor<typeof publicAdminService, ProcessContext>;
 
@@ -166,7 +168,7 @@ type AnyRequest = RequestDefinition<ProcessContext, unknown, object>;
 type AnyStream = StreamDefinition<ProcessContext, object, object>;
 
 const queueRequestsByName = new Map(
-  Object.values({ ...queueRequests, ...adminRequests }).map((each) => [
+  Object.values({ ...queueRequests, ...adminRequests, commitTransaction }).map((each) => [
     each.name,
     each as unknown as AnyRequest,
   ]),

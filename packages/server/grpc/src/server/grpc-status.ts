@@ -52,6 +52,7 @@ const ERRORS_BY_CODE: readonly (readonly [status, readonly ErrorName[]])[] = [
       'FENCED_MEMBER_EPOCH',
       'ILLEGAL_GENERATION',
       'INVALID_PRODUCER_EPOCH',
+      'INVALID_RECORD_STATE',
       'PRODUCER_FENCED',
       'STALE_MEMBER_EPOCH',
       'UNKNOWN_MEMBER_ID',

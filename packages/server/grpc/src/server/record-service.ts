@@ -3,10 +3,13 @@
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import { TidemarkError } from '@tidemark/core';
 import type {
+  CommitTransactionRequestOutput,
+  ConsumedRecordsOutput,
   NewRecordOutput,
   ProduceRecordsRequestOutput,
   ProduceRecordStreamRequestOutput,
   TopicRecordsOutput,
+  TransactionSequenceOutput,
 } from '@tidemark/messages';
 import { recordService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
@@ -109,8 +112,45 @@ function decodeProduceRecordStreamRequest(bytes: Buffer): ProduceRecordStreamReq
   return recordService.ProduceRecordStream.requestDeserialize(bytes);
 }
 
+/** The bytes are copied, so that they do not keep a padded message in memory. */
+function readConsumed(reader: MessageReader, allowance: ItemBudget): ConsumedRecordsOutput {
+  const consumed: ConsumedRecordsOutput = { resumeToken: Buffer.alloc(0), deliveryIds: [] };
+  while (reader.next()) {
+    chargeItemBudget(allowance);
+    if (reader.field === 1) consumed.resumeToken = Buffer.from(reader.bytes());
+    else if (reader.field === 2) consumed.deliveryIds.push(Buffer.from(reader.bytes()));
+    else reader.skip();
+  }
+  return consumed;
+}
+
+function readSequence(reader: MessageReader): TransactionSequenceOutput {
+  const sequence = { transactionalId: '', number: 0 };
+  while (reader.next()) {
+    if (reader.field === 1) sequence.transactionalId = reader.string();
+    else if (reader.field === 2) sequence.number = reader.int();
+    else reader.skip();
+  }
+  return sequence;
+}
+
+function decodeCommitTransactionRequest(bytes: Buffer): CommitTransactionRequestOutput {
+  checkSize(bytes);
+  const allowance = newItemBudget();
+  const request: CommitTransactionRequestOutput = { writes: [] };
+  for (const reader = new MessageReader(bytes); reader.next();) {
+    chargeItemBudget(allowance);
+    if (reader.field === 1) request.writes.push(readTopicRecords(reader.nested(), allowance));
+    else if (reader.field === 2) request.consumed = readConsumed(reader.nested(), allowance);
+    else if (reader.field === 3) request.sequence = readSequence(reader.nested());
+    else reader.skip();
+  }
+  return request;
+}
+
 /** The calls with records, and their decoders. */
 const decoders = {
+  CommitTransaction: decodeCommitTransactionRequest,
   ProduceRecords: decodeProduceRecordsRequest,
   ProduceRecordStream: decodeProduceRecordStreamRequest,
 };

@@ -69,7 +69,7 @@ function checkPartition(
   }
   // Plain records have no producer ID, so consumers would get them even if the transaction is aborted.
   if (transactionalId !== '') {
-    const text = 'plain records cannot be part of a transaction; send transactional batches instead';
+    const text = 'plain records cannot be part of a transaction here; use RecordService.CommitTransaction';
     return failure('INVALID_REQUEST', text);
   }
   for (const record of wire.records) {

@@ -112,7 +112,8 @@ const findPartition = (
   { topicId, partition }: RoutedBatch,
 ): PartitionImage | undefined => image.topicById(topicId as TopicId)?.partitions[partition];
 
-function peerAddress(image: MetadataImage, id: BrokerId): string | undefined {
+/** Returns undefined for a fenced broker. */
+export function peerAddress(image: MetadataImage, id: BrokerId): string | undefined {
   const broker = image.broker(id);
   const endpoint = broker === undefined || broker.fenced ? undefined : clientEndpoint(broker, 'PEER');
   return endpoint && hostAndPort(endpoint.host, endpoint.port);

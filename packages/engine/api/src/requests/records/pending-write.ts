@@ -12,7 +12,7 @@ export interface PendingWriteOptions {
   readonly traceParent: string | undefined;
   readonly connection: ClientConnection | undefined;
   /** It is released when all records have a receipt. */
-  readonly memory?: WriteMemory;
+  readonly memory?: Pick<WriteMemory, 'bytes' | 'moveToThrottled' | 'release'>;
   readonly onSettled: () => void;
 }
 

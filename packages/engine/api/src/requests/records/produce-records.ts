@@ -13,11 +13,17 @@ import {
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { timeLeftMs } from '../../public/call-deadline.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { partitionRecords, spreadPartition, type PartitionRecords } from './new-records.ts';
+import { partitionRecords, type PartitionRecords } from './new-records.ts';
 import type { PartitionWriter } from './partition-writer.ts';
 import { PendingWrite } from './pending-write.ts';
 import type { RecordsContext } from './record-writers.ts';
-import { checkWrite, findWritableTopic, requestedAcks, resolveWritableTopic } from './writable-topic.ts';
+import {
+  availablePartition,
+  checkWrite,
+  findWritableTopic,
+  requestedAcks,
+  resolveWritableTopic,
+} from './writable-topic.ts';
 import { WriteMemory, writeMemoryBytes } from './write-memory.ts';
 
 /** The limit for a call without a deadline. It equals the default of `delivery.timeout.ms`. */
@@ -111,12 +117,4 @@ function receiptsSoFar(write: PendingWrite, groups: readonly PartitionRecords[])
     for (const index of indexes) receipts[index] ??= { error: UNCONFIRMED, partition, offset: -1 };
   }
   return receipts;
-}
-
-/** The calls of one turn use the same partition for their records without a key, so that they share a batch. */
-function availablePartition({ partitions }: TopicImage, turn: number): number {
-  const chosen = spreadPartition(turn, partitions.length);
-  if (partitions[chosen]!.leader >= 0) return chosen;
-  const available = partitions.filter(({ leader }) => leader >= 0);
-  return available[spreadPartition(turn, available.length)]?.partition ?? chosen;
 }

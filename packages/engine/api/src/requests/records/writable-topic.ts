@@ -10,6 +10,7 @@ import type { ApiCall } from '../../request.ts';
 import { autoCreateTopics } from '../cluster/get-metadata.ts';
 import { acksLevel } from '../log/produce-partitions.ts';
 import { checkTopicName } from '../partition-validation.ts';
+import { spreadPartition } from './new-records.ts';
 
 const SYNC_TIMEOUT_MS = 5_000;
 
@@ -68,4 +69,12 @@ export async function resolveWritableTopic(
 export async function syncMetadata({ metadata }: BrokerContext): Promise<void> {
   const synced = await metadata.readBarrier(SYNC_TIMEOUT_MS);
   if (isFailure(synced)) throw TidemarkError.from(synced);
+}
+
+/** The calls of one turn use the same partition for their records without a key, so that they share a batch. */
+export function availablePartition({ partitions }: TopicImage, turn: number): number {
+  const chosen = spreadPartition(turn, partitions.length);
+  if (partitions[chosen]!.leader >= 0) return chosen;
+  const available = partitions.filter(({ leader }) => leader >= 0);
+  return available[spreadPartition(turn, available.length)]?.partition ?? chosen;
 }

@@ -1,0 +1,143 @@
+// The plain records of one transaction. They are validated and assigned to partitions once, and each attempt of
+// the transaction stores them with its own producer epoch.
+
+import { abortReason, type AbortSignalLike } from '@tidemark/async';
+import type { TopicImage } from '@tidemark/controller';
+import { errorName, TidemarkError } from '@tidemark/core';
+import type { NewRecordOutput, RecordReceipt, TopicRecordsOutput } from '@tidemark/messages';
+import type { ApiCall } from '../../request.ts';
+import { partitionRecords } from './new-records.ts';
+import { PartitionWriter } from './partition-writer.ts';
+import { PendingWrite } from './pending-write.ts';
+import type { PartitionProducer } from './producer-pool.ts';
+import type { RecordsContext } from './record-writers.ts';
+import { availablePartition, checkWrite, findWritableTopic, resolveWritableTopic } from './writable-topic.ts';
+import type { WriteMemory } from './write-memory.ts';
+
+interface Destination {
+  readonly topic: TopicImage;
+  readonly partition: number;
+  readonly records: NewRecordOutput[];
+  /** The position of each record among those of all writes. */
+  readonly positions: number[];
+}
+
+export class TransactionWrites {
+  readonly #context: RecordsContext;
+  readonly #call: ApiCall;
+  readonly #memory: Pick<WriteMemory, 'bytes' | 'moveToThrottled' | 'release'>;
+  readonly #destinations = new Map<string, Destination>();
+  /** The position of the first record of each write. */
+  readonly #starts: number[] = [];
+  #recordCount = 0;
+
+  /** The caller releases `memory`, because another attempt may need the records. */
+  constructor(context: RecordsContext, call: ApiCall, memory: WriteMemory) {
+    this.#context = context;
+    this.#call = call;
+    this.#memory = {
+      bytes: memory.bytes,
+      moveToThrottled: () => memory.moveToThrottled(),
+      release: () => undefined,
+    };
+  }
+
+  /** Rejects with an error that names the write. */
+  async add(writes: readonly TopicRecordsOutput[]): Promise<void> {
+    for (const [at, write] of writes.entries()) {
+      try {
+        // A step that has filtered out all its records need not leave out the write.
+        if (write.records.length > 0) checkWrite(write);
+        const known = findWritableTopic(this.#context, this.#call.caller, write);
+        this.#assign(write, known ?? (await resolveWritableTopic(this.#context, this.#call, write)));
+      } catch (error) {
+        throw error instanceof TidemarkError
+          ? new TidemarkError(error.error, `writes[${at}]: ${error.detail}`)
+          : error;
+      }
+    }
+  }
+
+  /** Resolves when all records are stored. After a rejection, the caller must abort `signal` and the transaction. */
+  async store(
+    producer: Omit<PartitionProducer, 'nextSequence'>,
+    signal: AbortSignalLike,
+  ): Promise<RecordReceipt[]> {
+    if (signal.aborted) throw abortReason(signal);
+    const { caller } = this.#call;
+    const receipts = new Array<RecordReceipt>(this.#recordCount);
+    const writers: PartitionWriter[] = [];
+    const stored = [...this.#destinations.values()].map((destination) => {
+      const { topic, partition } = destination;
+      const writer = new PartitionWriter(this.#context, {
+        caller,
+        topic,
+        partition,
+        acks: 'ACKS_ALL',
+        producer: { ...producer, nextSequence: 0 },
+        isShared: false,
+      });
+      writers.push(writer);
+      return this.#storeIn(writer, destination, receipts);
+    });
+    await new Promise((resolve, reject) => {
+      const stop = (): void => {
+        for (const writer of writers) writer.stop();
+        reject(abortReason(signal));
+      };
+      signal.addEventListener('abort', stop, { once: true });
+      Promise.all(stored).then(resolve, reject);
+    });
+    return receipts;
+  }
+
+  #assign(write: TopicRecordsOutput, topic: TopicImage): void {
+    const groups = partitionRecords(write, {
+      partitionCount: topic.partitions.length,
+      keylessPartition: availablePartition(topic, this.#context.recordWriters.router.turn),
+      allowsIds: false,
+    });
+    for (const { partition, records, indexes } of groups) {
+      const key = `${topic.id}/${partition}`;
+      const destination = this.#destinations.get(key) ?? { topic, partition, records: [], positions: [] };
+      this.#destinations.set(key, destination);
+      for (const record of records) destination.records.push(record);
+      for (const index of indexes) destination.positions.push(this.#recordCount + index);
+    }
+    this.#starts.push(this.#recordCount);
+    this.#recordCount += write.records.length;
+  }
+
+  async #storeIn(
+    writer: PartitionWriter,
+    { partition, records, positions }: Destination,
+    all: RecordReceipt[],
+  ): Promise<void> {
+    const { receipts, interruption } = await new Promise<PendingWrite>((resolve) => {
+      const write: PendingWrite = new PendingWrite({
+        recordCount: records.length,
+        isResent: false,
+        traceParent: this.#call.traceParent,
+        connection: this.#call.caller.connection,
+        memory: this.#memory,
+        onSettled: () => resolve(write),
+      });
+      writer.add(write, { partition, records, indexes: [...records.keys()] });
+    });
+    if (interruption !== undefined) throw TidemarkError.from(interruption);
+    receipts.forEach((receipt, at) => {
+      const { error } = receipt;
+      if (error)
+        throw new TidemarkError(
+          errorName(error.code!),
+          `${this.#fieldName(positions[at]!)}: ${error.message}`,
+        );
+      all[positions[at]!] = receipt;
+    });
+  }
+
+  #fieldName(position: number): string {
+    const write = this.#starts.findLastIndex((start) => start <= position);
+    return `writes[${write}].records[${position - this.#starts[write]!}]`;
+  }
+}

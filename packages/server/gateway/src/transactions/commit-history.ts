@@ -1,0 +1,75 @@
+// What a transactional ID remembers of its commits, so that any broker can recognize a retry. The coordinator
+// stores it as the metadata of each commit, in the record that decides that commit.
+
+import { createHash } from 'node:crypto';
+import { TidemarkError } from '@tidemark/core';
+
+/** The first byte. */
+const FORMATS = { sequence: 1, consumed: 2 } as const;
+const DIGEST_BYTES = 12;
+const NUMBER_BYTES = 8;
+const MEMBER_BYTES = 4;
+const ENTRY_BYTES = MEMBER_BYTES + DIGEST_BYTES;
+/** Beyond the most recent commits, only the last one of each member is kept, because that one may be retried. */
+const RECENT_ENTRIES = 8;
+const MAX_ENTRIES = 16;
+
+export interface HistoryLookup {
+  /** The same transaction has been committed before. */
+  readonly isKnown: boolean;
+  /** The history to store if the transaction is committed now. */
+  readonly next: Uint8Array;
+}
+
+export const digest = (...parts: readonly (Uint8Array | string)[]): Buffer =>
+  parts
+    .reduce((hash, part) => hash.update(part), createHash('sha256'))
+    .digest()
+    .subarray(0, DIGEST_BYTES);
+
+/** Throws OUT_OF_ORDER_SEQUENCE_NUMBER unless the transaction is the last one or follows it. */
+export function lookUpSequence(
+  stored: Uint8Array | undefined,
+  number: number,
+  content: Buffer,
+): HistoryLookup {
+  const next = Buffer.concat([Buffer.of(FORMATS.sequence), Buffer.alloc(NUMBER_BYTES), content]);
+  next.writeDoubleBE(number, 1);
+  if (stored === undefined) return { isKnown: false, next };
+  if (next.equals(stored)) return { isKnown: true, next };
+  if (stored[0] !== FORMATS.sequence || stored.length !== next.length) throw foreignHistoryError();
+  const last = Buffer.from(stored).readDoubleBE(1);
+  if (number > last) return { isKnown: false, next };
+  const detail = number === last ? ', which had other records' : '';
+  throw new TidemarkError(
+    'OUT_OF_ORDER_SEQUENCE_NUMBER',
+    `sequence.number is ${number}, but the last committed number is ${last}${detail}. ` +
+      'This call stored nothing. Use a higher number, and a separate transactional_id for each writer',
+  );
+}
+
+/** `content` must cover the consumed records, too. */
+export function lookUpConsumed(
+  stored: Uint8Array | undefined,
+  member: string,
+  content: Buffer,
+): HistoryLookup {
+  const bytes = Buffer.from(stored ?? [FORMATS.consumed]);
+  if (bytes[0] !== FORMATS.consumed || bytes.length % ENTRY_BYTES !== 1) throw foreignHistoryError();
+  const own = Buffer.concat([digest(member).subarray(0, MEMBER_BYTES), content]);
+  const kept: Buffer[] = [own];
+  let isKnown = false;
+  for (let at = 1; at < bytes.length; at += ENTRY_BYTES) {
+    const entry = bytes.subarray(at, at + ENTRY_BYTES);
+    isKnown ||= entry.equals(own);
+    const isLastOfMember = kept.every((newer) => newer.readUInt32BE() !== entry.readUInt32BE());
+    if (kept.length < (isLastOfMember ? MAX_ENTRIES : RECENT_ENTRIES)) kept.push(entry);
+  }
+  return { isKnown, next: Buffer.concat([Buffer.of(FORMATS.consumed), ...kept]) };
+}
+
+const foreignHistoryError = (): TidemarkError =>
+  new TidemarkError(
+    'INVALID_TXN_STATE',
+    'another kind of writer uses this transactional ID; keep IDs of the form GROUP/TOPIC/PARTITION for consumers',
+  );

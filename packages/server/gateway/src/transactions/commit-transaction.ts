@@ -1,0 +1,121 @@
+// RecordService.CommitTransaction: stores records and acknowledges consumed ones, all or nothing.
+
+import {
+  checkedByHandler,
+  defineRequest,
+  requirePermission,
+  timeLeftMs,
+  TransactionWrites,
+  WriteMemory,
+  writeMemoryBytes,
+  type ApiCall,
+} from '@tidemark/api';
+import { abortReason } from '@tidemark/async';
+import { TidemarkError } from '@tidemark/core';
+import type { CommitTransactionRequestOutput, CommitTransactionResponse } from '@tidemark/messages';
+import { ConsumedIdentity, resolveConsumed } from './consumed-identity.ts';
+import { RoutedCalls, type CallLimits, type TransactionContext } from './routed-calls.ts';
+import { TransactionAttempts } from './transaction-attempts.ts';
+import { sequenceIdentity } from './transaction-identity.ts';
+import { digestWrites } from './writes-digest.ts';
+
+/** How long a call without an earlier deadline keeps trying. */
+const MAX_CALL_MS = 60_000;
+/** Estimates for the memory of a call with its requests to coordinators, and of a write or a delivery ID. */
+const CALL_BYTES = 16 * 1024;
+const ITEM_BYTES = 256;
+
+const allRecords = ({ writes }: CommitTransactionRequestOutput) => writes.flatMap(({ records }) => records);
+
+const bytesBesidesRecords = ({ writes, consumed }: CommitTransactionRequestOutput): number =>
+  [
+    ...writes.map(({ topic }) => topic),
+    ...(consumed ? [consumed.resumeToken, ...consumed.deliveryIds] : []),
+  ].reduce((sum, { length }) => sum + ITEM_BYTES + length, CALL_BYTES);
+
+export const commitTransaction = defineRequest({
+  name: 'CommitTransaction',
+  allow: checkedByHandler,
+  recordBytes: (request) => bytesBesidesRecords(request) + writeMemoryBytes(allRecords(request)),
+  async handle(
+    context: TransactionContext,
+    request: CommitTransactionRequestOutput,
+    call: ApiCall,
+  ): Promise<CommitTransactionResponse> {
+    const { clock, publicCalls, streamMemory } = context;
+    if (call.isClosed) throw cancelledError();
+    const release = streamMemory.admit(call.caller, bytesBesidesRecords(request), 'write');
+    const stopped = new AbortController();
+    const timeoutMs = timeLeftMs(clock, call, MAX_CALL_MS);
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    const timer = clock.setTimer(timeoutMs, () => {
+      const text = `the transaction has waited ${timeoutMs} ms for replicas, a quota or memory; repeat the call`;
+      stopped.abort(new TidemarkError('REQUEST_TIMED_OUT', text));
+    });
+    call.onEnd(() => stopped.abort(cancelledError()));
+    const committing = commit(context, call, request, { deadlineMs, signal: stopped.signal });
+    // A shutdown waits for the transaction, so that it leaves no open one behind.
+    const running = {
+      fail: (error: TidemarkError) => stopped.abort(error),
+      drain: async () => void (await Promise.allSettled([committing])),
+    };
+    publicCalls.add(running);
+    try {
+      return await committing;
+    } finally {
+      timer.cancel();
+      publicCalls.remove(running);
+      call.onEnd(release);
+    }
+  },
+});
+
+async function commit(
+  context: TransactionContext,
+  call: ApiCall,
+  request: CommitTransactionRequestOutput,
+  limits: Required<CallLimits>,
+): Promise<CommitTransactionResponse> {
+  const { consumed, sequence } = request;
+  if (!consumed === !sequence)
+    throw new TidemarkError(
+      'INVALID_REQUEST',
+      'set either consumed or sequence, so that a retry can be recognized',
+    );
+  if (sequence && request.writes.every(({ records }) => records.length === 0))
+    throw new TidemarkError('INVALID_REQUEST', 'a transaction with a sequence needs at least one record');
+  const { caller } = call;
+  const writes = new TransactionWrites(
+    context,
+    call,
+    await reserveMemory(context, call, request, limits.signal),
+  );
+  const calls = new RoutedCalls(context, caller);
+  const content = digestWrites(request.writes);
+  const identity = consumed
+    ? new ConsumedIdentity(context, calls, await resolveConsumed(context, caller, consumed), content)
+    : sequenceIdentity(sequence!, content);
+  requirePermission(context, caller, 'write', 'transactional-id', identity.transactionalId);
+  await writes.add(request.writes);
+  return new TransactionAttempts({ context, calls, identity, writes, limits }).run();
+}
+
+/** The memory is released at the end of the call. */
+function reserveMemory(
+  context: TransactionContext,
+  call: ApiCall,
+  request: CommitTransactionRequestOutput,
+  signal: AbortSignal,
+): Promise<WriteMemory> {
+  return new Promise((resolve, reject) => {
+    const memory: WriteMemory = new WriteMemory(context, call.caller, allRecords(request), () =>
+      resolve(memory),
+    );
+    call.onEnd(() => memory.release());
+    if (memory.isWaiting) signal.addEventListener('abort', () => reject(abortReason(signal)));
+    else resolve(memory);
+  });
+}
+
+const cancelledError = (): TidemarkError =>
+  new TidemarkError('REQUEST_TIMED_OUT', 'the caller has stopped waiting');

@@ -1,0 +1,42 @@
+// Turns the delivery IDs of a transaction into one range of records for each partition.
+
+import { decodeRecordDelivery, type RecordDelivery } from '@tidemark/api';
+import { TidemarkError } from '@tidemark/core';
+
+export interface ConsumedRange {
+  readonly first: RecordDelivery;
+  readonly last: RecordDelivery;
+}
+
+const FIELD = 'consumed.delivery_ids';
+
+/** The result does not depend on the order of the IDs. Throws INVALID_REQUEST. */
+export function consumedRanges(deliveryIds: readonly Uint8Array[]): readonly ConsumedRange[] {
+  if (deliveryIds.length === 0)
+    throw invalid('is empty; use sequence for a transaction that consumes nothing');
+  const ranges: { first: RecordDelivery; last: RecordDelivery }[] = [];
+  for (const delivery of deliveryIds.map((id) => decodeRecordDelivery(FIELD, id)).sort(compareDeliveries)) {
+    const { topicId, partition, offset, fromOffset } = delivery;
+    const range = ranges.at(-1);
+    if (range?.last.topicId !== topicId || range.last.partition !== partition) {
+      ranges.push({ first: delivery, last: delivery });
+      continue;
+    }
+    if (offset === range.last.offset) throw invalid(`names offset ${offset} of partition ${partition} twice`);
+    if (fromOffset > range.last.offset + 1) {
+      throw invalid(
+        `omits a record between the offsets ${range.last.offset} and ${offset} of partition ${partition}; ` +
+          'include the records that have no output, too',
+      );
+    }
+    range.last = delivery;
+  }
+  return ranges;
+}
+
+function compareDeliveries(one: RecordDelivery, other: RecordDelivery): number {
+  if (one.topicId !== other.topicId) return one.topicId < other.topicId ? -1 : 1;
+  return one.partition - other.partition || one.offset - other.offset;
+}
+
+const invalid = (reason: string): TidemarkError => new TidemarkError('INVALID_REQUEST', `${FIELD} ${reason}`);
