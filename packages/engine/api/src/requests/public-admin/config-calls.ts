@@ -1,5 +1,6 @@
 // The public calls for the settings of topics and groups. Those of brokers are left to the command line.
 
+import { groupConfigOf, topicConfigOf } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import type {
   AlterConfigRequestOutput,
@@ -36,6 +37,7 @@ export const describeConfig = defineAdminCall(
 export const alterConfig = defineAdminCall(
   'AlterConfig',
   async (context: NodeContext, request: AlterConfigRequestOutput, call): Promise<AlterConfigResponse> => {
+    checkRemovals(context, request);
     const operation = 'CONFIG_OPERATION_UNSPECIFIED' as const;
     const changes = [
       ...Object.entries(request.configs).map(([name, value]) => ({ name, value, operation })),
@@ -61,4 +63,14 @@ function requestedResource({
   const name = topic ?? group ?? '';
   requireName('topic or group', name);
   return { type: topic === undefined ? 'CONFIG_RESOURCE_TYPE_GROUP' : 'CONFIG_RESOURCE_TYPE_TOPIC', name };
+}
+
+/** The internal request ignores an unknown name, as Kafka does, which would hide a spelling mistake. */
+function checkRemovals({ config }: NodeContext, { topic, removeConfigs }: AlterConfigRequestOutput): void {
+  const defaults = (topic === undefined ? groupConfigOf : topicConfigOf)(config, new Map());
+  const known = new Set<string>(defaults.entries().map(({ name }) => name));
+  const unknown = removeConfigs.find((name) => !known.has(name));
+  if (unknown === undefined) return;
+  const text = `remove_configs has the unknown setting ${unknown}; DescribeConfig lists all names`;
+  throw new TidemarkError('INVALID_CONFIG', text);
 }
