@@ -56,3 +56,4 @@ export { CancellationChecks } from './cancellations/cancellation-checks.ts';
 export { Cancellations } from './cancellations/cancellations.ts';
 export { FlowCalls, type NewParent } from './flows/flow-calls.ts';
 export { FlowJobRetention } from './flows/flow-job-retention.ts';
+export { RecordIds } from './record-ids/record-ids.ts';

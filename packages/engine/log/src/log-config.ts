@@ -39,6 +39,8 @@ export interface LogConfig {
   readonly deleteRetentionMs?: number | undefined;
   /** `min.compaction.lag.ms`: younger records are not cleaned. Default: 0. */
   readonly minCompactionLagMs?: number | undefined;
+  /** `record.id.window.ms`: records with IDs are not compacted for this long. Default: 0. */
+  readonly recordIdWindowMs?: number;
   /** `max.compaction.lag.ms`: a log with older dirty records is cleaned regardless of the ratio. Default: no limit. */
   readonly maxCompactionLagMs?: number | undefined;
   /** `message.timestamp.type`. Default: `CreateTime`. */

@@ -252,6 +252,13 @@ export class PartitionLog {
     return this.#times.atOrAfter(timestampMs, upTo, from);
   }
 
+  /** This replica has written all records below the result before `sinceMs`, by its wall clock. */
+  firstOffsetWrittenSince(sinceMs: number): number {
+    const { segments, logStartOffset, nextOffset } = this.#state;
+    const offset = segments.writeTimes.firstOffsetSince(sinceMs, segments.all());
+    return Math.max(logStartOffset, Math.min(offset, nextOffset));
+  }
+
   /** The first record with the largest timestamp in [`from`, `upTo`) (KIP-734). */
   maxTimestamp(upTo: Offset = this.logEndOffset, from = 0): Promise<TimestampedOffset | undefined> {
     return this.#times.maximum(upTo, from);

@@ -176,6 +176,7 @@ export function createProducePath(
 ): ProducePath {
   return replicas.createProducePath({
     storage: services.namespaces.limiter,
+    recordIds: services.recordIds,
     jobIds: services.jobIds,
     checkForwarding: (intent) => internalProducer.check(intent),
     schedules: services.scheduleForwarder,

@@ -65,3 +65,5 @@ export type { PartitionRoute } from './routing/partition-route.ts';
 export type * from './remote-tier.ts';
 export type { UnifiedLog } from './unified-log.ts';
 export { applyLocalRetention } from './local-retention.ts';
+export type { RequestedRecordId } from './produce/pending-append.ts';
+export type { RecordIdIndexes } from './produce/preparations/check-record-ids.ts';

@@ -118,6 +118,7 @@ function untieredSettings(
       minCleanableDirtyRatio: config.get('min.cleanable.dirty.ratio'),
       deleteRetentionMs: config.get('delete.retention.ms'),
       minCompactionLagMs: config.get('min.compaction.lag.ms'),
+      recordIdWindowMs: config.get('record.id.window.ms'),
       maxCompactionLagMs: config.get('max.compaction.lag.ms'),
       messageTimestampType: config.get('message.timestamp.type'),
       searchIndex: config.get('search.index.enable'),

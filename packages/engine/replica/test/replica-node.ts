@@ -118,6 +118,7 @@ export class ReplicaNode {
   /** They accept everything. A test can replace their methods at any time. */
   readonly features: ProduceFeatures = {
     storage: { checkStorage: () => undefined },
+    recordIds: { load: () => undefined, findRepeated: () => [] },
     jobIds: {
       checkIds: () => undefined,
       claimant: () => ({

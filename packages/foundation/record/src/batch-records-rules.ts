@@ -18,7 +18,9 @@ import {
   visitHeaders,
   type HeaderVisitor,
 } from './record-header.ts';
+import { RECORD_ID_HEADER, STORED_RECORD_ID_HEADER } from './record-id.ts';
 
+const RECORD_ID_KEYS = [RECORD_ID_HEADER, STORED_RECORD_ID_HEADER].map(encodeUtf8);
 const JOB_ID_KEYS = [JOB_ID_HEADER, DERIVED_JOB_ID_HEADER].map(encodeUtf8);
 const ROUTING_KEY = encodeUtf8(ROUTING_KEY_HEADER);
 /** Readers build all headers of a record at once. One takes 2 bytes before compression, but over 100 as objects. */
@@ -70,7 +72,7 @@ function walkFault(
   const dense = rules.origin !== 'replica';
   const { recordCount, lastOffsetDelta, baseTimestamp } = batch;
   const { markedHeader, headerRule } = rules;
-  const jobs: JobHeaderScan = { hasId: false, fault: undefined };
+  const jobs: JobHeaderScan = { hasId: false, hasRecordId: false, fault: undefined };
   let at = start;
   let previous = -1;
   let minDelta = Number.MAX_VALUE;
@@ -100,6 +102,7 @@ function walkFault(
       if (jobs.fault !== undefined)
         return invalid(`has an invalid header in record ${index}: ${jobs.fault}.`);
       batch.hasJobId ||= jobs.hasId;
+      batch.hasRecordId ||= jobs.hasRecordId;
     }
     if (dense && at - frame.headersAt > MAX_ROUTING_KEY_BYTES) {
       visitHeaders(bytes, frame, batch, markLongRoutingKey);
@@ -149,16 +152,23 @@ function walkFault(
 
 interface JobHeaderScan {
   hasId: boolean;
+  hasRecordId: boolean;
   fault: string | undefined;
 }
 
-const scanJobHeader: HeaderVisitor<JobHeaderScan> = (scan, bytes, keyAt, keyLength, valueAt, valueLength) => {
-  for (const key of JOB_ID_KEYS) {
-    if (scan.hasId || keyLength !== key.length) continue;
+function isAnyKey(keys: readonly Uint8Array[], bytes: Uint8Array, keyAt: number, keyLength: number): boolean {
+  for (const key of keys) {
+    if (keyLength !== key.length) continue;
     let at = keyLength - 1;
     while (at >= 0 && bytes[keyAt + at] === key[at]) at--;
-    scan.hasId = at < 0;
+    if (at < 0) return true;
   }
+  return false;
+}
+
+const scanJobHeader: HeaderVisitor<JobHeaderScan> = (scan, bytes, keyAt, keyLength, valueAt, valueLength) => {
+  scan.hasId ||= isAnyKey(JOB_ID_KEYS, bytes, keyAt, keyLength);
+  scan.hasRecordId ||= isAnyKey(RECORD_ID_KEYS, bytes, keyAt, keyLength);
   if (isJobOptionKey(bytes, keyAt, keyLength)) {
     scan.fault ??= validateJobOptionHeader({
       key: decodeUtf8(byteView(bytes, keyAt, keyLength)),

@@ -118,6 +118,7 @@ function headerAt(bytes: Uint8Array, at: number): ValidatedBatch {
   batch.at = at;
   batch.hasMarkedHeader = false;
   batch.hasJobId = false;
+  batch.hasRecordId = false;
   return batch;
 }
 

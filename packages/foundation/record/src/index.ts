@@ -115,4 +115,11 @@ export { correctTimestamps } from './timestamp-correction.ts';
 export * from './job-options.ts';
 export * from './flow-headers.ts';
 export { utf8Bytes, writeUtf8 } from './utf8-writer.ts';
-export { RECORD_ID_HEADER } from './record-id.ts';
+export { fingerprintRecord, type RecordFingerprint } from './record-fingerprint.ts';
+export {
+  findStoredRecordId,
+  hasStoredRecordIds,
+  RECORD_ID_HEADER,
+  recordIdStamp,
+  STORED_RECORD_ID_HEADER,
+} from './record-id.ts';

@@ -55,6 +55,8 @@ export type ValidatedBatch = Omit<BatchHeader, 'maxTimestamp' | 'timestampType'>
   hasMarkedHeader?: boolean;
   /** Whether a record may have `JOB_ID_HEADER` or `DERIVED_JOB_ID_HEADER`. Undefined if that is not known. */
   hasJobId?: boolean;
+  /** The same for `RECORD_ID_HEADER` and `STORED_RECORD_ID_HEADER`. */
+  hasRecordId?: boolean;
   /** Whether a client has sent a routing key above `MAX_ROUTING_KEY_BYTES`. */
   hasLongRoutingKey?: boolean;
   /** The size of the records of a compressed batch, once they were decompressed. */

@@ -13,18 +13,11 @@ import {
   type Codecs,
   type ValidatedBatch,
 } from '@tidemark/record';
-import {
-  CpuThrottle,
-  type SuccessfulAppend,
-  type Partition,
-  readJobsInBatch,
-  type StoredJob,
-} from '@tidemark/replica';
+import { type SuccessfulAppend, type Partition, readJobsInBatch, type StoredJob } from '@tidemark/replica';
 import { decodePayload, type ScheduleChangeRequester } from '@tidemark/schedule';
 import type { Cancellations } from '../cancellations/cancellations.ts';
 import { identifyJob, readJobIdentity } from '../job-events/job-identity.ts';
-import { ALL_RECORDS } from '../scan/job-selection.ts';
-import { scanRecords } from '../scan/scan-records.ts';
+import { isStagedCompletely, replayBatches } from '../scan/replay-batches.ts';
 import type { CancelOutcome, RecordProgress } from '../share-partition/share-leader-types.ts';
 import type { SharePartitions } from '../share-partition/share-partitions.ts';
 import type { JobIdMemory } from './job-id-memory.ts';
@@ -59,7 +52,6 @@ function markCancelled(job: CancelledJob): boolean {
   return isFirst;
 }
 
-const POLL_MS = 5;
 const ACCEPTED_MS = 1_000;
 const SWEEP_INTERVAL_MS = 3_000;
 const SWEEP_JOBS = 10_000;
@@ -322,43 +314,24 @@ export class PartitionJobIds {
     return accepted ?? -1;
   }
 
-  async #loadLog(
-    endOffset: number,
-    accepted: number,
-    progress: RecordProgress,
-  ): Promise<Failure | undefined> {
+  #loadLog(endOffset: number, accepted: number, progress: RecordProgress): Promise<Failure | undefined> {
     const partition = this.#partition;
-    const { log } = partition;
     const [nowMs, windowStartMs] = [this.#options.clock.wallMs(), this.#windowStartMs];
     const add = (job: StoredJob): void => {
       const { offset, source, timestampMs } = job;
       if (source !== undefined) {
-        // The log can have been cut between a control record and its batch.
-        const epoch = log.endOffsetForEpoch(source.leaderEpoch);
-        const isComplete = epoch?.epoch === source.leaderEpoch && offset < epoch.endOffset;
+        const isComplete = isStagedCompletely(partition, source, offset);
         if (isComplete && source.offset > accepted) this.index.add(job, Math.min(timestampMs, nowMs));
       } else if (timestampMs > windowStartMs || !progress.isFinished(offset)) {
         this.index.add(job, Math.min(timestampMs, nowMs), this.#state.isCancelled(offset));
       }
     };
     const { clock, codecs } = this.#options;
-    // Producers wait for the IDs, so the scan only yields to other work and does not pause.
-    const budget = { throttle: new CpuThrottle(clock, 0) };
+    const range = { from: this.#state.startOffset, to: endOffset };
     // The index follows transactions itself, as it does for appends.
-    const range = { selection: ALL_RECORDS, from: this.#state.startOffset, to: endOffset };
-    while (range.from < endOffset) {
-      // Waits until the high watermark has reached the end.
-      if (range.from >= partition.highWatermark) await this.#sleeper.sleep(POLL_MS);
-      const scanned = await scanRecords({ partition, clock, codecs }, range, budget, (records) => {
-        if (this.isClosed) return 'stop';
-        for (const batch of records.storedBatches()) this.#effectOf(batch, add)?.();
-        return 'continue';
-      });
-      if (isFailure(scanned)) return scanned;
-      if (this.isClosed) return failure('LEADER_NOT_AVAILABLE', 'the job IDs are loaded again');
-      range.from = scanned.nextOffset;
-    }
-    return undefined;
+    return replayBatches({ partition, clock, codecs }, range, this.#sleeper, (batch) =>
+      this.#effectOf(batch, add)?.(),
+    );
   }
 
   /** Visits the jobs that are older than the window again and again, and stores where the first one that is left begins. */

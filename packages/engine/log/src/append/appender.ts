@@ -161,6 +161,7 @@ export class Appender {
       else if (isLeader && batchMaxTimestamp(bytes, batch.at) !== maxTimestamp) {
         rewriteMaxTimestamp(bytes, batch.at, maxTimestamp);
       }
+      state.segments.writeTimes.add(batchBase, segment.writtenMs, nowMs);
       segment.touch(nowMs);
       const recordCount = batchRecordCount(bytes, batch.at);
       segment.account(lastOffset, maxTimestamp, sizeBytes, recordCount);

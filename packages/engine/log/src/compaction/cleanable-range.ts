@@ -4,12 +4,14 @@
 // - segments above the last stable offset, because the outcome of a transaction may still be unknown
 // - segments above the durable recovery point, where recovery would treat a gap between two segments as a torn write
 // - segments with records younger than `min.compaction.lag.ms`
+// - segments in which an earlier pass has stopped at a record ID, until `record.id.window.ms` has passed
 
 import { NO_LIMIT } from '@tidemark/config';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import type { TimeLookup } from '../read/time-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
+import { isInRecordIdWindow } from './held-record-ids.ts';
 
 export interface CleanableRange {
   /** All segments that can be cleaned, from the first one on, including those already clean. */
@@ -53,6 +55,7 @@ export async function findCleanableRange(
     if (end > limit) break;
     const isDirty = end > firstDirtyOffset;
     if (isDirty && lagMs > 0 && (await times.newestTime(segment)) > nowMs - lagMs) break;
+    if (isDirty && segment.hasRecordIds && isInRecordIdWindow(segment, config, nowMs)) break;
     if (isDirty) {
       dirtyBytes += segment.sizeBytes;
       const firstMs = await times.firstTimestamp(segment);

@@ -18,6 +18,7 @@ import { TidemarkError, type DiskFile } from '@tidemark/core';
 import {
   batchEndTxnMarker,
   batchHasDeleteHorizon,
+  hasStoredRecordIds,
   toEmptyBatch,
   isScheduledBatch,
   readBatchHeader,
@@ -32,6 +33,7 @@ import { BatchCleaner, type CleanedBatch } from './batch-cleaner.ts';
 import type { CleanableRange } from './cleanable-range.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
+import { isInRecordIdWindow } from './held-record-ids.ts';
 import { OffsetMap } from './offset-map.ts';
 import { groupSegments, type GroupedSegment } from './segment-groups.ts';
 
@@ -141,6 +143,7 @@ export class CleaningPass {
       if (segmentEnd <= firstDirtyOffset) continue;
       if (this.#mappedEnd < endOffset) break;
       await this.#enter(transactions, segment, segmentEnd);
+      const isRecent = isInRecordIdWindow(segment, this.#state.config, this.#nowMs);
       const isDone = await this.#eachBatch(segment, (batch) => {
         const header = readBatchHeader(batch);
         const marker = batchEndTxnMarker(batch);
@@ -149,7 +152,11 @@ export class CleaningPass {
         const isData = !header.isControl || isScheduledBatch(header);
         const isAborted = isData && transactions.batchRead(header);
         const isDirty = this.#mappedEnd === endOffset && header.lastOffset >= firstDirtyOffset;
-        return isDirty && !header.isControl && !isAborted ? this.#mapBatch(batch) : undefined;
+        if (!isDirty || header.isControl || isAborted) return undefined;
+        if (!isRecent || !hasStoredRecordIds(batch, header)) return this.#mapBatch(batch);
+        segment.hasRecordIds = true;
+        this.#mappedEnd = Math.max(firstDirtyOffset, header.baseOffset);
+        return undefined;
       });
       if (!isDone) return false;
     }

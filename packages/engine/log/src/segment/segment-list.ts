@@ -2,11 +2,13 @@
 
 import { invariant } from '@tidemark/core';
 import type { Segment } from './segment.ts';
+import { WriteTimes } from './write-times.ts';
 
 export class SegmentList {
   readonly #segments: Segment[] = [];
   /** Rises whenever segments are removed or replaced, which moves the others to new positions. */
   version = 0;
+  readonly writeTimes = new WriteTimes();
 
   get count(): number {
     return this.#segments.length;

@@ -49,6 +49,8 @@ export class Segment {
   createdMs: number;
   /** Wall clock time of the last write in ms. After a restart, the modification time of the file. */
   writtenMs: number;
+  /** A cleaning has found records with IDs in the segment. */
+  hasRecordIds = false;
   /** Whether there are batches without any record timestamp. Undefined if unknown, for segments written before the last start. */
   hasUntimed: boolean | undefined = false;
   /** Largest timestamp of the first batch; -1 if there is none. */

@@ -8,6 +8,7 @@ import type { Feature, FeatureContext } from './feature.ts';
 import { groupFeatureSettings, openGroups, type GroupServices } from './groups.ts';
 import { openJobs, type JobServices } from './jobs.ts';
 import { type NamespaceServices, openNamespaces } from './namespaces.ts';
+import { openRecordIds, type RecordIdServices } from './record-ids.ts';
 import { openSchedules, scheduleFeatureSettings, type ScheduleServices } from './schedules.ts';
 import { openShareGroups, shareFeatureSettings, type ShareServices } from './share-groups.ts';
 import { openTieredStorage, type TieredStorageServices } from './tiered-storage.ts';
@@ -20,6 +21,7 @@ export type FeatureServices = GroupServices &
   ScheduleServices &
   TieredStorageServices &
   BackupServices &
+  RecordIdServices &
   JobServices;
 
 export type FeatureSettings = Readonly<ReturnType<typeof featureSettings>>;
@@ -46,6 +48,7 @@ export function openFeatures(context: FeatureContext, settings: FeatureSettings)
   const schedules = openSchedules(context, settings.schedules);
   const namespaces = openNamespaces(context, groups.services, transactions.services, schedules.services);
   const jobs = openJobs(context, settings.shares, shares.services, schedules.services);
+  const recordIds = openRecordIds(context);
   const backups = openBackups(
     context,
     settings.tiering,
@@ -61,12 +64,23 @@ export function openFeatures(context: FeatureContext, settings: FeatureSettings)
       ...shares.services,
       ...schedules.services,
       ...jobs.services,
+      ...recordIds.services,
       ...tiering.services,
       ...backups.services,
     },
     close: async () => {
       // Members can wait for a rebalance longer than the grace period, so their requests end before anything waits.
-      for (const feature of [backups, groups, tiering, jobs, transactions, shares, schedules, namespaces])
+      for (const feature of [
+        backups,
+        groups,
+        tiering,
+        jobs,
+        recordIds,
+        transactions,
+        shares,
+        schedules,
+        namespaces,
+      ])
         await feature.close();
     },
   };

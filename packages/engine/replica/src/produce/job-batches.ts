@@ -112,29 +112,41 @@ export function requestedJobIds(
   const replacing = new Set<number>();
   const ids = new Map<number, string>();
   let [hasOwner, hasDerivedId] = [false, false];
-  let first = 0;
-  for (const { at, sizeBytes, partitionLeaderEpoch, recordCount, hasJobId } of request.batches) {
-    // A client can send any base offset, also one that a cursor rejects. The log replaces it anyway.
-    rewriteBatch(request.bytes, at, 0 as Offset, partitionLeaderEpoch);
-    const cursor = cursorOn(request.bytes.subarray(at, at + sizeBytes), codecs);
-    while (hasJobId === true && ids.size <= maxCount && cursor.next()) {
-      const headers = cursor.headers();
-      hasDerivedId ||= headers.some((header) => claimsDerivedJobId(header, topicId));
-      const job = jobHeaders(headers);
-      if (job === undefined) continue;
-      if (headers.some(({ key }) => key === JOB_REPLACE_HEADER)) replacing.add(first + cursor.offset);
-      ids.set(first + cursor.offset, job.id);
-      hasOwner ||= job.owner !== ANONYMOUS;
-    }
-    first += recordCount;
-  }
+  visitRequestedRecords(request, 'hasJobId', codecs, (record, index) => {
+    const headers = record.headers();
+    hasDerivedId ||= headers.some((header) => claimsDerivedJobId(header, topicId));
+    const job = jobHeaders(headers);
+    if (job === undefined) return true;
+    if (headers.some(({ key }) => key === JOB_REPLACE_HEADER)) replacing.add(index);
+    ids.set(index, job.id);
+    hasOwner ||= job.owner !== ANONYMOUS;
+    return ids.size <= maxCount;
+  });
   return { ids, replacing, hasOwner, hasDerivedId };
+}
+
+/** Visits the records of the batches that have `flag`, with their index in the request, while `visit` returns true. */
+export function visitRequestedRecords(
+  { bytes, batches }: PartitionBatches,
+  flag: 'hasJobId' | 'hasRecordId',
+  codecs: Codecs,
+  visit: (record: RecordCursor, index: number, batch: ValidatedBatch) => boolean,
+): void {
+  // A client can send any base offset, also one that a cursor rejects. The log replaces it anyway.
+  for (const { at, partitionLeaderEpoch } of batches)
+    rewriteBatch(bytes, at, 0 as Offset, partitionLeaderEpoch);
+  let first = 0;
+  for (const batch of batches) {
+    const cursor = cursorOn(bytes.subarray(batch.at, batch.at + batch.sizeBytes), codecs);
+    while (batch[flag] === true && cursor.next()) if (!visit(cursor, first + cursor.offset, batch)) return;
+    first += batch.recordCount;
+  }
 }
 
 /** The request with `owner` as the last header of each job with an ID. */
 export function withJobOwnerHeader(request: PartitionBatches, owner: string, codecs: Codecs): Uint8Array {
   const added = { key: JOB_OWNER_HEADER, value: encodeUtf8(owner) };
-  return withChangedHeaders(request, codecs, (headers) =>
+  return withChangedHeaders(request, 'hasJobId', codecs, (headers) =>
     headers.some(({ key }) => key === JOB_ID_HEADER)
       ? [...headers.filter(({ key }) => key !== JOB_OWNER_HEADER), added]
       : headers,
@@ -147,19 +159,20 @@ export const withoutDerivedJobIds = (
   topicId: string,
   codecs: Codecs,
 ): Uint8Array =>
-  withChangedHeaders(request, codecs, (headers) =>
+  withChangedHeaders(request, 'hasJobId', codecs, (headers) =>
     headers.filter((header) => !claimsDerivedJobId(header, topicId)),
   );
 
-/** Changes only batches with job IDs. */
-function withChangedHeaders(
+/** Changes only the batches in which the validation has set `flag`. */
+export function withChangedHeaders(
   { bytes, batches }: PartitionBatches,
+  flag: 'hasJobId' | 'hasRecordId',
   codecs: Codecs,
   change: (headers: readonly RecordHeader[]) => readonly RecordHeader[],
 ): Uint8Array {
   const changed = batches.map((batch) => {
     const sent = bytes.subarray(batch.at, batch.at + batch.sizeBytes);
-    if (batch.hasJobId !== true) return sent;
+    if (batch[flag] !== true) return sent;
     const builder = new BatchBuilder({ capacityBytes: 2 * sent.length });
     const cursor = cursorOn(sent, codecs);
     while (cursor.next()) {

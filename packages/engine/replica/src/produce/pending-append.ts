@@ -19,11 +19,29 @@ export interface PendingAppend {
   /** The records of the producer. It has no batches until they are validated. */
   sent: ProducedBatches;
   /** What any of the batches has. Set by the validation. */
-  readonly contains: { jobIds: boolean; schedules: boolean; transaction: boolean };
+  readonly contains: { jobIds: boolean; recordIds: boolean; schedules: boolean; transaction: boolean };
   /** What the log gets for `sent`. The routing stage decides it again in every pass. */
   stored: ProducedBatches;
   /** Set if the records have job IDs, or have waited behind a request with job IDs. */
   jobs: JobAdmission | undefined;
+  /** Set if records have IDs. Every pass decides again which of them are `repeated`, by their index in the request. */
+  recordIds: { readonly requested: readonly RequestedRecordId[]; repeated: readonly number[] } | undefined;
+}
+
+export interface RequestedRecordId {
+  /** The index of the record in the request. */
+  readonly index: number;
+  readonly key: Uint8Array | null;
+  readonly id: Uint8Array;
+}
+
+/** The indexes of the records that are dropped because of a job ID or a record ID, in ascending order. */
+export function droppedRecords(
+  { recordIds }: PendingAppend,
+  duplicateJobs: readonly number[],
+): readonly number[] {
+  if (recordIds === undefined) return duplicateJobs;
+  return [...duplicateJobs, ...recordIds.repeated].sort((one, other) => one - other);
 }
 
 /**

@@ -9,7 +9,7 @@ import type { ReplicaObserver } from '../replica-observer.ts';
 import type { PartitionAddress, ProduceRequest } from '../requests.ts';
 import { awaitAcks, outcomeOf, receiptOf } from './acknowledgement.ts';
 import { AppendTiming } from './append-timing.ts';
-import type { AppendStage, PendingAppend } from './pending-append.ts';
+import { droppedRecords, type AppendStage, type PendingAppend } from './pending-append.ts';
 import { Production, type PendingProduce } from './production.ts';
 import { findStoredPrefix } from './resent-batch.ts';
 import { createStages, type StageOptions } from './stages.ts';
@@ -59,7 +59,7 @@ export class ProducePath {
     }
     const { leaderEpoch } = partition;
     const sent = { ok: true, bytes: entry.bytes, batches: [] } as const;
-    const contains = { jobIds: false, schedules: false, transaction: false };
+    const contains = { jobIds: false, recordIds: false, schedules: false, transaction: false };
     const append = {
       request,
       production,
@@ -72,6 +72,7 @@ export class ProducePath {
       contains,
       stored: sent,
       jobs: undefined,
+      recordIds: undefined,
     };
     const wait = this.#pass(append, -1, undefined);
     if (wait !== undefined) void this.#resume(append, wait);
@@ -151,7 +152,7 @@ export class ProducePath {
         at,
         isFailure(dropped)
           ? outcomeOf(partition, dropped)
-          : receiptOf(partition, appended, shift, dropped, replacing),
+          : receiptOf(partition, appended, shift, droppedRecords(append, dropped), replacing),
       );
     // The batch can be committed although its request fails, and a repetition of it claims nothing.
     const replaced = jobs?.claim?.cancelReplaced?.(appended.lastOffset);

@@ -12,6 +12,7 @@ import { storageLimitCheck, type StorageLimit } from './checks/storage-limit.ts'
 import type { FirstSequenceValidator } from './first-sequence-validator.ts';
 import type { JobIdClaims } from './job-admission.ts';
 import type { AppendStage } from './pending-append.ts';
+import { checkRecordIds, type RecordIdIndexes } from './preparations/check-record-ids.ts';
 import { claimJobIds } from './preparations/claim-job-ids.ts';
 import { countSchedules, type ScheduleLimit } from './preparations/count-schedules.ts';
 import { joinTransaction } from './preparations/join-transaction.ts';
@@ -27,6 +28,7 @@ import type { WriteCheck } from './write-intent.ts';
 /** What the features of a broker contribute to the write path. */
 export interface ProduceFeatures {
   readonly storage: StorageLimit;
+  readonly recordIds: RecordIdIndexes;
   readonly jobIds: JobIdClaims;
   /** Whether unroutable records can be forwarded to a topic. */
   readonly checkForwarding: WriteCheck;
@@ -54,6 +56,7 @@ export function createStages(options: StageOptions): readonly AppendStage[] {
     accessModeCheck,
     storageLimitCheck(options),
     producerLimitCheck,
+    checkRecordIds(options),
     claimJobIds(options),
     routingCheck(options),
     // From here on, `stored` is what will be appended.

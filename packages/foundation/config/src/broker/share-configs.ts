@@ -27,6 +27,12 @@ export const shareSpecs = {
     unit: 'bytes',
     doc: 'The memory for the job IDs of the partitions that a broker leads. An ID takes 180 bytes and 2 for each character. One queue can use up to half of it, and one user four fifths. Then further IDs are rejected with the retriable THROTTLING_QUOTA_EXCEEDED. A new leader loads all stored IDs, also above this limit. The default is lowered to a quarter of the heap.',
   }),
+  'record.ids.max.bytes': long(48 * MIB, {
+    own: true,
+    min: 4_096,
+    unit: 'bytes',
+    doc: 'The memory for the record IDs of the partitions that a broker leads. An ID takes about 20 bytes during record.id.window.ms, and one topic can use three quarters of what the others leave. Then further IDs are rejected with THROTTLING_QUOTA_EXCEEDED. A new leader loads all IDs of the window, also above this limit.',
+  }),
   'share.coordinator.write.timeout.ms': int(5_000, {
     min: 1,
     unit: 'ms',

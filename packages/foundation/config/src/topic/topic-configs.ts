@@ -15,6 +15,8 @@ import { remoteStorageSpecs } from './remote-storage-configs.ts';
 import { throttledReplicaSpecs } from './replication-throttle.ts';
 import { unroutableSpecs } from './unroutable-configs.ts';
 
+export const MAX_RECORD_ID_WINDOW_MS = 600_000;
+
 /** Maps each topic setting to the broker setting that it overrides. */
 export const topicToBrokerConfig = {
   'cleanup.policy': 'log.cleanup.policy',
@@ -102,6 +104,15 @@ const topicOnlySpecs = {
     noLimit: -1,
     unit: 'ms',
     doc: 'How long after its timestamp a record of this topic expires for all share groups. If a group has a setting with this name, too, the shorter time counts. Consumer groups still get expired records. -1: never.',
+  }),
+  'record.id.window.ms': long(120_000, {
+    own: true,
+    scope: 'topic',
+    dynamic: true,
+    min: 1_000,
+    max: MAX_RECORD_ID_WINDOW_MS,
+    unit: 'ms',
+    doc: 'For at least this long after a record with an ID was stored, its partition drops records with the same key and ID. A new leader reads the records of this period before it accepts IDs.',
   }),
   [RETENTION_GROUPS_CONFIG]: list([], {
     own: true,

@@ -24,6 +24,7 @@ const minimums = {
   'fetch.max.bytes': () => 4 * MIB,
   'queued.max.response.bytes': (config) => Math.max(8 * MIB, config.get('fetch.max.bytes')),
   'replica.fetch.window.bytes': (config) => config.get('replica.fetch.response.max.bytes'),
+  'record.ids.max.bytes': () => 2 * MIB,
   'log.tail.bytes': () => 4 * MIB,
   'log.index.cache.bytes': () => 4 * MIB,
   'log.search.cache.bytes': () => 4 * MIB,

@@ -30,6 +30,7 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
     'the heap (--max-old-space-size)': heapBytes,
     'log.tail.bytes': config.get('log.tail.bytes'),
     'buffers kept for reuse': MAX_IDLE_BUFFER_BYTES,
+    'record.ids.max.bytes': config.get('record.ids.max.bytes'),
     'log.index.cache.bytes': config.get('log.index.cache.bytes'),
     'log.search.cache.bytes': config.get('log.search.cache.bytes'),
     // Requests being received, waiting, and being written.

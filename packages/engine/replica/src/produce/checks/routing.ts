@@ -1,10 +1,10 @@
-// Rejects unroutable records, and decides what the log gets: duplicate jobs are dropped, and scheduled and forwarded records are staged.
+// Rejects unroutable records, and decides what the log gets: duplicates are dropped, and scheduled and forwarded records are staged.
 // Bindings can change during a wait, so every pass decides again. It sets `stored`, and leaves the records in `sent` as they are.
 
 import { isFailure } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import { withoutRecords } from '../job-batches.ts';
-import type { AppendCheck } from '../pending-append.ts';
+import { droppedRecords, type AppendCheck } from '../pending-append.ts';
 import { stageScheduledBatches } from '../scheduled-batches.ts';
 import type { UnroutableRecords } from '../unroutable-records.ts';
 import type { WriteCheck } from '../write-intent.ts';
@@ -20,9 +20,8 @@ export function routingCheck({ codecs, unroutable, checkForwarding }: RoutingOpt
     const { request, partition, sent, jobs, nowMs } = append;
     const forwarding = unroutable.decide(partition, sent, checkForwarding);
     if (isFailure(forwarding)) return forwarding;
-    const duplicates = jobs?.duplicates;
-    let stored =
-      duplicates === undefined || duplicates.length === 0 ? sent : withoutRecords(sent, duplicates, codecs);
+    const duplicates = droppedRecords(append, jobs?.duplicates ?? []);
+    let stored = duplicates.length === 0 ? sent : withoutRecords(sent, duplicates, codecs);
     if (!stored.ok) return stored;
     if (forwarding !== undefined || append.contains.schedules) {
       stored = stageScheduledBatches(

@@ -56,6 +56,7 @@ function accept(append: PendingAppend, bytes: Uint8Array, result: ValidationResu
   const { contains } = append;
   for (const batch of result.batches) {
     contains.jobIds ||= batch.hasJobId === true;
+    contains.recordIds ||= batch.hasRecordId === true;
     contains.schedules ||= batch.hasMarkedHeader === true;
     contains.transaction ||= batch.isTransactional;
   }

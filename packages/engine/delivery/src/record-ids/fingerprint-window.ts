@@ -1,0 +1,87 @@
+// The fingerprints of recent records. Each hash table has those of a short period and is dropped as a whole, so
+// an entry needs no time of its own, and nothing is ever deleted from a table or copied to a larger one.
+//
+// Contract: a fingerprint stays for the whole window, and at most an eighth longer.
+
+import type { RecordFingerprint } from '@tidemark/record';
+
+const WORDS = 3;
+const MAX_LOAD = 0.8;
+const PERIODS = 8;
+const MIN_ENTRIES = 16;
+const MAX_ENTRIES = 100_000;
+/** The objects around the array of a table. */
+const TABLE_BYTES = 256;
+
+export const FINGERPRINT_BYTES = (4 * WORDS) / MAX_LOAD;
+
+/** A set with linear probing. A slot is free if its first word is 0. */
+class Table {
+  readonly capacity: number;
+  readonly firstMs: number;
+  readonly #words: Int32Array;
+  lastMs: number;
+  count = 0;
+
+  constructor(capacity: number, firstMs: number) {
+    this.capacity = capacity;
+    this.firstMs = firstMs;
+    this.lastMs = firstMs;
+    this.#words = new Int32Array(WORDS * Math.ceil(capacity / MAX_LOAD));
+  }
+
+  get sizeBytes(): number {
+    return TABLE_BYTES + this.#words.byteLength;
+  }
+
+  has(fingerprint: RecordFingerprint): boolean {
+    return this.#words[this.#find(fingerprint)] !== 0;
+  }
+
+  add(fingerprint: RecordFingerprint, timeMs: number): void {
+    this.#words.set(fingerprint, this.#find(fingerprint));
+    this.count += 1;
+    this.lastMs = Math.max(this.lastMs, timeMs);
+  }
+
+  /** Returns the position of the fingerprint, or else that of the free slot for it. */
+  #find([a, b, c]: RecordFingerprint): number {
+    const words = this.#words;
+    let at = WORDS * ((c >>> 1) % (words.length / WORDS));
+    while (words[at] !== 0 && (words[at] !== a || words[at + 1] !== b || words[at + 2] !== c))
+      at = at + WORDS === words.length ? 0 : at + WORDS;
+    return at;
+  }
+}
+
+export class FingerprintWindow {
+  readonly #onResize: (addedBytes: number) => void;
+  #tables: Table[] = [];
+
+  /** `onResize` gets a negative number when memory is released. */
+  constructor(onResize: (addedBytes: number) => void) {
+    this.#onResize = onResize;
+  }
+
+  has(fingerprint: RecordFingerprint): boolean {
+    return this.#tables.some((table) => table.has(fingerprint));
+  }
+
+  add(fingerprint: RecordFingerprint, timeMs: number, windowMs: number): void {
+    let table = this.#tables.at(-1);
+    const isFull = table?.count === table?.capacity;
+    if (table === undefined || isFull || timeMs - table.firstMs > windowMs / PERIODS) {
+      // The next period probably brings as many records as the last one.
+      const expected = Math.ceil((table?.count ?? 0) * (isFull ? 2 : 1.1));
+      table = new Table(Math.min(MAX_ENTRIES, Math.max(MIN_ENTRIES, expected)), timeMs);
+      this.#tables.push(table);
+      this.#onResize(table.sizeBytes);
+    }
+    table.add(fingerprint, timeMs);
+  }
+
+  dropBefore(timeMs: number): void {
+    for (const table of this.#tables) if (table.lastMs < timeMs) this.#onResize(-table.sizeBytes);
+    this.#tables = this.#tables.filter(({ lastMs }) => lastMs >= timeMs);
+  }
+}

@@ -1,0 +1,140 @@
+// The recent record IDs of one led partition. The log is their only storage, so a record and its ID are stored
+// together or not at all. This class reads the window from the log once, and then follows the appends.
+//
+// Contract: after `isClosed`, it holds no memory, and another instance has to be created.
+
+import { Sleeper } from '@tidemark/async';
+import { isFailure, type Clock, type Failure } from '@tidemark/core';
+import {
+  findStoredRecordId,
+  fingerprintRecord,
+  isScheduledBatch,
+  readBatchHeader,
+  RecordCursor,
+  type Codecs,
+  type RecordHeader,
+  type ValidatedBatch,
+} from '@tidemark/record';
+import type { Partition, RequestedRecordId, SuccessfulAppend } from '@tidemark/replica';
+import { decodePayload, readStagedRecords } from '@tidemark/schedule';
+import { isStagedCompletely, replayBatches } from '../scan/replay-batches.ts';
+import { FingerprintWindow } from './fingerprint-window.ts';
+
+export interface PartitionRecordIdsOptions {
+  readonly clock: Clock;
+  readonly codecs: Codecs;
+  /** Returns 32 random bits. */
+  readonly newSeed: () => number;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+export class PartitionRecordIds {
+  /** Resolves when `state` is no longer `loading`. */
+  readonly loaded: Promise<void>;
+  readonly #partition: Partition;
+  readonly #options: PartitionRecordIdsOptions;
+  readonly #sleeper: Sleeper;
+  readonly #window: FingerprintWindow;
+  readonly #seed: number;
+  #state: 'loading' | 'ready' | Failure = 'loading';
+
+  constructor(partition: Partition, options: PartitionRecordIdsOptions, onResize: (bytes: number) => void) {
+    this.#partition = partition;
+    this.#options = options;
+    this.#sleeper = new Sleeper(options.clock);
+    this.#window = new FingerprintWindow(onResize);
+    this.#seed = options.newSeed();
+    partition.appendListeners.add(this.#appended);
+    this.loaded = this.#load().catch(options.onFatal);
+  }
+
+  get state(): 'loading' | 'ready' | Failure {
+    return this.#state;
+  }
+
+  get isClosed(): boolean {
+    return this.#sleeper.isClosed;
+  }
+
+  close(): void {
+    this.#partition.appendListeners.delete(this.#appended);
+    this.#sleeper.close();
+    this.#window.dropBefore(Infinity);
+  }
+
+  expire(): void {
+    this.#window.dropBefore(this.#windowStartMs);
+  }
+
+  /** See `RecordIdIndexes`. */
+  findRepeated(records: readonly RequestedRecordId[]): number[] {
+    this.expire();
+    const earlier = records.length > 1 ? new FingerprintWindow(() => undefined) : undefined;
+    const repeated: number[] = [];
+    for (const { index, key, id } of records) {
+      const fingerprint = fingerprintRecord(this.#seed, key, id);
+      if (this.#window.has(fingerprint) || earlier?.has(fingerprint) === true) repeated.push(index);
+      else earlier?.add(fingerprint, 0, Infinity);
+    }
+    return repeated;
+  }
+
+  get #windowMs(): number {
+    return this.#partition.settings.log.recordIdWindowMs!;
+  }
+
+  get #windowStartMs(): number {
+    return this.#options.clock.wallMs() - this.#windowMs;
+  }
+
+  /** Reads only the local log, because writes must not depend on the object store. */
+  async #load(): Promise<void> {
+    const partition = this.#partition;
+    const { localLog } = partition;
+    const range = { from: localLog.firstOffsetWrittenSince(this.#windowStartMs), to: localLog.nextOffset };
+    const failed = await replayBatches({ ...this.#options, partition }, range, this.#sleeper, (batch) =>
+      this.#addBatch(batch, 'replayed'),
+    );
+    this.#state = failed ?? 'ready';
+    if (failed !== undefined) this.close();
+  }
+
+  readonly #appended = (
+    bytes: Uint8Array,
+    batches: readonly ValidatedBatch[],
+    { written }: SuccessfulAppend,
+  ): void => {
+    if (batches.every(({ hasRecordId }) => hasRecordId === false)) return;
+    for (const { at, sizeBytes } of batches) this.#addBatch(bytes.subarray(at, at + sizeBytes), 'appended');
+    // The log has dropped the batches, so their retries must be stored.
+    written.catch(() => this.close());
+  };
+
+  #addBatch(batch: Uint8Array, origin: 'appended' | 'replayed'): void {
+    const { clock, codecs } = this.#options;
+    const [partition, nowMs, windowMs] = [this.#partition, clock.wallMs(), this.#windowMs];
+    const add = (key: Uint8Array | null, headers: readonly RecordHeader[]): void => {
+      const stored = findStoredRecordId(headers, partition.topicId);
+      // A scheduled record comes a second time when it is due, which can be long after its window.
+      if (stored === undefined || stored.storedMs < nowMs - windowMs) return;
+      this.#window.add(
+        fingerprintRecord(this.#seed, key, stored.id),
+        Math.min(stored.storedMs, nowMs),
+        windowMs,
+      );
+    };
+    const header = readBatchHeader(batch);
+    if (isScheduledBatch(header)) {
+      const staged = readStagedRecords(batch, codecs);
+      for (const { payload, source, offset } of isFailure(staged) ? [] : staged) {
+        const { key, headers } = decodePayload(payload);
+        if (origin === 'appended' || isStagedCompletely(partition, source, offset)) add(key, headers);
+      }
+    } else if (header.compression === 'none') {
+      const cursor = new RecordCursor({ codecs, checkCrcs: false });
+      cursor.load(batch);
+      while (cursor.next()) if (cursor.headerCount > 0) add(cursor.key(), cursor.headers());
+    }
+  }
+}

@@ -1,0 +1,43 @@
+// Reads the log from which a new leader rebuilds its job IDs or record IDs.
+
+import type { Sleeper } from '@tidemark/async';
+import { failure, isFailure, type Failure } from '@tidemark/core';
+import { CpuThrottle, type Partition } from '@tidemark/replica';
+import type { SourcePosition } from '@tidemark/schedule';
+import { ALL_RECORDS } from './job-selection.ts';
+import { scanRecords, type ScanSource } from './scan-records.ts';
+
+const POLL_MS = 5;
+
+/**
+ * Visits all batches in the range, also those of transactions, and waits for those that are not committed yet.
+ * Fails like `scanRecords`, and with LEADER_NOT_AVAILABLE after `sleeper` was closed.
+ */
+export async function replayBatches(
+  source: ScanSource,
+  offsets: { readonly from: number; readonly to: number },
+  sleeper: Sleeper,
+  visit: (batch: Uint8Array) => void,
+): Promise<Failure | undefined> {
+  // Producers wait for the IDs, so the scan only yields to other work and does not pause.
+  const budget = { throttle: new CpuThrottle(source.clock, 0) };
+  const range = { selection: ALL_RECORDS, ...offsets };
+  while (range.from < range.to) {
+    if (range.from >= source.partition.highWatermark) await sleeper.sleep(POLL_MS);
+    const scanned = await scanRecords(source, range, budget, (records) => {
+      if (sleeper.isClosed) return 'stop';
+      for (const batch of records.storedBatches()) visit(batch);
+      return 'continue';
+    });
+    if (isFailure(scanned)) return scanned;
+    if (sleeper.isClosed) return failure('LEADER_NOT_AVAILABLE', 'the IDs are loaded again');
+    range.from = scanned.nextOffset;
+  }
+  return undefined;
+}
+
+/** A failover can cut the log between the control record of a scheduled record and its batch, at `offset`. */
+export function isStagedCompletely({ log }: Partition, source: SourcePosition, offset: number): boolean {
+  const epoch = log.endOffsetForEpoch(source.leaderEpoch);
+  return epoch?.epoch === source.leaderEpoch && offset < epoch.endOffset;
+}
