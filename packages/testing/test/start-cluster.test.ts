@@ -104,7 +104,7 @@ describe('startCluster', () => {
     const channel = new Channel(cluster.broker(1).address);
     const request = { queue: 'mails', jobs: [{ data: Buffer.from('1') }] };
     const adding = channel.unary(queueService.AddJobs, request, { timeoutMs: 120_000 });
-    expect((await adding.finally(() => channel.close())).error).to.equal(null);
+    expect((await adding.finally(() => channel.close())).results[0]!.error).to.equal(null);
   });
 
   it('reports why a broker does not start', async () => {

@@ -1,10 +1,9 @@
 // A client of QueueService for tests: a plain grpc-js client, as third-party clients are.
-import { queueService } from '@tidemark/grpc';
+import { errorFromStatus, queueService, type CallDefinition } from '@tidemark/grpc';
 import type {
-  AddJobsRequest,
+  ConfirmedResultOutput,
   DeliveredJobOutput,
-  ErrorDetailOutput,
-  JobOutcome,
+  ItemErrorOutput,
   JobResult,
   LostJobOutput,
   NewJob,
@@ -12,13 +11,17 @@ import type {
   ProcessJobsResponseOutput,
   WorkerStart,
 } from '@tidemark/messages';
-import type { ClientDuplexStream } from '@grpc/grpc-js';
+import type { ClientDuplexStream, ClientReadableStream, ServiceError } from '@grpc/grpc-js';
 import type { TestCaller } from '../../../packages/server/broker/test/security-harness.ts';
 import { until } from '../../eventually.ts';
 
 export type TextJob = Omit<NewJob, 'data'> & { readonly data: string };
 
 export const textOf = ({ data }: { readonly data: Uint8Array }): string => Buffer.from(data).toString();
+
+/** Returns the name of the error in the status of a failed call. */
+export const errorName = (status: unknown): string =>
+  errorFromStatus(status as ServiceError, 'the broker').error;
 
 export class GrpcQueue {
   readonly caller: TestCaller;
@@ -30,16 +33,41 @@ export class GrpcQueue {
   }
 
   /** Returns `added`, `duplicate` or the name of the error for each job, or only the error of the whole call. */
-  async tryAdd(jobs: readonly (string | TextJob)[], rest: AddJobsRequest = {}): Promise<string[]> {
-    const { error, results } = await this.caller.call(queueService.AddJobs, {
+  tryAdd(jobs: readonly (string | TextJob)[], { timeoutMs = 600_000 } = {}): Promise<string[]> {
+    const request = {
       queue: this.name,
       jobs: jobs
         .map((job) => (typeof job === 'string' ? { data: job } : job))
         .map((job) => ({ ...job, data: Buffer.from(job.data) })),
-      ...rest,
+    };
+    const { path, requestSerialize, responseDeserialize } = queueService.AddJobs;
+    const options = { deadline: Date.now() + timeoutMs };
+    return new Promise((resolve) => {
+      this.caller.client.makeUnaryRequest(
+        path,
+        requestSerialize,
+        responseDeserialize,
+        request,
+        options,
+        (error, response) =>
+          resolve(
+            response?.results.map((each) => each.error?.name ?? (each.duplicate ? 'duplicate' : 'added')) ?? [
+              errorName(error),
+            ],
+          ),
+      );
     });
-    if (results.length === 0) return error === null ? [] : [error.name];
-    return results.map((each) => each.error?.name ?? (each.duplicate ? 'duplicate' : 'added'));
+  }
+
+  /** Opens WaitForJob or WatchJobs. */
+  follow<I, O>(
+    { path, requestSerialize, responseDeserialize }: CallDefinition<I, O>,
+    request: I,
+  ): ClientReadableStream<O> {
+    return this.caller.client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, {
+      queue: this.name,
+      ...request,
+    });
   }
 
   async add(...jobs: readonly (string | TextJob)[]): Promise<void> {
@@ -47,12 +75,12 @@ export class GrpcQueue {
     if (failed !== undefined) throw new Error(`${this.name}: ${failed}`);
   }
 
-  /** The counts other than 0, such as `waiting 2, dead 1`, or the name of the error. */
+  /** The counts other than 0, such as `waiting 2, dead 1`. */
   async counts(): Promise<string> {
     const counts = await this.caller.call(queueService.GetJobCounts, { queue: this.name });
     const states = ['waiting', 'delayed', 'active', 'retrying', 'dead'] as const;
     const text = states.flatMap((state) => (counts[state] === 0 ? [] : `${state} ${counts[state]}`));
-    return counts.error?.name ?? text.join(', ');
+    return text.join(', ');
   }
 
   untilCounts(expected: string): Promise<void> {
@@ -61,8 +89,7 @@ export class GrpcQueue {
 
   work(slots?: number, start: WorkerStart = {}): GrpcWorker {
     return new GrpcWorker(this.caller, {
-      start: { queue: this.name, ...start },
-      ...(slots !== undefined && { slots }),
+      start: { queue: this.name, ...start, ...(slots !== undefined && { slots }) },
     });
   }
 }
@@ -72,24 +99,28 @@ export class GrpcWorker {
   /** Received, but not returned by `next` yet. */
   readonly jobs: DeliveredJobOutput[] = [];
   readonly lost: LostJobOutput[] = [];
-  readonly errors: ErrorDetailOutput[] = [];
-  /** Resolves with the names of all errors, followed by `broken` unless the broker has ended the stream. */
+  readonly warnings: ItemErrorOutput[] = [];
+  readonly confirmed: ConfirmedResultOutput[] = [];
+  resumeToken: Uint8Array = new Uint8Array();
+  /** Resolves with the names of all warnings, followed by that of the error in the status, if any. */
   readonly ended: Promise<string[]>;
   #hasEnded = false;
 
   constructor({ client }: TestCaller, first: ProcessJobsRequest) {
     const { path, requestSerialize, responseDeserialize } = queueService.ProcessJobs;
     this.call = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
-    this.call.on('data', ({ job, lost, error }: ProcessJobsResponseOutput) => {
-      if (job !== null) this.jobs.push(job);
-      if (lost !== null) this.lost.push(lost);
-      if (error !== null) this.errors.push(error);
+    this.call.on('data', ({ started, job, confirmed, lost, warning }: ProcessJobsResponseOutput) => {
+      if (started) this.resumeToken = started.resumeToken;
+      if (job) this.jobs.push(job);
+      if (confirmed) this.confirmed.push(...confirmed.results);
+      if (lost) this.lost.push(lost);
+      if (warning) this.warnings.push(warning);
     });
     this.ended = new Promise<string[]>((resolve) => {
-      this.call.on('error', () => resolve(['broken'])).on('end', () => resolve([]));
+      this.call.on('error', (error) => resolve([errorName(error)])).on('end', () => resolve([]));
     }).then((last) => {
       this.#hasEnded = true;
-      return [...this.errors.map(({ name }) => name), ...last];
+      return [...this.warnings.map(({ name }) => name), ...last];
     });
     this.call.write(first);
   }
@@ -97,16 +128,26 @@ export class GrpcWorker {
   async next(): Promise<DeliveredJobOutput> {
     await until(() => this.jobs.length > 0 || this.#hasEnded);
     const job = this.jobs.shift();
-    if (job === undefined) throw new Error(`the stream has ended: ${JSON.stringify(this.errors)}`);
+    if (job === undefined) throw new Error(`the stream has ended: ${(await this.ended).join()}`);
     return job;
   }
 
   finish(
-    { deliveryId }: { readonly deliveryId: number },
-    outcome: JobOutcome = 'JOB_OUTCOME_COMPLETED',
-    rest: JobResult = {},
+    { deliveryId }: Pick<DeliveredJobOutput, 'deliveryId'>,
+    outcome: JobResult = { completed: {} },
   ): void {
-    this.call.write({ results: [{ deliveryId, outcome, ...rest }] });
+    this.call.write({ update: { results: [{ deliveryId, ...outcome }] } });
+  }
+
+  /** Returns the fields with which a second stream continues these jobs. */
+  resuming(...jobs: readonly DeliveredJobOutput[]): WorkerStart {
+    return {
+      resume: {
+        resumeToken: this.resumeToken,
+        streamNumber: 1,
+        deliveryIds: jobs.map(({ deliveryId }) => deliveryId),
+      },
+    };
   }
 
   /** Closes the sending side, and waits for the end of the stream. */

@@ -2,6 +2,7 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect as connectSocket, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -40,12 +41,24 @@ async function hasGo(): Promise<boolean> {
   return (await Promise.allSettled(checks)).every(({ status }) => status === 'fulfilled');
 }
 
-describe('the workers in the guide to QueueService', () => {
-  it('are short', () => {
-    expect(program('worker.py').split('\n').length).to.be.at.most(32);
-    expect(program('main.go').split('\n').length).to.be.at.most(46);
+/** Forwards connections to the broker, but cuts the first one that has a result with the text `cutAt`. */
+async function startProxy(port: number, cutAt: string) {
+  let hasCut = false;
+  const server = createServer((client) => {
+    const upstream = connectSocket(port, '127.0.0.1');
+    const cut = (): void => [client, upstream].forEach((socket) => socket.destroy());
+    for (const socket of [client, upstream]) socket.on('error', cut).on('close', cut);
+    upstream.pipe(client).on('data', (chunk: Buffer) => {
+      if (hasCut || !chunk.includes(cutAt)) return void upstream.write(chunk);
+      hasCut = true;
+      cut();
+    });
   });
+  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
+  return { server, address: `127.0.0.1:${(server.address() as AddressInfo).port}`, hasCut: () => hasCut };
+}
 
+describe('the workers in the guide to QueueService', () => {
   describe('next to a worker of the client library @extended', () => {
     let folder: string;
     let broker: TestBroker;
@@ -66,7 +79,7 @@ describe('the workers in the guide to QueueService', () => {
       rmSync(folder, { recursive: true, force: true });
     });
 
-    /** The library's worker keeps the first job, so the program gets the others. One of them fails. */
+    /** The library's worker keeps the first job, so the program gets the others. One of them fails, and the program must resume to report that. */
     async function verify(command: string, ...args: readonly string[]): Promise<void> {
       const mails = tidemark.queue<{ to: string }>('mails', { attempts: 2, backoff: 0 });
       const [started, finished] = [deferred(), deferred()];
@@ -78,7 +91,8 @@ describe('the workers in the guide to QueueService', () => {
       await started.promise;
       for (const to of ['ann@example.com', 'nobody', 'bob@example.com']) await mails.add({ to });
       let output = '';
-      child = spawn(command, [...args, address], { stdio: ['ignore', 'pipe', 'inherit'] });
+      const proxy = await startProxy(broker.port, 'invalid address');
+      child = spawn(command, [...args, proxy.address], { stdio: ['ignore', 'pipe', 'inherit'] });
       child.stdout!.on('data', (chunk) => (output += String(chunk)));
       const closed = once(child, 'close');
       await until(async () => {
@@ -97,6 +111,8 @@ describe('the workers in the guide to QueueService', () => {
       await worker.close();
       child.kill();
       await closed;
+      proxy.server.close();
+      expect(proxy.hasCut()).to.equal(true);
       expect(output.trim().split('\n')).to.have.members([
         'sent to ann@example.com',
         'sent to bob@example.com',

@@ -55,23 +55,21 @@ describe('QueueService in a cluster', () => {
     expect(worker.lost).to.deep.equal([]);
   });
 
-  it('continues on another broker without an attempt after a shutdown of its own @extended', async () => {
-    const { leader, others } = await start(3_600_000);
-    await queueAt(leader).add('a');
-    const stopped = queueAt(leader).work();
-    await stopped.next();
-    expect(await leader.server.stop()).to.equal(0);
-    expect(await stopped.ended).to.deep.equal(['NETWORK_EXCEPTION']);
-    expect(await attemptOf(queueAt(others[0]!).work())).to.equal('a 1');
-  });
-
-  it('gets its job again on another broker after its own is killed @extended', async () => {
-    const { leader, others } = await start(5_000);
-    await queueAt(leader).add('a');
-    const killed = queueAt(others[0]!).work();
-    await killed.next();
-    await others[0]!.server.kill();
-    expect(await killed.ended).to.include('broken');
-    expect(await attemptOf(queueAt(leader).work())).to.equal('a 1');
-  });
+  for (const end of ['stop', 'kill'] as const) {
+    it(`resumes on another broker after a ${end} of its own, which has led the queue @extended`, async () => {
+      const { leader, others } = await start(3_600_000);
+      await queueAt(leader).add('kept', 'unseen');
+      const first = queueAt(leader).work(2);
+      const [kept] = [await first.next(), await first.next()];
+      await leader.server[end]();
+      expect(await first.ended).to.deep.equal(['NETWORK_EXCEPTION']);
+      const second = queueAt(others[0]!).work(1, first.resuming(kept));
+      second.finish(kept);
+      expect(await attemptOf(second)).to.equal('unseen 1');
+      expect(await second.stop()).to.deep.equal([]);
+      expect(second.confirmed).to.deep.equal([
+        { deliveryId: kept.deliveryId, alreadyEnded: false, error: null },
+      ]);
+    });
+  }
 });

@@ -5,12 +5,18 @@ import fc from 'fast-check';
 import { connect, Consumer, type Tidemark } from '@tidemark/client';
 import type { NewQueueOptions } from '@tidemark/client/admin';
 import { queueService } from '@tidemark/grpc';
-import type { JobInfoOutput, ProcessJobsRequest, WatchJobsResponseOutput } from '@tidemark/messages';
+import type {
+  JobInfoOutput,
+  JobResult,
+  ProcessJobsRequest,
+  WaitForJobResponseOutput,
+  WatchJobsResponseOutput,
+} from '@tidemark/messages';
 import { TestBroker } from '../../../packages/server/broker/test/harness.ts';
 import { TestCaller } from '../../../packages/server/broker/test/security-harness.ts';
 import { until } from '../../eventually.ts';
 import { NamespaceBroker } from '../namespaces/namespace-broker.ts';
-import { GrpcQueue, GrpcWorker, textOf } from './grpc-queue.ts';
+import { errorName, GrpcQueue, GrpcWorker, textOf } from './grpc-queue.ts';
 
 const MIB = 1024 * 1024;
 /** No lock and no session expires during a test. */
@@ -49,8 +55,7 @@ describe('QueueService', () => {
 
   const declare = (options: NewQueueOptions) => broker.operator.queues.create(queue.name, options);
   const find = async (id: string): Promise<JobInfoOutput | null> => {
-    const { error, job } = await caller.call(queueService.FindJob, { queue: queue.name, id });
-    expect(error).to.equal(null);
+    const { job } = await caller.call(queueService.FindJob, { queue: queue.name, id });
     return job;
   };
   const topicNames = async (): Promise<string[]> =>
@@ -62,7 +67,8 @@ describe('QueueService', () => {
         { data: 'a', id: 'one' },
         { data: 'b', id: 'one' },
         { data: 'c', priority: 10 },
-        { data: 'd', delayMs: 1, deliverAtMs: 1 },
+        { data: 'd', backoffMs: 1, backoffDelaysMs: [1] },
+        { data: 'd', headers: [{ key: 'tidemark.job.id', value: Buffer.from('two') }] },
         { data: 'e', deliverAtMs: 2 ** 62 },
         { data: 'f', delayMs: -1 },
         'x'.repeat(1.5 * MIB),
@@ -74,6 +80,7 @@ describe('QueueService', () => {
         'duplicate',
         'INVALID_REQUEST',
         'INVALID_REQUEST',
+        'INVALID_REQUEST',
         'INVALID_RECORD',
         'INVALID_REQUEST',
         'MESSAGE_TOO_LARGE',
@@ -81,38 +88,47 @@ describe('QueueService', () => {
         'added',
       ]);
       await queue.untilCounts('waiting 2, delayed 1');
-      const { error } = await caller.call(queueService.AddJobs, {
+      const { results } = await caller.call(queueService.AddJobs, {
         queue: queue.name,
         jobs: [{}, { priority: -1 }],
       });
-      expect(error?.message).to.contain('priority is -1');
+      expect(results[1]!.error?.message).to.contain('priority is -1');
     });
 
     it('rejects an invalid call as a whole', async () => {
-      const failure = (jobs: readonly string[]) => queue.tryAdd(jobs).catch(String);
+      const failure = (jobs: readonly string[]) =>
+        caller
+          .call(queueService.AddJobs, {
+            queue: queue.name,
+            jobs: jobs.map((data) => ({ data: Buffer.from(data) })),
+          })
+          .catch(String);
       expect(await new GrpcQueue(caller, 'no spaces').tryAdd(['a'])).to.deep.equal([
         'INVALID_TOPIC_EXCEPTION',
       ]);
-      expect(await queue.tryAdd(['a'], { timeoutMs: 1 })).to.deep.equal(['INVALID_REQUEST']);
+      expect(await failure([])).to.contain('INVALID_ARGUMENT');
+      expect(await queue.tryAdd([{ data: 'a', priority: 10 }])).to.deep.equal(['INVALID_REQUEST']);
       expect(await failure(new Array<string>(5).fill('x'.repeat(MIB)))).to.contain(
         'above the limit of 4194304',
       );
       expect(await failure(new Array<string>(10_001).fill(''))).to.contain('10001 jobs, above the limit');
       const headers = new Array<object>(100_001).fill({});
-      expect(await queue.tryAdd([{ data: '', headers }]).catch(String)).to.contain('100001 headers');
+      expect(
+        await caller.call(queueService.AddJobs, { queue: queue.name, jobs: [{ headers }] }).catch(String),
+      ).to.contain('100001 headers');
       expect(await topicNames()).to.deep.equal([]);
     });
 
-    it('waits for a full queue until its timeout, and limits the memory of the waiting jobs', async () => {
+    it('waits for a full queue until its deadline, and limits the memory of the waiting jobs', async () => {
       await declare({ maxBacklog: { jobs: 1 } });
       await queue.add('a');
       await until(
-        async () => (await queue.tryAdd(['b'], { timeoutMs: 200 }))[0] === 'THROTTLING_QUOTA_EXCEEDED',
+        async () => (await queue.tryAdd(['b'], { timeoutMs: 400 }))[0] === 'THROTTLING_QUOTA_EXCEEDED',
       );
       const waiting = queue.tryAdd(new Array<string>(3).fill('x'.repeat(0.9 * MIB)), { timeoutMs: 120_000 });
       await until(async () => {
-        const { error } = await caller.call(queueService.AddJobs, { queue: queue.name });
-        return error?.message.includes('record.streams.max.bytes') === true;
+        const probe = caller.call(queueService.AddJobs, { queue: queue.name, jobs: [{ priority: -1 }] });
+        return /RESOURCE_EXHAUSTED.*wait to be added/.test(await probe.then(() => '', String));
       });
       await new GrpcQueue(caller, `${queue.name}-other`).add('c');
       await tidemark.queue(queue.name).setMaxBacklog(null);
@@ -132,11 +148,11 @@ describe('QueueService', () => {
       expect(await queue.counts()).to.equal('waiting 4, active 1');
       worker.finish(first);
       const second = await worker.next();
-      worker.call.write({ slots: 2 });
+      worker.call.write({ update: { slots: 2 } });
       const third = await worker.next();
       expect([first, second, third].map(textOf)).to.deep.equal(['a', 'b', 'c']);
       await queue.untilCounts('waiting 2, active 2');
-      worker.call.write({ slots: 0 });
+      worker.call.write({ update: { slots: 0 } });
       worker.finish(second);
       worker.finish(third);
       await queue.untilCounts('waiting 2');
@@ -152,9 +168,9 @@ describe('QueueService', () => {
       await until(() => worker.jobs.length === 5);
       const [completed, failed, unrecoverable, released] = worker.jobs;
       worker.finish(completed!);
-      worker.finish(failed!, 'JOB_OUTCOME_FAILED', { error: 'no route' });
-      worker.finish(unrecoverable!, 'JOB_OUTCOME_UNRECOVERABLE', { error: 'no address' });
-      worker.finish(released!, 'JOB_OUTCOME_RELEASED');
+      worker.finish(failed!, { failed: { error: 'no route' } });
+      worker.finish(unrecoverable!, { failed: { unrecoverable: true, error: 'no address' } });
+      worker.finish(released!, { released: {} });
       expect(await worker.stop()).to.deep.equal([]);
       expect(await find('completed')).to.include({ state: 'QUEUE_JOB_STATE_COMPLETED' });
       expect(await find('failed')).to.include({
@@ -168,10 +184,10 @@ describe('QueueService', () => {
       await queue.untilCounts('waiting 2, retrying 1, dead 1');
     });
 
-    it('uses an attempt for the jobs of a broken stream, and gives them to others at once', async () => {
+    it('uses an attempt for the jobs of a broken stream, and gives them to others after resume_timeout_ms', async () => {
       await declare({ backoff: 0 });
       await queue.add('a', 'b', 'c');
-      const crashed = queue.work(2);
+      const crashed = queue.work(2, { resumeTimeoutMs: 1 });
       await until(() => crashed.jobs.length === 2);
       crashed.call.cancel();
       const worker = queue.work(1);
@@ -191,7 +207,7 @@ describe('QueueService', () => {
       const worker = queue.work(1, { maxProcessingMs: 100 });
       const slow = await worker.next();
       await until(() => worker.lost.length > 0);
-      expect(worker.lost[0]).to.include({ deliveryId: slow.deliveryId });
+      expect(worker.lost[0]).to.deep.include({ deliveryId: slow.deliveryId });
       expect(worker.lost[0]!.reason).to.contain('longer than 100 ms');
       await queue.untilCounts('waiting 1, dead 1');
       worker.finish(slow);
@@ -213,7 +229,7 @@ describe('QueueService', () => {
       await until(() => worker.lost.length > 0);
       expect(worker.lost[0]!.reason).to.contain('the job was cancelled');
       expect(await queue.counts()).to.equal('waiting 1, active 1');
-      worker.finish(running, 'JOB_OUTCOME_FAILED');
+      worker.finish(running, { failed: {} });
       expect(textOf(await worker.next())).to.equal('last');
       await queue.untilCounts('active 1');
       worker.call.cancel();
@@ -234,39 +250,44 @@ describe('QueueService', () => {
 
     it('ends the stream after an invalid request', async () => {
       const start = { queue: queue.name };
-      const errorsOf = (first: ProcessJobsRequest, second: ProcessJobsRequest = {}) => {
+      const errorsOf = (first: ProcessJobsRequest, second: ProcessJobsRequest = { heartbeat: {} }) => {
         const worker = new GrpcWorker(caller, first);
         worker.call.write(second);
         return worker.ended;
       };
       await queue.add({ data: 'a', id: 'one' });
       const worker = queue.work();
-      worker.finish(await worker.next(), 'JOB_OUTCOME_UNSPECIFIED');
+      worker.finish(await worker.next(), {});
       expect(await worker.ended).to.deep.equal(['INVALID_REQUEST']);
+      await queue.untilCounts('retrying 1');
       expect(await find('one')).to.include({ attempts: 1 });
       for (const errors of [
-        errorsOf({ slots: 1 }),
-        errorsOf({ start, slots: 1_001 }),
+        errorsOf({ update: { slots: 1 } }),
+        errorsOf({ start: { ...start, slots: 1_001 } }),
         errorsOf({ start: { ...start, maxProcessingMs: -1 } }),
         errorsOf({ start }, { start }),
-        errorsOf({ start }, { results: [{ deliveryId: 7, outcome: 'JOB_OUTCOME_COMPLETED' }] }),
+        errorsOf({ start }, { update: { results: [{ deliveryId: Buffer.from('7'), completed: {} }] } }),
+        errorsOf({ start }, { update: { reports: [{ deliveryId: Buffer.from('7') }] } }),
+        errorsOf({ start }, {}),
+        errorsOf({ start: { ...start, resumeTimeoutMs: -1 } }),
+        errorsOf({ start: { ...start, resume: { streamNumber: 1 } } }),
       ])
         expect(await errors).to.deep.equal(['INVALID_REQUEST']);
     });
 
     it('responds to the requests of the client library', async () => {
       const worker = queue.work();
-      const ask = async (
-        ...result: readonly [outcome: 'JOB_OUTCOME_COMPLETED' | 'JOB_OUTCOME_FAILED', text: string]
-      ) => {
+      const ask = async (outcome: JobResult) => {
         const reply = tidemark.queue(queue.name).request('tea', { timeout: '2m' }).catch(String);
-        worker.finish(await worker.next(), result[0], { value: Buffer.from(result[1]), error: result[1] });
+        worker.finish(await worker.next(), outcome);
         return reply;
       };
       const large = 'x'.repeat(MIB / 4);
-      expect(await ask('JOB_OUTCOME_COMPLETED', JSON.stringify({ large }))).to.deep.equal({ large });
-      expect(await ask('JOB_OUTCOME_FAILED', 'sold out')).to.equal('HandlerError: sold out');
-      expect(await ask('JOB_OUTCOME_COMPLETED', 'no JSON')).to.match(/^HandlerError: .*JSON/);
+      expect(await ask({ completed: { value: Buffer.from(JSON.stringify({ large })) } })).to.deep.equal({
+        large,
+      });
+      expect(await ask({ failed: { error: 'sold out' } })).to.equal('HandlerError: sold out');
+      expect(await ask({ completed: { value: Buffer.from('no JSON') } })).to.match(/^HandlerError: .*JSON/);
       worker.call.cancel();
     });
   });
@@ -276,17 +297,17 @@ describe('QueueService', () => {
     const worker = queue.work();
     const runNow = async () =>
       (await caller.call(queueService.RunJobNow, { queue: queue.name, id: 'a' })).found;
-    for (const outcome of ['JOB_OUTCOME_RELEASED', 'JOB_OUTCOME_FAILED'] as const) {
+    for (const outcome of ['released', 'failed'] as const) {
       const job = await worker.next();
       expect(job).to.include({ name: 'hook', attempt: 1, lastAttempt: false });
-      worker.finish(job, outcome, { delayMs: 3_600_000 });
+      worker.finish(job, { [outcome]: { delayMs: 3_600_000 } });
       await queue.untilCounts('retrying 1');
       expect((await find('a'))!.dueAtMs).to.be.above(Date.now());
       expect(await runNow()).to.equal(true);
     }
     const last = await worker.next();
     expect(last).to.include({ attempt: 2, lastAttempt: true });
-    worker.finish(last, 'JOB_OUTCOME_FAILED');
+    worker.finish(last, { failed: {} });
     await queue.untilCounts('dead 1');
     expect([await runNow(), await worker.stop()]).to.deep.equal([false, []]);
   });
@@ -294,22 +315,30 @@ describe('QueueService', () => {
   it('returns results and events as the worker has sent them', async () => {
     const { results } = await caller.call(queueService.AddJobs, { queue: queue.name, jobs: [{}, {}] });
     const [first, second] = results.map(({ id }) => ({ queue: queue.name, id }));
-    const waits = [first!, second!].map((request) => caller.call(queueService.WaitForJob, request));
+    const waits = [first!, second!].map(
+      (request) =>
+        queue.follow(queueService.WaitForJob, request).toArray() as Promise<WaitForJobResponseOutput[]>,
+    );
     const worker = queue.work();
     const large = '12345678901234567891';
-    worker.finish(await worker.next(), 'JOB_OUTCOME_COMPLETED', { value: Buffer.from(large) });
-    worker.finish(await worker.next(), 'JOB_OUTCOME_UNRECOVERABLE', { error: 'sold out' });
-    const [completed, dead] = await Promise.all(waits);
+    worker.finish(await worker.next(), { completed: { value: Buffer.from(large) } });
+    worker.finish(await worker.next(), { failed: { unrecoverable: true, error: 'sold out' } });
+    const [completed, dead] = (await Promise.all(waits)).map((responses) => responses.at(-1)!.ended);
     expect(textOf({ data: completed!.result })).to.equal(large);
-    expect(dead!.error!.message).to.contain('has failed: sold out');
+    expect(dead).to.include({ type: 'QUEUE_JOB_EVENT_TYPE_DEAD', error: 'sold out' });
     expect(await find(first!.id)).to.include({ state: 'QUEUE_JOB_STATE_COMPLETED', attempts: 1 });
     const list = { queue: queue.name, state: 'QUEUE_JOB_STATE_COMPLETED' } as const;
     const { jobs } = await caller.call(queueService.ListQueueJobs, list);
     expect(jobs.map(({ result }) => textOf({ data: result }))).to.deep.equal([large]);
-    const { path, requestSerialize, responseDeserialize } = queueService.WatchJobs;
-    const stream = caller.client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
-    stream.end(second!);
-    const events = (await stream.toArray()) as WatchJobsResponseOutput[];
+    const watch = (request: object) =>
+      queue.follow(queueService.WatchJobs, request).toArray() as Promise<WatchJobsResponseOutput[]>;
+    const events = await watch(second!);
+    const { resumeToken } = events[1]!;
+    expect((await watch({ ...second, resumeToken })).slice(1)).to.deep.equal(events.slice(2));
+    expect(await watch({ ...first, resumeToken }).catch(errorName)).to.equal('INVALID_REQUEST');
+    expect(await queue.follow(queueService.WaitForJob, { id: 'none' }).toArray().catch(errorName)).to.equal(
+      'RESOURCE_NOT_FOUND',
+    );
     expect(events.map(({ event }) => event?.type)).to.deep.equal([
       undefined,
       'QUEUE_JOB_EVENT_TYPE_FAILED',
@@ -322,11 +351,13 @@ describe('QueueService', () => {
     const job = (data: string, id = '') => ({ queue: queue.name, job: { data: Buffer.from(data), id } });
     const addFlow = () =>
       caller.call(queueService.AddFlow, { jobs: [job('all', 'root'), job('a', 'a'), job('b')] });
-    expect((await addFlow()).error?.name).to.equal('RESOURCE_NOT_FOUND');
-    const missing = await caller.call(queueService.GetChildren, { queue: queue.name, id: 'root' });
-    expect(missing.error).to.include({ name: 'RESOURCE_NOT_FOUND', retriable: false });
+    expect(await addFlow().catch(errorName)).to.equal('RESOURCE_NOT_FOUND');
+    const missing = caller.call(queueService.GetChildren, { queue: queue.name, id: 'root' });
+    expect(await missing.catch(errorName)).to.equal('RESOURCE_NOT_FOUND');
+    const optionalRoot = caller.call(queueService.AddFlow, { jobs: [{ ...job('all'), optional: true }] });
+    expect(await optionalRoot.catch(errorName)).to.equal('INVALID_REQUEST');
     await declare({});
-    expect(await addFlow()).to.include({ error: null, id: 'root', duplicate: false });
+    expect(await addFlow()).to.include({ id: 'root', duplicate: false });
     expect(await addFlow()).to.include({ duplicate: true });
     const root = (await find('root'))!;
     expect(root.state).to.equal('QUEUE_JOB_STATE_WAITING_CHILDREN');
@@ -337,7 +368,7 @@ describe('QueueService', () => {
     });
     const worker = queue.work();
     for (const result of ['1', '12345678901234567890'])
-      worker.finish(await worker.next(), 'JOB_OUTCOME_COMPLETED', { value: Buffer.from(result) });
+      worker.finish(await worker.next(), { completed: { value: Buffer.from(result) } });
     const parent = await worker.next();
     const { children, total } = await caller.call(queueService.GetChildren, {
       queue: queue.name,
@@ -388,8 +419,8 @@ describe('QueueService', () => {
     ]);
 
     const worker = queue.work();
-    for (let at = 0; at < 4; at++) worker.finish(await worker.next(), 'JOB_OUTCOME_UNRECOVERABLE');
-    worker.call.write({ slots: 0 });
+    for (let at = 0; at < 4; at++) worker.finish(await worker.next(), { failed: { unrecoverable: true } });
+    worker.call.write({ update: { slots: 0 } });
     await queue.untilCounts('dead 4');
     const list = async (after = '') =>
       (
@@ -403,10 +434,8 @@ describe('QueueService', () => {
     const page = await list();
     const dead = [...page, ...(await list(page.at(-1)!.reference))];
     expect([page.length, ...dead.map(textOf).sort()]).to.deep.equal([3, 'a', 'b', 'c', 'd']);
-    const close = async (name: 'DiscardJobs' | 'ResendJobs', which: object) => {
-      const response = await caller.call(queueService[name], { ...request, ...which });
-      return response.error?.name ?? response.count;
-    };
+    const close = (name: 'DiscardJobs' | 'ResendJobs', which: object) =>
+      caller.call(queueService[name], { ...request, ...which }).then((response) => response.count, errorName);
     const references = dead.map(({ reference }) => reference);
     expect(await close('ResendJobs', { references: [references[0], delayed!.reference] })).to.equal(
       'INVALID_REQUEST',
@@ -435,11 +464,10 @@ describe('QueueService', () => {
         'CANCEL_OUTCOME_NOT_FOUND',
       );
       expect(await caller.call(queueService.ListQueueJobs, request)).to.deep.include({
-        error: null,
         jobs: [],
       });
       for (const method of [queueService.ResendJobs, queueService.DiscardJobs])
-        expect(await caller.call(method, request)).to.include({ error: null, count: 0 });
+        expect(await caller.call(method, request)).to.include({ count: 0 });
       expect(await topicNames()).to.deep.equal([]);
     };
     await expectEmpty();
@@ -451,16 +479,17 @@ describe('QueueService', () => {
     expect(await queue.counts()).to.equal('waiting 1');
   });
 
-  it('does not complete a job of a new queue with the result for a deleted one', async () => {
+  it('ends the worker of a deleted queue, whose result completes no job of a new one', async () => {
     await queue.add('old');
     const worker = queue.work(1);
     const old = await worker.next();
     await broker.operator.queues.delete(queue.name);
     await queue.add('new');
-    worker.finish(old);
-    const job = await worker.next();
-    expect([textOf(job), job.attempt]).to.deep.equal(['new', 1]);
-    worker.call.cancel();
+    expect((await worker.ended).at(-1)).to.equal('RESOURCE_NOT_FOUND');
+    const resumed = queue.work(1, worker.resuming(old));
+    resumed.finish(old);
+    expect(await resumed.ended).to.deep.equal(['RESOURCE_NOT_FOUND']);
+    expect(await queue.counts()).to.equal('waiting 1');
   });
 
   it('has the permissions of each caller', async () => {
@@ -487,17 +516,21 @@ describe('QueueService', () => {
       'ResendJobs',
       'DiscardJobs',
     ] as const) {
-      const { error } = await bob.caller.call(queueService[name] as typeof queueService.FindJob, request);
-      expect(error?.name, name).to.match(/AUTHORIZATION_FAILED$/);
+      const call = bob.caller.call(queueService[name] as typeof queueService.FindJob, request);
+      expect(await call.catch(errorName), name).to.match(/AUTHORIZATION_FAILED$/);
     }
-    const worker = bob.work();
-    await until(() => worker.errors.length > 0);
-    expect(worker.errors[0]!.name).to.match(/AUTHORIZATION_FAILED$/);
+    const own = queue.work(0);
+    await until(() => own.resumeToken.length > 0);
+    for (const start of [{}, own.resuming()])
+      expect(await bob.work(1, start).ended).to.deep.equal(['GROUP_AUTHORIZATION_FAILED']);
+    expect(await own.stop()).to.deep.equal([]);
     expect(await queue.counts()).to.equal('waiting 2');
     await allow('bob', 'topic', 'read');
     await allow('bob', 'group', 'read');
+    const worker = bob.work();
     expect(textOf(await worker.next())).to.equal('secret');
-    worker.call.cancel();
+    await broker.operator.security.deleteAcls({ principal: 'User:bob', resourceType: 'topic' });
+    expect((await worker.ended).at(-1)).to.equal('TOPIC_AUTHORIZATION_FAILED');
   });
 
   it('stores reports and results, and commits new jobs and records with a result', async () => {
@@ -506,21 +539,26 @@ describe('QueueService', () => {
     const worker = queue.work();
     const first = await worker.next();
     worker.call.write({
-      reports: [{ deliveryId: first.deliveryId, progress: Buffer.from('50'), logs: ['half'] }],
+      update: { reports: [{ deliveryId: first.deliveryId, progress: Buffer.from('50'), logs: ['half'] }] },
     });
-    worker.finish(first, 'JOB_OUTCOME_COMPLETED', {
-      value: Buffer.from('12345678901234567890'),
-      jobs: [{ queue: next.name, job: { data: Buffer.from('c') } }],
-      records: [{ topic: `${queue.name}-audit`, value: Buffer.from('d') }],
+    worker.finish(first, {
+      completed: {
+        value: Buffer.from('12345678901234567890'),
+        jobs: [{ queue: next.name, job: { data: Buffer.from('c') } }],
+        records: [{ topic: `${queue.name}-audit`, value: Buffer.from('d') }],
+      },
     });
     await next.untilCounts('waiting 1');
     const lost = [{ queue: next.name, job: { data: Buffer.from('e') } }];
-    worker.finish(await worker.next(), 'JOB_OUTCOME_COMPLETED', {
-      value: Buffer.from('no JSON'),
-      jobs: lost,
+    worker.finish(await worker.next(), {
+      completed: {
+        value: Buffer.from('no JSON'),
+        jobs: lost,
+      },
     });
     await queue.untilCounts('dead 1');
     await worker.stop();
+    expect(worker.confirmed.map(({ error }) => error?.name)).to.deep.equal([undefined, 'INVALID_REQUEST']);
     expect(await next.counts()).to.equal('waiting 1');
 
     const config = { 'isolation.level': 'read_committed', 'auto.offset.reset': 'earliest' } as const;
@@ -612,14 +650,12 @@ describe('QueueService', () => {
       references: fc.array(text, { maxLength: 2 }),
       all: fc.boolean(),
     });
-    const methods = Object.values(queueService).filter(({ requestStream }) => !requestStream);
+    const methods = Object.values(queueService).filter(({ responseStream }) => !responseStream);
     const worker = queue.work(1_000);
     for (const each of fc.sample(request, { seed: 1, numRuns: 40 })) {
       for (const method of methods) {
-        // The worker finishes no job, so a wait needs a limit.
-        const limit = method === queueService.WaitForJob && { timeoutMs: 50 };
-        const { error } = await caller.call(method as typeof queueService.FindJob, { ...each, ...limit });
-        expect(error?.name, `${method.path}: ${error?.message}`).to.not.equal('UNKNOWN_SERVER_ERROR');
+        const call = caller.call(method as typeof queueService.FindJob, each);
+        expect(await call.then(() => '', String), method.path).to.not.match(/INTERNAL|UNKNOWN_SERVER_ERROR/);
       }
     }
     expect(await worker.stop()).to.deep.equal([]);
@@ -639,44 +675,23 @@ describe('QueueService', () => {
       rmSync(own.folder, { recursive: true, force: true });
     });
 
-    /** Returns the jobs of the queue after the restart, with their attempts. */
-    async function restart(closing: Promise<void>): Promise<string[]> {
-      client.client.close();
-      await closing;
-      await own.stop(true);
-      const mails = await start({}, own.folder);
-      await mails.add('last');
-      const worker = mails.work(10);
-      await until(() => worker.jobs.map(textOf).includes('last'));
-      worker.call.cancel();
-      return worker.jobs.map((job) => `${textOf(job)} ${job.attempt}`);
-    }
-
-    it('waits for running jobs during a shutdown, and sends no others', async () => {
+    it('keeps the jobs of a worker through a restart', async () => {
       const mails = await start({});
       await mails.add('running', 'waiting');
       const worker = mails.work();
       const job = await worker.next();
       const closing = own.broker.close(600_000);
-      expect(await mails.tryAdd(['late']).catch(String)).to.contain('UNAVAILABLE: NETWORK_EXCEPTION');
-      worker.finish(job);
+      expect(await mails.tryAdd(['late'])).to.deep.equal(['NETWORK_EXCEPTION']);
       expect(await worker.ended).to.deep.equal(['NETWORK_EXCEPTION']);
       expect([...worker.lost, ...worker.jobs]).to.deep.equal([]);
-      expect(await restart(closing)).to.deep.equal(['waiting 1', 'last 1']);
-    });
-
-    it('uses no attempt for a job that outlasts a shutdown', async () => {
-      const mails = await start({});
-      await mails.add('long', { data: 'clock', delayMs: 200 });
-      const worker = mails.work(2);
-      const [long, clock] = [await worker.next(), await worker.next()];
-      // The broker has stored the start of the first job by now.
-      worker.finish(clock);
-      await mails.untilCounts('active 1');
-      const closing = own.broker.close(500);
-      expect(await worker.ended).to.deep.equal(['NETWORK_EXCEPTION']);
-      expect(worker.lost.map(({ deliveryId }) => deliveryId)).to.deep.equal([long.deliveryId]);
-      expect(await restart(closing)).to.deep.equal(['long 1', 'last 1']);
+      client.client.close();
+      await closing;
+      await own.stop(true);
+      const resumed = (await start({}, own.folder)).work(1, worker.resuming(job));
+      resumed.finish(job);
+      expect(textOf(await resumed.next())).to.equal('waiting');
+      await resumed.stop();
+      expect(resumed.confirmed[0]).to.include({ alreadyEnded: false, error: null });
     });
 
     it('renews the lock of a job while the stream lives @extended', async () => {

@@ -87,7 +87,7 @@ export const grpcUser = (caller: TestCaller): QueueUser => ({
             data: JSON.parse(textOf(job)) as string,
             attempt: job.attempt,
             complete: () => worker.finish(job),
-            fail: () => worker.finish(job, 'JOB_OUTCOME_FAILED'),
+            fail: () => worker.finish(job, { failed: {} }),
           }
         );
       },

@@ -123,6 +123,11 @@ export class JobWaits {
     }
   }
 
+  /** Resolves with the final event of the job, whose `position` cannot be used. */
+  async waitForEnd(queue: string, id: string, signal: AbortSignal): Promise<JobEvent> {
+    return toJobEvent('', await this.#end(queue, id, { timeoutMs: Infinity, signal }), this.#decode)!;
+  }
+
   /** For a job with a derived ID that was added after the log has ended at `fromOffset`. */
   async waitForNew(queue: string, id: string, fromOffset: number, timeoutMs: number): Promise<unknown> {
     const deadlineMs = this.#clock.monotonicMs() + timeoutMs;

@@ -1,15 +1,15 @@
 // The methods of `Queue` that the gateway needs, and that its published types leave out.
 import type { ChildJob } from '../admin/flow-types.ts';
 import type { ResultDecoder } from '../admin/flows.ts';
+import type { JobEvent } from '../admin/job-events.ts';
 import type { JobReference } from '../admin/jobs.ts';
 import type { Flow } from './add-flow.ts';
 import type { AddResult } from './add-result.ts';
 import type { Tidemark } from './connect.ts';
 import type { FormatOptions } from './data-format.ts';
-import type { JobAttempt } from './job-attempt.ts';
 import type { QueueJob } from './queue-worker.ts';
 import type { ProcessOptions, Queue } from './queue.ts';
-import type { RemoteOptions, RemoteProcessing } from './remote-worker.ts';
+import type { RemoteAttempt, RemoteOptions, RemoteProcessing, ResumableJob } from './remote-worker.ts';
 import type { BorrowOptions } from './shared-clients.ts';
 
 /**
@@ -47,7 +47,25 @@ export const addFlowWith = (
   format: FormatOptions<never>,
 ): Promise<AddResult> => tidemark.addFlowWith(flow, format);
 
-export const attemptOf = (job: QueueJob<unknown>): JobAttempt => job.writer;
+/** Unlike the job, the result has no reference to the decoded data. */
+export const toRemoteAttempt = ({ record, writer, signal }: QueueJob<unknown>): RemoteAttempt => ({
+  record,
+  writer,
+  signal,
+});
+
+export const toResumable = (
+  job: QueueJob<unknown>,
+  startedAtMs: number,
+  maxProcessingMs: number,
+): ResumableJob => job.toResumable(startedAtMs, maxProcessingMs);
+
+/** Creates the queue unless it exists, or this client has declared it before. */
+export const declareQueue = <T>(queue: Queue<T>): Promise<unknown> => queue.declare();
+
+/** Like `Queue.wait`, but resolves with the final event, also if the job is dead or cancelled. */
+export const waitForEnd = <T>(queue: Queue<T>, id: string, signal: AbortSignal): Promise<JobEvent> =>
+  queue.waitForEnd(id, signal);
 
 /** Makes the queue return results and progress as the bytes that the worker has sent. Parsing them would round large numbers. */
 export function keepResultsAsBytes<T>(queue: Queue<T>): void {

@@ -2,7 +2,7 @@
 import { settledWithin } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { derivedJobId } from '@tidemark/record';
-import type { JsonDecoder } from '../admin/job-events.ts';
+import type { JobEvent, JsonDecoder } from '../admin/job-events.ts';
 import type { JobHistory } from '../admin/job-history.ts';
 import { requireJobId } from '../admin/job-ids.ts';
 import type { JobEvents, JobEventsOptions, JobWaits } from '../admin/job-waits.ts';
@@ -44,6 +44,11 @@ export class QueueResults {
     const { timeout, signal } = options;
     const timeoutMs = timeout === undefined ? undefined : durationMs('timeout', timeout);
     return this.#waits.wait(this.#queue, id, { timeoutMs, signal });
+  }
+
+  async waitForEnd(id: string, signal: AbortSignal): Promise<JobEvent> {
+    requireJobId(id);
+    return this.#waits.waitForEnd(this.#queue, id, signal);
   }
 
   /** `create` is called if the queue does not exist. */

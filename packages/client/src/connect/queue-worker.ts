@@ -5,6 +5,7 @@ import type { FlowCalls } from '../admin/flows.ts';
 import { jobTopic, type JobQueue } from '../admin/job-topic.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
+import type { RemoteMember, SuspendOptions } from '../queue/remote-member.ts';
 import type { ShareRecord } from '../queue/share-record.ts';
 import { ShareConsumer } from '../queue/share-consumer.ts';
 import { jobRequestOf, type JobRequest } from '../request/request-headers.ts';
@@ -13,7 +14,14 @@ import type { DataFormat } from './data-format.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { JobAttempt } from './job-attempt.ts';
 import { encodeResult, stackOf } from './job-content.ts';
-import { JobReleased, type RemoteOptions, type RemoteProcessing } from './remote-worker.ts';
+import {
+  JobReleased,
+  toResumableJob,
+  toResumedRecord,
+  type RemoteOptions,
+  type RemoteProcessing,
+  type ResumableJob,
+} from './remote-worker.ts';
 import { Postpone, RetryAfter, UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded, type JobTimeout } from './time-limit.ts';
@@ -71,6 +79,11 @@ export class QueueJob<T> {
     this.writer = writer;
     this.#queue = queue;
     this.#job = job;
+  }
+
+  /** @internal */
+  toResumable(startedAtMs: number, maxProcessingMs: number): ResumableJob {
+    return toResumableJob(this.#job, startedAtMs, maxProcessingMs);
   }
 
   /** Undefined if it was sent without a routing key. */
@@ -158,8 +171,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
         ...(remote && { 'fetch.max.bytes': remote.fetchBytes }),
       },
       prefetchesShortJobs: remote === undefined,
-      demand: remote?.worker,
-      runsJobsRemotely: remote !== undefined,
+      remote: remote && this.#remoteMember(remote),
       keyDeserializer: stringDeserializer,
       maxProcessingMs,
       onError: (error, job) => clients.onError(error, job?.record),
@@ -167,7 +179,9 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       onTopic: (topic, topicId) => {
         if (topic === queue) options.onTopic(topicId);
       },
-      onLate: (job, error) => clients.onError(error, job.record),
+      onLate: (job, error) => {
+        if (remote === undefined) clients.onError(error, job.record);
+      },
     });
   }
 
@@ -186,14 +200,55 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     this.#consumer.demandChanged();
   }
 
-  abandon(): Promise<void> {
-    return this.#consumer.closeAfter(AbortSignal.abort(), CLEANUP_TIMEOUT_MS, { hasCrashed: true });
+  suspend(options: SuspendOptions): Promise<void> {
+    this.#limit.close();
+    return this.#consumer.suspend(options, CLEANUP_TIMEOUT_MS);
+  }
+
+  #remoteMember({ worker, memberId, onFenced, resume }: RemoteOptions): RemoteMember<string, Uint8Array> {
+    return {
+      memberId,
+      onFenced,
+      demand: worker,
+      resume: resume && {
+        formerMemberId: resume.formerMemberId,
+        records: resume.jobs,
+        toRecord: (record) => toResumedRecord(record as ResumableJob),
+        onKept: (record, job) => void this.#handleRemotely(job, record as ResumableJob),
+        onEnded: (record) => worker.onNotResumed(record as ResumableJob),
+      },
+    };
   }
 
   #handle(job: LockedJob): Promise<void> {
-    const handling = this.#process(job);
-    const { remote } = this.#options;
-    return remote === undefined ? handling : handling.finally(() => remote.worker.onHandled(job.record));
+    return this.#options.remote === undefined ? this.#process(job) : this.#handleRemotely(job);
+  }
+
+  async #handleRemotely(job: LockedJob, resumed?: ResumableJob): Promise<void> {
+    let thrown: unknown;
+    try {
+      await this.#process(job, resumed);
+    } catch (error) {
+      thrown = error;
+      if (!job.isAcknowledged) void job.fail({ reason: errorMessageWithCauses(error) });
+    }
+    void job
+      .outcome()
+      .then((unstored) => this.#options.remote!.worker.onHandled(job.record, { thrown, unstored }));
+  }
+
+  /** The time of the attempt has kept running since its delivery. Only the wall clocks of two brokers can be compared. */
+  #resumeHandler(job: LockedJob, writer: JobAttempt, resumed: ResumableJob): unknown {
+    const { clock } = this.#clients;
+    const { startedAtMs, timeoutMs } = resumed;
+    const leftMs = timeoutMs - Math.max(0, clock.wallMs() - startedAtMs);
+    job.renewFor(leftMs);
+    const result = this.#options.remote!.worker.onResumed(resumed, {
+      record: job.record,
+      signal: job.signal,
+      writer,
+    });
+    return this.#limit.apply(result, { timeoutMs, deadlineMs: clock.monotonicMs() + leftMs });
   }
 
   #callHandler(job: LockedJob, attempt: JobAttempt): unknown {
@@ -212,12 +267,14 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     return { timeoutMs, deadlineMs: Math.min(this.#clients.clock.monotonicMs(), latestStartMs) + timeoutMs };
   }
 
-  async #process(job: LockedJob): Promise<void> {
+  async #process(job: LockedJob, resumed?: ResumableJob): Promise<void> {
     const attempt = new JobAttempt(job);
     // The caller of another queue, to whose topic this one is bound, waits for the result of that queue.
     const request = job.record.topic === this.#options.queue ? jobRequestOf(job.record.headers) : undefined;
     try {
-      const returned = await this.#callHandler(job, attempt);
+      const returned = await (resumed === undefined
+        ? this.#callHandler(job, attempt)
+        : this.#resumeHandler(job, attempt, resumed));
       // As a result, it would complete a job that the handler has not done.
       if (returned instanceof Error) throw returned;
       const transaction = attempt.end();
@@ -254,7 +311,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     error: unknown,
   ): Promise<void> {
     const { clock, provisioner, onError } = this.#clients;
-    onError(error, job.record);
+    if (this.#options.remote === undefined) onError(error, job.record);
     const isAwaited =
       clock.wallMs() < expiresAtMs &&
       !(await provisioner.admin.queues.eventLog.isReaderGone(this.#options.queue, requesterId));

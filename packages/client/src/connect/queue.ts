@@ -351,6 +351,16 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker));
   }
 
+  /** See `declareQueue` in internal-queue-calls.ts. @internal */
+  declare(): Promise<unknown> {
+    return this.#declare();
+  }
+
+  /** See `waitForEnd` in internal-queue-calls.ts. @internal */
+  waitForEnd(id: string, signal: AbortSignal): ReturnType<QueueResults['waitForEnd']> {
+    return this.#results.waitForEnd(id, signal);
+  }
+
   /** See `processRemotely` in internal-queue-calls.ts. @internal */
   processRemotely(
     handler: (job: QueueJob<T>) => unknown,
@@ -359,6 +369,9 @@ export class Queue<T = unknown, R = unknown> {
     const worker = new QueueWorker(this.#clients, {
       ...this.#workerOptions(handler, options),
       remote: options,
+      // The gateway ends the worker of a deleted queue, so that worker must not create it again.
+      setUp: () => Promise.resolve(),
+      onTopic: () => undefined,
     });
     this.#clients.startWorker(() => worker);
     return worker;

@@ -70,7 +70,7 @@ const JOB_HEADERS = new Set([
 ]);
 
 /** With the ID of another job, the record would be dropped as a duplicate. With its reply address, the caller could get the wrong result. */
-function ownHeaders(given: HeadersInput | undefined): readonly RecordHeader[] {
+export function ownHeaders(given: HeadersInput | undefined): readonly RecordHeader[] {
   const headers = recordHeaders(given);
   if (!Array.isArray(given)) return headers;
   return withoutRequestHeaders(headers).filter(

@@ -53,7 +53,9 @@ export class ConsumerRecord<K, V> {
   constructor(
     topic: string,
     partition: number,
-    cursor: RecordCursor,
+    cursor: Pick<RecordCursor, 'headerCount' | 'headers' | 'key' | 'offset' | 'timestampMs' | 'value'> & {
+      readonly leaderEpoch: number;
+    },
     deserializers: RecordDeserializers<K, V>,
   ) {
     this.topic = topic;

@@ -32,6 +32,8 @@ export interface ResultDetails {
   /** Nothing waits for the response. See `ShareAcknowledgeRequest`. */
   readonly mayLinger?: boolean | undefined;
   readonly retryDelayMs?: number | undefined;
+  /** A renewed lock lasts this long instead of the usual time. */
+  readonly lockMs?: number | undefined;
   readonly reason?: string | undefined;
 }
 
@@ -148,6 +150,10 @@ export class Acknowledger {
       const error = errorFromDetail(response.error) ?? errorFromDetail(response.results[0]?.error);
       if (error !== undefined) throw error;
     });
+  }
+
+  get isIdle(): boolean {
+    return this.#openCount === 0;
   }
 
   /** Resolves when all acknowledgements are settled, or after `timeoutMs`. */
@@ -374,13 +380,14 @@ function rangesOf(part: readonly Acknowledgement[]): ShareAcknowledgement[] {
   let previous: Acknowledgement | undefined;
   for (const each of sorted) {
     const { records, type, details } = each;
-    const { retryDelayMs, reason = '' } = details;
+    const { retryDelayMs, lockMs, reason = '' } = details;
     const { firstOffset, lastOffset, deliveryCount } = records;
     const range = ranges.at(-1);
     const isSame =
       previous?.type === type &&
       (previous.details.content ?? details.content) === undefined &&
       previous.details.retryDelayMs === retryDelayMs &&
+      previous.details.lockMs === lockMs &&
       (previous.details.reason ?? '') === reason &&
       previous.records.deliveryCount === deliveryCount;
     if (isSame && range!.lastOffset === firstOffset - 1) range!.lastOffset = lastOffset;
@@ -393,6 +400,7 @@ function rangesOf(part: readonly Acknowledgement[]): ShareAcknowledgement[] {
         deliveryCount,
         reason,
         ...delay,
+        ...(lockMs !== undefined && { lockDurationMs: lockMs }),
         ...(details.content && wireContent(details.content)),
       });
     }

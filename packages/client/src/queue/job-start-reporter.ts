@@ -15,7 +15,7 @@ export interface JobStartReporterOptions {
   /** The application passes its jobs on to a client that may have a buffer of its own. */
   readonly forwardsJobs: boolean;
   /**
-   * The jobs run in another process, which survives a crash of this one. Their starts are reported only by `flush`, or for a rate limit, so such a
+   * The jobs run in another process, which survives a crash of this one. Their starts are reported only for a rate limit, so such a
    * crash uses no attempt.
    */
   readonly runsJobsRemotely?: boolean | undefined;
@@ -55,7 +55,7 @@ export class JobStartReporter<K, V> {
 
   constructor(options: JobStartReporterOptions) {
     this.#options = options;
-    this.#reportTimer = new DeadlineTimer(options.clock, () => this.#reportIfNeeded());
+    this.#reportTimer = new DeadlineTimer(options.clock, () => this.#report());
     this.#timer = new DeadlineTimer(options.clock, () => this.#tick());
   }
 
@@ -87,9 +87,10 @@ export class JobStartReporter<K, V> {
       return undefined;
     }
     const { forwardsJobs, inProgress, runsJobsRemotely } = this.#options;
+    if (runsJobsRemotely === true && !this.isUrgent) return delivered;
     // A forwarded job may wait behind the others.
     if (rule === 'SHARE_START_RULE_REPORT' && !(forwardsJobs && inProgress() > 0)) {
-      if (this.#unreported.push(delivered.locked) === 1 || runsJobsRemotely === true)
+      if (this.#unreported.push(delivered.locked) === 1)
         this.#reportTimer.setAt(this.#nowMs + (this.isUrgent ? 0 : REPORT_MS));
     }
     return delivered;
@@ -170,14 +171,6 @@ export class JobStartReporter<K, V> {
     if (this.#starting !== undefined)
       void this.#options.acknowledger.send(this.#starting.suspect.locked, 'release');
     this.#starting = undefined;
-  }
-
-  #reportIfNeeded(): void {
-    if (this.#options.runsJobsRemotely === true && !this.isUrgent) {
-      this.#unreported = this.#unreported.filter(
-        ({ hasResult, lockedUntilMs }) => hasResult !== true && lockedUntilMs > this.#nowMs,
-      );
-    } else this.#report();
   }
 
   #report(): void {

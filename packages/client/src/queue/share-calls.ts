@@ -71,17 +71,21 @@ export class ShareCalls {
   readonly #clock: Clock;
   readonly #streams = new Map<string, OpenStream>();
   readonly #onCancelled: ((records: CancelledRecordsOutput) => void) | undefined;
+  readonly #onFenced: (() => void) | undefined;
   #lastId = 0;
 
   constructor({
     connections,
     clock,
     onCancelled,
+    onFenced,
   }: {
     readonly connections: Pick<Connections, 'channel'>;
     readonly clock: Clock;
     readonly onCancelled?: (records: CancelledRecordsOutput) => void;
+    readonly onFenced?: (() => void) | undefined;
   }) {
+    this.#onFenced = onFenced;
     this.#onCancelled = onCancelled;
     this.#connections = connections;
     this.#clock = clock;
@@ -155,7 +159,8 @@ export class ShareCalls {
     const stream: Stream = this.#connections.channel(address).stream(logService.ShareStream);
     const open: OpenStream = { address, stream, pending: new Map(), hasResponded: false, next: undefined };
     this.#streams.set(address, open);
-    stream.on('data', ({ results, cancelled }) => {
+    stream.on('data', ({ results, cancelled, fenced }) => {
+      if (this.#onFenced !== undefined && (fenced || results.some(isFenced))) this.#onFenced();
       open.hasResponded = true;
       if (cancelled !== null) this.#onCancelled?.(cancelled);
       for (const result of results) {
@@ -188,6 +193,9 @@ export class ShareCalls {
     }
   }
 }
+
+const isFenced = ({ fetch, acknowledge }: ShareCallResultOutput): boolean =>
+  (fetch ?? acknowledge)?.results.some(({ error }) => error?.name === 'FENCED_INSTANCE_ID') === true;
 
 function unexpected(address: string): never {
   throw new TidemarkError('UNKNOWN_SERVER_ERROR', `${address} sent a response to another kind of request`);

@@ -17,13 +17,16 @@ import type { Bytes, Deserializer } from '../serializers.ts';
 import type { ClientOptions } from '../settings/client-settings.ts';
 import { requireNonEmptyList } from '../settings/option-checks.ts';
 import { queueSettings, type QueueSettings } from '../settings/queue-settings.ts';
-import { Acknowledger } from './acknowledger.ts';
+import { Acknowledger, type AcknowledgerOptions } from './acknowledger.ts';
 import { CancelledJobs } from './cancelled-jobs.ts';
+import type { DeliveredRecord } from './delivery.ts';
 import { JobPrefetchWindow } from './job-prefetch-window.ts';
+import { LockTakeover } from './lock-takeover.ts';
+import type { MemberResume, RemoteMember, SuspendOptions } from './remote-member.ts';
 import { ShareRecord, type JobContext } from './share-record.ts';
 import { runJobs, type ShareRecordHandler, type ShareRunOptions } from './queue-run.ts';
 import { ShareCalls } from './share-calls.ts';
-import { ShareFetcher, type JobDemand } from './share-fetcher.ts';
+import { ShareFetcher, type AssignedPartition } from './share-fetcher.ts';
 import { ShareMembership } from './share-membership.ts';
 import { ShareWiringPool, type ShareWiring } from './share-wiring.ts';
 
@@ -55,10 +58,8 @@ export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
    * beyond that limit. Records that have not started after 50 ms are released. Default: false.
    */
   readonly prefetchesShortJobs?: boolean | undefined;
-  /** Call `demandChanged` when it may have risen. @internal */
-  readonly demand?: JobDemand | undefined;
-  /** See `JobStartReporterOptions`. @internal */
-  readonly runsJobsRemotely?: boolean | undefined;
+  /** The jobs run in another process. @internal */
+  readonly remote?: RemoteMember<K, V> | undefined;
   /** The consumer also reads the topics to which its group is bound. @internal */
   readonly followsBindings?: boolean;
   /** Of consumers with the same `ClientOptions`. Default: one for this consumer. @internal */
@@ -109,6 +110,10 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   readonly #waiting: (() => void)[] = [];
   #membership: ShareMembership | undefined;
   #memberId = '';
+  #assigned: readonly AssignedPartition[] = [];
+  readonly #takeover: LockTakeover | undefined;
+  /** The member may hold locks that its successor needs, so it must not tell the leaders that it has gone. */
+  #keepsLocks = false;
   /** Stop following the metadata. Undefined before the first job is requested. */
   #unfollow: readonly (() => void)[] | undefined;
   #boundTopics: BoundTopicsOutput['topics'] = [];
@@ -130,11 +135,15 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       ...this.#wiring,
       connections: this.#wiring.recordConnections,
       onCancelled: (records) => this.#cancelled.reported(records),
+      onFenced: options.remote?.onFenced,
     });
     this.#replies = new ReplySender(options, new LeaderCalls({ ...this.#wiring, ...this.#settings }));
     const parts = { settings: this.#settings, ...this.#wiring, calls: this.#calls };
     this.#cancelled = new CancelledJobs({ ...parts, running: this.#open });
-    this.#acknowledger = new Acknowledger({ ...parts, deletedTopics: new DeletedTopics(this.#wiring) });
+    const acknowledging = { ...parts, deletedTopics: new DeletedTopics(this.#wiring) };
+    this.#acknowledger = new Acknowledger(acknowledging);
+    const { remote } = options;
+    this.#takeover = remote?.resume && this.#createTakeover(acknowledging, remote.memberId, remote.resume);
     const prefetch =
       options.prefetchesShortJobs === true ? new JobPrefetchWindow(this.#settings.maxRecords) : undefined;
     this.#fetcher = new ShareFetcher<K, V>({
@@ -147,8 +156,8 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
           .filter(({ locked }) => locked.topicId === topicId && locked.partition === partition)
           .map(({ locked }) => locked.firstOffset),
       prefetch,
-      demand: options.demand,
-      runsJobsRemotely: options.runsJobsRemotely,
+      demand: remote?.demand,
+      runsJobsRemotely: remote !== undefined,
       forwardsJobs: options.forwardsJobs ?? false,
       onUpdate: () => this.#wake(),
       onError: this.#onError,
@@ -223,7 +232,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     await run.finally(() => this.#runs.delete(run));
   }
 
-  /** The option `demand` may allow more jobs. @internal */
+  /** The demand of a remote worker may allow more jobs. @internal */
   demandChanged(): void {
     this.#wake();
   }
@@ -255,13 +264,23 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   }
 
   /** Like `close`, but waits for jobs until `timeout` is aborted. Each further step may take `stepMs`. @internal */
-  closeAfter(timeout: AbortSignal, stepMs: number, { hasCrashed = false } = {}): Promise<void> {
-    if (hasCrashed) for (const job of this.#open) this.#dropped.add(job);
+  closeAfter(timeout: AbortSignal, stepMs: number): Promise<void> {
     const wait = async (work: readonly Promise<void>[]): Promise<void> => {
       await settledUntil(work, timeout);
       if (!timeout.aborted) await settledUntil([this.#acknowledger.idle(Infinity)], timeout);
     };
     this.#closing ??= this.#close(wait, () => stepMs);
+    return this.#closing;
+  }
+
+  /** Closes the consumer, but leaves its running jobs locked. Each step may take `stepMs`. @internal */
+  suspend(options: SuspendOptions, stepMs: number): Promise<void> {
+    this.#keepsLocks = this.#open.size > 0 || !this.#acknowledger.isIdle || this.#takeover !== undefined;
+    this.#closing ??= this.#close(
+      ([fetching]) => fetching!,
+      () => stepMs,
+    );
+    for (const job of this.#open) job.suspend(options);
     return this.#closing;
   }
 
@@ -273,12 +292,14 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   async #close(wait: (work: readonly Promise<void>[]) => Promise<void>, leftMs: () => number): Promise<void> {
     this.#wake();
     this.#unknown.want([]);
+    this.#takeover?.close();
     const fetching = this.#fetcher.close();
     await wait([fetching, ...this.#runs]);
     this.#renewals.cancel();
     if (this.#open.size > 0) await this.#endOpenJobs(fetching, Math.max(leftMs(), RELEASE_TIMEOUT_MS));
     else await this.#acknowledger.idle(leftMs());
-    await this.#acknowledger.leave(this.#memberId, this.#fetcher.usedAddresses, leftMs());
+    if (!this.#keepsLocks)
+      await this.#acknowledger.leave(this.#memberId, this.#fetcher.usedAddresses, leftMs());
     await Promise.all([this.#membership?.close(leftMs()), this.#replies.close(leftMs())]);
     for (const stop of this.#unfollow ?? []) stop();
     this.#calls.close();
@@ -309,6 +330,8 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       topics,
       clock,
       random,
+      fixedMemberId: this.#options.remote?.memberId,
+      replacedMemberId: this.#options.remote?.resume?.formerMemberId,
       heartbeats,
       calls: new CoordinatorCalls({ ...settings, clock, random, transport: transportOf(this.#wiring) }),
       onTopic: this.#options.onTopic,
@@ -319,13 +342,38 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
         for (const job of this.#open) {
           if (job.locked.memberId !== memberId) job.abandon('the group has removed this consumer');
         }
-        this.#fetcher.assign(memberId, partitions);
+        this.#assigned = partitions;
+        this.#assign();
       },
       onFailed: (error) => {
         this.#membership = undefined;
         this.#failure = error;
         this.#wake();
       },
+    });
+  }
+
+  #assign(): void {
+    const takeover = this.#takeover;
+    takeover?.include([...this.#options.topics, ...this.#boundTopics.map(({ topic }) => topic)]);
+    this.#fetcher.assign(
+      this.#memberId,
+      this.#assigned.filter((each) => takeover?.isDone(each) ?? true),
+    );
+  }
+
+  #createTakeover(parts: AcknowledgerOptions, memberId: string, resume: MemberResume<K, V>): LockTakeover {
+    return new LockTakeover({
+      ...parts,
+      ...resume,
+      memberId,
+      onKept: (record, locked, isCancelled) => {
+        const job = this.#begin({ record: resume.toRecord(record), locked });
+        if (this.#cancelled.take(locked) || isCancelled) job.cancel();
+        resume.onKept(record, job);
+      },
+      onPartitionDone: () => this.#assign(),
+      onError: this.#onError,
     });
   }
 
@@ -341,7 +389,9 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       metadata.watchTopics('tracked'),
       metadata.onChange(() => unauthorized.check(topics)),
       metadata.onChange(() => this.#cancelled.followLeaders()),
+      ...(this.#takeover === undefined ? [] : [metadata.onChange(() => this.#assign())]),
     ];
+    this.#takeover?.start();
     unauthorized.check(topics);
   }
 
@@ -370,7 +420,10 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       delivered = this.#fetcher.take()
     )
       void this.#acknowledger.send(delivered.locked, 'release');
-    if (delivered === undefined) return undefined;
+    return delivered && this.#begin(delivered);
+  }
+
+  #begin(delivered: DeliveredRecord<K, V>): ShareRecord<K, V> {
     const job = new ShareRecord<K, V>(delivered, this.#jobContext);
     this.#open.add(job);
     this.#renewals.setAt(job.renewalAtMs);

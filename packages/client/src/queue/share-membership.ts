@@ -19,6 +19,10 @@ import { MAX_HEARTBEAT_WAIT_MS, type ShareHeartbeats } from './share-heartbeats.
 export interface ShareMembershipOptions {
   readonly settings: QueueSettings;
   readonly topics: readonly string[];
+  /** The member joins with this ID, also after the coordinator has removed it. */
+  readonly fixedMemberId?: string | undefined;
+  /** This member is removed, because the partitions that only it reads would wait for the end of its session. */
+  readonly replacedMemberId?: string | undefined;
   readonly calls: CoordinatorCalls;
   readonly heartbeats: ShareHeartbeats;
   readonly clock: Clock;
@@ -53,8 +57,10 @@ export class ShareMembership {
 
   constructor(options: ShareMembershipOptions) {
     this.#options = options;
-    this.#memberId = newMemberId(options.random);
+    this.#memberId = options.fixedMemberId ?? newMemberId(options.random);
     this.#loop = this.#run();
+    if (options.replacedMemberId !== undefined)
+      void this.#leave(options.replacedMemberId, { signal: this.#closing.signal });
   }
 
   /** Leaves the group. Resolves when the coordinator has confirmed it, at most after `timeoutMs`. */
@@ -66,12 +72,16 @@ export class ShareMembership {
     // The coordinator may have received a request that was interrupted. If it did not, there is no need to wait for it.
     const limitMs = this.#epoch === JOIN_EPOCH ? UNCERTAIN_LEAVE_MS : settings.requestTimeoutMs;
     const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs, limitMs);
-    const request = { groupId: settings.groupId, memberId: this.#memberId, memberEpoch: LEAVE_EPOCH };
+    await this.#leave(this.#memberId, { deadlineMs });
+  }
+
+  async #leave(memberId: string, options: CoordinatorCallOptions): Promise<void> {
+    const request = { groupId: this.#options.settings.groupId, memberId, memberEpoch: LEAVE_EPOCH };
     try {
-      await this.#call(() => request, { deadlineMs });
+      await this.#call(() => request, options);
     } catch (error) {
       // The session expires on its own, which only takes longer.
-      if (!(error instanceof TidemarkError)) throw error;
+      if (!(error instanceof TidemarkError) && options.signal?.aborted !== true) throw error;
     }
   }
 
@@ -94,7 +104,7 @@ export class ShareMembership {
           onFailed(known);
           return;
         }
-        this.#memberId = newMemberId(random);
+        this.#memberId = this.#options.fixedMemberId ?? newMemberId(random);
         this.#bound = UNBOUND;
         this.#assigned = [];
         onAssigned(this.#memberId, []);

@@ -11,6 +11,7 @@ import type { AcknowledgeType, Acknowledger, JobContent, ResultDetails } from '.
 import type { DeliveredRecord } from './delivery.ts';
 import { JobReporter, type JobReport } from './job-reporter.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
+import type { SuspendOptions } from './remote-member.ts';
 
 export interface JobContext<K, V> {
   readonly clock: Clock;
@@ -83,6 +84,7 @@ export class ShareRecord<K, V> {
   /** The client has given up the lock. */
   #isLost = false;
   #result: AcknowledgeType | undefined;
+  #stored: Promise<TidemarkError | undefined> | undefined;
   #reporter: JobReporter | undefined;
   /** Sent with the acknowledgement that ends the attempt. */
   #content: JobContent | undefined;
@@ -137,6 +139,11 @@ export class ShareRecord<K, V> {
     return this.#locked;
   }
 
+  /** Resolves when the result of an acknowledged job is stored, or else with the reason why it had no effect. @internal */
+  async outcome(): Promise<TidemarkError | undefined> {
+    return (await (this.#stored ?? this.#abortedBy)) ?? this.#cancelledBy;
+  }
+
   /** Whether `accept`, `fail`, `release` or `reject` was called. The broker may not have stored the result yet. */
   get isAcknowledged(): boolean {
     return this.#result !== undefined;
@@ -181,6 +188,7 @@ export class ShareRecord<K, V> {
   committed(): void {
     const { clock, onResult, onEnd } = this.#context;
     this.#result = 'accept';
+    this.#stored = Promise.resolve(undefined);
     this.#locked.hasResult = true;
     this.#timer?.cancel();
     onResult(this, clock.monotonicMs() - this.#startedMs);
@@ -249,6 +257,18 @@ export class ShareRecord<K, V> {
     this.#releaseInterrupted();
   }
 
+  /** Renews the lock for the last time, and sends nothing afterwards. Another member continues the attempt. @internal */
+  suspend({ lockMs, mayHaveCrashed }: SuspendOptions): void {
+    if (this.#locked.hasResult === true) return;
+    const { acknowledger } = this.#context;
+    // The acknowledger would not repeat the renewal of records that have a result.
+    const records = { ...this.#locked };
+    this.#locked.hasResult = true;
+    if (mayHaveCrashed) void acknowledger.send(records, 'start');
+    void acknowledger.send(records, 'renew', { lockMs });
+    this.#lose(this.#error('the stream of the worker has ended'));
+  }
+
   /** Aborts the signal, because the broker has reported that the job is cancelled. @internal */
   cancel(): void {
     this.#cancelledBy ??= this.#error('the job was cancelled');
@@ -283,7 +303,8 @@ export class ShareRecord<K, V> {
   #send(type: AcknowledgeType, details: ResultDetails): Promise<boolean> {
     const { acknowledger, clock, onResult, onLate, onEnd } = this.#context;
     onResult(this, clock.monotonicMs() - this.#startedMs);
-    return acknowledger.send(this.#locked, type, details).then((error) => {
+    this.#stored = acknowledger.send(this.#locked, type, details);
+    return this.#stored.then((error) => {
       onEnd(this);
       if (error !== undefined) onLate(this, error);
       return error === undefined;

@@ -57,3 +57,4 @@ export { Cancellations } from './cancellations/cancellations.ts';
 export { FlowCalls, type NewParent } from './flows/flow-calls.ts';
 export { FlowJobRetention } from './flows/flow-job-retention.ts';
 export { RecordIds } from './record-ids/record-ids.ts';
+export type { KeptRecord, TransferredLocks } from './share-partition/lock-transfers.ts';

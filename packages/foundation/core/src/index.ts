@@ -32,3 +32,9 @@ export * from './scram.ts';
 export * from './trace-parent.ts';
 export * from './utf8.ts';
 export { VERSION } from './version.ts';
+export {
+  formatWorkerMember,
+  MAX_WORKER_DELIVERIES,
+  parseWorkerMember,
+  type WorkerMember,
+} from './worker-member.ts';

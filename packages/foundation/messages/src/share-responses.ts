@@ -9,6 +9,9 @@ export interface ShareAcknowledgePartitionResponse {
   readonly partition: number;
   readonly error?: ResponseError;
   readonly currentLeader?: LeaderHintData;
+  /** These two fields are the response to a transfer of locks. */
+  readonly keptOffsets?: number[];
+  readonly cancelledOffsets?: number[];
 }
 
 /** If the whole request is rejected, there is an error instead of results. */
@@ -49,6 +52,7 @@ export interface ShareFetchResponseData {
 
 export interface ShareStreamResponseData {
   readonly results: readonly ShareCallResultData[];
+  readonly fenced?: boolean;
   readonly cancelled?: {
     readonly topicId: string;
     readonly partition: number;

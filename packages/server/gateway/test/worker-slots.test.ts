@@ -4,12 +4,11 @@ import { expect } from 'chai';
 import type { QueueJob } from '@tidemark/client';
 import { JobReleased } from '@tidemark/client/internal';
 import type { ProcessJobsResponse } from '@tidemark/messages';
-import { MEMORY_PER_STREAM_BYTES } from '../src/gateway-memory.ts';
 import type { JobData } from '../src/queues/queue-client.ts';
 import { WorkerOutbox, type JobStream } from '../src/queues/worker-outbox.ts';
-import { WorkerSlots } from '../src/queues/worker-slots.ts';
+import { MAX_HELD_BYTES, WorkerSlots } from '../src/queues/worker-slots.ts';
 
-const LIMIT_BYTES = MEMORY_PER_STREAM_BYTES / 2;
+const ID = Uint8Array.of(0);
 const REQUEST_HEADERS = ['kafka_replyTopic', 'kafka_correlationId'].map((key) => ({
   key,
   value: Buffer.from('x'),
@@ -33,7 +32,13 @@ function connectWorker() {
       return new Promise<void>((resolve) => (client.take = resolve));
     },
   } as unknown as JobStream;
-  const slots = new WorkerSlots(stream, new WorkerOutbox(stream), () => undefined);
+  const slots = new WorkerSlots({
+    stream,
+    outbox: new WorkerOutbox(stream),
+    memory: { charge: () => () => undefined, hasWaiters: () => false },
+    tidemark: undefined as never,
+    onChange: () => undefined,
+  });
   slots.resize(10);
   return { client, slots };
 }
@@ -41,8 +46,8 @@ function connectWorker() {
 describe('the slots of a worker', () => {
   it('take no more jobs until the client has taken large ones, whose content is then dropped', async () => {
     const { client, slots } = connectWorker();
-    const job = jobWith(LIMIT_BYTES);
-    void slots.deliver(job);
+    const job = jobWith(MAX_HELD_BYTES);
+    void slots.deliver(ID, job);
     await nextTurn();
     expect(slots).to.include({ isBehind: true, freeSlots: 9 });
     client.take();
@@ -53,8 +58,8 @@ describe('the slots of a worker', () => {
 
   it('give back only the jobs that were not sent when they stop', async () => {
     const { client, slots } = connectWorker();
-    const results = [jobWith(1), jobWith(1)].map((job) =>
-      slots.deliver(job).catch((error: unknown) => error),
+    const results = [jobWith(1), jobWith(1)].map((job, at) =>
+      slots.deliver(Uint8Array.of(at), job).catch((error: unknown) => error),
     );
     await nextTurn();
     slots.stop();
@@ -62,25 +67,20 @@ describe('the slots of a worker', () => {
     client.take();
     await nextTurn();
     expect(client.received).to.have.length(1);
-    expect(slots).to.include({ isEmpty: false, freeSlots: 0 });
+    expect(slots).to.include({ hasRunningJobs: true, freeSlots: 0 });
   });
 
   it('read no more results while large replies are not stored', async () => {
     const { client, slots } = connectWorker();
     const job = jobWith(1, REQUEST_HEADERS);
-    void slots.deliver(job);
+    void slots.deliver(ID, job);
     await nextTurn();
     slots.finish({
-      deliveryId: 1,
-      outcome: 'JOB_OUTCOME_COMPLETED',
-      error: '',
-      stack: '',
-      jobs: [],
-      records: [],
-      value: new Uint8Array(LIMIT_BYTES),
+      deliveryId: ID,
+      completed: { jobs: [], records: [], value: new Uint8Array(MAX_HELD_BYTES) },
     });
     expect(client.isPaused).to.equal(true);
-    slots.onHandled(job.record);
+    slots.onHandled(job.record, { thrown: undefined, unstored: undefined });
     expect(client.isPaused).to.equal(false);
   });
 });

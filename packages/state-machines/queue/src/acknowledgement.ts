@@ -27,6 +27,8 @@ export interface Acknowledgement extends OffsetRange {
   readonly types: readonly AcknowledgeType[];
   /** For `fail` and `release`: the delay until the next delivery in ms, instead of the usual one. */
   readonly retryDelayMs?: number | undefined;
+  /** With `renew`, the lock lasts this long instead of the usual time. */
+  readonly lockMs?: number | undefined;
   /** The delivery that is acknowledged, if the member specifies it. It may have received the records again since. */
   readonly deliveryCount?: number | undefined;
   /**

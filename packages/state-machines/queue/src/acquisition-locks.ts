@@ -27,6 +27,7 @@ const MAX_ID = 2 ** 32 - 1;
 export class AcquisitionLocks {
   readonly #byId = new Map<number, AcquisitionLock>();
   readonly #byMember = new Map<string, Set<AcquisitionLock>>();
+  readonly #pins = new Set<AcquisitionLock>();
   /** Holds without a member, by deadline. */
   readonly #retries = new Map<number, AcquisitionLock>();
   readonly #deadlines = new DeadlineQueue();
@@ -84,6 +85,7 @@ export class AcquisitionLocks {
     hold.size -= count;
     if (hold.size > 0) return;
     this.#byId.delete(id);
+    if (hold.isPinned) this.#pins.delete(hold);
     this.#deadlines.set(String(id), Infinity);
     if (hold.member === undefined) {
       this.#retries.delete(hold.deadlineMs);
@@ -99,6 +101,13 @@ export class AcquisitionLocks {
     return [...(this.#byMember.get(member) ?? [])];
   }
 
+  /** Returns the locks of all members that pass the test, including pinned ones. */
+  select(isSelected: (member: string) => boolean): readonly AcquisitionLock[] {
+    const members = [...this.#byMember.keys()].filter(isSelected);
+    const pins = [...this.#pins].filter(({ member }) => isSelected(member!));
+    return [...members.flatMap((member) => this.ofMember(member)), ...pins];
+  }
+
   /** The next hold whose deadline has passed. Its records must leave it at once. */
   takeDue(nowMs: number): AcquisitionLock | undefined {
     const id = this.#deadlines.takeDue(nowMs);
@@ -110,7 +119,8 @@ export class AcquisitionLocks {
     while (this.#byId.has(this.#lastId));
     const hold: AcquisitionLock = { id: this.#lastId, member, deadlineMs, isPinned, ranges: [], size: 0 };
     this.#byId.set(hold.id, hold);
-    if (!isPinned) this.#deadlines.set(String(hold.id), deadlineMs);
+    if (isPinned) this.#pins.add(hold);
+    else this.#deadlines.set(String(hold.id), deadlineMs);
     return hold;
   }
 }

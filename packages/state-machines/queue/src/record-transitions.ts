@@ -112,7 +112,7 @@ export class RecordTransitions {
 
   /** `renewedLock` returns the member's lock for renewed records. */
   acknowledge(acknowledgement: Acknowledgement, time: ShardTime, renewedLock: () => AcquisitionLock): void {
-    const { firstOffset, lastOffset, types, retryDelayMs, progress, logs } = acknowledgement;
+    const { firstOffset, lastOffset, types, retryDelayMs, lockMs, progress, logs } = acknowledgement;
     const allowsLate = mayBeLate(acknowledgement, this.#settings());
     const apply = (type: AcknowledgeType, first: number, last: number): void => {
       if (!keepsLock(type)) this.endCancelled(first, last);
@@ -124,10 +124,12 @@ export class RecordTransitions {
           this.#outcomes.add(run, { type: 'report', progress, logs: logs ?? [], isLast: !keepsLock(type) });
         if (type === 'report') return;
         if (this.isPinned(run))
-          this.#pin(run, type === 'renew' ? time.nowMs + this.#settings().lockMs : undefined);
+          this.#pin(run, type === 'renew' ? time.nowMs + (lockMs ?? this.#settings().lockMs) : undefined);
         else if (type === 'accept') this.#accept(run, acknowledgement);
         else if (type === 'gap') this.finish(run, ARCHIVED);
         else if (type === 'reject') this.#reject(run, acknowledgement);
+        else if (type === 'renew' && lockMs !== undefined)
+          this.#lockUntil(run, time.nowMs + lockMs, run.marks);
         else if (type === 'renew') this.#renew(run, time.nowMs, allowsLate, renewedLock);
         else if (type === 'start') this.start(run, allowsLate);
         else if (type === 'fail') this.#fail(run, retryDelayMs, time.nowMs, acknowledgement);
@@ -152,6 +154,13 @@ export class RecordTransitions {
           this.#leaveHold(run, departure);
       });
     }
+  }
+
+  /** Gives locked records to another member. Their deadline, their timeout and their pin stay as they are. */
+  transfer(run: StateRun, member: string): void {
+    const { deadlineMs, isPinned } = this.#locks.get(run.hold);
+    const hold = isPinned ? this.#locks.pin(member, deadlineMs) : this.#locks.lock(member, deadlineMs);
+    this.lock(run, hold, run.count, run.marks);
   }
 
   /** The attempt of a locked record has taken too long. If its member may only have fetched it, it becomes a suspect instead of failing. */
@@ -342,8 +351,12 @@ export class RecordTransitions {
   }
 
   #lockWithGrace(run: StateRun, deadlineMs: number, marks: number): void {
+    this.#lockUntil(run, deadlineMs + LAST_ATTEMPT_GRACE_MS, marks);
+  }
+
+  #lockUntil(run: StateRun, deadlineMs: number, marks: number): void {
     const { member } = this.#locks.get(run.hold);
-    this.lock(run, this.#locks.lock(member!, deadlineMs + LAST_ATTEMPT_GRACE_MS), run.count, marks);
+    this.lock(run, this.#locks.lock(member!, deadlineMs), run.count, marks);
   }
 
   lock(run: StateRun, hold: AcquisitionLock, count: number, marks: number): void {

@@ -354,6 +354,18 @@ export class SharePartition {
     this.window.advance();
   }
 
+  /** Returns the members that hold locks and pass the test. */
+  lockHolders(isSelected: (member: string) => boolean): readonly string[] {
+    return [...new Set(this.#locks.select(isSelected).map(({ member }) => member!))];
+  }
+
+  /** Moves the lock of a delivery to the member `to`, if one of the members `from` holds it. */
+  transfer(from: readonly string[], to: string, offset: number, deliveryCount: number): void {
+    const held = this.describe(offset);
+    if (held.member !== undefined && from.includes(held.member) && held.deliveryCount === deliveryCount)
+      this.#transitions.transfer(this.#states.runAt(offset, offset), to);
+  }
+
   /** The member has gone. Others can get its records at once. */
   memberGone(member: string, departure: MemberLeaveReason): void {
     for (const hold of this.#locks.ofMember(member)) this.#transitions.endHold(hold, departure);

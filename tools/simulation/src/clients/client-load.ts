@@ -13,6 +13,7 @@ import { CopyLoad, type CopyLoadOptions } from './copy-load.ts';
 import { DeliveryHistory } from './delivery-history.ts';
 import { enabledExpectations, type Expectation } from './expectations.ts';
 import { FlowLoad } from './flow-load.ts';
+import { GatewayJobLoad } from './gateway-job-load.ts';
 import { GatewayLoad } from './gateway-load.ts';
 import { JobEventLoad } from './job-event-load.ts';
 import type { GroupProtocolChoice } from './group-protocol.ts';
@@ -127,6 +128,9 @@ export class ClientLoad {
     }
     if (options.gateway !== undefined) {
       this.#applications.push(new GatewayLoad(world, this.#network, options.gateway, prng.fork('gateway')));
+      this.#applications.push(
+        new GatewayJobLoad(world, this.#network, options.gateway, prng.fork('gateway jobs')),
+      );
     }
   }
 

@@ -3,21 +3,17 @@
 
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
-import { queueService, recordService, throwFromDetail, type CallDefinition } from '@tidemark/grpc';
+import { recordService, type CallDefinition } from '@tidemark/grpc';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { ApplicationLoad, unless } from './application-load.ts';
 import type { ClientProcess } from './client-process.ts';
 
 const TOPIC = `${JOB_TOPIC_PREFIX}gateway-records`;
-const QUEUE = `${JOB_TOPIC_PREFIX}gateway-queue`;
 const GROUPS = ['gateway-consumers', 'gateway-sharers'] as const;
 const KEYS = 3;
-const CALL = { timeoutMs: 4_000 };
 /** Faults and crashes must not use up the attempts of a job. */
 const ATTEMPTS = 100;
 const LOCK = { 'share.record.lock.duration.ms': '1000' };
-/** Windows are measured with wall clocks, which faults set forward by hours. */
-const WINDOW_MS = 3_650 * 86_400_000;
 
 /** Sets up a stream of a new process. `send` does nothing after the stream has ended. */
 type Session<Request, Response> = (
@@ -28,14 +24,13 @@ type Session<Request, Response> = (
 const numberOf = (bytes: Uint8Array | undefined): number => Number(decodeUtf8(bytes!));
 
 export class GatewayLoad extends ApplicationLoad {
-  readonly clients = ['gateway-producer', 'gateway-adder', 'gateway-worker', ...GROUPS];
+  readonly clients = ['gateway-producer', ...GROUPS];
   /** The number of each record with a receipt, by `partition:offset`. */
   readonly #stored = new Map<string, number>();
   #sent = 0;
 
   start(): void {
     this.track(`the records in ${TOPIC}`, this.#runRecords());
-    this.track(`the jobs in ${QUEUE}`, this.#runJobs());
   }
 
   async #runRecords(): Promise<void> {
@@ -109,52 +104,6 @@ export class GatewayLoad extends ApplicationLoad {
     return finished;
   }
 
-  /** A job is repeated until it is acknowledged, so the jobs of a key are stored in the order of their numbers. */
-  async #runJobs(): Promise<void> {
-    const process = this.process('gateway-adder');
-    const admin = this.admin(process);
-    const { partitions, pauseMs } = this.options;
-    const options = { partitions, attempts: ATTEMPTS, backoff: 0, deduplicationWindow: WINDOW_MS };
-    await this.until(process, () => admin.queues.create(QUEUE, options).catch(unless('DUPLICATE_RESOURCE')));
-    await this.until(process, () =>
-      admin.configs.alter({ resource: { type: 'group', name: QUEUE }, changes: LOCK }),
-    );
-    const completed = this.#work();
-    let added = 0;
-    for (; added === 0 || !this.faultsStopped; added++) {
-      const jobs = [{ id: `${added}`, key: `${added % KEYS}`, data: encodeUtf8(`${added}`) }];
-      await this.#call(process, queueService.AddJobs, { queue: QUEUE, jobs, timeoutMs: 2_000 });
-      await process.pause(this.prng.below(2 * pauseMs));
-    }
-    for (let unfinished = 1; unfinished > 0;) {
-      await process.pause(200);
-      const counts = await this.#call(process, queueService.GetJobCounts, { queue: QUEUE });
-      unfinished = added - completed.size + counts.waiting + counts.active + counts.retrying + counts.dead;
-    }
-  }
-
-  /** Returns the numbers of the jobs that a worker has completed. */
-  #work(): ReadonlySet<number> {
-    const completed = new Set<number>();
-    void this.#keepOpen('gateway-worker', queueService.ProcessJobs, (send, process) => {
-      send({ start: { queue: QUEUE }, slots: KEYS });
-      return ({ job }) => {
-        if (job === null) return;
-        const number = numberOf(job.data);
-        if (number >= KEYS && !completed.has(number - KEYS))
-          this.world.violations.report('key-order', `job ${number} of ${QUEUE} was started before its turn`);
-        process.clock.after(this.#workMs(), () => {
-          const outcome = this.prng.chance(5)
-            ? this.prng.pick(['JOB_OUTCOME_FAILED', 'JOB_OUTCOME_RELEASED'] as const)
-            : 'JOB_OUTCOME_COMPLETED';
-          if (outcome === 'JOB_OUTCOME_COMPLETED') completed.add(number);
-          send({ results: [{ deliveryId: job.deliveryId, outcome }] });
-        });
-      };
-    });
-    return completed;
-  }
-
   /** Runs one process after the other, each with one stream. It ends with its stream, or earlier while there are faults. */
   async #keepOpen<Request, Response>(
     name: string,
@@ -183,20 +132,6 @@ export class GatewayLoad extends ApplicationLoad {
       process.kill();
       await supervisor.pause(100);
     }
-  }
-
-  /** Repeats the call until its response has no error. */
-  #call<Request, Response extends { readonly error: Parameters<typeof throwFromDetail>[0] }>(
-    process: ClientProcess,
-    method: CallDefinition<Request, Response>,
-    request: Request,
-  ): Promise<Response> {
-    return this.until(process, async () => {
-      const connection = this.#connect(process);
-      const response = await connection.unary(method, request, CALL).finally(() => connection.close());
-      throwFromDetail(response.error);
-      return response;
-    });
   }
 
   #connect({ options }: ClientProcess): Connection {

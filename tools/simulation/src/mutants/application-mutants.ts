@@ -29,9 +29,9 @@ export const applicationMutants: readonly Mutant[] = [
   },
   {
     name: 'gateway: a job that its worker gives back counts as completed',
-    file: 'gateway/dist/queues/worker-slots.js',
-    find: 'delivery.reject(delayMs === undefined ? new JobReleased() : new Postpone(delayMs));',
-    replace: 'delivery.resolve();',
+    file: 'gateway/dist/queues/worker-results.js',
+    find: 'RELEASED = { released: { delayMs: 0 } }',
+    replace: 'RELEASED = { completed: { jobs: [], records: [], value: [] } }',
     clients: 'gateway',
     expected: ['key-order', 'liveness'],
   },

@@ -4,6 +4,7 @@
 import { applicationMutants } from './application-mutants.ts';
 import { flowMutants } from './flow-mutants.ts';
 import { jobEventMutants } from './job-event-mutants.ts';
+import { workerMutants } from './worker-mutants.ts';
 import { bufferMutants } from './buffer-mutants.ts';
 import { cleanupMutants } from './cleanup-mutants.ts';
 import { clientMutants } from './client-mutants.ts';
@@ -149,6 +150,7 @@ export const mutants: readonly Mutant[] = [
   ...queueMutants,
   ...applicationMutants,
   ...jobEventMutants,
+  ...workerMutants,
   ...flowMutants,
   ...routingMutants,
   ...scheduleMutants,

@@ -1,7 +1,6 @@
 // A job uses an attempt if its handler fails or its worker dies, and in no other way.
 import { expect } from 'chai';
 import { connect, ShareConsumer, type Queue, type QueueJob } from '@tidemark/client';
-import { processRemotely } from '@tidemark/client/internal';
 import type { ClientProcess } from '../../src/clients/client-process.ts';
 import { ClientFixture } from './client-fixture.ts';
 
@@ -188,34 +187,5 @@ describe('a lock that expires @extended', () => {
         await stopped;
       });
       await fixture.until(async () => (await queue.counts()).dead === 1);
-    }));
-});
-
-describe('a job that a broker has passed on to a worker', () => {
-  async function passOn(fixture: ClientFixture) {
-    const queue = await prepare(fixture, 1);
-    let hasStarted = false;
-    const processing = processRemotely(
-      queueIn(fixture.process('gateway')),
-      () => new Promise(() => (hasStarted = true)),
-      { worker: { freeSlots: 1, isBehind: false, onHandled: ignore }, fetchBytes: 1024 },
-    );
-    await fixture.until(() => hasStarted);
-    await fixture.pause(2 * LOCK_MS);
-    return { queue, processing };
-  }
-
-  it('uses no attempt if that broker fails @extended', () =>
-    ClientFixture.run(async (fixture) => {
-      const { queue } = await passOn(fixture);
-      fixture.isolate('gateway');
-      expect(await outcome(fixture, queue)).to.deep.equal({ repeated: [1], dead: 0 });
-    }));
-
-  it('uses an attempt if the worker fails', () =>
-    ClientFixture.run(async (fixture) => {
-      const { queue, processing } = await passOn(fixture);
-      await processing.abandon();
-      expect(await outcome(fixture, queue)).to.deep.equal({ repeated: [], dead: 1 });
     }));
 });

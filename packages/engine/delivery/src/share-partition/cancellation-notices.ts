@@ -1,4 +1,4 @@
-// Tells members that records which they hold were cancelled. A member with a stream to this broker listens here.
+// Tells members that records which they hold were cancelled, or that they are fenced. A member with a stream to this broker listens here.
 //
 // Contract: a notice can be lost or repeated. The leader of a partition sends it again when the member renews the lock, or opens another stream.
 
@@ -10,7 +10,9 @@ export interface CancelledRecords {
   readonly offsets: readonly number[];
 }
 
-export type CancellationListener = (records: CancelledRecords) => void;
+export type CancellationListener = (
+  notice: { readonly cancelled: CancelledRecords } | { readonly fenced: true },
+) => void;
 
 const memberKey = (groupId: string, member: string): string => JSON.stringify([groupId, member]);
 
@@ -27,6 +29,10 @@ export class CancellationNotices {
   }
 
   send(groupId: string, member: string, records: CancelledRecords): void {
-    if (records.offsets.length > 0) this.#listeners.get(memberKey(groupId, member))?.(records);
+    if (records.offsets.length > 0) this.#listeners.get(memberKey(groupId, member))?.({ cancelled: records });
+  }
+
+  fence(groupId: string, member: string): void {
+    this.#listeners.get(memberKey(groupId, member))?.({ fenced: true });
   }
 }

@@ -18,6 +18,7 @@ import { BackgroundInspection } from './background-inspection.ts';
 import { Deliveries } from './deliveries.ts';
 import { DeliveryThrottle } from './delivery-throttle.ts';
 import { LeaderState } from './leader-state.ts';
+import { LockTransfers } from './lock-transfers.ts';
 import { readJobPolicies } from './read-job-policies.ts';
 import { ShareControls } from './share-controls.ts';
 import type {
@@ -35,6 +36,7 @@ const isAccept = ({ types }: Acknowledgement): boolean => types.length === 1 && 
 export class SharePartitionLeader implements PartitionWatcher {
   readonly deliveries: Deliveries;
   readonly controls: ShareControls;
+  readonly transfers: LockTransfers;
   readonly background: BackgroundInspection;
   /** Number of times that records may have become available. */
   availabilities = 0;
@@ -84,6 +86,12 @@ export class SharePartitionLeader implements PartitionWatcher {
       slots: this.#slots,
       waitingCount: () => this.#waiting.size,
       onInterrupted: () => (this.availabilities += 1),
+    });
+    this.transfers = new LockTransfers({
+      ...options,
+      state,
+      activeSlots: this.#slots,
+      closeMember: (member) => this.memberGone(member, 'closed'),
     });
     this.controls = new ShareControls(options, state);
     this.background = new BackgroundInspection(options, state);
@@ -156,7 +164,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     const error =
       (await this.#ready(member, acquireOptions.endsFormerLocks)) ?? checkReadable(this.partition);
     if (error !== undefined) return error;
-    return this.#state.serialize(() => this.deliveries.read(member, acquireOptions));
+    return this.#state.serialize(() => {
+      const fenced = this.transfers.check(member);
+      return fenced === undefined ? this.deliveries.read(member, acquireOptions) : Promise.resolve(fenced);
+    });
   }
 
   /** Looks for urgent records. See `SharePartition.urgency`. Infinity if `deliver` would fail, so that the member learns of it. */
@@ -195,7 +206,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     // The sender need not be a member any more, so it is not remembered as one.
     const outdated = state.members.has(member) ? undefined : await state.check();
     const unknown = outdated === undefined ? state.records!.unknownPolicies(acknowledgements) : [];
-    const error = (unknown.length === 0 ? outdated : await this.#readPolicies(unknown)) ?? state.ended;
+    const error =
+      (unknown.length === 0 ? outdated : await this.#readPolicies(unknown)) ??
+      state.ended ??
+      this.transfers.check(member);
     if (error !== undefined) return error;
     state.usedAtMs = this.#options.clock.monotonicMs();
     state.applySettings();
@@ -318,7 +332,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     const state = this.#state;
     state.usedAtMs = this.#options.clock.monotonicMs();
     if (!state.members.has(member)) {
-      const failed = await state.check();
+      const failed = (await state.check()) ?? this.transfers.check(member);
       if (failed !== undefined) return failed;
       if (endsFormerLocks && !state.members.has(member)) this.memberGone(member, 'closed');
       state.members.add(member);

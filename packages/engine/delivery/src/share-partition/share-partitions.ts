@@ -29,6 +29,7 @@ import type { EventLogs } from '../job-events/event-logs.ts';
 import type { SlotSource } from './active-slots.ts';
 import { CancellationNotices, type CancellationListener } from './cancellation-notices.ts';
 import type { PermitSource } from './delivery-throttle.ts';
+import type { KeptRecord, TransferredLocks } from './lock-transfers.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import { ShareFetchPath, type PendingShareFetch, type ShareFetchRequest } from './share-fetch.ts';
 import type {
@@ -201,6 +202,17 @@ export class SharePartitions implements LeadershipListener {
   ): Promise<Failure | undefined> {
     const leader = this.find(groupId, address);
     return isFailure(leader) ? leader : leader.acknowledge(member, acknowledgements, mayLinger);
+  }
+
+  /** See `LockTransfers`. */
+  async transfer(
+    groupId: string,
+    member: string,
+    address: PartitionAddress,
+    kept: readonly KeptRecord[],
+  ): Promise<TransferredLocks | Failure> {
+    const leader = this.find(groupId, address);
+    return isFailure(leader) ? leader : leader.transfers.transfer(member, kept);
   }
 
   /** See `ShareControls.checkpoint`. A group that does not consume the partition needs no event. */

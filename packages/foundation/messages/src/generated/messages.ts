@@ -5015,6 +5015,7 @@ export interface ShareAcknowledgePartition {
   'topicId'?: (string);
   'partition'?: (number);
   'acknowledgements'?: (ShareAcknowledgement)[];
+  'transfer'?: (ShareLockTransfer | null);
 }
 
 export interface ShareAcknowledgePartitionOutput {
@@ -5022,6 +5023,7 @@ export interface ShareAcknowledgePartitionOutput {
   'topicId': (string);
   'partition': (number);
   'acknowledgements': (ShareAcknowledgementOutput)[];
+  'transfer': (ShareLockTransferOutput | null);
 }
 
 export interface ShareAcknowledgeRequest {
@@ -5060,6 +5062,8 @@ export interface ShareAcknowledgeResult {
   'partition'?: (number);
   'error'?: (ErrorDetail | null);
   'currentLeader'?: (LeaderHint | null);
+  'keptOffsets'?: (number)[];
+  'cancelledOffsets'?: (number)[];
 }
 
 export interface ShareAcknowledgeResultOutput {
@@ -5068,6 +5072,8 @@ export interface ShareAcknowledgeResultOutput {
   'partition': (number);
   'error': (ErrorDetailOutput | null);
   'currentLeader': (LeaderHintOutput | null);
+  'keptOffsets': (number)[];
+  'cancelledOffsets': (number)[];
 }
 
 export const ShareAcknowledgeType = {
@@ -5111,6 +5117,7 @@ export interface ShareAcknowledgement {
   'retryDelayMs'?: (number);
   'deliveryCount'?: (number);
   'reason'?: (string);
+  'lockDurationMs'?: (number);
   'result'?: (Uint8Array);
   'stack'?: (string);
   'progress'?: (Uint8Array);
@@ -5125,6 +5132,7 @@ export interface ShareAcknowledgementOutput {
   'retryDelayMs'?: (number);
   'deliveryCount': (number);
   'reason': (string);
+  'lockDurationMs': (number);
   'result': (Uint8Array);
   'stack': (string);
   'progress': (Uint8Array);
@@ -5394,6 +5402,26 @@ export interface ShareGroupTopicResultOutput {
   'error': (ErrorDetailOutput | null);
 }
 
+export interface ShareKeptRecord {
+  'offset'?: (number);
+  'deliveryCount'?: (number);
+  'timestampMs'?: (number);
+}
+
+export interface ShareKeptRecordOutput {
+  'offset': (number);
+  'deliveryCount': (number);
+  'timestampMs': (number);
+}
+
+export interface ShareLockTransfer {
+  'records'?: (ShareKeptRecord)[];
+}
+
+export interface ShareLockTransferOutput {
+  'records': (ShareKeptRecordOutput)[];
+}
+
 export const ShareRecordState = {
   SHARE_RECORD_STATE_UNSPECIFIED: 'SHARE_RECORD_STATE_UNSPECIFIED',
   SHARE_RECORD_STATE_AVAILABLE: 'SHARE_RECORD_STATE_AVAILABLE',
@@ -5535,11 +5563,13 @@ export interface ShareStreamRequestOutput {
 export interface ShareStreamResponse {
   'results'?: (ShareCallResult)[];
   'cancelled'?: (CancelledRecords | null);
+  'fenced'?: (boolean);
 }
 
 export interface ShareStreamResponseOutput {
   'results': (ShareCallResultOutput)[];
   'cancelled': (CancelledRecordsOutput | null);
+  'fenced': (boolean);
 }
 
 export interface ShareTransaction {
@@ -6017,59 +6047,51 @@ export type AcksOutput = typeof Acks[keyof typeof Acks]
 
 export interface AddFlowRequest {
   'jobs'?: (FlowJob)[];
-  'timeoutMs'?: (number);
 }
 
 export interface AddFlowRequestOutput {
   'jobs': (FlowJobOutput)[];
-  'timeoutMs': (number);
 }
 
 export interface AddFlowResponse {
-  'error'?: (ItemError | null);
   'id'?: (string);
   'duplicate'?: (boolean);
 }
 
 export interface AddFlowResponseOutput {
-  'error': (ItemErrorOutput | null);
   'id': (string);
   'duplicate': (boolean);
 }
 
 export interface AddJobResult {
   'error'?: (ItemError | null);
-  'duplicate'?: (boolean);
   'id'?: (string);
+  'duplicate'?: (boolean);
   'replaced'?: (boolean);
 }
 
 export interface AddJobResultOutput {
   'error': (ItemErrorOutput | null);
-  'duplicate': (boolean);
   'id': (string);
+  'duplicate': (boolean);
   'replaced': (boolean);
 }
 
 export interface AddJobsRequest {
   'queue'?: (string);
   'jobs'?: (NewJob)[];
-  'timeoutMs'?: (number);
 }
 
 export interface AddJobsRequestOutput {
   'queue': (string);
   'jobs': (NewJobOutput)[];
-  'timeoutMs': (number);
 }
 
 export interface AddJobsResponse {
-  'error'?: (ItemError | null);
   'results'?: (AddJobResult)[];
 }
 
 export interface AddJobsResponseOutput {
-  'error': (ItemErrorOutput | null);
   'results': (AddJobResultOutput)[];
 }
 
@@ -6152,12 +6174,10 @@ export interface CancelJobRequestOutput {
 }
 
 export interface CancelJobResponse {
-  'error'?: (ItemError | null);
   'outcome'?: (CancelOutcome);
 }
 
 export interface CancelJobResponseOutput {
-  'error': (ItemErrorOutput | null);
   'outcome': (CancelOutcomeOutput);
 }
 
@@ -6174,9 +6194,9 @@ export type CancelOutcome =
   | 'CANCEL_OUTCOME_CANCELLED'
   | 1
   | 'CANCEL_OUTCOME_FINISHED'
-  | 3
+  | 2
   | 'CANCEL_OUTCOME_NOT_FOUND'
-  | 4
+  | 3
 
 export type CancelOutcomeOutput = typeof CancelOutcome[keyof typeof CancelOutcome]
 
@@ -6242,6 +6262,38 @@ export interface CommitTransactionResponse {
 export interface CommitTransactionResponseOutput {
   'duplicate': (boolean);
   'receipts': (RecordReceiptOutput)[];
+}
+
+export interface CompleteJob {
+  'value'?: (Uint8Array);
+  'jobs'?: (FollowUpJob)[];
+  'records'?: (FollowUpRecord)[];
+}
+
+export interface CompleteJobOutput {
+  'value': (Uint8Array);
+  'jobs': (FollowUpJobOutput)[];
+  'records': (FollowUpRecordOutput)[];
+}
+
+export interface ConfirmedResult {
+  'deliveryId'?: (Uint8Array);
+  'alreadyEnded'?: (boolean);
+  'error'?: (ItemError | null);
+}
+
+export interface ConfirmedResultOutput {
+  'deliveryId': (Uint8Array);
+  'alreadyEnded': (boolean);
+  'error': (ItemErrorOutput | null);
+}
+
+export interface ConfirmedResults {
+  'results'?: (ConfirmedResult)[];
+}
+
+export interface ConfirmedResultsOutput {
+  'results': (ConfirmedResultOutput)[];
 }
 
 export interface ConsumeAcknowledge {
@@ -6446,7 +6498,7 @@ export interface DeleteTopicResponseOutput {
 }
 
 export interface DeliveredJob {
-  'deliveryId'?: (number);
+  'deliveryId'?: (Uint8Array);
   'data'?: (Uint8Array);
   'id'?: (string);
   'key'?: (string);
@@ -6458,7 +6510,7 @@ export interface DeliveredJob {
 }
 
 export interface DeliveredJobOutput {
-  'deliveryId': (number);
+  'deliveryId': (Uint8Array);
   'data': (Uint8Array);
   'id': (string);
   'key': (string);
@@ -6610,13 +6662,27 @@ export interface DiscardJobsRequestOutput {
 }
 
 export interface DiscardJobsResponse {
-  'error'?: (ItemError | null);
   'count'?: (number);
 }
 
 export interface DiscardJobsResponseOutput {
-  'error': (ItemErrorOutput | null);
   'count': (number);
+}
+
+export interface FailJob {
+  'error'?: (string);
+  'stack'?: (string);
+  'delayMs'?: (number);
+  'unrecoverable'?: (boolean);
+  'retry'?: "delayMs"|"unrecoverable";
+}
+
+export interface FailJobOutput {
+  'error': (string);
+  'stack': (string);
+  'delayMs'?: (number);
+  'unrecoverable'?: (boolean);
+  'retry'?: "delayMs"|"unrecoverable";
 }
 
 export interface FindJobRequest {
@@ -6630,12 +6696,10 @@ export interface FindJobRequestOutput {
 }
 
 export interface FindJobResponse {
-  'error'?: (ItemError | null);
   'job'?: (JobInfo | null);
 }
 
 export interface FindJobResponseOutput {
-  'error': (ItemErrorOutput | null);
   'job': (JobInfoOutput | null);
 }
 
@@ -6692,13 +6756,11 @@ export interface GetChildrenRequestOutput {
 }
 
 export interface GetChildrenResponse {
-  'error'?: (ItemError | null);
   'children'?: (ChildInfo)[];
   'total'?: (number);
 }
 
 export interface GetChildrenResponseOutput {
-  'error': (ItemErrorOutput | null);
   'children': (ChildInfoOutput)[];
   'total': (number);
 }
@@ -6712,7 +6774,6 @@ export interface GetJobCountsRequestOutput {
 }
 
 export interface GetJobCountsResponse {
-  'error'?: (ItemError | null);
   'waiting'?: (number);
   'delayed'?: (number);
   'active'?: (number);
@@ -6723,7 +6784,6 @@ export interface GetJobCountsResponse {
 }
 
 export interface GetJobCountsResponseOutput {
-  'error': (ItemErrorOutput | null);
   'waiting': (number);
   'delayed': (number);
   'active': (number);
@@ -6775,6 +6835,12 @@ export interface JobChildrenOutput {
   'total': (number);
   'ended': (number);
   'waitingFor': (AwaitedChildOutput)[];
+}
+
+export interface JobEventGap {
+}
+
+export interface JobEventGapOutput {
 }
 
 export interface JobFailure {
@@ -6853,28 +6919,6 @@ export interface JobInfoOutput {
   '_finishedAtMs'?: "finishedAtMs";
 }
 
-export const JobOutcome = {
-  JOB_OUTCOME_UNSPECIFIED: 'JOB_OUTCOME_UNSPECIFIED',
-  JOB_OUTCOME_COMPLETED: 'JOB_OUTCOME_COMPLETED',
-  JOB_OUTCOME_FAILED: 'JOB_OUTCOME_FAILED',
-  JOB_OUTCOME_UNRECOVERABLE: 'JOB_OUTCOME_UNRECOVERABLE',
-  JOB_OUTCOME_RELEASED: 'JOB_OUTCOME_RELEASED',
-} as const;
-
-export type JobOutcome =
-  | 'JOB_OUTCOME_UNSPECIFIED'
-  | 0
-  | 'JOB_OUTCOME_COMPLETED'
-  | 1
-  | 'JOB_OUTCOME_FAILED'
-  | 2
-  | 'JOB_OUTCOME_UNRECOVERABLE'
-  | 3
-  | 'JOB_OUTCOME_RELEASED'
-  | 4
-
-export type JobOutcomeOutput = typeof JobOutcome[keyof typeof JobOutcome]
-
 export interface JobParent {
   'queue'?: (string);
   'id'?: (string);
@@ -6886,39 +6930,31 @@ export interface JobParentOutput {
 }
 
 export interface JobReport {
-  'deliveryId'?: (number);
+  'deliveryId'?: (Uint8Array);
   'progress'?: (Uint8Array);
   'logs'?: (string)[];
 }
 
 export interface JobReportOutput {
-  'deliveryId': (number);
+  'deliveryId': (Uint8Array);
   'progress': (Uint8Array);
   'logs': (string)[];
 }
 
 export interface JobResult {
-  'deliveryId'?: (number);
-  'outcome'?: (JobOutcome);
-  'error'?: (string);
-  'value'?: (Uint8Array);
-  'delayMs'?: (number);
-  'stack'?: (string);
-  'jobs'?: (FollowUpJob)[];
-  'records'?: (FollowUpRecord)[];
-  '_delayMs'?: "delayMs";
+  'deliveryId'?: (Uint8Array);
+  'completed'?: (CompleteJob | null);
+  'failed'?: (FailJob | null);
+  'released'?: (ReleaseJob | null);
+  'outcome'?: "completed"|"failed"|"released";
 }
 
 export interface JobResultOutput {
-  'deliveryId': (number);
-  'outcome': (JobOutcomeOutput);
-  'error': (string);
-  'value': (Uint8Array);
-  'delayMs'?: (number);
-  'stack': (string);
-  'jobs': (FollowUpJobOutput)[];
-  'records': (FollowUpRecordOutput)[];
-  '_delayMs'?: "delayMs";
+  'deliveryId': (Uint8Array);
+  'completed'?: (CompleteJobOutput | null);
+  'failed'?: (FailJobOutput | null);
+  'released'?: (ReleaseJobOutput | null);
+  'outcome'?: "completed"|"failed"|"released";
 }
 
 export interface ListConsumerGroupsRequest {
@@ -6958,12 +6994,10 @@ export interface ListQueueJobsRequestOutput {
 }
 
 export interface ListQueueJobsResponse {
-  'error'?: (ItemError | null);
   'jobs'?: (JobInfo)[];
 }
 
 export interface ListQueueJobsResponseOutput {
-  'error': (ItemErrorOutput | null);
   'jobs': (JobInfoOutput)[];
 }
 
@@ -7044,12 +7078,12 @@ export interface LivenessOutput {
 }
 
 export interface LostJob {
-  'deliveryId'?: (number);
+  'deliveryId'?: (Uint8Array);
   'reason'?: (string);
 }
 
 export interface LostJobOutput {
-  'deliveryId': (number);
+  'deliveryId': (Uint8Array);
   'reason': (string);
 }
 
@@ -7057,48 +7091,44 @@ export interface NewJob {
   'data'?: (Uint8Array);
   'id'?: (string);
   'key'?: (string);
+  'name'?: (string);
+  'headers'?: (Header)[];
   'priority'?: (number);
   'delayMs'?: (number);
   'deliverAtMs'?: (number);
-  'headers'?: (Header)[];
-  'name'?: (string);
+  'debounceMs'?: (number);
   'attempts'?: (number);
   'backoffMs'?: (number);
+  'backoffDelaysMs'?: (number)[];
   'jitter'?: (number | string);
   'timeoutMs'?: (number);
-  'backoffDelaysMs'?: (number)[];
-  'debounceMs'?: (number);
   '_priority'?: "priority";
-  '_delayMs'?: "delayMs";
-  '_deliverAtMs'?: "deliverAtMs";
+  'due'?: "delayMs"|"deliverAtMs"|"debounceMs";
   '_attempts'?: "attempts";
   '_backoffMs'?: "backoffMs";
   '_jitter'?: "jitter";
-  '_debounceMs'?: "debounceMs";
 }
 
 export interface NewJobOutput {
   'data': (Uint8Array);
   'id': (string);
   'key': (string);
+  'name': (string);
+  'headers': (HeaderOutput)[];
   'priority'?: (number);
   'delayMs'?: (number);
   'deliverAtMs'?: (number);
-  'headers': (HeaderOutput)[];
-  'name': (string);
+  'debounceMs'?: (number);
   'attempts'?: (number);
   'backoffMs'?: (number);
+  'backoffDelaysMs': (number)[];
   'jitter'?: (number);
   'timeoutMs': (number);
-  'backoffDelaysMs': (number)[];
-  'debounceMs'?: (number);
   '_priority'?: "priority";
-  '_delayMs'?: "delayMs";
-  '_deliverAtMs'?: "deliverAtMs";
+  'due'?: "delayMs"|"deliverAtMs"|"debounceMs";
   '_attempts'?: "attempts";
   '_backoffMs'?: "backoffMs";
   '_jitter'?: "jitter";
-  '_debounceMs'?: "debounceMs";
 }
 
 export interface NewRecord {
@@ -7179,30 +7209,36 @@ export interface PartitionProgressOutput {
 
 export interface ProcessJobsRequest {
   'start'?: (WorkerStart | null);
-  'slots'?: (number);
-  'results'?: (JobResult)[];
-  'reports'?: (JobReport)[];
-  '_slots'?: "slots";
+  'update'?: (WorkerUpdate | null);
+  'heartbeat'?: (Heartbeat | null);
+  'kind'?: "start"|"update"|"heartbeat";
 }
 
 export interface ProcessJobsRequestOutput {
-  'start': (WorkerStartOutput | null);
-  'slots'?: (number);
-  'results': (JobResultOutput)[];
-  'reports': (JobReportOutput)[];
-  '_slots'?: "slots";
+  'start'?: (WorkerStartOutput | null);
+  'update'?: (WorkerUpdateOutput | null);
+  'heartbeat'?: (HeartbeatOutput | null);
+  'kind'?: "start"|"update"|"heartbeat";
 }
 
 export interface ProcessJobsResponse {
+  'started'?: (WorkerStarted | null);
   'job'?: (DeliveredJob | null);
+  'confirmed'?: (ConfirmedResults | null);
   'lost'?: (LostJob | null);
-  'error'?: (ItemError | null);
+  'warning'?: (ItemError | null);
+  'heartbeat'?: (Heartbeat | null);
+  'kind'?: "started"|"job"|"confirmed"|"lost"|"warning"|"heartbeat";
 }
 
 export interface ProcessJobsResponseOutput {
-  'job': (DeliveredJobOutput | null);
-  'lost': (LostJobOutput | null);
-  'error': (ItemErrorOutput | null);
+  'started'?: (WorkerStartedOutput | null);
+  'job'?: (DeliveredJobOutput | null);
+  'confirmed'?: (ConfirmedResultsOutput | null);
+  'lost'?: (LostJobOutput | null);
+  'warning'?: (ItemErrorOutput | null);
+  'heartbeat'?: (HeartbeatOutput | null);
+  'kind'?: "started"|"job"|"confirmed"|"lost"|"warning"|"heartbeat";
 }
 
 export interface ProduceRecordStreamRequest {
@@ -7399,7 +7435,7 @@ export type QueueJobState =
   | 'QUEUE_JOB_STATE_CANCELLED'
   | 7
   | 'QUEUE_JOB_STATE_WAITING_CHILDREN'
-  | 10
+  | 8
 
 export type QueueJobStateOutput = typeof QueueJobState[keyof typeof QueueJobState]
 
@@ -7505,6 +7541,14 @@ export interface RecordReceiptOutput {
   'duplicate': (boolean);
 }
 
+export interface ReleaseJob {
+  'delayMs'?: (number);
+}
+
+export interface ReleaseJobOutput {
+  'delayMs': (number);
+}
+
 export interface ResendJobsRequest {
   'queue'?: (string);
   'references'?: (string)[];
@@ -7518,12 +7562,10 @@ export interface ResendJobsRequestOutput {
 }
 
 export interface ResendJobsResponse {
-  'error'?: (ItemError | null);
   'count'?: (number);
 }
 
 export interface ResendJobsResponseOutput {
-  'error': (ItemErrorOutput | null);
   'count': (number);
 }
 
@@ -7570,12 +7612,10 @@ export interface RunJobNowRequestOutput {
 }
 
 export interface RunJobNowResponse {
-  'error'?: (ItemError | null);
   'found'?: (boolean);
 }
 
 export interface RunJobNowResponseOutput {
-  'error': (ItemErrorOutput | null);
   'found': (boolean);
 }
 
@@ -7622,59 +7662,117 @@ export interface TransactionSequenceOutput {
 export interface WaitForJobRequest {
   'queue'?: (string);
   'id'?: (string);
-  'timeoutMs'?: (number);
+  'liveness'?: (Liveness | null);
 }
 
 export interface WaitForJobRequestOutput {
   'queue': (string);
   'id': (string);
-  'timeoutMs': (number);
+  'liveness': (LivenessOutput | null);
 }
 
 export interface WaitForJobResponse {
-  'error'?: (ItemError | null);
-  'result'?: (Uint8Array);
+  'ended'?: (QueueJobEvent | null);
+  'heartbeat'?: (Heartbeat | null);
+  'kind'?: "ended"|"heartbeat";
 }
 
 export interface WaitForJobResponseOutput {
-  'error': (ItemErrorOutput | null);
-  'result': (Uint8Array);
+  'ended'?: (QueueJobEventOutput | null);
+  'heartbeat'?: (HeartbeatOutput | null);
+  'kind'?: "ended"|"heartbeat";
 }
 
 export interface WatchJobsRequest {
   'queue'?: (string);
   'id'?: (string);
-  'after'?: (string);
+  'resumeToken'?: (Uint8Array);
+  'liveness'?: (Liveness | null);
 }
 
 export interface WatchJobsRequestOutput {
   'queue': (string);
   'id': (string);
-  'after': (string);
+  'resumeToken': (Uint8Array);
+  'liveness': (LivenessOutput | null);
 }
 
 export interface WatchJobsResponse {
-  'error'?: (ItemError | null);
-  'position'?: (string);
+  'started'?: (WatchStarted | null);
   'event'?: (QueueJobEvent | null);
-  'gap'?: (boolean);
+  'gap'?: (JobEventGap | null);
+  'heartbeat'?: (Heartbeat | null);
+  'resumeToken'?: (Uint8Array);
+  'kind'?: "started"|"event"|"gap"|"heartbeat";
 }
 
 export interface WatchJobsResponseOutput {
-  'error': (ItemErrorOutput | null);
-  'position': (string);
-  'event': (QueueJobEventOutput | null);
-  'gap': (boolean);
+  'started'?: (WatchStartedOutput | null);
+  'event'?: (QueueJobEventOutput | null);
+  'gap'?: (JobEventGapOutput | null);
+  'heartbeat'?: (HeartbeatOutput | null);
+  'resumeToken': (Uint8Array);
+  'kind'?: "started"|"event"|"gap"|"heartbeat";
+}
+
+export interface WatchStarted {
+}
+
+export interface WatchStartedOutput {
+}
+
+export interface WorkerResume {
+  'resumeToken'?: (Uint8Array);
+  'streamNumber'?: (number);
+  'deliveryIds'?: (Uint8Array)[];
+}
+
+export interface WorkerResumeOutput {
+  'resumeToken': (Uint8Array);
+  'streamNumber': (number);
+  'deliveryIds': (Uint8Array)[];
 }
 
 export interface WorkerStart {
   'queue'?: (string);
+  'slots'?: (number);
   'maxProcessingMs'?: (number);
+  'resumeTimeoutMs'?: (number);
+  'liveness'?: (Liveness | null);
+  'resume'?: (WorkerResume | null);
+  '_slots'?: "slots";
 }
 
 export interface WorkerStartOutput {
   'queue': (string);
+  'slots'?: (number);
   'maxProcessingMs': (number);
+  'resumeTimeoutMs': (number);
+  'liveness': (LivenessOutput | null);
+  'resume': (WorkerResumeOutput | null);
+  '_slots'?: "slots";
+}
+
+export interface WorkerStarted {
+  'resumeToken'?: (Uint8Array);
+}
+
+export interface WorkerStartedOutput {
+  'resumeToken': (Uint8Array);
+}
+
+export interface WorkerUpdate {
+  'slots'?: (number);
+  'reports'?: (JobReport)[];
+  'results'?: (JobResult)[];
+  '_slots'?: "slots";
+}
+
+export interface WorkerUpdateOutput {
+  'slots'?: (number);
+  'reports': (JobReportOutput)[];
+  'results': (JobResultOutput)[];
+  '_slots'?: "slots";
 }
 
 export interface WriteResult {

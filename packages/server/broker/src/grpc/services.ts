@@ -116,7 +116,7 @@ export function clientServices(
   ];
 }
 
-const allStreams = { ...streams, consumeRecords, processJobs, watchJobs };
+const allStreams = { ...streams, consumeRecords, processJobs, waitForJob, watchJobs };
 const queueRequests = {
   addFlow,
   addJobs,
@@ -128,7 +128,6 @@ const queueRequests = {
   listQueueJobs,
   resendJobs,
   runJobNow,
-  waitForJob,
 };
 
 type NodeRpcs = typeof adminService & typeof clusterService & typeof quorumService & typeof securityService;

@@ -1,6 +1,6 @@
 // QueueService.AddFlow and GetChildren.
 
-import { fieldInRange, allowAuthenticated, defineRequest, type ApiCall } from '@tidemark/api';
+import { allowAuthenticated, defineRequest, type ApiCall } from '@tidemark/api';
 import type { Flow } from '@tidemark/client';
 import { addFlowWith, childrenOf } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
@@ -12,9 +12,8 @@ import type {
   GetChildrenRequestOutput,
   GetChildrenResponse,
 } from '@tidemark/messages';
-import { jobsBytes, addOptionsOf } from './add-jobs.ts';
-import { defineQueueCall, LARGE_CALL_BYTES } from './manage-jobs.ts';
-import { respondWithin } from './queue-call.ts';
+import { jobsBytes, toAddOptions } from './new-job.ts';
+import { addWithin, defineQueueCall, invalidRequest, PAGE_BYTES } from './queue-call.ts';
 import { AS_BYTES } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 import { ResultPage } from './result-page.ts';
@@ -26,7 +25,7 @@ const STATES = {
   pending: 'CHILD_STATE_PENDING',
 } as const;
 /** A response ends after this size. One more result of 1 MiB stays below the usual limit of gRPC clients. */
-const PAGE_BYTES = 2 * 1024 * 1024;
+const RESPONSE_BYTES = 2 * 1024 * 1024;
 
 const requestBytes = ({ jobs }: AddFlowRequestOutput): number =>
   jobsBytes(jobs.flatMap(({ job }) => job ?? []));
@@ -35,36 +34,29 @@ export const addFlow = defineRequest({
   name: 'AddFlow',
   allow: allowAuthenticated,
   recordBytes: requestBytes,
-  handle(
+  async handle(
     context: QueueServiceContext,
     request: AddFlowRequestOutput,
     call: ApiCall,
   ): Promise<AddFlowResponse> {
-    const { queueGateway } = context;
-    const bytes = requestBytes(request);
-    return respondWithin(context, call, bytes, async () => {
-      const sendTimeout = fieldInRange('timeout_ms', request.timeoutMs, 100, 120_000);
-      const flow = toFlow(request.jobs);
-      const { queue } = request.jobs[0]!;
-      const { id, isDuplicate = false } = await queueGateway.call(
-        call.caller,
-        { queue, sendTimeout },
-        (_, tidemark) =>
-          queueGateway.limitPending(queue, bytes, () => addFlowWith(tidemark, flow, AS_BYTES as never)),
-      );
-      return { id, duplicate: isDuplicate };
-    });
+    const flow = toFlow(request.jobs);
+    const size = { queue: request.jobs[0]!.queue, bytes: requestBytes(request) };
+    const { id, isDuplicate = false } = await addWithin(context, call, size, (_, tidemark) =>
+      addFlowWith(tidemark, flow, AS_BYTES as never),
+    );
+    return { id, duplicate: isDuplicate };
   },
 });
 
 export const getChildren = defineQueueCall(
   'GetChildren',
-  LARGE_CALL_BYTES,
+  PAGE_BYTES,
   async (queue, { id, fromIndex }: GetChildrenRequestOutput): Promise<GetChildrenResponse> => {
-    const results = new ResultPage(fromIndex, PAGE_BYTES);
+    if (fromIndex < 0) throw invalidRequest(`from_index is ${fromIndex}; use 0 or more`);
+    const results = new ResultPage(fromIndex, RESPONSE_BYTES);
     const all = await childrenOf(queue, id, (result, index) => results.add(index, result));
     const children: ChildInfo[] = [];
-    for (let [at, bytes] = [Math.max(0, fromIndex), 0]; at < all.length && bytes < PAGE_BYTES; at++) {
+    for (let [at, bytes] = [fromIndex, 0]; at < all.length && bytes < RESPONSE_BYTES; at++) {
       const child = all[at]!;
       const { reason = '' } = child;
       const result = results.get(at);
@@ -85,13 +77,14 @@ export const getChildren = defineQueueCall(
 /** Throws INVALID_REQUEST. */
 function toFlow(jobs: readonly FlowJobOutput[]): Flow {
   if (jobs.length === 0) throw new TidemarkError('INVALID_REQUEST', 'the flow has no jobs');
+  if (jobs[0]!.optional) throw invalidRequest('jobs[0] is the root, which has no parent; remove `optional`');
   const flows: (Flow & { readonly children: Flow[] })[] = [];
   for (const [at, { queue, job, parent, optional }] of jobs.entries()) {
     if (job === null || parent < 0 || parent >= Math.max(1, at)) {
       const text = `jobs[${at}] needs a \`job\`, and its \`parent\` must be the index of an earlier one; the first job is the root`;
       throw new TidemarkError('INVALID_REQUEST', text);
     }
-    const { debounce, ...options } = addOptionsOf(job);
+    const { debounce, ...options } = toAddOptions(job);
     if (debounce !== undefined)
       throw new TidemarkError('INVALID_REQUEST', 'the jobs of a flow cannot be debounced');
     const flow = {

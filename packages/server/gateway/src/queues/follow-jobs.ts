@@ -1,105 +1,91 @@
 // QueueService.WaitForJob and WatchJobs.
 
 import {
-  fieldInRange,
-  allowAuthenticated,
-  defineRequest,
-  defineStream,
-  type ApiCall,
+  definePublicStream,
+  STREAM_BYTES,
+  watcherToken,
   type MessageStream,
+  type StreamHandler,
 } from '@tidemark/api';
-import { HandlerError } from '@tidemark/client';
-import { TidemarkError } from '@tidemark/core';
+import type { Queue } from '@tidemark/client';
+import { waitForEnd } from '@tidemark/client/internal';
 import type {
   WaitForJobRequestOutput,
   WaitForJobResponse,
   WatchJobsRequestOutput,
   WatchJobsResponse,
 } from '@tidemark/messages';
-import { MEMORY_PER_STREAM_BYTES } from '../gateway-memory.ts';
-import { bytesOf, eventMessage } from './job-result-messages.ts';
-import { CALL_BYTES, expectedError, respondWithin } from './queue-call.ts';
+import { eventBytes, eventMessage } from './job-result-messages.ts';
+import { callEndedError } from './queue-call.ts';
+import type { JobData } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 
-type Stream = MessageStream<WatchJobsRequestOutput, WatchJobsResponse>;
+interface Following<Response> {
+  readonly queue: Queue<JobData>;
+  /** This signal is aborted when the stream has ended. */
+  readonly signal: AbortSignal;
+  /** Counts `bytes` as memory in use until the transport has taken the response. */
+  readonly send: (response: Response, bytes?: number) => Promise<void>;
+}
 
-const callEnded = (): TidemarkError => new TidemarkError('NETWORK_EXCEPTION', 'the call has ended');
-
-export const waitForJob = defineRequest({
+export const waitForJob = definePublicStream({
   name: 'WaitForJob',
-  allow: allowAuthenticated,
-  handle(
-    context: QueueServiceContext,
-    { queue, id, timeoutMs }: WaitForJobRequestOutput,
-    call: ApiCall,
-  ): Promise<WaitForJobResponse> {
-    const stop = new AbortController();
-    let isWaiting = true;
-    call.onEnd(() => isWaiting && stop.abort(callEnded()));
-    return respondWithin(context, call, CALL_BYTES, async (): Promise<WaitForJobResponse> => {
-      const options = { timeout: fieldInRange('timeout_ms', timeoutMs, 1, 2 ** 31 - 1), signal: stop.signal };
-      try {
-        const result = await context.queueGateway.call(call.caller, { queue }, (opened) =>
-          opened.wait(id, options),
-        );
-        return { result: bytesOf(result) };
-      } catch (thrown) {
-        if (!(thrown instanceof HandlerError)) throw thrown;
-        throw new TidemarkError(
-          'INVALID_RECORD_STATE',
-          `job ${id} of ${queue} has failed: ${thrown.message}`,
-        );
-      } finally {
-        isWaiting = false;
-      }
-    });
-  },
+  open: (context: QueueServiceContext, stream: MessageStream<WaitForJobRequestOutput, WaitForJobResponse>) =>
+    follow(context, stream, async ({ id }, { queue, signal, send }) => {
+      const event = await waitForEnd(queue, id, signal);
+      if (event.type !== 'gap') await send({ ended: eventMessage(event) }, eventBytes(event));
+    }),
+  liveness: ({ liveness }) => liveness,
 });
 
-export const watchJobs = defineStream({
+export const watchJobs = definePublicStream({
   name: 'WatchJobs',
-  open(context: QueueServiceContext, stream: Stream) {
-    const stop = new AbortController();
-    let release: (() => void) | undefined;
-    const run = async (request: WatchJobsRequestOutput): Promise<void> => {
-      try {
-        release = context.streamMemory.admit(stream.caller, MEMORY_PER_STREAM_BYTES, 'read');
-        await sendEvents(context, stream, request, stop.signal);
-      } catch (thrown) {
-        const error = expectedError(context, thrown);
-        if (!stream.isClosed) stream.send({ error });
+  open: (context: QueueServiceContext, stream: MessageStream<WatchJobsRequestOutput, WatchJobsResponse>) =>
+    follow(context, stream, async ({ id, resumeToken: token }, { queue, signal, send }) => {
+      const scope = `${context.clusterId} ${queue.name} ${id}`;
+      const after =
+        token.length === 0
+          ? undefined
+          : watcherToken.decode(scope, 'resume_token, with this queue and id,', token);
+      const events = queue.events({ id: id || undefined, after, signal });
+      await send({ started: {}, resumeToken: watcherToken.encode(scope, await events.ready) });
+      for await (const event of events) {
+        const kind = event.type === 'gap' ? { gap: {} } : { event: eventMessage(event) };
+        await send({ ...kind, resumeToken: watcherToken.encode(scope, event.position) }, eventBytes(event));
       }
-      if (!stream.isClosed) stream.end();
-    };
-    let running: Promise<void> | undefined;
-    stream.onMessage((request) => {
-      running ??= run(request).catch((thrown: unknown) => stream.fail(thrown));
-    });
-    // Tools such as grpcurl close their side after the request.
-    stream.onHalfClose(() => running === undefined && stream.end());
-    return {
-      close: () => {
-        stop.abort(callEnded());
-        release?.();
-      },
-    };
-  },
+    }),
+  liveness: ({ liveness }) => liveness,
 });
 
-function sendEvents(
-  { queueGateway }: QueueServiceContext,
-  stream: Stream,
-  { queue, id, after }: WatchJobsRequestOutput,
-  signal: AbortSignal,
-): Promise<void> {
-  return queueGateway.call(stream.caller, { queue }, async (opened) => {
-    const events = opened.events({ id: id || undefined, after: after || undefined, signal });
-    await stream.sent({ position: await events.ready });
-    for await (const event of events) {
-      const { position } = event;
-      await stream.sent(
-        event.type === 'gap' ? { position, gap: true } : { position, event: eventMessage(event) },
+/** Runs `respond` for the only request of the stream, and then ends the stream. */
+function follow<Request extends { readonly queue: string }, Response>(
+  { queueGateway, streamMemory }: QueueServiceContext,
+  stream: MessageStream<Request, Response>,
+  respond: (request: Request, following: Following<Response>) => Promise<void>,
+): StreamHandler {
+  const { caller } = stream;
+  const stop = new AbortController();
+  const release = streamMemory.admit(caller, STREAM_BYTES, 'read');
+  const send = async (response: Response, bytes = 0): Promise<void> => {
+    if (!stream.isClosed) await stream.sent(response).finally(streamMemory.charge(caller, bytes, 'read'));
+  };
+  stream.onMessage((request) => {
+    queueGateway
+      .call(
+        caller,
+        { queue: request.queue },
+        (queue) => respond(request, { queue, signal: stop.signal, send }),
+        'read',
+      )
+      .then(
+        () => stream.end(),
+        (thrown: unknown) => stream.fail(thrown),
       );
-    }
   });
+  return {
+    close() {
+      stop.abort(callEndedError());
+      release();
+    },
+  };
 }

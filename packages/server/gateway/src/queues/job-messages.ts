@@ -63,7 +63,7 @@ export function jobInfoMessage(job: FoundJob<JobData> | JobInfo<JobData>): JobIn
   };
 }
 
-export function deliveredJobMessage(deliveryId: number, job: QueueJob<JobData>): DeliveredJob {
+export function deliveredJobMessage(deliveryId: Uint8Array, job: QueueJob<JobData>): DeliveredJob {
   const { data, id, key = '', attempt, topic, record } = job;
   return {
     deliveryId,

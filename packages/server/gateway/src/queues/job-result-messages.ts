@@ -14,7 +14,7 @@ const TYPES = {
   cancelled: 'QUEUE_JOB_EVENT_TYPE_CANCELLED',
 } as const;
 
-export const bytesOf = (json: unknown): Uint8Array => (json instanceof Uint8Array ? json : new Uint8Array());
+const bytesOf = (json: unknown): Uint8Array => (json instanceof Uint8Array ? json : new Uint8Array());
 
 const timesOf = (job: Pick<FoundJob, 'addedAt' | 'finishedAt' | 'startedAt'>) => ({
   ...(job.addedAt && { addedAtMs: job.addedAt.getTime() }),
@@ -61,6 +61,10 @@ export const completedJobMessage = (job: CompletedJob): JobInfo => ({
   result: bytesOf(job.result),
   ...timesOf(job),
 });
+
+/** Only a result can make an event large. */
+export const eventBytes = (event: JobEvent): number =>
+  event.type === 'completed' ? bytesOf(event.result).length : 0;
 
 export function eventMessage(event: Exclude<JobEvent, { type: 'gap' }>): QueueJobEvent {
   const { id, name = '', attempt, at } = event;

@@ -1,12 +1,6 @@
 // The calls of QueueService that count, find, cancel, run, list, resend and discard jobs. None of them creates a queue.
 
-import {
-  fieldInRange,
-  allowAuthenticated,
-  defineRequest,
-  type ApiCall,
-  type RequestDefinition,
-} from '@tidemark/api';
+import { fieldInRange } from '@tidemark/api';
 import type { Queue } from '@tidemark/client';
 import { closeDeadJobs } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
@@ -21,19 +15,14 @@ import type {
   ListQueueJobsResponse,
   ResendJobsRequestOutput,
   ResendJobsResponse,
-  ResponseError,
   RunJobNowRequestOutput,
   RunJobNowResponse,
 } from '@tidemark/messages';
-import { MEMORY_PER_STREAM_BYTES } from '../gateway-memory.ts';
 import { jobInfoMessage, parseJobState, parseReference } from './job-messages.ts';
 import { completedJobMessage, foundJobMessage } from './job-result-messages.ts';
-import { CALL_BYTES, respondWithin } from './queue-call.ts';
+import { defineQueueCall, PAGE_BYTES } from './queue-call.ts';
 import type { JobData } from './queue-client.ts';
-import type { QueueServiceContext } from './queue-gateway.ts';
 
-/** The memory of a call with jobs or references in its messages. One page of jobs can exceed it. */
-export const LARGE_CALL_BYTES = MEMORY_PER_STREAM_BYTES;
 const MAX_JOBS = 1_000;
 
 const CANCEL_OUTCOMES = {
@@ -44,7 +33,7 @@ const CANCEL_OUTCOMES = {
 
 export const getJobCounts = defineQueueCall(
   'GetJobCounts',
-  CALL_BYTES,
+  0,
   async (queue): Promise<GetJobCountsResponse> => {
     const { isUpperBound = false, ...counts } = await queue.counts();
     return { ...counts, upperBound: isUpperBound };
@@ -53,7 +42,7 @@ export const getJobCounts = defineQueueCall(
 
 export const findJob = defineQueueCall(
   'FindJob',
-  LARGE_CALL_BYTES,
+  PAGE_BYTES,
   async (queue, { id }: FindJobRequestOutput): Promise<FindJobResponse> => {
     const job = await queue.find(id);
     return { job: job === undefined ? null : foundJobMessage(job) };
@@ -62,7 +51,7 @@ export const findJob = defineQueueCall(
 
 export const cancelJob = defineQueueCall(
   'CancelJob',
-  CALL_BYTES,
+  0,
   async (queue, { id }: CancelJobRequestOutput): Promise<CancelJobResponse> => ({
     outcome: CANCEL_OUTCOMES[await queue.cancel(id)],
   }),
@@ -70,7 +59,7 @@ export const cancelJob = defineQueueCall(
 
 export const runJobNow = defineQueueCall(
   'RunJobNow',
-  LARGE_CALL_BYTES,
+  PAGE_BYTES,
   async (queue, { id }: RunJobNowRequestOutput): Promise<RunJobNowResponse> => ({
     found: await queue.runNow(id),
   }),
@@ -78,10 +67,10 @@ export const runJobNow = defineQueueCall(
 
 export const listQueueJobs = defineQueueCall(
   'ListQueueJobs',
-  LARGE_CALL_BYTES,
+  PAGE_BYTES,
   async (queue, { state, limit, after }: ListQueueJobsRequestOutput): Promise<ListQueueJobsResponse> => {
     const listed = parseJobState(state);
-    const page = { limit: fieldInRange('limit', limit, 1, MAX_JOBS), maxBytes: LARGE_CALL_BYTES };
+    const page = { limit: fieldInRange('limit', limit, 1, MAX_JOBS), maxBytes: PAGE_BYTES };
     if (listed === 'completed') {
       const completed = await queue.list(listed, {
         ...page,
@@ -99,13 +88,13 @@ export const listQueueJobs = defineQueueCall(
 
 export const resendJobs = defineQueueCall(
   'ResendJobs',
-  LARGE_CALL_BYTES,
+  PAGE_BYTES,
   (queue, request: ResendJobsRequestOutput) => close(queue, 'resend', request),
 );
 
 export const discardJobs = defineQueueCall(
   'DiscardJobs',
-  LARGE_CALL_BYTES,
+  PAGE_BYTES,
   (queue, request: DiscardJobsRequestOutput) => close(queue, 'discard', request),
 );
 
@@ -122,19 +111,4 @@ async function close(
     ? queue[`${action}All`]()
     : closeDeadJobs(queue, action, references.map(parseReference));
   return { count: await closing };
-}
-
-export function defineQueueCall<Request extends { readonly queue: string }, Response extends object>(
-  name: string,
-  bytes: number,
-  respond: (queue: Queue<JobData>, request: Request) => Promise<Response>,
-): RequestDefinition<QueueServiceContext, Request, Response | { readonly error: ResponseError }> {
-  return defineRequest({
-    name,
-    allow: allowAuthenticated,
-    handle: (context: QueueServiceContext, request: Request, call: ApiCall) =>
-      respondWithin(context, call, bytes, () =>
-        context.queueGateway.call(call.caller, { queue: request.queue }, (queue) => respond(queue, request)),
-      ),
-  });
 }

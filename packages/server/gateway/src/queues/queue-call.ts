@@ -1,34 +1,84 @@
-// What all unary calls of QueueService have in common. They check no permissions: the brokers authorize each request of the caller's client.
+// What the unary calls of QueueService have in common. They check no permissions, because the brokers authorize each
+// request of the caller's client.
 
-import type { ApiCall } from '@tidemark/api';
+import {
+  allowAuthenticated,
+  defineRequest,
+  timeLeftMs,
+  type ApiCall,
+  type RequestDefinition,
+} from '@tidemark/api';
+import type { Queue, Tidemark } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
-import { errorDetailFromThrown, type ResponseError } from '@tidemark/messages';
-import { shuttingDownError } from '../caller-connection.ts';
-import type { QueueServiceContext } from './queue-gateway.ts';
+import type { JobData } from './queue-client.ts';
+import { DEFAULT_SEND_TIMEOUT_MS, type QueueServiceContext } from './queue-gateway.ts';
 
 /** The memory of a pending call, without its jobs. */
 export const CALL_BYTES = 4 * 1024;
+/** The memory for the jobs that a call reads. One large job can exceed it. */
+export const PAGE_BYTES = 512 * 1024;
+const MAX_SEND_TIMEOUT_MS = 120_000;
 
-/** Reserves `bytes` until `respond` has ended and the caller has taken the response. An expected error becomes the response. */
-export async function respondWithin<Response>(
-  context: QueueServiceContext,
+export const callEndedError = (): TidemarkError =>
+  new TidemarkError('NETWORK_EXCEPTION', 'the call has ended');
+
+export const invalidRequest = (text: string): TidemarkError => new TidemarkError('INVALID_REQUEST', text);
+
+/** Runs a call that adds jobs of this size, with a client that sends nothing after the call's deadline. */
+export async function addWithin<Response>(
+  { clock, queueGateway, streamMemory }: QueueServiceContext,
   call: ApiCall,
-  bytes: number,
-  respond: () => Promise<Response>,
-): Promise<Response | { readonly error: ResponseError }> {
-  let release: (() => void) | undefined;
+  { queue, bytes }: { readonly queue: string; readonly bytes: number },
+  add: (queue: Queue<JobData>, tidemark: Tidemark) => Promise<Response>,
+): Promise<Response> {
+  if (call.isClosed) throw callEndedError();
+  const sendTimeout =
+    call.deadlineMs === undefined ? DEFAULT_SEND_TIMEOUT_MS : timeLeftMs(clock, call, MAX_SEND_TIMEOUT_MS);
+  const release = streamMemory.reserve(call.caller, bytes, 'write');
   try {
-    release = context.streamMemory.admit(call.caller, bytes, 'write');
-    return await respond();
-  } catch (thrown) {
-    return { error: expectedError(context, thrown) };
+    return await queueGateway.limitPending(queue, bytes, () =>
+      queueGateway.call(call.caller, { queue, sendTimeout }, add),
+    );
   } finally {
-    if (release !== undefined) call.onEnd(release);
+    call.onEnd(release);
   }
 }
 
-/** Throws anything else again, because it is a bug. During a shutdown, the caller must not be told that a client is closed, but to try again. */
-export function expectedError({ queueGateway }: QueueServiceContext, thrown: unknown): ResponseError {
-  if (!(thrown instanceof TidemarkError)) throw thrown;
-  return errorDetailFromThrown(queueGateway.isClosed ? shuttingDownError() : thrown);
+/** Declares a call that waits for `readBytes` of memory, and keeps them until the caller has taken the response. */
+export function defineQueueCall<Request extends { readonly queue: string }, Response extends object>(
+  name: string,
+  readBytes: number,
+  respond: (queue: Queue<JobData>, request: Request) => Promise<Response>,
+): RequestDefinition<QueueServiceContext, Request, Response> {
+  return defineRequest({
+    name,
+    allow: allowAuthenticated,
+    async handle(context: QueueServiceContext, request: Request, call: ApiCall) {
+      const releases = [context.streamMemory.admit(call.caller, CALL_BYTES, 'write')];
+      try {
+        if (readBytes > 0) releases.push(await waitForMemory(context, call, readBytes));
+        if (call.isClosed) throw callEndedError();
+        return await context.queueGateway.call(call.caller, { queue: request.queue }, (queue) =>
+          respond(queue, request),
+        );
+      } finally {
+        for (const release of releases) call.onEnd(release);
+      }
+    },
+  });
+}
+
+/** Also resolves when the call has ended. */
+function waitForMemory(
+  { streamMemory }: QueueServiceContext,
+  call: ApiCall,
+  bytes: number,
+): Promise<() => void> {
+  return new Promise((resolve) => {
+    const cancel = streamMemory.wait(call.caller, bytes, 'read', resolve);
+    call.onEnd(() => {
+      cancel();
+      resolve(() => undefined);
+    });
+  });
 }

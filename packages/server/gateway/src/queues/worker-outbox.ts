@@ -4,6 +4,7 @@ import type { MessageStream } from '@tidemark/api';
 import type { TidemarkError } from '@tidemark/core';
 import {
   errorDetailFromThrown,
+  type ConfirmedResult,
   type ProcessJobsRequestOutput,
   type ProcessJobsResponse,
 } from '@tidemark/messages';
@@ -17,6 +18,8 @@ export class WorkerOutbox {
   readonly #stream: JobStream;
   #last: Promise<void> = Promise.resolve();
   #waitingErrors = 0;
+  readonly #confirmed: ConfirmedResult[] = [];
+  #isClosed = false;
 
   constructor(stream: JobStream) {
     this.#stream = stream;
@@ -24,6 +27,7 @@ export class WorkerOutbox {
 
   /** `next` is called at the response's turn, and can return undefined to send nothing. Resolves when the transport has taken it. */
   send(next: () => ProcessJobsResponse | undefined): Promise<void> {
+    if (this.#isClosed) return this.#last;
     this.#last = this.#last.then(() => {
       const response = this.#stream.isClosed ? undefined : next();
       return response && this.#stream.sent(response);
@@ -31,15 +35,21 @@ export class WorkerOutbox {
     return this.#last;
   }
 
-  error(error: TidemarkError): void {
-    if (this.#waitingErrors === MAX_WAITING_ERRORS) return;
-    this.#waitingErrors += 1;
-    void this.send(() => ({ error: errorDetailFromThrown(error) })).then(() => (this.#waitingErrors -= 1));
+  /** Confirmations that wait at the same time share a response. */
+  confirm(result: ConfirmedResult): void {
+    if (!this.#isClosed && this.#confirmed.push(result) === 1)
+      void this.send(() => ({ confirmed: { results: this.#confirmed.splice(0) } }));
   }
 
-  /** Ends the stream after the waiting responses, with an error as the last one. */
-  async end(error: TidemarkError | undefined): Promise<void> {
-    await this.send(() => error && { error: errorDetailFromThrown(error) });
-    if (!this.#stream.isClosed) this.#stream.end();
+  warn(error: TidemarkError): void {
+    if (this.#waitingErrors === MAX_WAITING_ERRORS) return;
+    this.#waitingErrors += 1;
+    void this.send(() => ({ warning: errorDetailFromThrown(error) })).then(() => (this.#waitingErrors -= 1));
+  }
+
+  /** Drops all later responses. Resolves when the transport has taken the earlier ones. */
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.#last;
   }
 }

@@ -1,211 +1,290 @@
-// The jobs that a worker has, from their delivery to their results. For the client library, each of them is a handler that has not returned yet.
+// The jobs that a worker has, from their delivery until their results are confirmed. For the client library, each of
+// them is a handler that returns when the result arrives.
 //
-// Contract: a job keeps its slot until the worker sends a result, also if it is lost, because the worker may still be busy with it.
+// Contract: a job keeps its slot until the worker sends a result, also if it is lost, because the worker may still be
+// busy with it. Each result gets one confirmation.
 
-import { Postpone, RetryAfter, UnrecoverableError, type QueueJob, type Tidemark } from '@tidemark/client';
+import type { StreamMemory } from '@tidemark/api';
+import { deferred, type Deferred } from '@tidemark/async';
+import type { QueueJob, Tidemark } from '@tidemark/client';
 import {
-  attemptOf,
-  EncodedJson,
-  JobReleased,
-  type JobAttempt,
+  toRemoteAttempt,
+  type AttemptEnd,
+  type RemoteAttempt,
   type RemoteWorker,
+  type ResumableJob,
 } from '@tidemark/client/internal';
-import { TidemarkError } from '@tidemark/core';
-import type { JobReportOutput, JobResultOutput } from '@tidemark/messages';
-import { MEMORY_PER_STREAM_BYTES } from '../gateway-memory.ts';
+import { MAX_WORKER_DELIVERIES, TidemarkError } from '@tidemark/core';
+import type { ConfirmedResult, JobReportOutput, JobResultOutput } from '@tidemark/messages';
 import { RetainedMemory } from '../retained-memory.ts';
-import { addEffects, resultBytes } from './job-effects.ts';
 import { deliveredJobMessage } from './job-messages.ts';
+import { invalidRequest } from './queue-call.ts';
 import type { JobData } from './queue-client.ts';
 import type { JobStream, WorkerOutbox } from './worker-outbox.ts';
+import {
+  applyOutcome,
+  applyReport,
+  checkOutcome,
+  outcomeBytes,
+  RELEASED,
+  reportBytes,
+  toConfirmation,
+  type JobOutcome,
+} from './worker-results.ts';
 
 export const MAX_SLOTS = 1_000;
-/** The limit for jobs on their way to the worker, and that for results that are not stored yet. One job or request can exceed it. */
-const MAX_HELD_BYTES = MEMORY_PER_STREAM_BYTES / 2;
+/** This limits both the jobs on their way and the results that are not stored. One job or request can exceed it. */
+export const MAX_HELD_BYTES = 256 * 1024;
 
-type JobRecord = QueueJob<JobData>['record'];
-
-interface Delivery {
-  readonly record: JobRecord;
-  readonly attempt: JobAttempt;
-  readonly resolve: (result: unknown) => void;
-  readonly reject: (error: Error) => void;
-  /** The worker may have started the job. */
-  isSent: boolean;
+export interface WorkerSlotsOptions {
+  readonly stream: JobStream;
+  readonly outbox: WorkerOutbox;
+  readonly memory: Pick<StreamMemory, 'charge' | 'hasWaiters'>;
+  readonly tidemark: Tidemark;
+  /** The worker may be able to take more jobs. */
+  readonly onChange: () => void;
 }
 
-class JobFailed extends Error {}
-class JobUnrecoverable extends UnrecoverableError {}
+interface Delivery {
+  readonly id: Uint8Array;
+  readonly key: string;
+  /** A delivery is `finished` when the worker has sent its result, and `withdrawn` when the broker releases it. */
+  state: 'unsent' | 'running' | 'finished' | 'withdrawn';
+  outcome?: JobOutcome;
+  readonly decided: Deferred;
+  /** A resumed job has no attempt until its lock is taken over. Its reports wait meanwhile. */
+  attempt?: RemoteAttempt;
+  earlyReports?: { readonly report: JobReportOutput; readonly release: () => void }[] | undefined;
+  /** The attempt has ended, so a result can change nothing. */
+  hasEnded: boolean;
+  releaseResult?: () => void;
+}
 
-/** The worker has reported this failure itself, so it need not be told. */
-export const isReportedFailure = (error: unknown): boolean =>
-  error instanceof JobFailed || error instanceof RetryAfter || error instanceof JobUnrecoverable;
+const ALREADY_ENDED = { alreadyEnded: true };
+const NOT_RESUMED = 'the attempt had ended before the worker resumed';
+
+const toKey = (id: Uint8Array): string => Buffer.from(id).toString('latin1');
 
 export class WorkerSlots implements RemoteWorker {
-  readonly #stream: JobStream;
-  readonly #outbox: WorkerOutbox;
-  readonly #onChange: () => void;
-  readonly #deliveries = new Map<number, Delivery>();
+  readonly #options: WorkerSlotsOptions;
+  readonly #deliveries = new Map<string, Delivery>();
+  /** The client library names a delivery by its record, or by its job until that is resumed. */
+  readonly #handled = new Map<RemoteAttempt['record'] | ResumableJob, Delivery>();
   readonly #unsent = new RetainedMemory();
-  readonly #results = new HeldBytes();
-  #lastId = 0;
+  #heldBytes = 0;
   #size = 1;
+  /** The number of deliveries that are unsent or running. */
+  #usedCount = 0;
   #isStopped = false;
+  #stored: Deferred | undefined;
 
-  /** `onChange` is called when the worker may be able to take more jobs, or has finished one. */
-  constructor(stream: JobStream, outbox: WorkerOutbox, onChange: () => void) {
-    this.#stream = stream;
-    this.#outbox = outbox;
-    this.#onChange = onChange;
+  constructor(options: WorkerSlotsOptions) {
+    this.#options = options;
   }
 
   get freeSlots(): number {
-    return this.#isStopped ? 0 : Math.max(0, this.#size - this.#deliveries.size);
+    const free = Math.min(this.#size - this.#usedCount, MAX_WORKER_DELIVERIES - this.#deliveries.size);
+    return this.#isStopped ? 0 : Math.max(0, free);
   }
 
   get isBehind(): boolean {
-    return this.#unsent.bytes >= MAX_HELD_BYTES;
+    const { bytes } = this.#unsent;
+    return bytes >= MAX_HELD_BYTES || (bytes > 0 && this.#options.memory.hasWaiters('read'));
   }
 
-  get isEmpty(): boolean {
-    return this.#deliveries.size === 0;
+  get hasRunningJobs(): boolean {
+    return this.#usedCount > 0;
   }
 
   /** Throws INVALID_REQUEST. */
   resize(size: number): void {
-    if (size < 0 || size > MAX_SLOTS)
-      throw new TidemarkError('INVALID_REQUEST', `slots is ${size}; use 0 to ${MAX_SLOTS}`);
+    if (size < 0 || size > MAX_SLOTS) throw invalidRequest(`slots is ${size}; use 0 to ${MAX_SLOTS}`);
     this.#size = size;
-    this.#onChange();
+    this.#options.onChange();
   }
 
   /** Sends the job to the worker, and settles with its result. */
-  deliver(job: QueueJob<JobData>): Promise<unknown> {
-    const { record, signal } = job;
-    const attempt = attemptOf(job);
-    const id = ++this.#lastId;
-    const result = new Promise((resolve, reject) => {
-      this.#deliveries.set(id, { record, attempt, resolve, reject, isSent: false });
-    });
-    this.#reportLoss(id, signal);
-    void this.#send(id, job);
-    return result;
+  deliver(id: Uint8Array, job: QueueJob<JobData>): Promise<unknown> {
+    const delivery = this.#add(id, 'unsent');
+    void this.#send(delivery, job);
+    return this.#handle(delivery, toRemoteAttempt(job));
+  }
+
+  /** Accepts reports and a result for a job of an earlier stream. Call `resume` later. Throws INVALID_REQUEST. */
+  expect(id: Uint8Array): void {
+    if (this.#deliveries.has(toKey(id)))
+      throw invalidRequest('resume.delivery_ids has an ID twice; list each one once');
+    this.#add(id, 'running').earlyReports = [];
+  }
+
+  /** `job` is what the client library will resume, or undefined if the attempt is known to have ended. */
+  resume(id: Uint8Array, job: ResumableJob | undefined): void {
+    const delivery = this.#deliveries.get(toKey(id))!;
+    if (job === undefined) this.#notResumed(delivery);
+    else this.#handled.set(job, delivery);
+  }
+
+  onResumed(job: ResumableJob, attempt: RemoteAttempt): Promise<unknown> {
+    return this.#handle(this.#take(job)!, attempt);
+  }
+
+  onNotResumed(job: ResumableJob): void {
+    this.#notResumed(this.#take(job)!);
+  }
+
+  /** Returns false if the stream has no such job. Throws INVALID_REQUEST. */
+  report(report: JobReportOutput): boolean {
+    const delivery = this.#deliveries.get(toKey(report.deliveryId));
+    if (delivery?.attempt !== undefined) applyReport(delivery.attempt, report);
+    else delivery?.earlyReports?.push({ report, release: this.#hold(reportBytes(report)) });
+    return delivery !== undefined;
   }
 
   /** Throws INVALID_REQUEST. */
-  report({ deliveryId, progress, logs }: JobReportOutput): void {
-    const attempt = this.#deliveries.get(deliveryId)?.attempt;
-    if (progress.length > 0) attempt?.progress(new EncodedJson(progress.slice()));
-    for (const line of logs) attempt?.log(line);
+  finish(result: JobResultOutput): void {
+    const delivery = this.#deliveries.get(toKey(result.deliveryId));
+    if (delivery?.state !== 'running')
+      throw invalidRequest(
+        'this stream expects no result with this delivery_id; send one result for each job, and list the jobs of earlier streams in resume.delivery_ids',
+      );
+    checkOutcome(result);
+    const bytes = outcomeBytes(result);
+    if (bytes > 0) delivery.releaseResult = this.#hold(bytes);
+    this.#decide(delivery, 'finished', result);
   }
 
-  /** `tidemark` is the client of the worker, if it has started. Throws INVALID_REQUEST, or INVALID_TOPIC_EXCEPTION for the name of a queue or topic. */
-  finish(result: JobResultOutput, tidemark?: Tidemark): void {
-    const { deliveryId, outcome, error, stack, value, delayMs } = result;
-    const delivery = this.#deliveries.get(deliveryId);
-    if (delivery?.isSent !== true) {
-      const text = `this stream has no job with delivery_id ${deliveryId}; send one result for each job, on the stream that has delivered it`;
-      throw new TidemarkError('INVALID_REQUEST', text);
-    }
-    const message = error || 'the worker has reported a failure without a reason';
-    const fail = (thrown: Error): void => delivery.reject(Object.assign(thrown, { stack }));
-    if (outcome === 'JOB_OUTCOME_COMPLETED') {
-      if (result.jobs.length + result.records.length > 0)
-        addEffects(tidemark!, delivery.attempt.transaction, result);
-      delivery.resolve(value.length === 0 ? undefined : new EncodedJson(value));
-    } else if (outcome === 'JOB_OUTCOME_FAILED')
-      fail(delayMs === undefined ? new JobFailed(message) : new RetryAfter(delayMs, { cause: message }));
-    else if (outcome === 'JOB_OUTCOME_UNRECOVERABLE') fail(new JobUnrecoverable(message));
-    else if (outcome === 'JOB_OUTCOME_RELEASED')
-      delivery.reject(delayMs === undefined ? new JobReleased() : new Postpone(delayMs));
-    else {
-      const text = `the outcome of delivery_id ${deliveryId} is ${outcome}; use for example JOB_OUTCOME_COMPLETED`;
-      throw new TidemarkError('INVALID_REQUEST', text);
-    }
-    this.#deliveries.delete(deliveryId);
-    const bytes = resultBytes(result);
-    if (bytes > 0) this.#results.add(delivery.record, bytes);
-    if (this.#results.total >= MAX_HELD_BYTES) this.#stream.pause();
-    this.#onChange();
-  }
-
-  onHandled(record: JobRecord): void {
-    if (!this.#results.has(record)) return;
-    this.#results.delete(record);
-    if (this.#results.total < MAX_HELD_BYTES) this.#stream.resume();
-    this.#onChange();
+  onHandled(record: RemoteAttempt['record'], end: AttemptEnd): void {
+    const delivery = this.#take(record);
+    if (delivery !== undefined) this.#ended(delivery, toConfirmation(end));
   }
 
   /** Takes no more jobs, and gives back those that have not left this process. */
   stop(): void {
     this.#isStopped = true;
-    for (const [id, { isSent }] of this.#deliveries) if (!isSent) this.#release(id);
+    this.#withdraw('unsent');
   }
 
-  /** Gives back all jobs. With a reason, the worker is told that it has lost them. */
-  releaseAll(reason: string | undefined): void {
-    this.stop();
-    for (const id of this.#deliveries.keys()) {
-      if (reason !== undefined) void this.#outbox.send(() => ({ lost: { deliveryId: id, reason } }));
-      this.#release(id);
+  /** Gives back the jobs without a result. */
+  releaseRunning(): void {
+    this.#withdraw('running');
+  }
+
+  /** Resolves when no result or release waits to be stored. */
+  stored(): Promise<void> {
+    return this.#deliveries.size === this.#usedCount
+      ? Promise.resolve()
+      : (this.#stored ??= deferred()).promise;
+  }
+
+  /** Releases the memory of what was never stored. */
+  close(): void {
+    for (const delivery of this.#deliveries.values()) {
+      this.#takeEarlyReports(delivery);
+      delivery.releaseResult?.();
     }
   }
 
-  #release(id: number): void {
-    this.#deliveries.get(id)!.reject(new JobReleased());
-    this.#deliveries.delete(id);
+  #add(id: Uint8Array, state: 'unsent' | 'running'): Delivery {
+    const delivery = { id, key: toKey(id), state, decided: deferred(), hasEnded: false };
+    this.#deliveries.set(delivery.key, delivery);
+    this.#usedCount += 1;
+    return delivery;
   }
 
-  async #send(id: number, job: QueueJob<JobData>): Promise<void> {
+  #take(name: RemoteAttempt['record'] | ResumableJob): Delivery | undefined {
+    const delivery = this.#handled.get(name);
+    this.#handled.delete(name);
+    return delivery;
+  }
+
+  /** This is the handler of the job. It has no reference to the job's data. */
+  async #handle(delivery: Delivery, attempt: RemoteAttempt): Promise<unknown> {
+    const { record, signal } = attempt;
+    const lose = (): void => this.#lose(delivery, TidemarkError.wrap(signal.reason).detail);
+    delivery.attempt = attempt;
+    this.#handled.set(record, delivery);
+    if (signal.aborted) lose();
+    else signal.addEventListener('abort', lose);
+    for (const report of this.#takeEarlyReports(delivery)) applyReport(attempt, report);
+    await delivery.decided.promise;
+    return applyOutcome(this.#options.tidemark, attempt, delivery.outcome!);
+  }
+
+  async #send(delivery: Delivery, job: QueueJob<JobData>): Promise<void> {
+    const { memory, onChange, outbox, stream } = this.#options;
     const { record } = job;
+    const bytes = record.valueBytes?.length ?? 0;
+    const release = memory.charge(stream.caller, bytes, 'read');
     this.#unsent.hold(record);
-    await this.#outbox.send(() => {
-      const delivery = this.#deliveries.get(id);
-      if (delivery === undefined) return undefined;
-      delivery.isSent = true;
-      this.#stream.caller.connection?.addRead(record.topic, record.valueBytes?.length ?? 0);
-      return { job: deliveredJobMessage(id, job) };
+    await outbox.send(() => {
+      if (delivery.state !== 'unsent') return undefined;
+      delivery.state = 'running';
+      stream.caller.connection?.addRead(record.topic, bytes);
+      return { job: deliveredJobMessage(delivery.id, job) };
     });
     this.#unsent.release(record);
+    release();
     // The record stays until the job ends, and its content would keep its whole batch in memory.
     Object.assign(record, { headers: [], keyBytes: null, valueBytes: null });
-    this.#onChange();
+    onChange();
   }
 
-  /** A method of its own, so that the listener keeps no reference to the job's data. */
-  #reportLoss(id: number, signal: AbortSignal): void {
-    signal.addEventListener('abort', () => {
-      const delivery = this.#deliveries.get(id);
-      if (delivery === undefined) return;
-      if (!delivery.isSent) {
-        this.#release(id);
-        return;
-      }
-      const lost = { deliveryId: id, reason: TidemarkError.wrap(signal.reason).detail };
-      void this.#outbox.send(() => ({ lost }));
-    });
-  }
-}
-
-class HeldBytes {
-  readonly #bytes = new Map<JobRecord, number>();
-  #total = 0;
-
-  get total(): number {
-    return this.#total;
+  #withdraw(state: 'unsent' | 'running'): void {
+    for (const delivery of this.#deliveries.values())
+      if (delivery.state === state) this.#decide(delivery, 'withdrawn', RELEASED);
   }
 
-  has(record: JobRecord): boolean {
-    return this.#bytes.has(record);
+  #decide(delivery: Delivery, state: 'finished' | 'withdrawn', outcome: JobOutcome): void {
+    delivery.state = state;
+    delivery.outcome = outcome;
+    this.#usedCount -= 1;
+    if (delivery.hasEnded) this.#ended(delivery, ALREADY_ENDED);
+    else delivery.decided.resolve();
+    this.#options.onChange();
   }
 
-  add(record: JobRecord, bytes: number): void {
-    this.#bytes.set(record, bytes);
-    this.#total += bytes;
+  #lose(delivery: Delivery, reason: string): void {
+    if (delivery.state === 'unsent') this.#decide(delivery, 'withdrawn', RELEASED);
+    else if (delivery.state === 'running')
+      void this.#options.outbox.send(() => ({ lost: { deliveryId: delivery.id, reason } }));
   }
 
-  delete(record: JobRecord): void {
-    this.#total -= this.#bytes.get(record) ?? 0;
-    this.#bytes.delete(record);
+  #notResumed(delivery: Delivery): void {
+    this.#takeEarlyReports(delivery);
+    this.#lose(delivery, NOT_RESUMED);
+    this.#ended(delivery, ALREADY_ENDED);
+  }
+
+  #ended(delivery: Delivery, confirmation: ConfirmedResult): void {
+    const { id: deliveryId, state } = delivery;
+    delivery.hasEnded = true;
+    if (state === 'unsent' || state === 'running') return;
+    this.#deliveries.delete(delivery.key);
+    delivery.releaseResult?.();
+    if (state === 'finished') this.#options.outbox.confirm({ deliveryId, ...confirmation });
+    this.#options.onChange();
+    if (this.#deliveries.size > this.#usedCount) return;
+    this.#stored?.resolve();
+    this.#stored = undefined;
+  }
+
+  #takeEarlyReports(delivery: Delivery): readonly JobReportOutput[] {
+    const { earlyReports = [] } = delivery;
+    delivery.earlyReports = undefined;
+    for (const { release } of earlyReports) release();
+    return earlyReports.map(({ report }) => report);
+  }
+
+  /** Counts what the worker has sent, and reads no further request while that is too much. */
+  #hold(bytes: number): () => void {
+    const { memory, stream } = this.#options;
+    const release = memory.charge(stream.caller, bytes, 'write');
+    this.#heldBytes += bytes;
+    if (this.#heldBytes >= MAX_HELD_BYTES || memory.hasWaiters('write')) stream.pause();
+    return () => {
+      release();
+      this.#heldBytes -= bytes;
+      if (this.#heldBytes < MAX_HELD_BYTES && !stream.isClosed) stream.resume();
+    };
   }
 }

@@ -13,7 +13,7 @@ const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
 const MAX_JOBS = 10_000;
 /** The numbers of the fields `AddJobsRequest.jobs` and `NewJob.headers`. */
 const JOBS_FIELD = 2;
-const HEADERS_FIELD = 7;
+const HEADERS_FIELD = 5;
 
 export function decodeAddJobsRequest(bytes: Buffer): AddJobsRequestOutput {
   requireAtMost(bytes.length, 'bytes', MAX_REQUEST_BYTES);

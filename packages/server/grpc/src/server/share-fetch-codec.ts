@@ -19,7 +19,11 @@ export function encodeShareFetchResponse(response: ShareFetchResponseData): Gath
   return writer.finish();
 }
 
-export function encodeShareStreamResponse({ results, cancelled }: ShareStreamResponseData): GatheredMessage {
+export function encodeShareStreamResponse({
+  results,
+  cancelled,
+  fenced,
+}: ShareStreamResponseData): GatheredMessage {
   const writer = new MessageWriter();
   for (const result of results) {
     writer.begin(1);
@@ -37,6 +41,7 @@ export function encodeShareStreamResponse({ results, cancelled }: ShareStreamRes
     writer.packedInts(3, cancelled.offsets);
     writer.end();
   }
+  if (fenced === true) writer.int(3, 1);
   return writer.finish();
 }
 
@@ -55,6 +60,8 @@ function writeAcknowledgeResponse(writer: MessageWriter, response: ShareAcknowle
   for (const result of response.results ?? []) {
     writer.begin(2);
     writeResult(writer, result);
+    if (result.keptOffsets?.length) writer.packedInts(6, result.keptOffsets);
+    if (result.cancelledOffsets?.length) writer.packedInts(7, result.cancelledOffsets);
     writer.end();
   }
   writer.int(3, response.lockDurationMs ?? 0);

@@ -92,6 +92,8 @@ export const checkerNames = [
   'namespace-not-deleted',
   /** The event log of a queue has an event of a job after its final one. */
   'job-ended-twice',
+  /** A worker has resumed in time, but a job was delivered again or has used an attempt. */
+  'resumed-job-repeated',
   /** A job was started after its final event was committed. */
   'ended-job-started',
   /** The result of a job is not that of the attempt that has completed it. */

@@ -1,9 +1,11 @@
 // A member of a share group says what became of the records that it has received (KIP-932).
 
-import { failure, isFailure, type Failure } from '@tidemark/core';
+import { failure, isFailure, MAX_WORKER_DELIVERIES, type Failure } from '@tidemark/core';
+import type { KeptRecord } from '@tidemark/delivery';
 import {
   failureDetail,
   type ShareAcknowledgementOutput,
+  type ShareAcknowledgePartitionOutput,
   type ShareAcknowledgeRequestOutput,
   type ShareAcknowledgeResponseData,
   type ShareAcknowledgeTypeOutput,
@@ -23,10 +25,14 @@ import { checkMemberIds, checkShareMember, toSharePartitionResponse } from './sh
 interface Accepted {
   readonly address: PartitionAddress;
   readonly acknowledgements: readonly Acknowledgement[];
+  /** These records are set for a transfer of locks. */
+  readonly kept: readonly KeptRecord[] | undefined;
 }
 
 /** Upper limit for `retry_delay_ms`, as for the delays of a group. */
 const MAX_RETRY_DELAY_MS = 7 * 24 * 60 * 60_000;
+/** The lock duration of a group has the same limit. */
+const MAX_LOCK_MS = 3_600_000;
 
 /** Limits the reason for a rejection, which is kept in memory until the dead letter is stored. */
 const MAX_REASON_BYTES = 4_096;
@@ -66,21 +72,41 @@ export const shareAcknowledge = defineRequest({
     const results = await handlePartitions(
       partitions,
       (wire, address): Accepted | Failure => {
-        const acknowledgements = permission(wire) ?? acknowledgementsOf(wire.acknowledgements, sender);
-        return isFailure(acknowledgements) ? acknowledgements : { address, acknowledgements };
+        const acknowledgements =
+          permission(wire) ?? checkTransfer(wire) ?? acknowledgementsOf(wire.acknowledgements, sender);
+        return isFailure(acknowledgements)
+          ? acknowledgements
+          : { address, acknowledgements, kept: wire.transfer?.records };
       },
       (accepted) =>
         Promise.all(
-          accepted.map(({ address, acknowledgements }) =>
-            context.sharePartitions.acknowledge(groupId, memberId, address, acknowledgements, mayLinger),
+          accepted.map(({ address, acknowledgements, kept }) =>
+            kept !== undefined
+              ? context.sharePartitions.transfer(groupId, memberId, address, kept)
+              : context.sharePartitions.acknowledge(groupId, memberId, address, acknowledgements, mayLinger),
           ),
         ),
-      (wire, failed) => toSharePartitionResponse(context, wire, failed),
+      (wire, outcome) => {
+        const response = toSharePartitionResponse(context, wire, outcome);
+        return outcome === undefined || isFailure(outcome) ? response : { ...response, ...outcome };
+      },
     );
     if (leaving) context.sharePartitions.memberGone(groupId, memberId, 'lost');
     return { results, lockDurationMs: context.sharePartitions.lockMs(groupId) };
   },
 });
+
+function checkTransfer({ transfer, acknowledgements }: ShareAcknowledgePartitionOutput): Failure | undefined {
+  if (transfer === null) return undefined;
+  const { records } = transfer;
+  const isValid =
+    records.length <= MAX_WORKER_DELIVERIES && records.every(({ deliveryCount }) => deliveryCount > 0);
+  if (isValid && acknowledgements.length === 0) return undefined;
+  return failure(
+    'INVALID_REQUEST',
+    `a transfer has up to ${MAX_WORKER_DELIVERIES} records, each with a delivery count, and no acknowledgements`,
+  );
+}
 
 function acknowledgementsOf(
   wires: readonly ShareAcknowledgementOutput[],
@@ -88,7 +114,15 @@ function acknowledgementsOf(
 ): readonly Acknowledgement[] | Failure {
   const acknowledgements: Acknowledgement[] = [];
   for (const wire of wires) {
-    const { firstOffset, lastOffset, types: names, retryDelayMs, deliveryCount, reason } = wire;
+    const {
+      firstOffset,
+      lastOffset,
+      types: names,
+      retryDelayMs,
+      lockDurationMs,
+      deliveryCount,
+      reason,
+    } = wire;
     const types = names.map((name) => TYPES.get(name)).filter((type) => type !== undefined);
     if (types.length < names.length) {
       return failure('INVALID_REQUEST', `the acknowledgement of record ${firstOffset} has an unknown type`);
@@ -97,6 +131,8 @@ function acknowledgementsOf(
       const limits = `a retry delay is 0 to ${MAX_RETRY_DELAY_MS} ms`;
       return failure('INVALID_REQUEST', `retry_delay_ms is ${retryDelayMs}; ${limits}`);
     }
+    if (lockDurationMs < 0 || lockDurationMs > MAX_LOCK_MS)
+      return failure('INVALID_REQUEST', `lock_duration_ms is ${lockDurationMs}; use 0 to ${MAX_LOCK_MS}`);
     if (reason.length > MAX_REASON_BYTES || utf8Bytes(reason) > MAX_REASON_BYTES) {
       return failure('INVALID_REQUEST', `the reason is longer than ${MAX_REASON_BYTES} bytes`);
     }
@@ -107,6 +143,7 @@ function acknowledgementsOf(
       lastOffset,
       types,
       retryDelayMs,
+      lockMs: lockDurationMs || undefined,
       deliveryCount: deliveryCount || undefined,
       reason: reason || undefined,
       worker,

@@ -103,11 +103,11 @@ class ShareStream implements StreamHandler {
     if (this.#listening?.groupId === groupId && this.#listening.memberId === memberId) return;
     this.#listening?.stop();
     let unsentCount = 0;
-    const stop = this.#context.sharePartitions.onCancelled(groupId, memberId, (records) => {
+    const stop = this.#context.sharePartitions.onCancelled(groupId, memberId, (notice) => {
       // A client that does not read gets the notice again with its next renewal.
       if (this.#stream.isClosed || unsentCount >= MAX_UNSENT_NOTICES) return;
       unsentCount += 1;
-      this.#stream.send({ results: [], cancelled: records }, () => void (unsentCount -= 1));
+      this.#stream.send({ results: [], ...notice }, () => void (unsentCount -= 1));
     });
     this.#listening = { groupId, memberId, stop };
   }

@@ -68,12 +68,13 @@ export function acknowledgedPartitions({
           // Kafka's protocol does not specify which delivery is meant.
           deliveryCount: 0,
           reason: '',
+          lockDurationMs: 0,
           ...NO_CONTENT,
           // Without a type, the acknowledgement is malformed.
           types: isValid ? acknowledgeTypes.map((code) => TYPES[code]!) : [],
         }),
       );
-      return [{ topic: '', topicId, partition, acknowledgements }];
+      return [{ topic: '', topicId, partition, acknowledgements, transfer: null }];
     }),
   );
   return dedupeKeepingLast(named, partitionKey);

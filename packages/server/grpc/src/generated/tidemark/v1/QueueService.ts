@@ -52,9 +52,9 @@ export interface QueueServiceHandlers extends grpc.UntypedServiceImplementation 
   
   RunJobNow: grpc.handleUnaryCall<_tidemark_v1_RunJobNowRequestOutput, _tidemark_v1_RunJobNowResponse>;
   
-  WaitForJob: grpc.handleUnaryCall<_tidemark_v1_WaitForJobRequestOutput, _tidemark_v1_WaitForJobResponse>;
+  WaitForJob: grpc.handleServerStreamingCall<_tidemark_v1_WaitForJobRequestOutput, _tidemark_v1_WaitForJobResponse>;
   
-  WatchJobs: grpc.handleBidiStreamingCall<_tidemark_v1_WatchJobsRequestOutput, _tidemark_v1_WatchJobsResponse>;
+  WatchJobs: grpc.handleServerStreamingCall<_tidemark_v1_WatchJobsRequestOutput, _tidemark_v1_WatchJobsResponse>;
   
 }
 

@@ -1,0 +1,139 @@
+// Takes over the locks of a worker's earlier members. Every partition is asked, because the worker does not know of
+// the jobs that were on their way to it.
+//
+// Contract: each partition is retried on its own, so one without a leader delays no other. A partition must not be
+// fetched before it `isDone`, or else a running job whose lock has expired could be delivered a second time.
+import { setMaxListeners } from 'node:events';
+import { Backoff, sleep } from '@tidemark/async';
+import { partitionName, TidemarkError } from '@tidemark/core';
+import { throwFromDetail } from '@tidemark/grpc';
+import type { TopicPartition } from '../metadata/cluster-info.ts';
+import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
+import type { AcknowledgerOptions } from './acknowledger.ts';
+import { lockedRecords, type LockedRecords } from './locked-records.ts';
+
+interface Target extends TopicPartition {
+  readonly topicId: string;
+}
+
+/** A record that an earlier member has delivered to the worker. */
+export interface ResumedRecord extends Target {
+  readonly offset: number;
+  readonly deliveryCount: number;
+  readonly timestampMs: number;
+}
+
+export interface LockTakeoverOptions extends AcknowledgerOptions {
+  readonly memberId: string;
+  /** No two of these records have the same position. */
+  readonly records: readonly ResumedRecord[];
+  readonly onKept: (record: ResumedRecord, locked: LockedRecords, isCancelled: boolean) => void;
+  readonly onEnded: (record: ResumedRecord) => void;
+  readonly onPartitionDone: () => void;
+  readonly onError: (error: TidemarkError) => void;
+}
+
+const targetKey = ({ topicId, partition }: Target): string => partitionName(topicId, partition);
+
+export class LockTakeover {
+  readonly #options: LockTakeoverOptions;
+  readonly #states = new Map<string, 'pending' | 'done'>();
+  readonly #closing = new AbortController();
+
+  constructor(options: LockTakeoverOptions) {
+    this.#options = options;
+    setMaxListeners(0, this.#closing.signal);
+  }
+
+  /** Begins with the partitions of the resumed records. */
+  start(): void {
+    for (const record of this.#options.records) this.#begin(record);
+  }
+
+  /** Begins with all known partitions of these topics. Call it whenever the metadata has changed. */
+  include(topics: readonly string[]): void {
+    for (const topic of topics) {
+      const { id: topicId = '', partitions = [] } = this.#options.metadata.topic(topic) ?? {};
+      for (const partition of partitions.keys()) this.#begin({ topic, topicId, partition });
+    }
+  }
+
+  isDone({ topic, partition }: TopicPartition): boolean {
+    const topicId = this.#options.metadata.topic(topic)?.id ?? '';
+    return this.#states.get(targetKey({ topic, topicId, partition })) === 'done';
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+
+  #begin(target: Target): void {
+    if (this.#states.has(targetKey(target))) return;
+    this.#states.set(targetKey(target), 'pending');
+    void this.#run(target);
+  }
+
+  async #run(target: Target): Promise<void> {
+    const { clock, random, settings, onPartitionDone } = this.#options;
+    const { signal } = this.#closing;
+    const records = this.#options.records.filter(
+      ({ topicId, partition }) => topicId === target.topicId && partition === target.partition,
+    );
+    const backoff = new Backoff(settings.retryBackoff, random);
+    while (!signal.aborted && !(await this.#attempt(target, records)))
+      await sleep(clock, backoff.next(), signal).catch(() => undefined);
+    this.#states.set(targetKey(target), 'done');
+    onPartitionDone();
+  }
+
+  /** Returns false if it has to be repeated. */
+  async #attempt(target: Target, records: readonly ResumedRecord[]): Promise<boolean> {
+    const { deletedTopics, metadata, onEnded, onError } = this.#options;
+    try {
+      if (deletedTopics.has(target)) records.forEach(onEnded);
+      else await this.#transfer(target, records);
+    } catch (error) {
+      if (!(error instanceof TidemarkError)) throw error;
+      if (isStaleMetadataError(error.error)) metadata.refreshSoon();
+      if (error.retriable || error.error === 'FENCED_STATE_EPOCH') return false;
+      // A partition that the group has never read has no locks.
+      if (error.error !== 'RESOURCE_NOT_FOUND') onError(error);
+      records.forEach(onEnded);
+    }
+    return true;
+  }
+
+  async #transfer({ topic, topicId, partition }: Target, records: readonly ResumedRecord[]): Promise<void> {
+    const { calls, clock, memberId, metadata, settings, onKept, onEnded } = this.#options;
+    metadata.use(topic);
+    const leader = metadata.leader(topic, partition);
+    if (leader === undefined)
+      throw new TidemarkError('LEADER_NOT_AVAILABLE', `${partitionName(topic, partition)} has no leader`);
+    const partitions = [{ topic, topicId, partition, transfer: { records: [...records] } }];
+    const sentMs = clock.monotonicMs();
+    const response = await calls.acknowledge(
+      leader.address,
+      { groupId: settings.groupId, memberId, partitions },
+      settings.requestTimeoutMs,
+    );
+    throwFromDetail(response.error ?? response.results[0]!.error);
+    if (this.#closing.signal.aborted) return;
+    const { keptOffsets, cancelledOffsets } = response.results[0]!;
+    const [kept, lockMs] = [new Set(keptOffsets), response.lockDurationMs];
+    const lock = {
+      topic,
+      topicId,
+      partition,
+      memberId,
+      deliveryLimit: Infinity,
+      lockMs,
+      lockedUntilMs: sentMs + lockMs,
+    };
+    for (const record of records) {
+      const { offset, deliveryCount } = record;
+      if (!kept.has(offset)) onEnded(record);
+      else
+        onKept(record, lockedRecords(lock, offset, offset, deliveryCount), cancelledOffsets.includes(offset));
+    }
+  }
+}

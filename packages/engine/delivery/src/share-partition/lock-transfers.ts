@@ -1,0 +1,160 @@
+// Moves the locks of a worker that has resumed to its new member, and fences its earlier members.
+//
+// Contract: a transfer can be repeated. The fence is only in memory, but the moved locks are stored, so an earlier
+// member cannot renew or release them at the next leader either.
+
+import {
+  failure,
+  isFailure,
+  parseWorkerMember,
+  RecentMap,
+  type Failure,
+  type WorkerMember,
+} from '@tidemark/core';
+import type { Acknowledgement } from '@tidemark/queue';
+import { ALL_RECORDS } from '../scan/job-selection.ts';
+import { rangeOfOffsets, scanRecords } from '../scan/scan-records.ts';
+import type { ActiveSlots } from './active-slots.ts';
+import { JobPolicyReader } from './job-policies.ts';
+import type { LeaderState } from './leader-state.ts';
+import type { SharePartitionLeaderOptions } from './share-leader-types.ts';
+
+/** A delivery that the worker still has. */
+export interface KeptRecord {
+  readonly offset: number;
+  readonly deliveryCount: number;
+  readonly timestampMs: number;
+}
+
+export interface TransferredLocks {
+  readonly keptOffsets: number[];
+  readonly cancelledOffsets: number[];
+}
+
+export interface LockTransfersOptions extends SharePartitionLeaderOptions {
+  readonly state: LeaderState;
+  readonly activeSlots: ActiveSlots;
+  /** Releases the remaining records of a member without using attempts. */
+  readonly closeMember: (member: string) => void;
+}
+
+const FENCED = failure('FENCED_INSTANCE_ID', 'a later stream has resumed this worker');
+const NO_WORKER = failure('INVALID_REQUEST', 'only the member of a worker can take over locks');
+const NOT_READY = failure('LEADER_NOT_AVAILABLE', 'the new leader is not ready: try again');
+/** An earlier member stops when it learns of the fence, so the fence need only outlast its delayed requests. */
+const FENCE_MS = 120_000;
+const MAX_FENCES = 2_000;
+
+export class LockTransfers {
+  readonly #options: LockTransfersOptions;
+  /** The current member of each worker that has resumed recently. */
+  readonly #current: RecentMap<string, { readonly member: string; readonly sinceMs: number }>;
+
+  constructor(options: LockTransfersOptions) {
+    this.#options = options;
+    this.#current = new RecentMap(
+      MAX_FENCES,
+      ({ sinceMs }) => options.clock.monotonicMs() - sinceMs > FENCE_MS,
+    );
+  }
+
+  /** Returns FENCED_INSTANCE_ID if another member has taken over from this one. */
+  check(member: string): Failure | undefined {
+    const worker = this.#current.size === 0 ? undefined : parseWorkerMember(member);
+    const current = worker && this.#current.get(worker.workerId)?.member;
+    if (current === undefined || current === member) return undefined;
+    return parseWorkerMember(current)!.streamNumber >= worker!.streamNumber ? FENCED : undefined;
+  }
+
+  /** Resolves when the new locks are stored. */
+  async transfer(member: string, listed: readonly KeptRecord[]): Promise<TransferredLocks | Failure> {
+    const { state } = this.#options;
+    const worker = parseWorkerMember(member);
+    if (worker === undefined) return NO_WORKER;
+    const kept = (await state.check()) ?? (await this.#verify(listed));
+    if (isFailure(kept)) return kept;
+    // During this turn, no delivery to an earlier member is being read, and all cancellations are stored.
+    const moved = await state.serialize(() =>
+      Promise.resolve(state.ended ?? this.#move(worker, member, kept)),
+    );
+    return isFailure(moved) ? moved : ((await state.store.stored()) ?? moved);
+  }
+
+  /**
+   * Returns the unfinished records that are the ones that the worker has received. A restore can lose the end of the
+   * log, whose offsets other jobs then get. A new leader also learns their policies here, which a renewal needs.
+   */
+  async #verify(listed: readonly KeptRecord[]): Promise<readonly KeptRecord[] | Failure> {
+    const { state } = this.#options;
+    const records = state.records!;
+    const open = listed.filter(
+      ({ offset }) =>
+        offset >= records.startOffset &&
+        offset < records.endOffset &&
+        (!records.isFinished(offset) || records.cancelledLocks.has(offset)),
+    );
+    if (open.length === 0) return open;
+    const wanted = new Set(open.map(({ offset }) => offset).sort((one, other) => one - other));
+    const offsets = [...wanted];
+    const timestamps = new Map<number, number>();
+    const policies = new JobPolicyReader();
+    const scanned = await scanRecords(this.#options, rangeOfOffsets(ALL_RECORDS, offsets), {}, (read) => {
+      for (const job of read.jobs()) {
+        if (!wanted.has(job.offset)) continue;
+        timestamps.set(job.offset, job.timestampMs);
+        policies.add(job);
+      }
+      return 'continue';
+    });
+    if (isFailure(scanned)) return scanned;
+    if (scanned.nextOffset <= offsets.at(-1)!) return NOT_READY;
+    if (records.unknownPolicies(open.map(toRenewal)).length > 0)
+      records.policiesFound(offsets, policies.take(), state.time);
+    return open.filter(({ offset, timestampMs }) => timestamps.get(offset) === timestampMs);
+  }
+
+  #move(worker: WorkerMember, member: string, kept: readonly KeptRecord[]): TransferredLocks | Failure {
+    const { state, activeSlots, closeMember, notices, id } = this.#options;
+    const { time } = state;
+    const records = state.records!;
+    const others = this.#otherMembers(worker, member);
+    // 1. The worker opens stream 1, which is delayed. 2. It gives up, resumes with stream 2, and gets more jobs.
+    // 3. Stream 1 arrives here. It does not list those jobs, and would release them while they run.
+    if (others.some((other) => parseWorkerMember(other)!.streamNumber > worker.streamNumber)) return FENCED;
+    this.#current.set(worker.workerId, { member, sinceMs: time.nowMs });
+    state.usedAtMs = time.nowMs;
+    state.applySettings();
+    for (const { offset, deliveryCount } of kept) records.transfer(others, member, offset, deliveryCount);
+    for (const other of others) {
+      closeMember(other);
+      notices.fence(id.groupId, other);
+    }
+    const keptOffsets = kept.flatMap((record) => {
+      // Like any late renewal, this one gets an expired lock back unless another member has taken the record.
+      records.acknowledge(member, [toRenewal(record)], time, activeSlots.freeCount);
+      const held = records.describe(record.offset);
+      return held.member === member && held.deliveryCount === record.deliveryCount ? [record.offset] : [];
+    });
+    state.changed();
+    return {
+      keptOffsets,
+      cancelledOffsets: keptOffsets.filter((offset) => records.cancelledLocks.has(offset)),
+    };
+  }
+
+  /** Returns the worker's other members that hold locks, fetch here, or have resumed here. */
+  #otherMembers({ workerId }: WorkerMember, member: string): readonly string[] {
+    const { records, members } = this.#options.state;
+    const isOther = (each: string): boolean =>
+      each !== member && parseWorkerMember(each)?.workerId === workerId;
+    const known = [...members, this.#current.get(workerId)?.member ?? member].filter(isOther);
+    return [...new Set([...known, ...records!.lockHolders(isOther)])];
+  }
+}
+
+const toRenewal = ({ offset, deliveryCount }: KeptRecord): Acknowledgement => ({
+  firstOffset: offset,
+  lastOffset: offset,
+  types: ['renew'],
+  deliveryCount,
+});

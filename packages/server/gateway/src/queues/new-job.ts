@@ -1,0 +1,53 @@
+// Converts a job of a request into the options of the client library, and estimates its memory.
+
+import type { AddOptions } from '@tidemark/client';
+import { ownHeaders } from '@tidemark/client/internal';
+import type { HeaderOutput, NewJobOutput } from '@tidemark/messages';
+import { CALL_BYTES, invalidRequest } from './queue-call.ts';
+
+/** The memory of a pending job or of a header, in addition to its bytes. */
+const JOB_BYTES = 400;
+const HEADER_BYTES = 100;
+
+/** Throws INVALID_REQUEST for fields that would be ignored. The library checks the others. */
+export function toAddOptions(job: NewJobOutput): AddOptions {
+  const { id, key, priority, delayMs, deliverAtMs, headers, backoffDelaysMs } = job;
+  if (job.backoffMs !== undefined && backoffDelaysMs.length > 0)
+    throw invalidRequest('both backoff_ms and backoff_delays_ms are set; set only one');
+  return {
+    id: id || undefined,
+    key: key || undefined,
+    priority,
+    name: job.name || undefined,
+    attempts: job.attempts,
+    backoff: backoffDelaysMs.length > 0 ? backoffDelaysMs : job.backoffMs,
+    jitter: job.jitter,
+    timeout: job.timeoutMs || undefined,
+    delay: delayMs,
+    debounce: job.debounceMs,
+    at: deliverAtMs === undefined ? undefined : new Date(deliverAtMs),
+    headers: toHeaders(headers),
+  };
+}
+
+/** Throws INVALID_REQUEST for a header that the library would drop. */
+export function toHeaders(given: readonly HeaderOutput[]): AddOptions['headers'] {
+  if (given.length === 0) return undefined;
+  const headers = given.map(({ key, value }) => ({ key, value: value ?? null }));
+  const kept = ownHeaders(headers);
+  const dropped = headers.find(({ key }, at) => key !== kept[at]?.key);
+  if (dropped === undefined) return headers;
+  throw invalidRequest(
+    `the header ${dropped.key.slice(0, 100)} is reserved for the ID, the options or the caller of a job; remove it`,
+  );
+}
+
+/** The memory of a call that adds these jobs. */
+export function jobsBytes(jobs: readonly NewJobOutput[]): number {
+  let bytes = CALL_BYTES;
+  for (const { data, id, key, name, backoffDelaysMs, headers } of jobs) {
+    bytes += JOB_BYTES + data.length + id.length + key.length + name.length + 10 * backoffDelaysMs.length;
+    for (const header of headers) bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);
+  }
+  return bytes;
+}

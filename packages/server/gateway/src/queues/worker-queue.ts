@@ -1,0 +1,68 @@
+// Finds the queue of a worker in this broker's metadata, and checks that the worker can go on.
+
+import { checkWorkerPermission, type Caller } from '@tidemark/api';
+import type { Queue } from '@tidemark/client';
+import { declareQueue, type ResumableJob } from '@tidemark/client/internal';
+import { isFailure, TidemarkError, type TopicId } from '@tidemark/core';
+import type { JobData } from './queue-client.ts';
+import type { QueueServiceContext } from './queue-gateway.ts';
+import type { ResumedDelivery, Resumption } from './worker-identity.ts';
+
+const CATCH_UP_MS = 10_000;
+
+/**
+ * Returns the ID of the queue, which a new worker creates if necessary. A worker that resumes needs the controller
+ * only if this broker lacks something that it names, because the broker that has failed may have been the controller.
+ */
+export async function findQueueId(
+  context: QueueServiceContext,
+  caller: Caller,
+  queue: Queue<JobData>,
+  resumption: Resumption | undefined,
+): Promise<string | undefined> {
+  const currentId = (): string | undefined => context.metadata.image.queue(queue.name)?.id;
+  if (resumption !== undefined) {
+    const isKnown = resumption.deliveries.every(
+      ({ job }) => job === undefined || resolveJob(context, caller, job) !== undefined,
+    );
+    if (!isKnown || currentId() !== resumption.queueId) await catchUp(context);
+    return resumption.queueId;
+  }
+  await catchUp(context);
+  if (currentId() !== undefined) return currentId();
+  const denied = checkWorkerPermission(context, caller, queue.name);
+  if (denied !== undefined) throw denied;
+  await declareQueue(queue);
+  await catchUp(context);
+  return currentId();
+}
+
+/** Returns the error with which the stream of the worker has to end, if any. */
+export function checkWorker(
+  context: QueueServiceContext,
+  caller: Caller,
+  queue: string,
+  queueId: string | undefined,
+): TidemarkError | undefined {
+  const denied = checkWorkerPermission(context, caller, queue);
+  if (denied !== undefined || (queueId !== undefined && context.metadata.image.queue(queue)?.id === queueId))
+    return denied;
+  const text = `the queue ${queue} was deleted; stop its jobs, and start without \`resume\` to work on a new queue with this name`;
+  return new TidemarkError('RESOURCE_NOT_FOUND', text);
+}
+
+/** Adds the name of the job's topic. Returns undefined unless its partition exists and the caller may read it. */
+export function resolveJob(
+  { authorizer, metadata }: QueueServiceContext,
+  caller: Caller,
+  job: NonNullable<ResumedDelivery['job']>,
+): ResumableJob | undefined {
+  const topic = metadata.image.topicById(job.topicId as TopicId);
+  if (topic?.partitions[job.partition] === undefined) return undefined;
+  return authorizer.allows(caller, 'read', 'topic', topic.name) ? { ...job, topic: topic.name } : undefined;
+}
+
+async function catchUp({ metadata }: QueueServiceContext): Promise<void> {
+  const barrier = await metadata.readBarrier(CATCH_UP_MS);
+  if (isFailure(barrier)) throw new TidemarkError(barrier.error, barrier.message);
+}

@@ -1,0 +1,111 @@
+// Translates between the results of a worker and the handlers of the client library, which return or throw.
+
+import {
+  Postpone,
+  RetryAfter,
+  UnrecoverableError,
+  type Tidemark,
+  type TransactionBuffer,
+} from '@tidemark/client';
+import { EncodedJson, JobReleased, type AttemptEnd, type RemoteAttempt } from '@tidemark/client/internal';
+import { TidemarkError } from '@tidemark/core';
+import {
+  errorDetailFromThrown,
+  type CompleteJobOutput,
+  type ConfirmedResult,
+  type JobReportOutput,
+  type JobResultOutput,
+} from '@tidemark/messages';
+import { jobsBytes, toAddOptions, toHeaders } from './new-job.ts';
+import { invalidRequest } from './queue-call.ts';
+import { AS_BYTES, type JobData } from './queue-client.ts';
+
+export type JobOutcome = Pick<JobResultOutput, 'completed' | 'failed' | 'released'>;
+
+export const RELEASED: JobOutcome = { released: { delayMs: 0 } };
+
+const MAX_DELAY_MS = 7 * 24 * 60 * 60_000;
+
+class JobFailed extends Error {}
+class JobUnrecoverable extends UnrecoverableError {}
+
+/** Throws INVALID_REQUEST. */
+export function checkOutcome({ completed, failed, released }: JobOutcome): void {
+  if ([completed, failed, released].filter(Boolean).length !== 1)
+    throw invalidRequest('a result needs exactly one outcome; set completed, failed or released');
+  const delayMs = (failed ?? released)?.delayMs ?? 0;
+  if (delayMs < 0 || delayMs > MAX_DELAY_MS)
+    throw invalidRequest(`delay_ms is ${delayMs}; use 0 to ${MAX_DELAY_MS}`);
+  if (failed?.unrecoverable === true && failed.delayMs !== undefined)
+    throw invalidRequest('both delay_ms and unrecoverable are set; set only one');
+}
+
+/** Returns or throws what a handler would for this outcome. */
+export function applyOutcome(
+  tidemark: Tidemark,
+  { writer }: RemoteAttempt,
+  { completed, failed, released }: JobOutcome,
+): unknown {
+  if (released) throw released.delayMs === 0 ? new JobReleased() : new Postpone(released.delayMs);
+  if (failed) {
+    const { delayMs, stack, unrecoverable } = failed;
+    const cause = failed.error || 'the worker has reported a failure without a reason';
+    if (unrecoverable === true) throw Object.assign(new JobUnrecoverable(cause), { stack });
+    throw Object.assign(delayMs === undefined ? new JobFailed(cause) : new RetryAfter(delayMs, { cause }), {
+      stack,
+    });
+  }
+  const { jobs, records, value } = completed!;
+  if (jobs.length + records.length > 0) addFollowUps(tidemark, writer.transaction, completed!);
+  return value.length === 0 ? undefined : new EncodedJson(value);
+}
+
+function addFollowUps(
+  tidemark: Tidemark,
+  transaction: TransactionBuffer,
+  { jobs, records }: CompleteJobOutput,
+): void {
+  for (const { queue, job } of jobs) {
+    if (job === null) throw invalidRequest('a follow-up job has only a queue; set its field `job`');
+    const data = job.data.length === 0 ? undefined : job.data;
+    void tidemark.queue<JobData>(queue, AS_BYTES).add(data, { ...toAddOptions(job), transaction });
+  }
+  for (const { topic, key, value, headers } of records) {
+    const options = { key: key || undefined, headers: toHeaders(headers), transaction };
+    void tidemark.topic<JobData>(topic, AS_BYTES).send(value, options);
+  }
+}
+
+/** Throws INVALID_REQUEST. */
+export function applyReport({ writer }: RemoteAttempt, { progress, logs }: JobReportOutput): void {
+  if (progress.length > 0) writer.progress(new EncodedJson(new Uint8Array(progress)));
+  for (const line of logs) writer.log(line);
+}
+
+export function toConfirmation({ thrown, unstored }: AttemptEnd): ConfirmedResult {
+  // A leader responds with INVALID_REQUEST if the job waits for its first delivery again.
+  if (unstored?.error === 'INVALID_RECORD_STATE' || unstored?.error === 'INVALID_REQUEST')
+    return { alreadyEnded: true };
+  if (unstored !== undefined) return { error: errorDetailFromThrown(unstored) };
+  const isReported =
+    thrown instanceof JobFailed || thrown instanceof RetryAfter || thrown instanceof JobUnrecoverable;
+  if (thrown === undefined || isReported) return {};
+  const error =
+    thrown instanceof UnrecoverableError ? invalidRequest(thrown.message) : TidemarkError.wrap(thrown);
+  return { error: errorDetailFromThrown(error) };
+}
+
+/** Estimates the memory that the content of a result holds until it is stored. */
+export function outcomeBytes({ completed, failed }: JobOutcome): number {
+  if (!completed) return failed ? failed.error.length + failed.stack.length : 0;
+  const { value, jobs, records } = completed;
+  let bytes = value.length + (jobs.length === 0 ? 0 : jobsBytes(jobs.flatMap(({ job }) => job ?? [])));
+  for (const record of records) {
+    bytes += 400 + record.key.length + (record.value?.length ?? 0);
+    for (const header of record.headers) bytes += 100 + header.key.length + (header.value?.length ?? 0);
+  }
+  return bytes;
+}
+
+export const reportBytes = ({ progress, logs }: JobReportOutput): number =>
+  logs.reduce((bytes, line) => bytes + 32 + line.length, 400 + progress.length);
