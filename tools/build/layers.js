@@ -213,7 +213,7 @@ export const layers = {
   },
   gateway: {
     kind: 'edge',
-    imports: ['core', 'codec', 'messages', 'async', 'api', 'grpc', 'client'],
+    imports: ['core', 'codec', 'record', 'messages', 'async', 'api', 'grpc', 'client'],
     libraries: [],
   },
   operations: {

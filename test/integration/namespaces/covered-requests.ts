@@ -18,6 +18,7 @@ export const grpcCoverage: Coverage = {
   denied: names(`
     AddOffsetsToTxn AddPartitionsToTxn AddVoter AlterBindings AlterClientQuotas AlterConfigs AlterNamespace AlterScramCredentials
     AlterShareGroupOffsets CancelJobs CancelRecurringRecords CancelScheduledRecords CloseConnection CloseDeadLetters CommitOffsets ConsumeRecords
+    ReadRecords
     ConsumerGroupHeartbeat CountJobs CountRecords CreateAcls CreatePartitions CreateTopics DeleteAcls DeleteGroups DeleteNamespace
     DeleteOffsets DeleteRecords DeleteShareGroupOffsets DeleteTopics DescribeAcls DescribeActivity DescribeBindings DescribeClientQuotas DescribeClusterHealth
     DescribeConfigs DescribeGroups DescribeLogDirs DescribeNamespaces DescribeProducers DescribeQuorum DescribeReaders

@@ -71,7 +71,7 @@ describe('reading with bindings @extended', () => {
 
   it('commits past filtered records for a gRPC stream', async () => {
     const member = new Member(broker.admin.client, {
-      join: { group: 'ordered', topics: [topic], skipExisting: true },
+      join: { group: 'ordered', topics: [topic], start: { latest: {} } },
     });
     const records = await member.take(2);
     expect(valuesOf(records)).to.deep.equal(['error', 'error']);

@@ -1,8 +1,7 @@
 // A client of RecordService for tests: a plain grpc-js client, as third-party clients are.
 import type { Client } from '@grpc/grpc-js';
-import { recordService } from '@tidemark/grpc';
+import { errorFromStatus, recordService } from '@tidemark/grpc';
 import type {
-  ConsumeAcknowledge,
   ConsumeRecordsRequest,
   ConsumeRecordsResponseOutput,
   ReceivedRecordOutput,
@@ -12,9 +11,11 @@ import { TestStream } from '../../../packages/server/broker/test/harness.ts';
 /** A client of ConsumeRecords. */
 export class Member {
   readonly stream: TestStream<ConsumeRecordsRequest, ConsumeRecordsResponseOutput>;
-  readonly acknowledged: number[] = [];
+  readonly acknowledged: Uint8Array[] = [];
+  /** The names of the errors in `lost` and in the status. */
   readonly errors: string[] = [];
-  readonly lost: number[] = [];
+  readonly lost: Uint8Array[] = [];
+  resumeToken: Uint8Array | undefined;
   #received: ReceivedRecordOutput[] = [];
 
   constructor(client: Client, first: ConsumeRecordsRequest) {
@@ -23,8 +24,8 @@ export class Member {
     this.stream.send(first);
   }
 
-  acknowledge(records: readonly { readonly id: number }[], rest: ConsumeAcknowledge = {}): void {
-    this.stream.send({ acknowledge: { ids: records.map(({ id }) => id), ...rest } });
+  acknowledge(records: readonly ReceivedRecordOutput[]): void {
+    this.stream.send({ acknowledge: { deliveryIds: records.map(({ deliveryId }) => deliveryId) } });
   }
 
   /** Returns the next `count` records. */
@@ -49,12 +50,15 @@ export class Member {
   }
 
   async #next(): Promise<boolean> {
-    const message = await this.stream.next();
+    const message = await this.stream
+      .next()
+      .catch((status: unknown) => void this.errors.push(errorFromStatus(status, 'the broker').error));
     if (message === undefined) return false;
-    this.#received.push(...message.records);
-    this.acknowledged.push(...message.acknowledgedIds);
-    this.lost.push(...message.lostIds);
-    if (message.error !== null) this.errors.push(message.error.name);
+    this.resumeToken ??= message.joined?.resumeToken;
+    this.#received.push(...(message.records?.records ?? []));
+    this.acknowledged.push(...(message.acknowledged?.deliveryIds ?? []));
+    this.lost.push(...(message.lost?.deliveryIds ?? []));
+    if (message.lost) this.errors.push(message.lost.error!.name);
     return true;
   }
 }

@@ -1,5 +1,5 @@
 // A client of RecordService is connected to one of three brokers, which finds the others.
-import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
+import { Client, credentials } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { eventually } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../cluster.ts';
@@ -43,16 +43,18 @@ describe('RecordService in a cluster @extended', () => {
 
   it('continues on another broker after a kill and after a shutdown of its own', async () => {
     const [first, second, third] = [1, 2, 3].map((id) => cluster.node(id));
-    // Otherwise, the group would wait for the session of the killed broker, which outlasts the test.
-    const join = { join: { group: 'billing', topics: ['orders'], member: 'worker-1' } };
+    const join = {
+      join: { group: 'billing', topics: ['orders'], member: 'worker-1', resumeTimeoutMs: 45_000 },
+    };
     await write(first!, 'a');
     const killed = new Member(connect(second!), join);
     const records = await killed.take(PARTITIONS);
     killed.acknowledge(records.slice(1));
     await killed.until(() => killed.acknowledged.length === PARTITIONS - 1);
-    const failure = killed.end().catch((error: unknown) => error as ServiceError);
+    const failure = killed.end();
     await second!.server.kill();
-    expect(await failure).to.be.an('error');
+    await failure;
+    expect(killed.errors).to.have.length(1);
 
     const stopped = new Member(connect(third!), join);
     expect(await stopped.take(1)).to.have.nested.property('[0].partition', records[0]!.partition);

@@ -45,6 +45,8 @@ export interface FetcherOptions extends StorageStallOptions {
   /** See `ConsumerOptions.readerId`. */
   readonly readerId?: string | undefined;
   readonly filter?: FetchFilter | undefined;
+  /** See `FetchConnectionOptions`. */
+  readonly probeAfterMs?: number | undefined;
   /** Looks up the group's committed offsets. Undefined without a group. */
   readonly committed?: CommittedOffsetLookup | undefined;
   /** Called when a group starts reading the partition at its position. */
@@ -215,12 +217,19 @@ export class Fetcher {
         this.#timer.setAt(partition.blockedSinceMs + SLOW_HANDLER_MS);
       }
       if (partition.withheld || partition.inProcess) continue;
-      const taken = this.#takeFrom(partition, withSkipped);
+      const taken = this.takeFrom(partition, withSkipped);
       if (taken !== undefined) return taken;
-      this.#ready.delete(partition);
-      // The broker may have rejected the next offset in the meantime.
-      if (partition.rejection !== undefined) this.schedule();
     }
+    return undefined;
+  }
+
+  /** Like `take`, for a caller that chooses the partition. */
+  takeFrom(partition: ConsumerPartition, withSkipped: boolean): FetchedBatch | undefined {
+    const taken = this.#nextBatch(partition, withSkipped);
+    if (taken !== undefined) return taken;
+    this.#ready.delete(partition);
+    // The broker may have rejected the next offset in the meantime.
+    if (partition.rejection !== undefined) this.schedule();
     return undefined;
   }
 
@@ -233,7 +242,7 @@ export class Fetcher {
     this.#ready.clear();
   }
 
-  #takeFrom(partition: ConsumerPartition, withSkipped: boolean): FetchedBatch | undefined {
+  #nextBatch(partition: ConsumerPartition, withSkipped: boolean): FetchedBatch | undefined {
     for (let chunk = partition.chunk; chunk !== undefined; chunk = partition.chunk) {
       const { bytes, at, window, filter } = chunk;
       const sizeBytes = this.#checkedSize(partition, bytes, at);
@@ -443,6 +452,7 @@ export class Fetcher {
       isolationLevel: settings.isolationLevel,
       readerId,
       filter,
+      probeAfterMs: this.#options.probeAfterMs,
       rackId: this.#replicas.rack,
       onResult: (result) => this.#pushed(connection, result),
       onHeard: () => this.#heard(connection),

@@ -21,8 +21,26 @@ const LEAVE_EPOCH = -1;
 /** A static member comes back soon, so it keeps its partitions until its session ends. */
 const RESTART_EPOCH = -2;
 
+/** For a static member that a broker runs for a remote client, which can move to another broker at any time. */
+export interface HostedMember {
+  readonly sessionTimeoutMs: number;
+  /** The client may still have records of the member that this one replaces. */
+  readonly resumes: boolean;
+  /** The coordinator has accepted a heartbeat. `assignment` is undefined if it has not changed. */
+  readonly onHeartbeat: (
+    assignment: readonly (TopicPartition & { readonly topicId: string })[] | undefined,
+  ) => void;
+}
+
+interface Options extends MembershipOptions {
+  readonly hosted?: HostedMember;
+}
+
+/** The share of a hosted member's session for which a response may wait. */
+const HOSTED_WAIT_SHARE = 0.6;
+
 export class ConsumerMembership implements GroupMembership {
-  readonly #options: MembershipOptions;
+  readonly #options: Options;
   readonly #memberId: string;
   #subscription: Subscription;
   #identity: MemberIdentity = NO_MEMBER;
@@ -45,7 +63,7 @@ export class ConsumerMembership implements GroupMembership {
   #wake: (() => void) | undefined;
   readonly #loops: Promise<unknown>;
 
-  constructor(options: MembershipOptions) {
+  constructor(options: Options) {
     this.#options = options;
     this.#subscription = options.subscription;
     this.#subscription.watch();
@@ -181,7 +199,7 @@ export class ConsumerMembership implements GroupMembership {
 
   /** Returns when to send the next heartbeat. */
   async #heartbeat(signal: AbortSignal): Promise<number> {
-    const { calls, settings, onEvent } = this.#options;
+    const { calls, settings, onEvent, hosted } = this.#options;
     const epoch = this.#epoch;
     if (epoch === JOIN_EPOCH) onEvent({ type: 'joining', reason: 'the consumer has subscribed' });
     if (this.#reported === undefined) await unlessAborted(this.#subscription.ready(), signal);
@@ -190,11 +208,14 @@ export class ConsumerMembership implements GroupMembership {
       groupService.ConsumerGroupHeartbeat,
       // After a lost response, the coordinator must send the whole assignment again.
       () => this.#request(epoch, attempts++ > 0),
-      { timeoutMs: Math.max(settings.requestTimeoutMs, 2 * MAX_WAIT_MS), signal },
+      { timeoutMs: hosted?.sessionTimeoutMs ?? Math.max(settings.requestTimeoutMs, 2 * MAX_WAIT_MS), signal },
     );
     const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
     this.#received(response);
+    // After a resume, only a heartbeat with all fields tells which of the partitions must be revoked.
+    if (hosted?.resumes === true && epoch === JOIN_EPOCH) this.#reported = undefined;
+    hosted?.onHeartbeat(response.assignment?.partitions);
     return response.heartbeatIntervalMs;
   }
 
@@ -223,7 +244,17 @@ export class ConsumerMembership implements GroupMembership {
       ...(isFull ? { rebalanceTimeoutMs: settings.maxPollIntervalMs } : {}),
       ...(isFull && settings.remoteAssignor !== undefined ? { serverAssignor: settings.remoteAssignor } : {}),
       ...(isFull && settings.rack !== undefined ? { rackId: settings.rack } : {}),
+      ...this.#hostedFields(epoch),
     };
+  }
+
+  /** Only the first join takes over. A later one could take the partitions back from the client's next broker. */
+  #hostedFields(epoch: number) {
+    if (this.#options.hosted === undefined) return {};
+    const { sessionTimeoutMs, resumes } = this.#options.hosted;
+    if (epoch !== JOIN_EPOCH) return { maxWaitMs: Math.floor(HOSTED_WAIT_SHARE * sessionTimeoutMs) };
+    const takesOver = this.#identity === NO_MEMBER;
+    return { sessionTimeoutMs, takesOver, resumes: takesOver && resumes, maxWaitMs: 0 };
   }
 
   #received({ memberEpoch, assignment }: ConsumerGroupHeartbeatResponseOutput): void {
@@ -328,14 +359,16 @@ export class ConsumerMembership implements GroupMembership {
   }
 
   async #leave(reason: string, timeoutMs?: number, isFinal = false): Promise<void> {
-    const { settings, calls, clock, onEvent } = this.#options;
+    const { settings, calls, clock, onEvent, hosted } = this.#options;
+    // A restart would release the partitions that a hosted member is revoking, so it only renews its session.
+    const restartEpoch = hosted === undefined ? RESTART_EPOCH : this.#epoch;
     const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs ?? Infinity, settings.requestTimeoutMs);
     const request = {
       groupId: settings.groupId,
       memberId: this.#memberId,
       clientId: settings.clientId,
       groupInstanceId: settings.instanceId ?? '',
-      memberEpoch: isFinal || settings.instanceId === undefined ? LEAVE_EPOCH : RESTART_EPOCH,
+      memberEpoch: isFinal || settings.instanceId === undefined ? LEAVE_EPOCH : restartEpoch,
     };
     try {
       await calls.call(groupService.ConsumerGroupHeartbeat, () => request, { deadlineMs });

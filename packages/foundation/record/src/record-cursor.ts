@@ -129,6 +129,11 @@ export class RecordCursor {
     return this.#nextOffset as Offset;
   }
 
+  /** The size of the buffer with the records of the current batch, after decompression. */
+  get recordsBytes(): number {
+    return this.#records.length;
+  }
+
   get offset(): Offset {
     return (this.#baseOffset + this.#offsetDelta) as Offset;
   }

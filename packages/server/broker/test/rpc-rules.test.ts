@@ -87,6 +87,7 @@ const elsewhere: Readonly<Record<string, string>> = {
   'LogService/ForwardProduce': 'by the handler: produce-records.test.ts',
   'RecordService/ProduceRecords': 'by the handler: produce-records.test.ts',
   'RecordService/ProduceRecordStream': 'by the handler: produce-records.test.ts',
+  'RecordService/ReadRecords': 'by the handler: record-service.test.ts',
   'RecordService/ConsumeRecords': 'requests to other services: record-service.test.ts',
   'ClusterService/DescribeCluster': 'known: authentication.test.ts',
   'AuthService/StartAuthentication': 'open: authentication.test.ts',

@@ -1,4 +1,5 @@
-export { consumeRecords } from './consume-records.ts';
+export { consumeRecords } from './records/consume-records.ts';
+export { readRecords } from './records/read-records.ts';
 export type { ClusterAccess, GatewayContext } from './context.ts';
 export { addJobs } from './queues/add-jobs.ts';
 export { waitForJob, watchJobs } from './queues/follow-jobs.ts';

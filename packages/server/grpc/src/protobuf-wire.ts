@@ -11,6 +11,7 @@ export const WIRE_BYTES = 2;
 export const WIRE_FIXED32 = 5;
 
 const TWO_32 = 2 ** 32;
+const MAX_COPIED_BYTES = 256;
 
 function malformed(what: string): TidemarkError {
   return new TidemarkError('INVALID_REQUEST', `malformed protobuf message: ${what}`);
@@ -98,6 +99,10 @@ export class MessageWriter {
   /** Where the contents of each unfinished field begin, innermost last. */
   readonly #open: { readonly at: number; readonly referencedBytes: number }[] = [];
 
+  get sizeBytes(): number {
+    return this.#at + this.#referencedBytes;
+  }
+
   int(field: number, value: number): void {
     if (value !== 0) this.#write(field * 8 + WIRE_VARINT, value);
   }
@@ -122,6 +127,18 @@ export class MessageWriter {
   /** Does not copy `value`, which must not change until the message has been copied. */
   presentBytes(field: number, value: Uint8Array): void {
     this.bytesOf(field, [value], value.length);
+  }
+
+  /** Like `presentBytes`, but copies a short value, which costs less than a reference to it. */
+  compactBytes(field: number, value: Uint8Array): void {
+    if (value.length > MAX_COPIED_BYTES) {
+      this.presentBytes(field, value);
+      return;
+    }
+    this.#write(field * 8 + WIRE_BYTES, value.length);
+    this.#reserve(value.length);
+    this.#fields.set(value, this.#at);
+    this.#at += value.length;
   }
 
   /** Writes one `bytes` field that consists of several parts, without copying them. */

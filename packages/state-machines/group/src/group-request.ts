@@ -87,6 +87,8 @@ export interface CommitOffsetsRequest extends PendingRequest<'commitOffsets'> {
   readonly isSeek?: boolean | undefined;
   /** The offsets replace no higher ones, neither committed nor pending. */
   readonly isForwardOnly?: boolean | undefined;
+  /** An offset has no effect if the group already has one for its partition. */
+  readonly ifAbsent?: boolean | undefined;
   /** The offsets become visible when this producer's transaction commits. */
   readonly producer?: { readonly producerId: number; readonly producerEpoch: number } | undefined;
 }

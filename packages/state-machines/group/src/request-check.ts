@@ -43,6 +43,10 @@ function checkConsumerHeartbeat(request: ConsumerHeartbeatRequest): Failure | un
     [memberEpoch === STATIC_LEFT_EPOCH && instanceId === undefined, 'has epoch -2, but no instance ID'],
     [isJoin && rebalanceTimeoutMs === undefined, 'joins without a rebalance timeout'],
     [!isInt32(rebalanceTimeoutMs ?? 0, 0), `has the rebalance timeout ${rebalanceTimeoutMs}`],
+    [
+      request.sessionTimeoutMs !== undefined && !isInt32(request.sessionTimeoutMs, 1_000),
+      `has the session timeout ${request.sessionTimeoutMs}, below 1000 ms`,
+    ],
     [isJoin && topics === undefined && pattern === undefined, 'joins without subscribed topics'],
     [isShare && isJoin && topics?.length === 0, 'joins without subscribed topics'],
     [isShare && rack === '', 'has an empty rack ID'],

@@ -14,16 +14,13 @@ interface ProduceResponse extends Fallible {
 }
 
 interface ConsumeResponse extends Fallible {
-  readonly records?: readonly { readonly id: number; readonly value: Buffer }[];
+  readonly records?: { readonly records: readonly { readonly deliveryId: Buffer; readonly value: Buffer }[] };
 }
 
 const service = loadSync('tidemark/v1/records.proto', {
   includeDirs: [fileURLToPath(new URL('../../../../proto', import.meta.url))],
   longs: Number,
 })['tidemark.v1.RecordService'] as ServiceDefinition;
-
-/** The most that a broker allows. */
-const MAX_UNACKNOWLEDGED = 10_000;
 
 function check({ error }: Fallible): void {
   if (error !== undefined) throw new Error(error.message);
@@ -88,11 +85,13 @@ export function recordServiceClient({ addresses, topic, acks }: Target): StreamC
       });
     },
     openReader: (onValue) => {
-      const stream = openStream(nextAddress(), 'ConsumeRecords', ({ records = [] }) => {
+      const stream = openStream(nextAddress(), 'ConsumeRecords', (response) => {
+        const records = response.records?.records ?? [];
         for (const { value } of records) onValue(value);
-        if (records.length > 0) stream.write({ acknowledge: { ids: records.map(({ id }) => id) } });
+        if (records.length > 0)
+          stream.write({ acknowledge: { deliveryIds: records.map(({ deliveryId }) => deliveryId) } });
       });
-      stream.write({ join: { group: topic, topics: [topic], maxUnacknowledged: MAX_UNACKNOWLEDGED } });
+      stream.write({ join: { group: topic, topics: [topic] } });
       return Promise.resolve(stream);
     },
   };

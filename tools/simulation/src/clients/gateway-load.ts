@@ -9,11 +9,8 @@ import { ApplicationLoad, unless } from './application-load.ts';
 import type { ClientProcess } from './client-process.ts';
 
 const TOPIC = `${JOB_TOPIC_PREFIX}gateway-records`;
-const GROUPS = ['gateway-consumers', 'gateway-sharers'] as const;
+const GROUPS = ['gateway-consumers'] as const;
 const KEYS = 3;
-/** Faults and crashes must not use up the attempts of a job. */
-const ATTEMPTS = 100;
-const LOCK = { 'share.record.lock.duration.ms': '1000' };
 
 /** Sets up a stream of a new process. `send` does nothing after the stream has ended. */
 type Session<Request, Response> = (
@@ -37,15 +34,7 @@ export class GatewayLoad extends ApplicationLoad {
     const operator = this.process('gateway-operator');
     const admin = this.admin(operator);
     const topic = { name: TOPIC, partitions: this.options.partitions, configs: { 'retention.ms': '-1' } };
-    const configs = {
-      ...LOCK,
-      'share.auto.offset.reset': 'earliest',
-      'share.delivery.count.limit': `${ATTEMPTS}`,
-    };
     await this.until(operator, () => admin.topics.create(topic).catch(unless('TOPIC_ALREADY_EXISTS')));
-    await this.until(operator, () =>
-      admin.configs.alter({ resource: { type: 'group', name: GROUPS[1] }, changes: configs }),
-    );
     const finished = GROUPS.map((group) => this.#consume(group));
     this.#produce();
     while (!this.faultsStopped || this.#stored.size === 0) await operator.pause(200);
@@ -91,12 +80,12 @@ export class GatewayLoad extends ApplicationLoad {
   #consume(group: (typeof GROUPS)[number]): ReadonlyMap<string, number> {
     const finished = new Map<string, number>();
     void this.#keepOpen(group, recordService.ConsumeRecords, (send, process) => {
-      send({ join: { group, topics: [TOPIC], shared: group === GROUPS[1], maxUnacknowledged: 20 } });
+      send({ join: { group, topics: [TOPIC], maxUnacknowledged: 20 } });
       return ({ records }) => {
-        for (const { id, partition, offset, value } of records) {
+        for (const { deliveryId, partition, offset, value } of records?.records ?? []) {
           process.clock.after(this.#workMs(), () => {
             finished.set(`${partition}:${offset}`, numberOf(value));
-            send({ acknowledge: { ids: [id] } });
+            send({ acknowledge: { deliveryIds: [deliveryId] } });
           });
         }
       };

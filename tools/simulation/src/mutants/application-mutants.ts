@@ -21,9 +21,9 @@ export const applicationMutants: readonly Mutant[] = [
   },
   {
     name: 'gateway: a consumer group commits past a record that is not acknowledged',
-    file: 'gateway/dist/delivered-records.js',
-    find: 'open < 0 ? records.length : open',
-    replace: 'records.length',
+    file: 'gateway/dist/records/delivery-ledger.js',
+    find: 'open < 0 ? undefined :',
+    replace: 'true ? undefined :',
     clients: 'gateway',
     expected: ['liveness'],
   },

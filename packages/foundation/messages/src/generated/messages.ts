@@ -624,8 +624,10 @@ export interface CommitOffsetsRequest {
   'offsets'?: (OffsetToCommit)[];
   'retentionMs'?: (number);
   'forwardOnly'?: (boolean);
+  'ifAbsent'?: (boolean);
   '_retentionMs'?: "retentionMs";
   '_forwardOnly'?: "forwardOnly";
+  '_ifAbsent'?: "ifAbsent";
 }
 
 export interface CommitOffsetsRequestOutput {
@@ -636,8 +638,10 @@ export interface CommitOffsetsRequestOutput {
   'offsets': (OffsetToCommitOutput)[];
   'retentionMs'?: (number);
   'forwardOnly'?: (boolean);
+  'ifAbsent'?: (boolean);
   '_retentionMs'?: "retentionMs";
   '_forwardOnly'?: "forwardOnly";
+  '_ifAbsent'?: "ifAbsent";
 }
 
 export interface CommitOffsetsResponse {
@@ -855,11 +859,15 @@ export interface ConsumerGroupHeartbeatRequest {
   'maxWaitMs'?: (number);
   'takesOver'?: (boolean);
   'supportsFilters'?: (boolean);
+  'sessionTimeoutMs'?: (number);
+  'resumes'?: (boolean);
   '_rackId'?: "rackId";
   '_rebalanceTimeoutMs'?: "rebalanceTimeoutMs";
   '_subscribedPattern'?: "subscribedPattern";
   '_serverAssignor'?: "serverAssignor";
   '_supportsFilters'?: "supportsFilters";
+  '_sessionTimeoutMs'?: "sessionTimeoutMs";
+  '_resumes'?: "resumes";
 }
 
 export interface ConsumerGroupHeartbeatRequestOutput {
@@ -877,11 +885,15 @@ export interface ConsumerGroupHeartbeatRequestOutput {
   'maxWaitMs': (number);
   'takesOver': (boolean);
   'supportsFilters'?: (boolean);
+  'sessionTimeoutMs'?: (number);
+  'resumes'?: (boolean);
   '_rackId'?: "rackId";
   '_rebalanceTimeoutMs'?: "rebalanceTimeoutMs";
   '_subscribedPattern'?: "subscribedPattern";
   '_serverAssignor'?: "serverAssignor";
   '_supportsFilters'?: "supportsFilters";
+  '_sessionTimeoutMs'?: "sessionTimeoutMs";
+  '_resumes'?: "resumes";
 }
 
 export interface ConsumerGroupHeartbeatResponse {
@@ -6149,6 +6161,14 @@ export interface AlterQueueResponse {
 export interface AlterQueueResponseOutput {
 }
 
+export interface AssignedPartitions {
+  'positions'?: (RecordPosition)[];
+}
+
+export interface AssignedPartitionsOutput {
+  'positions': (RecordPositionOutput)[];
+}
+
 export interface AwaitedChild {
   'queue'?: (string);
   'id'?: (string);
@@ -6199,6 +6219,12 @@ export type CancelOutcome =
   | 3
 
 export type CancelOutcomeOutput = typeof CancelOutcome[keyof typeof CancelOutcome]
+
+export interface CaughtUp {
+}
+
+export interface CaughtUpOutput {
+}
 
 export interface ChildInfo {
   'queue'?: (string);
@@ -6296,66 +6322,84 @@ export interface ConfirmedResultsOutput {
   'results': (ConfirmedResultOutput)[];
 }
 
-export interface ConsumeAcknowledge {
-  'ids'?: (number)[];
-  'outcome'?: (Outcome);
-  'retryDelayMs'?: (number);
-  'reason'?: (string);
-  '_retryDelayMs'?: "retryDelayMs";
-}
-
-export interface ConsumeAcknowledgeOutput {
-  'ids': (number)[];
-  'outcome': (OutcomeOutput);
-  'retryDelayMs'?: (number);
-  'reason': (string);
-  '_retryDelayMs'?: "retryDelayMs";
-}
-
 export interface ConsumeJoin {
   'group'?: (string);
   'topics'?: (string)[];
-  'shared'?: (boolean);
+  'start'?: (StartPosition | null);
+  'resumeToken'?: (Uint8Array);
+  'processedDeliveryIds'?: (Uint8Array)[];
   'maxUnacknowledged'?: (number);
+  'maxUnacknowledgedBytes'?: (number);
   'processingTimeoutMs'?: (number);
-  'skipExisting'?: (boolean);
   'member'?: (string);
-  'peek'?: (number);
+  'maxMessageBytes'?: (number);
+  'liveness'?: (Liveness | null);
+  'heldDeliveryIds'?: (Uint8Array)[];
+  'minUnacknowledged'?: (number);
+  'resumeTimeoutMs'?: (number);
+  'omitOversized'?: (boolean);
 }
 
 export interface ConsumeJoinOutput {
   'group': (string);
   'topics': (string)[];
-  'shared': (boolean);
+  'start': (StartPositionOutput | null);
+  'resumeToken': (Uint8Array);
+  'processedDeliveryIds': (Uint8Array)[];
   'maxUnacknowledged': (number);
+  'maxUnacknowledgedBytes': (number);
   'processingTimeoutMs': (number);
-  'skipExisting': (boolean);
   'member': (string);
-  'peek': (number);
+  'maxMessageBytes': (number);
+  'liveness': (LivenessOutput | null);
+  'heldDeliveryIds': (Uint8Array)[];
+  'minUnacknowledged': (number);
+  'resumeTimeoutMs': (number);
+  'omitOversized': (boolean);
 }
 
 export interface ConsumeRecordsRequest {
   'join'?: (ConsumeJoin | null);
-  'acknowledge'?: (ConsumeAcknowledge | null);
+  'acknowledge'?: (DeliveryIds | null);
+  'heartbeat'?: (Heartbeat | null);
+  'kind'?: "join"|"acknowledge"|"heartbeat";
 }
 
 export interface ConsumeRecordsRequestOutput {
-  'join': (ConsumeJoinOutput | null);
-  'acknowledge': (ConsumeAcknowledgeOutput | null);
+  'join'?: (ConsumeJoinOutput | null);
+  'acknowledge'?: (DeliveryIdsOutput | null);
+  'heartbeat'?: (HeartbeatOutput | null);
+  'kind'?: "join"|"acknowledge"|"heartbeat";
 }
 
 export interface ConsumeRecordsResponse {
-  'records'?: (ReceivedRecord)[];
-  'acknowledgedIds'?: (number)[];
-  'error'?: (ItemError | null);
-  'lostIds'?: (number)[];
+  'joined'?: (ConsumerJoined | null);
+  'records'?: (ReceivedRecords | null);
+  'assigned'?: (AssignedPartitions | null);
+  'revoked'?: (RevokedPartitions | null);
+  'acknowledged'?: (DeliveryIds | null);
+  'lost'?: (LostDeliveries | null);
+  'caughtUp'?: (CaughtUp | null);
+  'gap'?: (RecordGap | null);
+  'topicDeleted'?: (TopicDeleted | null);
+  'warning'?: (ItemError | null);
+  'heartbeat'?: (Heartbeat | null);
+  'kind'?: "joined"|"records"|"assigned"|"revoked"|"acknowledged"|"lost"|"caughtUp"|"gap"|"topicDeleted"|"warning"|"heartbeat";
 }
 
 export interface ConsumeRecordsResponseOutput {
-  'records': (ReceivedRecordOutput)[];
-  'acknowledgedIds': (number)[];
-  'error': (ItemErrorOutput | null);
-  'lostIds': (number)[];
+  'joined'?: (ConsumerJoinedOutput | null);
+  'records'?: (ReceivedRecordsOutput | null);
+  'assigned'?: (AssignedPartitionsOutput | null);
+  'revoked'?: (RevokedPartitionsOutput | null);
+  'acknowledged'?: (DeliveryIdsOutput | null);
+  'lost'?: (LostDeliveriesOutput | null);
+  'caughtUp'?: (CaughtUpOutput | null);
+  'gap'?: (RecordGapOutput | null);
+  'topicDeleted'?: (TopicDeletedOutput | null);
+  'warning'?: (ItemErrorOutput | null);
+  'heartbeat'?: (HeartbeatOutput | null);
+  'kind'?: "joined"|"records"|"assigned"|"revoked"|"acknowledged"|"lost"|"caughtUp"|"gap"|"topicDeleted"|"warning"|"heartbeat";
 }
 
 export interface ConsumedRecords {
@@ -6400,6 +6444,14 @@ export type ConsumerGroupState =
   | 3
 
 export type ConsumerGroupStateOutput = typeof ConsumerGroupState[keyof typeof ConsumerGroupState]
+
+export interface ConsumerJoined {
+  'resumeToken'?: (Uint8Array);
+}
+
+export interface ConsumerJoinedOutput {
+  'resumeToken': (Uint8Array);
+}
 
 export interface CreateTopicRequest {
   'topic'?: (string);
@@ -6519,6 +6571,14 @@ export interface DeliveredJobOutput {
   'topic': (string);
   'name': (string);
   'lastAttempt': (boolean);
+}
+
+export interface DeliveryIds {
+  'deliveryIds'?: (Uint8Array)[];
+}
+
+export interface DeliveryIdsOutput {
+  'deliveryIds': (Uint8Array)[];
 }
 
 export interface DescribeConfigRequest {
@@ -6669,6 +6729,12 @@ export interface DiscardJobsResponseOutput {
   'count': (number);
 }
 
+export interface Earliest {
+}
+
+export interface EarliestOutput {
+}
+
 export interface FailJob {
   'error'?: (string);
   'stack'?: (string);
@@ -6742,6 +6808,22 @@ export interface FollowUpRecordOutput {
   'headers': (HeaderOutput)[];
   '_value'?: "value";
 }
+
+export const GapReason = {
+  GAP_REASON_UNSPECIFIED: 'GAP_REASON_UNSPECIFIED',
+  GAP_REASON_DELETED: 'GAP_REASON_DELETED',
+  GAP_REASON_TRUNCATED: 'GAP_REASON_TRUNCATED',
+} as const;
+
+export type GapReason =
+  | 'GAP_REASON_UNSPECIFIED'
+  | 0
+  | 'GAP_REASON_DELETED'
+  | 1
+  | 'GAP_REASON_TRUNCATED'
+  | 2
+
+export type GapReasonOutput = typeof GapReason[keyof typeof GapReason]
 
 export interface GetChildrenRequest {
   'queue'?: (string);
@@ -6957,6 +7039,12 @@ export interface JobResultOutput {
   'outcome'?: "completed"|"failed"|"released";
 }
 
+export interface Latest {
+}
+
+export interface LatestOutput {
+}
+
 export interface ListConsumerGroupsRequest {
   'prefix'?: (string);
   'pageSize'?: (number);
@@ -7077,6 +7165,16 @@ export interface LivenessOutput {
   'clientTimeoutMs': (number);
 }
 
+export interface LostDeliveries {
+  'deliveryIds'?: (Uint8Array)[];
+  'error'?: (ItemError | null);
+}
+
+export interface LostDeliveriesOutput {
+  'deliveryIds': (Uint8Array)[];
+  'error': (ItemErrorOutput | null);
+}
+
 export interface LostJob {
   'deliveryId'?: (Uint8Array);
   'reason'?: (string);
@@ -7158,28 +7256,6 @@ export interface NewRecordOutput {
   '_timestampMs'?: "timestampMs";
   'schedule'?: "deliverAtMs"|"delayMs";
 }
-
-export const Outcome = {
-  OUTCOME_UNSPECIFIED: 'OUTCOME_UNSPECIFIED',
-  OUTCOME_ACCEPT: 'OUTCOME_ACCEPT',
-  OUTCOME_RELEASE: 'OUTCOME_RELEASE',
-  OUTCOME_FAIL: 'OUTCOME_FAIL',
-  OUTCOME_REJECT: 'OUTCOME_REJECT',
-} as const;
-
-export type Outcome =
-  | 'OUTCOME_UNSPECIFIED'
-  | 0
-  | 'OUTCOME_ACCEPT'
-  | 1
-  | 'OUTCOME_RELEASE'
-  | 2
-  | 'OUTCOME_FAIL'
-  | 3
-  | 'OUTCOME_REJECT'
-  | 4
-
-export type OutcomeOutput = typeof Outcome[keyof typeof Outcome]
 
 export interface PartitionProgress {
   'topic'?: (string);
@@ -7499,8 +7575,62 @@ export interface QueueRateLimitOutput {
   'perMs': (number);
 }
 
+export interface ReadRecordsRequest {
+  'topic'?: (string);
+  'partitions'?: (number)[];
+  'start'?: (StartPosition | null);
+  'limit'?: (number);
+  'follow'?: (boolean);
+  'resumeToken'?: (Uint8Array);
+  'maxMessageBytes'?: (number);
+  'liveness'?: (Liveness | null);
+  'omitOversized'?: (boolean);
+}
+
+export interface ReadRecordsRequestOutput {
+  'topic': (string);
+  'partitions': (number)[];
+  'start': (StartPositionOutput | null);
+  'limit': (number);
+  'follow': (boolean);
+  'resumeToken': (Uint8Array);
+  'maxMessageBytes': (number);
+  'liveness': (LivenessOutput | null);
+  'omitOversized': (boolean);
+}
+
+export interface ReadRecordsResponse {
+  'started'?: (ReadStarted | null);
+  'records'?: (ReceivedRecords | null);
+  'caughtUp'?: (CaughtUp | null);
+  'gap'?: (RecordGap | null);
+  'heartbeat'?: (Heartbeat | null);
+  'warning'?: (ItemError | null);
+  'resumeToken'?: (Uint8Array);
+  'kind'?: "started"|"records"|"caughtUp"|"gap"|"heartbeat"|"warning";
+}
+
+export interface ReadRecordsResponseOutput {
+  'started'?: (ReadStartedOutput | null);
+  'records'?: (ReceivedRecordsOutput | null);
+  'caughtUp'?: (CaughtUpOutput | null);
+  'gap'?: (RecordGapOutput | null);
+  'heartbeat'?: (HeartbeatOutput | null);
+  'warning'?: (ItemErrorOutput | null);
+  'resumeToken': (Uint8Array);
+  'kind'?: "started"|"records"|"caughtUp"|"gap"|"heartbeat"|"warning";
+}
+
+export interface ReadStarted {
+  'positions'?: (RecordPosition)[];
+}
+
+export interface ReadStartedOutput {
+  'positions': (RecordPositionOutput)[];
+}
+
 export interface ReceivedRecord {
-  'id'?: (number);
+  'deliveryId'?: (Uint8Array);
   'topic'?: (string);
   'partition'?: (number);
   'offset'?: (number);
@@ -7508,13 +7638,13 @@ export interface ReceivedRecord {
   'key'?: (Uint8Array);
   'value'?: (Uint8Array);
   'headers'?: (Header)[];
-  'deliveryCount'?: (number);
+  'omittedBytes'?: (number);
   '_key'?: "key";
   '_value'?: "value";
 }
 
 export interface ReceivedRecordOutput {
-  'id': (number);
+  'deliveryId': (Uint8Array);
   'topic': (string);
   'partition': (number);
   'offset': (number);
@@ -7522,9 +7652,45 @@ export interface ReceivedRecordOutput {
   'key'?: (Uint8Array);
   'value'?: (Uint8Array);
   'headers': (HeaderOutput)[];
-  'deliveryCount': (number);
+  'omittedBytes': (number);
   '_key'?: "key";
   '_value'?: "value";
+}
+
+export interface ReceivedRecords {
+  'records'?: (ReceivedRecord)[];
+}
+
+export interface ReceivedRecordsOutput {
+  'records': (ReceivedRecordOutput)[];
+}
+
+export interface RecordGap {
+  'topic'?: (string);
+  'partition'?: (number);
+  'fromOffset'?: (number);
+  'toOffset'?: (number);
+  'reason'?: (GapReason);
+}
+
+export interface RecordGapOutput {
+  'topic': (string);
+  'partition': (number);
+  'fromOffset': (number);
+  'toOffset': (number);
+  'reason': (GapReasonOutput);
+}
+
+export interface RecordPosition {
+  'topic'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+}
+
+export interface RecordPositionOutput {
+  'topic': (string);
+  'partition': (number);
+  'offset': (number);
 }
 
 export interface RecordReceipt {
@@ -7601,6 +7767,16 @@ export interface ResetOffsetsOutput {
   'byPartition': ({[key: number]: number});
 }
 
+export interface RevokedPartitions {
+  'positions'?: (RecordPosition)[];
+  'lost'?: (boolean);
+}
+
+export interface RevokedPartitionsOutput {
+  'positions': (RecordPositionOutput)[];
+  'lost': (boolean);
+}
+
 export interface RunJobNowRequest {
   'queue'?: (string);
   'id'?: (string);
@@ -7617,6 +7793,38 @@ export interface RunJobNowResponse {
 
 export interface RunJobNowResponseOutput {
   'found': (boolean);
+}
+
+export interface StartOffsets {
+  'positions'?: (RecordPosition)[];
+}
+
+export interface StartOffsetsOutput {
+  'positions': (RecordPositionOutput)[];
+}
+
+export interface StartPosition {
+  'earliest'?: (Earliest | null);
+  'latest'?: (Latest | null);
+  'timestampMs'?: (number);
+  'offsets'?: (StartOffsets | null);
+  'kind'?: "earliest"|"latest"|"timestampMs"|"offsets";
+}
+
+export interface StartPositionOutput {
+  'earliest'?: (EarliestOutput | null);
+  'latest'?: (LatestOutput | null);
+  'timestampMs'?: (number);
+  'offsets'?: (StartOffsetsOutput | null);
+  'kind'?: "earliest"|"latest"|"timestampMs"|"offsets";
+}
+
+export interface TopicDeleted {
+  'topic'?: (string);
+}
+
+export interface TopicDeletedOutput {
+  'topic': (string);
 }
 
 export const TopicEdge = {

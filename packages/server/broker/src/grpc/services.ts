@@ -30,6 +30,7 @@ import {
   getJobCounts,
   listQueueJobs,
   processJobs,
+  readRecords,
   resendJobs,
   runJobNow,
   waitForJob,
@@ -116,7 +117,7 @@ export function clientServices(
   ];
 }
 
-const allStreams = { ...streams, consumeRecords, processJobs, waitForJob, watchJobs };
+const allStreams = { ...streams, consumeRecords, readRecords, processJobs, waitForJob, watchJobs };
 const queueRequests = {
   addFlow,
   addJobs,

@@ -23,3 +23,8 @@ export {
   type RequestSource,
 } from '../grpc-internals/server-call.ts';
 export * from './share-fetch-codec.ts';
+export {
+  receivedRecordBytes,
+  ReceivedRecordsWriter,
+  type EncodedResponse,
+} from './received-records-codec.ts';

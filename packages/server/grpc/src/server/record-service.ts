@@ -15,6 +15,7 @@ import { recordService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
 import { MAX_CONTROL_REQUEST_BYTES, withDecodeLimits } from './decode-limits.ts';
 import { newItemBudget, readAcks, readHeader, chargeItemBudget, type ItemBudget } from './produce-codec.ts';
+import { withEncodedResponses } from './received-records-codec.ts';
 
 /** The size limit of a request, which equals the largest message that gRPC clients accept by default. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
@@ -156,7 +157,11 @@ const decoders = {
 };
 
 export function serverRecordService(): ServiceDefinition {
-  const service: Record<string, object> = { ...recordService };
+  const service: Record<string, object> = {
+    ...recordService,
+    ReadRecords: withEncodedResponses(recordService.ReadRecords),
+    ConsumeRecords: withEncodedResponses(recordService.ConsumeRecords),
+  };
   for (const [name, requestDeserialize] of Object.entries(decoders)) {
     service[name] = { ...service[name], requestDeserialize };
   }

@@ -15,7 +15,12 @@ import {
   toTopics,
   valueFormat,
 } from './assignment-formats.ts';
-import type { ConsumerMemberState, ConsumerGroupRecord, CurrentAssignment } from './consumer-group-record.ts';
+import type {
+  ConsumerMemberState,
+  ConsumerGroupRecord,
+  CurrentAssignment,
+  StoredConsumer,
+} from './consumer-group-record.ts';
 
 const { array, branded, bytes, coded, int32, int64, optional, string, struct, tag } = storedTypes;
 
@@ -57,7 +62,12 @@ const memberValue = valueFormat(
     rebalanceTimeoutMs: int32,
     assignor: optional(string),
     classic: tag(0, optional(classicMetadata)),
-  }),
+    sessionTimeoutMs: tag(10_000, int32),
+  }).map<StoredConsumer>(
+    ({ sessionTimeoutMs, ...rest }) =>
+      sessionTimeoutMs === undefined ? rest : { ...rest, sessionTimeoutMs },
+    (value) => ({ ...value, sessionTimeoutMs: value.sessionTimeoutMs }),
+  ),
 );
 
 const currentValue = valueFormat(

@@ -87,14 +87,26 @@ function report(
     addShareGroupPartitions(live, false, context);
   }
   failWaitingHeartbeat(live, memberId, session, context, SUPERSEDED);
-  session.deadlineMs = context.time.nowMs + context.settings.consumer.sessionTimeoutMs;
-  // A member that joins again has revoked everything.
-  session.reported = memberEpoch === JOIN_EPOCH ? NO_PARTITIONS : (owned ?? session.reported);
-  session.waiting = { requestId, epoch: memberEpoch, ...timing(request, context) };
+  session.deadlineMs =
+    context.time.nowMs + live.sessionTimeoutMs(memberId, context.settings.consumer.sessionTimeoutMs);
+  const isResuming =
+    memberEpoch === JOIN_EPOCH && request.resumes === true && live.state.current(memberId).epoch > JOIN_EPOCH;
+  // A member that joins again has revoked everything, unless it resumes.
+  if (isResuming) resume(live, memberId, context);
+  else session.reported = memberEpoch === JOIN_EPOCH ? NO_PARTITIONS : (owned ?? session.reported);
+  session.waiting = { requestId, epoch: memberEpoch, isResuming, ...timing(request, context) };
   live.noteDeadline(session);
   // Most heartbeats change nothing, so the other members need not be looked at.
   if (context.records.length > 0 || reconcileMember(live, memberId, session, context))
     reconcileGroup(live, context);
+}
+
+/** The member counts as the owner of all its partitions until it reports otherwise. */
+function resume(live: LiveGroup, memberId: MemberId, { time }: ConsumerContext): void {
+  const session = live.session(memberId);
+  session.reported = undefined;
+  if (live.state.current(memberId).state === 'unrevoked')
+    session.revokeDeadlineMs = time.nowMs + live.state.members.get(memberId)!.rebalanceTimeoutMs;
 }
 
 const SUPERSEDED = failure('REQUEST_TIMED_OUT', 'The member has sent another heartbeat.');
@@ -119,6 +131,8 @@ function updateMember(live: LiveGroup, request: ConsumerHeartbeatRequest, contex
   const { memberId, clientId, clientHost, instanceId, pattern } = request;
   const before = members.get(memberId);
   const topics = request.topics === undefined ? before?.topics : [...new Set(request.topics)].sort();
+  const sessionTimeoutMs =
+    request.memberEpoch === JOIN_EPOCH ? request.sessionTimeoutMs : before?.sessionTimeoutMs;
   const value: StoredConsumer = {
     instanceId: instanceId ?? before?.instanceId,
     rack: request.rack ?? before?.rack,
@@ -129,6 +143,7 @@ function updateMember(live: LiveGroup, request: ConsumerHeartbeatRequest, contex
     rebalanceTimeoutMs: request.rebalanceTimeoutMs ?? before?.rebalanceTimeoutMs ?? 0,
     assignor: request.assignor ?? before?.assignor,
     classic: undefined,
+    ...(sessionTimeoutMs === undefined ? {} : { sessionTimeoutMs }),
   };
   if (before !== undefined && isSameMember(before, value)) return false;
   live.write({ type: 'consumerMember', groupId, memberId, value }, context);

@@ -15,6 +15,10 @@ export interface ConsumerHeartbeat {
   readonly memberId: MemberId;
   /** A static member that joins replaces the one with its instance ID, even if that is still alive. */
   readonly takesOver?: boolean | undefined;
+  /** The member that takes over still has the records of the old one, so it also takes over its revocations. */
+  readonly resumes?: boolean | undefined;
+  /** With a join: shortens the session of this member. */
+  readonly sessionTimeoutMs?: number | undefined;
   /** 0 to join, -1 to leave, -2 if a static member leaves for a restart. */
   readonly memberEpoch: number;
   readonly instanceId: InstanceId | undefined;

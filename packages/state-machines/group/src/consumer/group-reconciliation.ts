@@ -163,7 +163,7 @@ export function completeWaitingHeartbeat(
   const { waiting } = session;
   const isCommitted = context.records.length > 0 || !context.isUncommitted;
   if (waiting === undefined || !isCommitted) return;
-  const { epoch, assigned } = live.state.current(memberId);
+  const { epoch, assigned, revoking } = live.state.current(memberId);
   const response = unchanged(live, memberId, waiting, context);
   // From now on, the member can take these partitions at any time, until it reports what it has.
   if (![...assigned.keys()].every((partition) => session.reported?.has(partition) === true)) {
@@ -172,7 +172,7 @@ export function completeWaitingHeartbeat(
   reply(live, memberId, session, context, {
     ...response,
     memberEpoch: epoch,
-    assignment: new Set(assigned.keys()),
+    assignment: new Set([...assigned.keys(), ...(waiting.isResuming === true ? revoking.keys() : [])]),
   });
 }
 
@@ -221,7 +221,7 @@ function reply(
   const { requestId, isJoin } = session.waiting!;
   const classic = live.state.members.get(memberId)?.classic;
   session.waiting = undefined;
-  session.deadlineMs = time.nowMs + (classic?.sessionTimeoutMs ?? settings.consumer.sessionTimeoutMs);
+  session.deadlineMs = time.nowMs + live.sessionTimeoutMs(memberId, settings.consumer.sessionTimeoutMs);
   live.noteDeadline(session);
   if (isJoin === undefined) replies.push({ type: 'consumerHeartbeat', requestId, response });
   else replies.push({ type: 'join', requestId, response: joined(memberId, classic, response) });

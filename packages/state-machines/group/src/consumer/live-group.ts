@@ -23,6 +23,8 @@ export interface WaitingHeartbeat {
   readonly respondByMs: number;
   /** The request is a join of a member with the classic protocol. */
   readonly isJoin?: true;
+  /** The member continues the work of the one that it has replaced, and must first learn what that one owned. */
+  readonly isResuming?: boolean;
 }
 
 export interface ConsumerSession {
@@ -88,13 +90,20 @@ export class LiveGroup {
     return session;
   }
 
+  sessionTimeoutMs(memberId: MemberId, groupTimeoutMs: number): number {
+    const member = this.state.members.get(memberId);
+    return (
+      member?.classic?.sessionTimeoutMs ?? Math.min(member?.sessionTimeoutMs ?? Infinity, groupTimeoutMs)
+    );
+  }
+
   /** Gives every member a new session and drops those of former members. */
   renewSessions(nowMs: number, sessionTimeoutMs: number): void {
     const { members } = this.state;
     for (const memberId of this.sessions.keys()) if (!members.has(memberId)) this.sessions.delete(memberId);
-    for (const [memberId, { rebalanceTimeoutMs, classic }] of members) {
+    for (const [memberId, { rebalanceTimeoutMs }] of members) {
       const session = this.session(memberId);
-      session.deadlineMs = nowMs + (classic?.sessionTimeoutMs ?? sessionTimeoutMs);
+      session.deadlineMs = nowMs + this.sessionTimeoutMs(memberId, sessionTimeoutMs);
       const isRevoking = this.state.current(memberId).state === 'unrevoked';
       session.revokeDeadlineMs = isRevoking ? nowMs + rebalanceTimeoutMs : Infinity;
     }

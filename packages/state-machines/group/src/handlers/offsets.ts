@@ -110,7 +110,8 @@ export function writeOffsets(
   context: GroupContext,
 ): readonly (TopicPartition & { readonly outcome: GroupResult })[] {
   const { groupId, memberId, generation, producer, offsets, retentionMs } = request;
-  const { isSeek = false, isForwardOnly = false } = request;
+  const { isSeek = false, ifAbsent = false } = request;
+  const isForwardOnly = ifAbsent || request.isForwardOnly === true;
   const { time, settings } = context;
   const expiry =
     retentionMs === undefined
@@ -123,7 +124,7 @@ export function writeOffsets(
     const isMoved = isSeek || (generation < 0 && stored.get(offsetKey(requested))?.isMoved === true);
     if (isMoved && memberId !== NO_MEMBER_ID) return { topic, partition, outcome: FENCED_BY_SEEK };
     const current = isForwardOnly ? storedOffset(stored, requested) : undefined;
-    if (current !== undefined && current.offset > offset) {
+    if (current !== undefined && (ifAbsent || current.offset > offset)) {
       // The offset is written again, so that the response waits until it is committed.
       context.records.push({ type: 'offset', groupId, topic, partition, value: current });
       return { topic, partition, outcome: DONE };

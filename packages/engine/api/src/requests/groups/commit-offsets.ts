@@ -44,6 +44,7 @@ export const commitOffsets = defineRequest({
       instanceId: instanceIdOf(request.groupInstanceId),
       generation: request.generationId as Generation,
       isForwardOnly: request.forwardOnly,
+      ifAbsent: request.ifAbsent,
       retentionMs: request.retentionMs,
       offsets: request.offsets.map(({ topic, topicId, partition, offset, leaderEpoch, metadata }) => ({
         topic,

@@ -45,6 +45,8 @@ export const consumerGroupHeartbeat = defineRequest({
       instanceId: instanceIdOf(request.groupInstanceId),
       assignor: request.serverAssignor === '' ? undefined : request.serverAssignor,
       takesOver: request.takesOver,
+      resumes: request.resumes,
+      sessionTimeoutMs: request.sessionTimeoutMs,
       owned: ownedPartitions === null ? undefined : keysOf(context, call, ownedPartitions),
     });
   },

@@ -10,6 +10,8 @@ import type { ProduceRecordStreamRequest as _tidemark_v1_ProduceRecordStreamRequ
 import type { ProduceRecordStreamResponse as _tidemark_v1_ProduceRecordStreamResponse, ProduceRecordStreamResponseOutput as _tidemark_v1_ProduceRecordStreamResponseOutput } from '@tidemark/messages';
 import type { ProduceRecordsRequest as _tidemark_v1_ProduceRecordsRequest, ProduceRecordsRequestOutput as _tidemark_v1_ProduceRecordsRequestOutput } from '@tidemark/messages';
 import type { ProduceRecordsResponse as _tidemark_v1_ProduceRecordsResponse, ProduceRecordsResponseOutput as _tidemark_v1_ProduceRecordsResponseOutput } from '@tidemark/messages';
+import type { ReadRecordsRequest as _tidemark_v1_ReadRecordsRequest, ReadRecordsRequestOutput as _tidemark_v1_ReadRecordsRequestOutput } from '@tidemark/messages';
+import type { ReadRecordsResponse as _tidemark_v1_ReadRecordsResponse, ReadRecordsResponseOutput as _tidemark_v1_ReadRecordsResponseOutput } from '@tidemark/messages';
 
 export interface RecordServiceHandlers extends grpc.UntypedServiceImplementation {
   CommitTransaction: grpc.handleUnaryCall<_tidemark_v1_CommitTransactionRequestOutput, _tidemark_v1_CommitTransactionResponse>;
@@ -20,6 +22,8 @@ export interface RecordServiceHandlers extends grpc.UntypedServiceImplementation
   
   ProduceRecords: grpc.handleUnaryCall<_tidemark_v1_ProduceRecordsRequestOutput, _tidemark_v1_ProduceRecordsResponse>;
   
+  ReadRecords: grpc.handleServerStreamingCall<_tidemark_v1_ReadRecordsRequestOutput, _tidemark_v1_ReadRecordsResponse>;
+  
 }
 
 export interface RecordServiceDefinition extends grpc.ServiceDefinition {
@@ -27,4 +31,5 @@ export interface RecordServiceDefinition extends grpc.ServiceDefinition {
   ConsumeRecords: MethodDefinition<_tidemark_v1_ConsumeRecordsRequest, _tidemark_v1_ConsumeRecordsResponse, _tidemark_v1_ConsumeRecordsRequestOutput, _tidemark_v1_ConsumeRecordsResponseOutput>
   ProduceRecordStream: MethodDefinition<_tidemark_v1_ProduceRecordStreamRequest, _tidemark_v1_ProduceRecordStreamResponse, _tidemark_v1_ProduceRecordStreamRequestOutput, _tidemark_v1_ProduceRecordStreamResponseOutput>
   ProduceRecords: MethodDefinition<_tidemark_v1_ProduceRecordsRequest, _tidemark_v1_ProduceRecordsResponse, _tidemark_v1_ProduceRecordsRequestOutput, _tidemark_v1_ProduceRecordsResponseOutput>
+  ReadRecords: MethodDefinition<_tidemark_v1_ReadRecordsRequest, _tidemark_v1_ReadRecordsResponse, _tidemark_v1_ReadRecordsRequestOutput, _tidemark_v1_ReadRecordsResponseOutput>
 }

@@ -1,0 +1,142 @@
+// RecordService.ConsumeRecords: a client joins a group, receives records, and acknowledges them.
+//
+// Contract: a client that closes its side leaves the group at once. After an end from which it can resume, its
+// member keeps the partitions for `resume_timeout_ms`. In both cases, its acknowledgements are stored first.
+
+import {
+  definePublicStream,
+  shuttingDownError,
+  type MessageStream,
+  type RecordDelivery,
+  type StreamHandler,
+} from '@tidemark/api';
+import { sleep, withTimeout } from '@tidemark/async';
+import { TidemarkError } from '@tidemark/core';
+import type { ConsumeJoinOutput, ConsumeRecordsRequestOutput } from '@tidemark/messages';
+import { MAX_DELIVERY_IDS, parseDeliveryIds, parseJoin } from './consumer-join.ts';
+import { GroupConsumer, isReplaced } from './group-consumer.ts';
+import { ReadingClient, type ReadingContext } from './reading-client.ts';
+import { RecordOutbox, type RecordsResponse } from './record-outbox.ts';
+import { invalidRequest } from './start-position.ts';
+
+type Stream = MessageStream<ConsumeRecordsRequestOutput, RecordsResponse>;
+
+const FLUSH_TIMEOUT_MS = 5_000;
+/** Node.js closes its side of a stream just before it cancels it. A cancellation within this time is no leave. */
+const CANCEL_DELAY_MS = 20;
+
+export const consumeRecords = definePublicStream({
+  name: 'ConsumeRecords',
+  liveness: (request) => request.join?.liveness,
+  open: (context: ReadingContext, stream: Stream): StreamHandler => new ConsumerStream(context, stream),
+});
+
+class ConsumerStream implements StreamHandler {
+  readonly #context: ReadingContext;
+  readonly #stream: Stream;
+  readonly #outbox: RecordOutbox;
+  #client: ReadingClient | undefined;
+  #starting: Promise<void> | undefined;
+  #consumer: GroupConsumer | undefined;
+  /** The acknowledgements that arrive while the topics are checked. */
+  #acknowledged: RecordDelivery[] = [];
+  #error: TidemarkError | undefined;
+  #ending: Promise<void> | undefined;
+
+  constructor(context: ReadingContext, stream: Stream) {
+    this.#context = context;
+    this.#stream = stream;
+    this.#outbox = new RecordOutbox(context, stream);
+    stream.onMessage((request) => this.#receive(request));
+    stream.onHalfClose(() => this.#end(true));
+  }
+
+  close(): void {
+    this.#outbox.close();
+    this.#end(false);
+  }
+
+  async drain(): Promise<void> {
+    if (this.#ending === undefined) this.#end(false, shuttingDownError());
+    await this.#ending;
+  }
+
+  #receive({ join, acknowledge }: ConsumeRecordsRequestOutput): void {
+    if (this.#ending !== undefined) return;
+    try {
+      if (join && !acknowledge && this.#client === undefined) this.#join(join);
+      else if (acknowledge && !join && this.#client !== undefined)
+        this.#acknowledge(parseDeliveryIds('acknowledge.delivery_ids', acknowledge.deliveryIds));
+      else
+        throw invalidRequest(
+          'this request is out of place; send `join` first, and then only `acknowledge` and `heartbeat`',
+        );
+    } catch (thrown) {
+      this.#fail(thrown);
+    }
+  }
+
+  #join(request: ConsumeJoinOutput): void {
+    const { caller } = this.#stream;
+    const join = parseJoin(this.#context.clusterId, request);
+    const held = parseDeliveryIds('join.held_delivery_ids', request.heldDeliveryIds);
+    this.#acknowledged = parseDeliveryIds('join.processed_delivery_ids', request.processedDeliveryIds);
+    const client = (this.#client = new ReadingClient(this.#context, caller, (thrown) => this.#fail(thrown)));
+    const start = (): void => {
+      // The client may have resumed elsewhere by now, and a join would fence that stream.
+      if (this.#stream.isClosed || this.#error !== undefined) return;
+      caller.connection?.addGroup(join.groupId);
+      this.#consumer = new GroupConsumer({
+        client,
+        join,
+        outbox: this.#outbox,
+        onExpelled: (error) => this.#end(true, error),
+      });
+      this.#consumer.hold(held.splice(0));
+      this.#consumer.acknowledge(this.#acknowledged.splice(0));
+    };
+    this.#starting = client.supervise(client.requireTopics(join.topics).then(start));
+  }
+
+  #acknowledge(ids: readonly RecordDelivery[]): void {
+    if (this.#consumer !== undefined) this.#consumer.acknowledge(ids);
+    else if (this.#acknowledged.push(...ids) > MAX_DELIVERY_IDS)
+      throw invalidRequest(
+        `more than ${MAX_DELIVERY_IDS} records were acknowledged before \`joined\`; wait for it`,
+      );
+  }
+
+  #fail(thrown: unknown): void {
+    if (thrown instanceof TidemarkError) this.#end(!thrown.retriable, thrown);
+    else this.#stream.fail(thrown);
+  }
+
+  #end(leaves: boolean, error?: TidemarkError): void {
+    this.#error ??= error;
+    this.#ending ??= this.#finish(leaves, error).catch((thrown: unknown) => this.#stream.fail(thrown));
+  }
+
+  async #finish(wantsToLeave: boolean, cause: TidemarkError | undefined): Promise<void> {
+    const isHalfClose = wantsToLeave && cause === undefined;
+    await this.#starting;
+    if (cause === undefined || !isReplaced(cause))
+      await Promise.all([
+        this.#flush(),
+        isHalfClose ? sleep(this.#context.clock, CANCEL_DELAY_MS) : undefined,
+      ]);
+    const leaves = isHalfClose ? !this.#stream.isClosed && this.#error?.retriable !== true : wantsToLeave;
+    if (leaves && !isHalfClose) await this.#consumer?.giveUp();
+    await this.#consumer?.close(leaves);
+    this.#client?.close();
+    if (this.#error === undefined) this.#stream.end();
+    else this.#stream.fail(this.#error);
+  }
+
+  #flush(): Promise<void> {
+    const onTimeout = (): void => {
+      const text = `the acknowledgements were not stored within ${FLUSH_TIMEOUT_MS} ms; resume, and send them as processed_delivery_ids`;
+      this.#error ??= new TidemarkError('REQUEST_TIMED_OUT', text);
+    };
+    return withTimeout(this.#context.clock, FLUSH_TIMEOUT_MS, () => this.#consumer?.flush(), onTimeout);
+  }
+}

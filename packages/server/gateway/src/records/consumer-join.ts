@@ -1,0 +1,74 @@
+// Checks the first request of a consumer.
+
+import { consumerToken, decodeRecordDelivery, fieldInRange, type RecordDelivery } from '@tidemark/api';
+import { TidemarkError } from '@tidemark/core';
+import type { ConsumeJoinOutput } from '@tidemark/messages';
+import type { WindowLimits } from './delivery-window.ts';
+import { parseMessageLimit, type MessageLimit } from './message-limit.ts';
+import { invalidRequest, parseStart, type Start } from './start-position.ts';
+
+export interface ConsumerJoin extends MessageLimit, WindowLimits {
+  readonly groupId: string;
+  readonly topics: readonly string[];
+  readonly start: Start;
+  /** This is undefined for a new consumer without a name. */
+  readonly instanceId: string | undefined;
+  readonly resumes: boolean;
+  readonly resumeTimeoutMs: number;
+}
+
+const MAX_RECORDS = 10_000;
+/** A consumer can have a full window, and as many acknowledgements that are not stored yet. */
+export const MAX_DELIVERY_IDS = 2 * MAX_RECORDS;
+const MAX_TOPICS = 1_000;
+const MAX_MEMBER_LENGTH = 249;
+const MIB = 1024 * 1024;
+
+/** Throws INVALID_REQUEST. */
+export function parseDeliveryIds(field: string, ids: readonly Uint8Array[]): RecordDelivery[] {
+  if (ids.length > MAX_DELIVERY_IDS)
+    throw invalidRequest(`${field} has ${ids.length} IDs; send at most ${MAX_DELIVERY_IDS}`);
+  return ids.map((id) => decodeRecordDelivery(field, id));
+}
+
+/** Throws the error for the client. */
+export function parseJoin(clusterId: string, join: ConsumeJoinOutput): ConsumerJoin {
+  const topics = [...new Set(join.topics)];
+  if (join.group === '') throw new TidemarkError('INVALID_GROUP_ID', 'join.group is empty; set a name');
+  if (topics.length === 0 || topics.length > MAX_TOPICS)
+    throw invalidRequest(`join.topics has ${topics.length} topics; name 1 to ${MAX_TOPICS}`);
+  const maxRecords =
+    fieldInRange('join.max_unacknowledged', join.maxUnacknowledged, 1, MAX_RECORDS) ?? MAX_RECORDS;
+  return {
+    ...parseMessageLimit(join),
+    groupId: join.group,
+    topics,
+    start: parseStart(join.start, topics),
+    instanceId: parseInstanceId(clusterId, join),
+    resumes: join.resumeToken.length > 0,
+    resumeTimeoutMs: fieldInRange('join.resume_timeout_ms', join.resumeTimeoutMs, 2_000, 45_000) ?? 5_000,
+    maxRecords,
+    minRecords:
+      fieldInRange('join.min_unacknowledged', join.minUnacknowledged, 1, maxRecords) ??
+      Math.min(2, maxRecords),
+    maxBytes:
+      fieldInRange('join.max_unacknowledged_bytes', join.maxUnacknowledgedBytes, 1, 1024 * MIB) ?? 8 * MIB,
+    processingTimeoutMs:
+      fieldInRange('join.processing_timeout_ms', join.processingTimeoutMs, 1, 86_400_000) ?? 300_000,
+  };
+}
+
+function parseInstanceId(clusterId: string, join: ConsumeJoinOutput): string | undefined {
+  const { group, member, resumeToken } = join;
+  if (member.length > MAX_MEMBER_LENGTH)
+    throw invalidRequest(`join.member has ${member.length} characters; use at most ${MAX_MEMBER_LENGTH}`);
+  if (resumeToken.length === 0) {
+    if (join.processedDeliveryIds.length + join.heldDeliveryIds.length === 0) return member || undefined;
+    throw invalidRequest('join has delivery IDs, but no resume_token; set the token of the last `joined`');
+  }
+  const { groupId, instanceId } = consumerToken.decode(clusterId, 'join.resume_token', resumeToken);
+  if (groupId === group && (member === '' || member === instanceId)) return instanceId;
+  throw invalidRequest(
+    `join.resume_token belongs to member ${instanceId} of group ${groupId}; repeat its group and member, or join without it`,
+  );
+}

@@ -1,0 +1,99 @@
+// Decides how many unacknowledged records a consumer may have. A rebalance waits for them, and a crash repeats them,
+// so the window holds about a second of work beyond what keeps the consumer busy.
+//
+// Each acknowledgement gives a rate: the records that were acknowledged while this one was out, over that time. The
+// shortest such time is what a record takes without waiting behind others. It includes the network, and the interval
+// of a client that acknowledges on a timer.
+
+import type { Room } from './record-feed.ts';
+
+export interface WindowLimits {
+  readonly minRecords: number;
+  readonly maxRecords: number;
+  readonly maxBytes: number;
+  readonly processingTimeoutMs: number;
+}
+
+export interface SentRecord {
+  readonly bytes: number;
+  readonly sentMs: number;
+  /** The window's `acknowledgedCount` when the record was sent. */
+  readonly acknowledgedBefore: number;
+}
+
+const INITIAL_RECORDS = 10;
+const QUEUED_WORK_MS = 1_000;
+/** This margin lets the window of a consumer with idle threads grow. */
+const LATENCY_GAIN = 1.5;
+/** The window grows to at most this multiple of the records that the client has had at once. */
+const MAX_GROWTH = 8;
+
+export class DeliveryWindow {
+  readonly #limits: WindowLimits;
+  #size: number;
+  #records = 0;
+  #bytes = 0;
+  #acknowledgedCount = 0;
+  #minLatencyMs = Infinity;
+  #progressMs = 0;
+
+  constructor(limits: WindowLimits) {
+    this.#limits = limits;
+    this.#size = this.#clamp(INITIAL_RECORDS);
+  }
+
+  get acknowledgedCount(): number {
+    return this.#acknowledgedCount;
+  }
+
+  /** Since when the client has had records without acknowledging one. It is Infinity while the client has none. */
+  get stalledSinceMs(): number {
+    return this.#records === 0 ? Infinity : this.#progressMs;
+  }
+
+  get room(): Room {
+    const free = this.#size - this.#records;
+    // A client that acknowledges single records would otherwise get a message for each.
+    const isWorthSending = free >= this.#size / 8 || this.#records < this.#limits.minRecords;
+    return { records: isWorthSending ? free : 0, bytes: this.#limits.maxBytes - this.#bytes };
+  }
+
+  add({ bytes, sentMs }: SentRecord): void {
+    if (this.#records === 0) this.#progressMs = sentMs;
+    this.#records += 1;
+    this.#bytes += bytes;
+  }
+
+  /** Frees the room of a record that will not be acknowledged. */
+  remove({ bytes }: SentRecord): void {
+    this.#records -= 1;
+    this.#bytes -= bytes;
+  }
+
+  /** `records` were acknowledged together. */
+  acknowledge(records: readonly SentRecord[], nowMs: number): void {
+    if (records.length === 0) return;
+    const { minRecords, processingTimeoutMs } = this.#limits;
+    const largest = Math.max(this.#size, MAX_GROWTH * this.#records);
+    const oldest = records.reduce((one, other) => (other.sentMs < one.sentMs ? other : one));
+    for (const record of records) this.remove(record);
+    this.#acknowledgedCount += records.length;
+    this.#progressMs = nowMs;
+
+    const latencyMs = Math.max(1, nowMs - oldest.sentMs);
+    // Records hardly wait in the smallest window, so this latency replaces one from a time when they were faster.
+    const isSmallest =
+      this.#size <= minRecords && this.#acknowledgedCount - oldest.acknowledgedBefore <= minRecords;
+    this.#minLatencyMs = isSmallest ? latencyMs : Math.min(this.#minLatencyMs, latencyMs);
+    const rate = (this.#acknowledgedCount - oldest.acknowledgedBefore) / latencyMs;
+    // A client that acknowledges a whole window at once must finish it well within its timeout.
+    const workMs = Math.min(LATENCY_GAIN * this.#minLatencyMs + QUEUED_WORK_MS, processingTimeoutMs / 2);
+    this.#size = this.#clamp(
+      Math.min(largest, Math.max(this.#size - records.length, Math.floor(rate * workMs))),
+    );
+  }
+
+  #clamp(size: number): number {
+    return Math.max(this.#limits.minRecords, Math.min(this.#limits.maxRecords, size));
+  }
+}

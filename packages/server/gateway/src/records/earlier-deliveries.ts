@@ -1,0 +1,92 @@
+// The records that a resumed consumer has from an earlier stream, until the new stream reaches their offsets.
+
+import type { RecordDelivery } from '@tidemark/api';
+import { logService } from '@tidemark/grpc';
+import type { OffsetForLeaderEpochResultOutput } from '@tidemark/messages';
+import { READ_SETTINGS, type PartitionRef, type ReadingClient } from './reading-client.ts';
+
+export interface EarlierDelivery extends RecordDelivery {
+  readonly isAcknowledged: boolean;
+}
+
+interface PartitionId {
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+export const partitionIdKey = ({ topicId, partition }: PartitionId): string => `${topicId}:${partition}`;
+
+export class EarlierDeliveries {
+  /** The keys are those of partitions, and then offsets. */
+  readonly #partitions = new Map<string, Map<number, EarlierDelivery>>();
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  add(delivery: RecordDelivery, isAcknowledged: boolean): void {
+    const key = partitionIdKey(delivery);
+    const byOffset = this.#partitions.get(key) ?? new Map<number, EarlierDelivery>();
+    if (!byOffset.has(delivery.offset)) this.#size += 1;
+    this.#partitions.set(key, byOffset.set(delivery.offset, { ...delivery, isAcknowledged }));
+  }
+
+  /** Returns the deliveries of a partition in the order of their offsets. */
+  list(at: PartitionId): EarlierDelivery[] {
+    const deliveries = [...(this.#partitions.get(partitionIdKey(at))?.values() ?? [])];
+    return deliveries.sort((one, other) => one.offset - other.offset);
+  }
+
+  /**
+   * Returns the deliveries that continue the committed offset without a hole. After a hole, such as the one that an
+   * operator leaves by moving the group back, all records are delivered again, so that they stay in order.
+   */
+  contiguous(at: PartitionId, committedOffset: number): EarlierDelivery[] {
+    const open = this.list(at).filter(({ offset }) => offset >= committedOffset);
+    const hole = open.findIndex(
+      ({ fromOffset }, index) => fromOffset > (index === 0 ? committedOffset : open[index - 1]!.offset + 1),
+    );
+    return hole < 0 ? open : open.slice(0, hole);
+  }
+
+  take(at: PartitionId, offset: number): EarlierDelivery | undefined {
+    const byOffset = this.#size === 0 ? undefined : this.#partitions.get(partitionIdKey(at));
+    const found = byOffset?.get(offset);
+    if (byOffset?.delete(offset) === true) this.#size -= 1;
+    return found;
+  }
+
+  /** Removes and returns the deliveries of the partitions whose key matches. */
+  takeAll(matches: (key: string) => boolean): EarlierDelivery[] {
+    const taken = [...this.#partitions].filter(([key]) => matches(key));
+    for (const [key, { size }] of taken) {
+      this.#partitions.delete(key);
+      this.#size -= size;
+    }
+    return taken.flatMap(([, byOffset]) => [...byOffset.values()]);
+  }
+}
+
+/** Leaves out the deliveries whose offsets belong to other records since a restore or an unclean election. */
+export async function stillInLog(
+  { leaders }: ReadingClient,
+  { topic, partition }: PartitionRef,
+  deliveries: readonly EarlierDelivery[],
+): Promise<readonly EarlierDelivery[]> {
+  const leaderEpoch = deliveries.at(-1)?.leaderEpoch;
+  if (leaderEpoch === undefined) return deliveries;
+  const at = { topic, partition };
+  const [end] = await leaders.call<typeof at, OffsetForLeaderEpochResultOutput>(
+    [at],
+    (channel, _targets, timeoutMs) => {
+      const partitions = [{ ...at, leaderEpoch, currentLeaderEpoch: leaders.leaderEpoch(at) }];
+      return channel.unary(logService.OffsetForLeaderEpoch, { partitions }, { timeoutMs });
+    },
+    READ_SETTINGS.requestTimeoutMs,
+  );
+  const gone = deliveries.findIndex(
+    (each) => each.offset >= end!.endOffset || each.leaderEpoch > end!.leaderEpoch,
+  );
+  return gone < 0 ? deliveries : deliveries.slice(0, gone);
+}

@@ -1,0 +1,304 @@
+// The member of a group that stands for one ConsumeRecords stream.
+//
+// Contract: it is a static member (KIP-345) with a short session. A stream that resumes joins with the same instance
+// ID and a new member ID, so the coordinator hands over the partitions and rejects all requests of the old stream.
+
+import { consumerToken, type RecordDelivery, type StoredPosition } from '@tidemark/api';
+import { unlessAborted } from '@tidemark/async';
+import {
+  ConsumerMembership,
+  CoordinatorCalls,
+  newMemberId,
+  Subscription,
+  transportOf,
+} from '@tidemark/client/internal';
+import { DeadlineTimer, TidemarkError } from '@tidemark/core';
+import type { RecordGap } from '@tidemark/messages';
+import type { RecordCursor } from '@tidemark/record';
+import type { ConsumerJoin } from './consumer-join.ts';
+import { GroupOffsets } from './group-offsets.ts';
+import { LedgerMemory } from './ledger-memory.ts';
+import { OffsetCommitter } from './offset-committer.ts';
+import { OpenDeliveries } from './open-deliveries.ts';
+import { OwnedPartitions } from './owned-partitions.ts';
+import type { PartitionFeed } from './partition-feed.ts';
+import { ProgressWatch } from './progress-watch.ts';
+import { isRetriable, READ_SETTINGS, type ReadingClient } from './reading-client.ts';
+import { RecordFeed, type RecordSink, type Room } from './record-feed.ts';
+import type { RecordOutbox } from './record-outbox.ts';
+import { checkStartPartitions } from './start-position.ts';
+
+export interface GroupConsumerOptions {
+  readonly client: ReadingClient;
+  readonly outbox: RecordOutbox;
+  readonly join: ConsumerJoin;
+  /** The member must leave its group, and the stream must end with this error. */
+  readonly onExpelled: (error: TidemarkError) => void;
+}
+
+const NO_ROOM: Room = { records: 0, bytes: 0 };
+/** A position that has only passed markers and filtered records is committed after this time. */
+const SKIPPED_COMMIT_MS = 1_000;
+/** The coordinator cannot see a client's progress, so `ProgressWatch` limits a revocation instead. */
+const REBALANCE_TIMEOUT_MS = 2 ** 31 - 1;
+const LEAVE_TIMEOUT_MS = 1_000;
+
+export class GroupConsumer implements RecordSink {
+  readonly tokenBytes = 0;
+  readonly groupId: string;
+  readonly #options: GroupConsumerOptions;
+  readonly #instanceId: string;
+  readonly #feed: RecordFeed;
+  readonly #deliveries: OpenDeliveries;
+  readonly #memory: LedgerMemory;
+  readonly #partitions: OwnedPartitions;
+  readonly #membership: ConsumerMembership;
+  readonly #offsets: GroupOffsets;
+  readonly #committer: OffsetCommitter;
+  readonly #progress: ProgressWatch;
+  readonly #commitTimer: DeadlineTimer;
+  readonly #joining: Promise<void>;
+  #onMember: (() => void) | undefined;
+  /** This is set when the client is told that it has joined. */
+  #unregister: (() => void) | undefined;
+  /** When the coordinator last confirmed the membership. */
+  #confirmedMs: number;
+  /** The time of the message that is being written. */
+  #sendingMs = 0;
+  #blocked: TidemarkError | undefined;
+  #isClosed = false;
+
+  constructor(options: GroupConsumerOptions) {
+    const { client, outbox, join } = options;
+    const { clock, random } = client.wiring;
+    const { groupId, processingTimeoutMs: timeoutMs } = join;
+    const feed = new RecordFeed(client, outbox, this, { ...join, stopsAtEnd: false });
+    const deliveries = new OpenDeliveries(clock, outbox, join);
+    const calls = new CoordinatorCalls({
+      groupId,
+      clock,
+      random,
+      transport: transportOf(client.wiring),
+      requestTimeoutMs: READ_SETTINGS.requestTimeoutMs,
+      retryBackoff: READ_SETTINGS.retryBackoff,
+      onProblem: (error) => this.#onCoordinatorError(error),
+    });
+    this.groupId = groupId;
+    this.#options = options;
+    this.#instanceId = join.instanceId ?? newMemberId(random);
+    this.#confirmedMs = clock.monotonicMs();
+    this.#feed = feed;
+    this.#deliveries = deliveries;
+    this.#memory = new LedgerMemory(client.context.streamMemory, client.caller);
+    this.#partitions = new OwnedPartitions({
+      client,
+      outbox,
+      feed,
+      deliveries,
+      findCommitted: (at) => this.#offsets.position(at),
+    });
+    this.#membership = this.#createMembership(calls);
+    this.#offsets = new GroupOffsets(client, groupId, calls, this.#membership);
+    this.#committer = new OffsetCommitter({
+      client,
+      outbox,
+      deliveries,
+      offsets: this.#offsets,
+      onStored: () => this.#onProgress(),
+    });
+    this.#commitTimer = new DeadlineTimer(clock, () => void this.#committer.commit());
+    this.#progress = new ProgressWatch({
+      clock,
+      timeoutMs,
+      deliveries,
+      refresh: () => this.#committer.refresh(),
+      onTimeout: options.onExpelled,
+    });
+    this.#joining = client.supervise(this.#join());
+  }
+
+  /** Notes the records of an earlier stream that the client is still working on. */
+  hold(ids: readonly RecordDelivery[]): void {
+    for (const id of ids) this.#deliveries.earlier.add(id, false);
+  }
+
+  /** Throws THROTTLING_QUOTA_EXCEEDED if there is no memory for the deliveries of an earlier stream. */
+  acknowledge(ids: readonly RecordDelivery[]): void {
+    this.#deliveries.acknowledge(ids);
+    const error = this.#memory.resize(this.#deliveryCount);
+    if (error !== undefined) throw error;
+    void this.#committer.commit();
+    // The next records do not wait for the commit.
+    this.#feed.wake();
+  }
+
+  /** A transaction has acknowledged records. */
+  onCommitted(positions: readonly StoredPosition[]): void {
+    this.#deliveries.onStored(positions);
+    this.#onProgress();
+  }
+
+  room(): Room {
+    const { client, join } = this.#options;
+    const { window, ledgers, size } = this.#deliveries;
+    const nowMs = (this.#sendingMs = client.context.clock.monotonicMs());
+    this.#partitions.announce();
+    if (this.#mayHaveExpired(nowMs) || ledgers.some(({ truncatedTo }) => truncatedTo !== undefined))
+      return NO_ROOM;
+    // Progress in other partitions must not hide forever that the client keeps a record of a revoked one.
+    if (nowMs >= this.#partitions.revokingSinceMs + join.processingTimeoutMs) return NO_ROOM;
+    const { records, bytes } = window.room;
+    const wanted = Math.min(records, 2 * join.maxRecords - size);
+    if (wanted > 0) this.#memory.resize(this.#deliveryCount + 1);
+    return { records: Math.min(wanted, this.#memory.capacity - this.#deliveryCount), bytes };
+  }
+
+  deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): Uint8Array | undefined {
+    return this.#deliveries.deliver(partition, record, bytes, this.#sendingMs);
+  }
+
+  onGap(gap: RecordGap, partition: PartitionFeed): void {
+    this.#partitions.announce();
+    this.#options.outbox.send({ gap });
+    if (gap.reason === 'GAP_REASON_TRUNCATED') this.#deliveries.onTruncated(partition);
+    void this.#committer.commit();
+  }
+
+  onIdle(): void {
+    this.#partitions.update();
+    this.#progress.update();
+    this.#memory.resize(this.#deliveryCount);
+    const due = this.#deliveries.ledgers.filter((ledger) => ledger.isDue);
+    if (due.some(({ size }) => size > 0)) void this.#committer.commit();
+    else if (due.length > 0)
+      this.#commitTimer.setAt(this.#options.client.context.clock.monotonicMs() + SKIPPED_COMMIT_MS);
+  }
+
+  /** The client first finishes the records that it has, so that the next stream begins at the obstacle. */
+  onBlocked(error: TidemarkError): void {
+    this.#blocked = error;
+    this.#options.outbox.warn(error);
+    this.#onProgress();
+  }
+
+  /** Stops sending records, and resolves when the acknowledgements so far are stored. */
+  async flush(): Promise<void> {
+    this.#feed.close();
+    this.#progress.close();
+    if (this.#deliveries.earlier.size > 0) await this.#joining.then(() => this.#partitions.whenStarted());
+    await this.#committer.commit();
+  }
+
+  /** Tells the client that other members get its partitions and unacknowledged records. */
+  giveUp(): Promise<void> {
+    return this.#partitions.lose();
+  }
+
+  /** Unless the member `leaves`, it keeps its partitions until its session ends, so that the client can resume. */
+  async close(leaves: boolean): Promise<void> {
+    const canResume = this.#unregister !== undefined || this.#options.join.instanceId !== undefined;
+    this.#isClosed = true;
+    this.#feed.close();
+    this.#progress.close();
+    this.#commitTimer.cancel();
+    this.#memory.resize(0);
+    this.#unregister?.();
+    await this.#membership.close('the stream has ended', LEAVE_TIMEOUT_MS, leaves || !canResume);
+  }
+
+  get #deliveryCount(): number {
+    return this.#deliveries.size + this.#deliveries.earlier.size;
+  }
+
+  /** If the session has ended without this broker's knowledge, other members already read the partitions. */
+  #mayHaveExpired(nowMs: number): boolean {
+    return nowMs >= this.#confirmedMs + this.#options.join.resumeTimeoutMs;
+  }
+
+  #onProgress(): void {
+    if (this.#isClosed) return;
+    if (this.#blocked === undefined) this.#feed.wake();
+    else if (this.#deliveries.size === 0) this.#options.onExpelled(this.#blocked);
+    else this.onIdle();
+  }
+
+  /** Another broker may be able to reach the coordinator, so the client is sent on when this one has not for long. */
+  #onCoordinatorError({ message }: TidemarkError): void {
+    const { client, join } = this.#options;
+    const silentMs = Math.round(client.context.clock.monotonicMs() - this.#confirmedMs);
+    if (silentMs < 3 * join.resumeTimeoutMs) return;
+    const text = `the coordinator of group ${this.groupId} has not accepted a heartbeat for ${silentMs} ms (${message}); resume on another broker`;
+    client.fail(new TidemarkError('COORDINATOR_NOT_AVAILABLE', text));
+  }
+
+  async #join(): Promise<void> {
+    const { client, outbox, join } = this.#options;
+    const { clusterId, publicCalls, self: brokerId } = client.context;
+    const { groupId, topics, start } = join;
+    const partitions = () => topics.flatMap((topic) => client.partitions(topic));
+    checkStartPartitions(start, partitions());
+    await unlessAborted(new Promise<void>((resolve) => (this.#onMember = resolve)), client.signal);
+    const { memberId } = this.#membership.identity;
+    const initialize = (): Promise<void> =>
+      this.#offsets.initialize(partitions(), start).catch((thrown: unknown) => {
+        // A partition without an offset begins at its earliest record anyway, so the others need not wait for it.
+        if (start.kind !== 'earliest' || !isRetriable(thrown)) throw thrown;
+      });
+    await client.persist(initialize, (error) => outbox.warn(error));
+    if (this.#isClosed) return;
+    this.#unregister = publicCalls.consumers.add(memberId, this);
+    const resumeToken = consumerToken.encode(clusterId, {
+      groupId,
+      instanceId: this.#instanceId,
+      memberId,
+      brokerId,
+    });
+    outbox.send({ joined: { resumeToken } });
+    this.#partitions.start(topics);
+  }
+
+  #createMembership(calls: CoordinatorCalls): ConsumerMembership {
+    const { client, join } = this.#options;
+    const { clock, random, metadata } = client.wiring;
+    const identity = {
+      groupId: this.groupId,
+      instanceId: this.#instanceId,
+      clientId: client.caller.clientId,
+    };
+    return new ConsumerMembership({
+      settings: { ...READ_SETTINGS.group!, ...identity, maxPollIntervalMs: REBALANCE_TIMEOUT_MS },
+      clock,
+      random,
+      calls,
+      holder: this.#partitions,
+      subscription: new Subscription({
+        wanted: join.topics,
+        directory: metadata,
+        clock,
+        timeoutMs: READ_SETTINGS.requestTimeoutMs,
+        onRefused: (error) => client.fail(error),
+        onChange: () => undefined,
+      }),
+      hosted: {
+        sessionTimeoutMs: join.resumeTimeoutMs,
+        resumes: join.resumes,
+        onHeartbeat: (assignment) => {
+          if (this.#mayHaveExpired(clock.monotonicMs())) this.#feed.wake();
+          this.#confirmedMs = clock.monotonicMs();
+          if (assignment !== undefined) this.#partitions.onAssignment(assignment);
+          this.#onMember?.();
+        },
+      },
+      onEvent: () => undefined,
+      onFailed: (error) => client.fail(isReplaced(error) ? this.#replacedError() : error),
+    });
+  }
+
+  #replacedError(): TidemarkError {
+    const text = `another stream has taken over member ${this.#instanceId} of group ${this.groupId}; stop working on the records of this one`;
+    return new TidemarkError('FENCED_INSTANCE_ID', text);
+  }
+}
+
+export const isReplaced = ({ error }: TidemarkError): boolean =>
+  error === 'FENCED_INSTANCE_ID' || error === 'UNRELEASED_INSTANCE_ID';

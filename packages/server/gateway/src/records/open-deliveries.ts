@@ -1,0 +1,201 @@
+// The deliveries of a consumer over all its partitions, from sending a record until its acknowledgement is stored.
+//
+// Contract: each acknowledged ID comes back to the client as `acknowledged` or as `lost`.
+
+import { encodeRecordDelivery, type RecordDelivery, type StoredPosition } from '@tidemark/api';
+import type { Clock } from '@tidemark/core';
+import { errorDetail } from '@tidemark/messages';
+import { MAX_DELIVERY_IDS, type ConsumerJoin } from './consumer-join.ts';
+import { DeliveryLedger, type Delivery } from './delivery-ledger.ts';
+import { DeliveryWindow } from './delivery-window.ts';
+import { EarlierDeliveries, partitionIdKey, type EarlierDelivery } from './earlier-deliveries.ts';
+import type { LogPosition, PartitionPosition, PartitionRef } from './reading-client.ts';
+import type { RecordOutbox } from './record-outbox.ts';
+
+/** This many IDs fit into the smallest `max_message_bytes`. */
+const IDS_PER_MESSAGE = 1_000;
+const LOST = errorDetail(
+  'INVALID_RECORD_STATE',
+  'this consumer no longer holds these records, because their partition was reassigned, moved or truncated; they may be delivered again',
+);
+
+export class OpenDeliveries {
+  readonly window: DeliveryWindow;
+  readonly earlier = new EarlierDeliveries();
+  readonly #clock: Clock;
+  readonly #outbox: Pick<RecordOutbox, 'send'>;
+  readonly #ledgers = new Map<string, DeliveryLedger>();
+  /** The partitions that the consumer has kept from its earlier stream. This is undefined until they are known. */
+  #inherited: Set<string> | undefined;
+  /** Records come in runs of one partition, so this saves most lookups. */
+  #recent: DeliveryLedger | undefined;
+  #size = 0;
+
+  constructor(clock: Clock, outbox: Pick<RecordOutbox, 'send'>, join: ConsumerJoin) {
+    this.#clock = clock;
+    this.#outbox = outbox;
+    this.window = new DeliveryWindow(join);
+    this.#inherited = join.resumes ? undefined : new Set();
+  }
+
+  get ledgers(): DeliveryLedger[] {
+    return [...this.#ledgers.values()];
+  }
+
+  /** The number of deliveries in all ledgers. */
+  get size(): number {
+    return this.#size;
+  }
+
+  ledger(at: Omit<StoredPosition, 'offset'>): DeliveryLedger | undefined {
+    const recent = this.#recent?.position;
+    if (recent?.partition !== at.partition || recent.topicId !== at.topicId)
+      this.#recent = this.#ledgers.get(partitionIdKey(at));
+    return this.#recent;
+  }
+
+  /** Gives up the earlier deliveries of all other partitions. */
+  inherit(partitions: readonly PartitionRef[]): void {
+    const inherited = (this.#inherited ??= new Set(partitions.map(partitionIdKey)));
+    this.#report(
+      'lost',
+      this.earlier.takeAll((key) => !inherited.has(key)),
+    );
+  }
+
+  /** Begins a partition. `kept` are the earlier deliveries from `committedOffset` up to `position`. */
+  open(position: PartitionPosition, committedOffset: number, kept: readonly EarlierDelivery[]): void {
+    const ledger = new DeliveryLedger(position, committedOffset);
+    const key = partitionIdKey(position);
+    const sent = {
+      bytes: 0,
+      sentMs: this.#clock.monotonicMs(),
+      acknowledgedBefore: this.window.acknowledgedCount,
+    };
+    this.#ledgers.set(key, ledger);
+    // The client may have acknowledged a record since `kept` was read.
+    for (const each of kept)
+      this.#add(ledger, { ...(this.earlier.take(each, each.offset) ?? each), ...sent });
+    const rest = this.earlier.takeAll((other) => other === key);
+    this.#report(
+      'acknowledged',
+      rest.filter(({ offset }) => offset < committedOffset),
+    );
+    this.#report(
+      'lost',
+      rest.filter(({ offset }) => offset >= committedOffset),
+    );
+  }
+
+  close(at: PartitionRef): void {
+    const key = partitionIdKey(at);
+    this.#abandon(this.ledger(at)?.takeFrom(0) ?? []);
+    this.#report(
+      'lost',
+      this.earlier.takeAll((other) => other === key),
+    );
+    this.#ledgers.delete(key);
+    this.#inherited?.delete(key);
+    this.#recent = undefined;
+  }
+
+  /** Returns the delivery ID, or undefined if the client has already acknowledged the record. */
+  deliver(
+    at: PartitionRef,
+    { offset, leaderEpoch }: LogPosition,
+    bytes: number,
+    sentMs: number,
+  ): Uint8Array | undefined {
+    const ledger = this.ledger(at)!;
+    if (offset < ledger.committedOffset) return undefined;
+    const earlier = this.earlier.take(at, offset);
+    const isAcknowledged = earlier?.leaderEpoch === leaderEpoch;
+    if (earlier !== undefined && !isAcknowledged) this.#report('lost', [earlier]);
+    const { topicId, partition } = at;
+    const fromOffset = isAcknowledged ? earlier.fromOffset : ledger.nextFromOffset;
+    const acknowledgedBefore = this.window.acknowledgedCount;
+    const delivery = {
+      topicId,
+      partition,
+      offset,
+      leaderEpoch,
+      fromOffset,
+      isAcknowledged,
+      bytes,
+      sentMs,
+      acknowledgedBefore,
+    };
+    this.#add(ledger, delivery);
+    return isAcknowledged ? undefined : encodeRecordDelivery(delivery);
+  }
+
+  acknowledge(ids: readonly RecordDelivery[]): void {
+    const finished: Delivery[] = [];
+    const stored: RecordDelivery[] = [];
+    const lost: RecordDelivery[] = [];
+    for (const id of ids) {
+      const ledger = this.ledger(id);
+      const delivery = ledger?.find(id);
+      if (delivery !== undefined) {
+        if (!delivery.isAcknowledged) finished.push(delivery);
+        delivery.isAcknowledged = true;
+        delivery.fromOffset = id.fromOffset;
+      } else if (id.offset < (ledger?.committedOffset ?? 0)) stored.push(id);
+      else if (this.#mayBeEarlier(id, ledger)) this.earlier.add(id, true);
+      else lost.push(id);
+    }
+    this.window.acknowledge(finished, this.#clock.monotonicMs());
+    this.#report('acknowledged', stored);
+    this.#report('lost', lost);
+  }
+
+  /** The group has stored these positions, for this stream or for a transaction. */
+  onStored(positions: readonly StoredPosition[]): void {
+    const stored = positions.flatMap((position) => this.ledger(position)?.takeStored(position.offset) ?? []);
+    this.#size -= stored.length;
+    this.window.acknowledge(
+      stored.filter(({ isAcknowledged }) => !isAcknowledged),
+      this.#clock.monotonicMs(),
+    );
+    this.#report('acknowledged', stored);
+  }
+
+  /** The log no longer has the records from `position` on. */
+  onTruncated(position: PartitionPosition): void {
+    const { offset, leaderEpoch } = position;
+    const ledger = this.ledger(position)!;
+    ledger.truncatedTo = { offset, leaderEpoch };
+    this.#abandon(ledger.takeFrom(offset));
+  }
+
+  #mayBeEarlier(id: RecordDelivery, ledger: DeliveryLedger | undefined): boolean {
+    const isAhead = id.offset >= (ledger?.position.offset ?? 0);
+    return (
+      isAhead && this.#inherited?.has(partitionIdKey(id)) !== false && this.earlier.size < MAX_DELIVERY_IDS
+    );
+  }
+
+  #add(ledger: DeliveryLedger, delivery: Delivery): void {
+    ledger.add(delivery);
+    this.#size += 1;
+    if (!delivery.isAcknowledged) this.window.add(delivery);
+  }
+
+  #abandon(deliveries: readonly Delivery[]): void {
+    this.#size -= deliveries.length;
+    for (const delivery of deliveries) if (!delivery.isAcknowledged) this.window.remove(delivery);
+    this.#report(
+      'lost',
+      deliveries.filter(({ isAcknowledged }) => isAcknowledged),
+    );
+  }
+
+  #report(kind: 'acknowledged' | 'lost', deliveries: readonly RecordDelivery[]): void {
+    for (let at = 0; at < deliveries.length; at += IDS_PER_MESSAGE) {
+      const deliveryIds = deliveries.slice(at, at + IDS_PER_MESSAGE).map(encodeRecordDelivery);
+      const message =
+        kind === 'lost' ? { lost: { deliveryIds, error: LOST } } : { acknowledged: { deliveryIds } };
+      this.#outbox.send(message, deliveryIds.length * deliveryIds[0]!.length);
+    }
+  }
+}

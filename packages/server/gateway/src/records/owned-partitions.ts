@@ -1,0 +1,250 @@
+// Begins and ends the partitions that a group assigns to a consumer, and tells its client.
+//
+// Contract: a partition is given up only when the client has acknowledged its records and the group has stored
+// that, so that two members never work on one key. A partition without a leader delays no other.
+
+import { unlessAborted } from '@tidemark/async';
+import type { TopicPartition } from '@tidemark/client';
+import type { AssignmentHandler } from '@tidemark/client/internal';
+import type { TopicId } from '@tidemark/core';
+import type { RecordPosition } from '@tidemark/messages';
+import { stillInLog, type EarlierDelivery } from './earlier-deliveries.ts';
+import type { OpenDeliveries } from './open-deliveries.ts';
+import type { PartitionFeed } from './partition-feed.ts';
+import {
+  READ_SETTINGS,
+  type PartitionPosition,
+  type PartitionRef,
+  type ReadingClient,
+} from './reading-client.ts';
+import type { RecordFeed } from './record-feed.ts';
+import type { RecordOutbox } from './record-outbox.ts';
+import { partitionKey } from './start-position.ts';
+
+export interface OwnedPartitionsOptions {
+  readonly client: ReadingClient;
+  readonly outbox: RecordOutbox;
+  readonly feed: RecordFeed;
+  readonly deliveries: OpenDeliveries;
+  readonly findCommitted: (at: PartitionRef) => Promise<PartitionPosition>;
+}
+
+/** A partition that is being read, or is about to be. */
+interface Reading {
+  readonly at: PartitionRef;
+  /** This is undefined until the committed offset is known. */
+  feed: PartitionFeed | undefined;
+}
+
+interface Revocation {
+  readonly keys: ReadonlySet<string>;
+  readonly sinceMs: number;
+  readonly resolve: () => void;
+}
+
+export class OwnedPartitions implements AssignmentHandler {
+  readonly #options: OwnedPartitionsOptions;
+  /** The keys of these three maps are the names of partitions. */
+  readonly #owned = new Map<string, TopicPartition>();
+  readonly #assignedTopicIds = new Map<string, string>();
+  readonly #readings = new Map<string, Reading>();
+  readonly #starting = new Set<Promise<void>>();
+  /** The subscribed topics with their current IDs. It is empty until the client is told that it has joined. */
+  readonly #topicIds = new Map<string, TopicId | undefined>();
+  #unannounced: RecordPosition[] = [];
+  #revocation: Revocation | undefined;
+  #owesCaughtUp = false;
+
+  constructor(options: OwnedPartitionsOptions) {
+    this.#options = options;
+  }
+
+  /** It is Infinity while no partition is being revoked. */
+  get revokingSinceMs(): number {
+    return this.#revocation?.sinceMs ?? Infinity;
+  }
+
+  start(topics: readonly string[]): void {
+    const { client, deliveries } = this.#options;
+    for (const topic of topics) this.#topicIds.set(topic, client.topicId(topic));
+    client.watchTopics(topics, () => this.#followTopics());
+    this.#reconcile();
+    deliveries.inherit([...this.#readings.values()].map(({ at }) => at));
+  }
+
+  async whenStarted(): Promise<void> {
+    await Promise.all(this.#starting);
+  }
+
+  /** The membership compares only names, so it does not notice that a partition now belongs to a new topic. */
+  onAssignment(partitions: readonly (TopicPartition & { readonly topicId: string })[]): void {
+    for (const each of partitions) this.#assignedTopicIds.set(partitionKey(each), each.topicId);
+    this.#reconcile();
+  }
+
+  /** Must be called before records are sent. Partitions that have begun together share one message. */
+  announce(): void {
+    if (this.#unannounced.length === 0) return;
+    this.#options.outbox.send({ assigned: { positions: this.#unannounced } });
+    this.#unannounced = [];
+    this.#owesCaughtUp = true;
+    this.#options.feed.findEnds();
+  }
+
+  /** Must be called after records were sent or acknowledgements were stored. */
+  update(): void {
+    const { feed, outbox } = this.#options;
+    const revocation = this.#revocation;
+    this.announce();
+    if (revocation !== undefined && [...revocation.keys].every((key) => this.#isFinished(key)))
+      revocation.resolve();
+    if (!this.#owesCaughtUp || this.#starting.size > 0 || feed.partitions.size === 0 || !feed.isCaughtUp)
+      return;
+    this.#owesCaughtUp = false;
+    outbox.send({ caughtUp: {} });
+  }
+
+  owned(): readonly TopicPartition[] {
+    return [...this.#owned.values()];
+  }
+
+  assign(added: readonly TopicPartition[]): Promise<void> {
+    for (const each of added) this.#owned.set(partitionKey(each), each);
+    this.#reconcile();
+    return Promise.resolve();
+  }
+
+  async revoke(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void> {
+    const { client, feed } = this.#options;
+    const keys = new Set(partitions.map(partitionKey));
+    for (const [key, reading] of this.#readings)
+      if (keys.has(key) && reading.feed !== undefined) feed.remove(reading.feed);
+    const finished = new Promise<void>((resolve) => {
+      this.#revocation = { keys, resolve, sinceMs: client.context.clock.monotonicMs() };
+    });
+    this.update();
+    try {
+      await unlessAborted(finished, signal);
+    } finally {
+      this.#revocation = undefined;
+    }
+    for (const key of keys) this.#owned.delete(key);
+    this.#end([...keys], false);
+  }
+
+  lose(): Promise<void> {
+    this.#owned.clear();
+    this.#end([...this.#readings.keys()], true);
+    return Promise.resolve();
+  }
+
+  /** The end of the stream tells the client. */
+  revokeOnClose(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** The ledgers of lost partitions are gone, so the member can join again at once. */
+  whenReleased(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  whenHere(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  #isFinished(key: string): boolean {
+    const { deliveries } = this.#options;
+    const at = {
+      topicId: this.#assignedTopicIds.get(key) ?? '',
+      partition: this.#owned.get(key)?.partition ?? -1,
+    };
+    // Until a partition has its ledger, the client can only have records of it from an earlier stream.
+    return (deliveries.ledger(at)?.size ?? deliveries.earlier.list(at).length) === 0;
+  }
+
+  #followTopics(): void {
+    const { client, outbox, feed } = this.#options;
+    for (const [topic, before] of this.#topicIds) {
+      this.#topicIds.set(topic, client.topicId(topic));
+      if (before !== undefined && before !== client.topicId(topic)) outbox.send({ topicDeleted: { topic } });
+    }
+    this.#reconcile();
+    if (this.#owesCaughtUp) feed.findEnds();
+  }
+
+  /** Reads the owned partitions for which the coordinator and this broker know the same topic. */
+  #reconcile(): void {
+    const { client, outbox, feed } = this.#options;
+    const isCurrent = (at: PartitionRef): boolean =>
+      at.topicId === this.#topicIds.get(at.topic) &&
+      at.topicId === this.#assignedTopicIds.get(partitionKey(at));
+    this.#end(
+      [...this.#readings].filter(([, { at }]) => !isCurrent(at)).map(([key]) => key),
+      true,
+    );
+    for (const [key, { topic, partition }] of this.#owned) {
+      const at = { topic, partition, topicId: this.#assignedTopicIds.get(key) as TopicId };
+      if (this.#readings.has(key) || !isCurrent(at)) continue;
+      const reading = { at, feed: undefined };
+      this.#readings.set(key, reading);
+      const begun = client.persist(
+        () => this.#begin(key, reading),
+        (error) => outbox.warn(error),
+      );
+      const starting = client.supervise(begun).then(() => {
+        this.#starting.delete(starting);
+        feed.wake();
+      });
+      this.#starting.add(starting);
+    }
+  }
+
+  async #begin(key: string, reading: Reading): Promise<void> {
+    const { client, feed, deliveries, findCommitted } = this.#options;
+    const { metadata } = client.wiring;
+    const { at } = reading;
+    if (this.#readings.get(key) !== reading) return;
+    if ((metadata.topic(at.topic)?.id ?? at.topicId) !== at.topicId)
+      await metadata.refreshed(READ_SETTINGS.requestTimeoutMs);
+    const committed = await findCommitted(at);
+    const { earlier } = deliveries;
+    let checked: readonly EarlierDelivery[] = [];
+    let kept = checked;
+    // More acknowledgements of the earlier stream may arrive during the check.
+    while (earlier.contiguous(at, committed.offset).length > checked.length) {
+      checked = earlier.contiguous(at, committed.offset);
+      kept = await stillInLog(client, at, checked);
+    }
+    if (this.#readings.get(key) !== reading) return;
+    const last = kept.at(-1);
+    reading.feed = feed.add(
+      last === undefined ? committed : { ...at, offset: last.offset + 1, leaderEpoch: last.leaderEpoch },
+    );
+    deliveries.open(reading.feed, committed.offset, kept);
+    this.#unannounced.push({ topic: at.topic, partition: at.partition, offset: reading.feed.offset });
+    if (this.#revocation?.keys.has(key) === true) feed.remove(reading.feed);
+  }
+
+  #end(keys: readonly string[], lost: boolean): void {
+    const { feed, deliveries, outbox } = this.#options;
+    const positions: RecordPosition[] = [];
+    this.announce();
+    for (const key of keys) {
+      const reading = this.#readings.get(key);
+      if (reading === undefined) continue;
+      const { at } = reading;
+      if (reading.feed !== undefined) {
+        positions.push({
+          topic: at.topic,
+          partition: at.partition,
+          offset: deliveries.ledger(at)!.committedOffset,
+        });
+        feed.remove(reading.feed);
+      }
+      deliveries.close(at);
+      this.#readings.delete(key);
+    }
+    if (positions.length > 0) outbox.send({ revoked: { positions, lost } });
+    feed.wake();
+  }
+}

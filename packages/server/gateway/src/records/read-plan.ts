@@ -1,0 +1,102 @@
+// Checks a ReadRecordsRequest, and finds what remains to be read for it. That remainder is also its resume token.
+
+import { fieldInRange, invalidTokenError, tokenCodec } from '@tidemark/api';
+import { integer, listOf, struct, uuid } from '@tidemark/codec';
+import { encodeUtf8, TidemarkError, type TopicId } from '@tidemark/core';
+import type { ReadRecordsRequestOutput } from '@tidemark/messages';
+import { crc32cOfParts } from '@tidemark/record';
+import { parseMessageLimit, type MessageLimit } from './message-limit.ts';
+import type { LogPosition, ReadingClient } from './reading-client.ts';
+import { checkStartPartitions, findStart, invalidRequest, parseStart } from './start-position.ts';
+
+interface RemainingRange extends LogPosition {
+  readonly partition: number;
+  /** The number of offsets up to the end. It is 0 for a reader that follows the topic. */
+  readonly length: number;
+}
+
+export interface ReadProgress {
+  readonly topicId: TopicId;
+  /** A checksum of the fields that must be the same when the reader resumes. */
+  readonly requestHash: number;
+  readonly recordCount: number;
+  /** Partitions that were read to their end are left out. */
+  readonly ranges: readonly RemainingRange[];
+}
+
+export interface ReadPlan extends MessageLimit {
+  readonly topic: string;
+  readonly follows: boolean;
+  readonly readsNewPartitions: boolean;
+  readonly limit: number;
+  readonly progress: ReadProgress;
+}
+
+const MAX_INT32 = 2 ** 31 - 1;
+const count = integer(Number.MAX_SAFE_INTEGER);
+const range = struct<RemainingRange>({
+  partition: integer(MAX_INT32),
+  offset: count,
+  leaderEpoch: integer(MAX_INT32, -1),
+  length: count,
+});
+
+export const readerToken = tokenCodec(
+  'reader',
+  struct<ReadProgress>({ topicId: uuid(), requestHash: count, recordCount: count, ranges: listOf(range) }),
+);
+
+export const maxTokenBytes = (partitionCount: number): number => 48 + 24 * partitionCount;
+
+export const deletedTopicError = (topic: string): TidemarkError =>
+  new TidemarkError(
+    'UNKNOWN_TOPIC_ID',
+    `topic ${topic} was deleted while it was read; start without resume_token to read a new topic of that name`,
+  );
+
+/** Rejects with the error for the client. */
+export async function planRead(client: ReadingClient, request: ReadRecordsRequestOutput): Promise<ReadPlan> {
+  const { topic, follow: follows, resumeToken } = request;
+  const limit = fieldInRange('limit', request.limit, 1, Number.MAX_SAFE_INTEGER) ?? Infinity;
+  const start = parseStart(request.start, [topic]);
+  if (start.kind === 'latest' && !follows)
+    throw invalidRequest('start.latest reads nothing without follow; set follow, or start earlier');
+  const wanted = [...new Set(request.partitions)].sort((one, other) => one - other);
+  const readsNewPartitions = follows && wanted.length === 0;
+  const plan = { ...parseMessageLimit(request), topic, follows, readsNewPartitions, limit };
+  const requestHash = crc32cOfParts([encodeUtf8([topic, follows, limit, ...wanted].join())]) >>> 0;
+
+  await client.requireTopics([topic]);
+  const all = client.partitions(topic);
+  const topicId = client.topicId(topic);
+  if (topicId === undefined) throw deletedTopicError(topic);
+  const requirePartition = (partition: number) => {
+    if (all[partition] !== undefined) return all[partition];
+    const text = `topic ${topic} has no partition ${partition}; use 0 to ${all.length - 1}`;
+    throw new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', text);
+  };
+
+  if (resumeToken.length > 0) {
+    const progress = readerToken.decode(client.context.clusterId, 'resume_token', resumeToken);
+    if (progress.requestHash !== requestHash)
+      throw invalidRequest(
+        'resume_token belongs to another request; repeat its topic, partitions, limit and follow',
+      );
+    if (progress.topicId !== topicId) throw deletedTopicError(topic);
+    const distinct = new Set(progress.ranges.map(({ partition }) => requirePartition(partition)));
+    if (distinct.size < progress.ranges.length) throw invalidTokenError('reader', 'resume_token');
+    return { ...plan, progress };
+  }
+
+  const partitions = wanted.length === 0 ? all : wanted.map(requirePartition);
+  checkStartPartitions(start, partitions);
+  const [starts, ends] = await Promise.all([
+    findStart(client, start, partitions),
+    follows ? undefined : client.lookUp(partitions, 'end'),
+  ]);
+  const ranges = starts.map((first, at) => ({
+    ...first,
+    length: Math.max(0, (ends?.[at]?.offset ?? 0) - first.offset),
+  }));
+  return { ...plan, progress: { topicId, requestHash, recordCount: 0, ranges } };
+}

@@ -1,0 +1,149 @@
+// RecordService.ReadRecords: reads a topic without a group. The broker stores nothing, because each message has a
+// token with the positions after it.
+
+import { definePublicStream, type MessageStream, type StreamHandler } from '@tidemark/api';
+import type { TidemarkError } from '@tidemark/core';
+import type { ReadRecordsRequestOutput, RecordGap } from '@tidemark/messages';
+import { deletedTopicError, maxTokenBytes, planRead, readerToken, type ReadPlan } from './read-plan.ts';
+import { ReadingClient, type ReadingContext } from './reading-client.ts';
+import { RecordFeed, type RecordSink, type Room } from './record-feed.ts';
+import { RecordOutbox, type RecordsResponse } from './record-outbox.ts';
+
+type Stream = MessageStream<ReadRecordsRequestOutput, RecordsResponse>;
+
+const NO_DELIVERY_ID = new Uint8Array(0);
+
+export const readRecords = definePublicStream({
+  name: 'ReadRecords',
+  liveness: (request) => request.liveness,
+  open(context: ReadingContext, stream: Stream): StreamHandler {
+    const client = new ReadingClient(context, stream.caller, (thrown) => end(thrown));
+    const outbox = new RecordOutbox(context, stream);
+    let reader: TopicReader | undefined;
+    const stop = (): void => {
+      reader?.close();
+      client.close();
+    };
+    const end = (thrown?: unknown): void => {
+      stop();
+      if (thrown === undefined) stream.end();
+      else stream.fail(thrown);
+    };
+    const start = (plan: ReadPlan): void => {
+      client.signal.throwIfAborted();
+      reader = new TopicReader(client, outbox, plan, end);
+      reader.start();
+    };
+    stream.onMessage((request) => void client.supervise(planRead(client, request).then(start)));
+    return {
+      close: () => {
+        stop();
+        outbox.close();
+      },
+    };
+  },
+});
+
+class TopicReader implements RecordSink {
+  readonly #client: ReadingClient;
+  readonly #outbox: RecordOutbox;
+  readonly #plan: ReadPlan;
+  readonly #feed: RecordFeed;
+  readonly #end: (error?: TidemarkError) => void;
+  #recordCount: number;
+  #hasCaughtUp = false;
+
+  constructor(
+    client: ReadingClient,
+    outbox: RecordOutbox,
+    plan: ReadPlan,
+    end: (error?: TidemarkError) => void,
+  ) {
+    this.#client = client;
+    this.#outbox = outbox;
+    this.#plan = plan;
+    this.#end = end;
+    this.#recordCount = plan.progress.recordCount;
+    this.#feed = new RecordFeed(client, outbox, this, { ...plan, stopsAtEnd: !plan.follows });
+  }
+
+  get tokenBytes(): number {
+    return maxTokenBytes(this.#feed.partitions.size);
+  }
+
+  start(): void {
+    const { topic, follows, progress } = this.#plan;
+    for (const range of progress.ranges) {
+      const partition = this.#feed.add({ ...range, topic, topicId: progress.topicId });
+      if (!follows) partition.endOffset = range.offset + range.length;
+    }
+    this.#followTopic();
+    this.#client.watchTopics([topic], () => this.#followTopic());
+    const positions = [...this.#feed.partitions].map(({ partition, offset }) => ({
+      topic,
+      partition,
+      offset,
+    }));
+    this.#send({ started: { positions } });
+  }
+
+  room(): Room {
+    return { records: this.#plan.limit - this.#recordCount, bytes: Infinity };
+  }
+
+  deliver(): Uint8Array {
+    this.#recordCount += 1;
+    return NO_DELIVERY_ID;
+  }
+
+  token(): Uint8Array {
+    const { follows, progress } = this.#plan;
+    const ranges = [...this.#feed.partitions].map(({ partition, offset, leaderEpoch, endOffset }) => {
+      return { partition, offset, leaderEpoch, length: follows ? 0 : Math.max(0, endOffset - offset) };
+    });
+    return readerToken.encode(this.#client.context.clusterId, {
+      ...progress,
+      recordCount: this.#recordCount,
+      ranges,
+    });
+  }
+
+  onGap(gap: RecordGap): void {
+    this.#send({ gap });
+  }
+
+  onIdle(): void {
+    const { follows, limit } = this.#plan;
+    if (!this.#hasCaughtUp && this.#feed.isCaughtUp) {
+      this.#hasCaughtUp = true;
+      this.#send({ caughtUp: {} });
+    }
+    if (this.#recordCount >= limit || (this.#hasCaughtUp && !follows)) this.#end();
+  }
+
+  onBlocked(error: TidemarkError): void {
+    this.#end(error);
+  }
+
+  close(): void {
+    this.#feed.close();
+  }
+
+  #send(message: RecordsResponse): void {
+    const resumeToken = this.token();
+    this.#outbox.send({ ...message, resumeToken }, resumeToken.length);
+  }
+
+  /** Throws if the topic is gone. */
+  #followTopic(): void {
+    const { topic, readsNewPartitions, progress } = this.#plan;
+    if (this.#client.topicId(topic) !== progress.topicId) throw deletedTopicError(topic);
+    if (readsNewPartitions) {
+      const known = new Set([...this.#feed.partitions].map(({ partition }) => partition));
+      // All records of an added partition are newer than the start of the reader.
+      for (const added of this.#client.partitions(topic))
+        if (!known.has(added.partition)) this.#feed.add({ ...added, offset: 0, leaderEpoch: -1 });
+    }
+    if (!this.#hasCaughtUp) this.#feed.findEnds();
+  }
+}

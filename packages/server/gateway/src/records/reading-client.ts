@@ -1,0 +1,188 @@
+// What one stream of records knows of the cluster: the client library's wiring for its caller, and the topics in
+// this broker's metadata.
+//
+// Contract: an idle stream polls nothing. The metadata image tells it of new leaders, topics and permissions.
+
+import { topicPermission, type BrokerContext, type Caller } from '@tidemark/api';
+import { Interrupted, retryOnThrow } from '@tidemark/async';
+import {
+  consumerSettings,
+  createWiring,
+  LeaderCalls,
+  lookUpOffsets,
+  type LookupSpec,
+  type Wiring,
+} from '@tidemark/client/internal';
+import { isFailure, isTopicName, TidemarkError, type IsolationLevel, type TopicId } from '@tidemark/core';
+import { connectCaller } from '../caller-connection.ts';
+import type { GatewayContext } from '../context.ts';
+
+export type ReadingContext = GatewayContext & BrokerContext;
+
+export interface PartitionRef {
+  readonly topic: string;
+  readonly topicId: TopicId;
+  readonly partition: number;
+}
+
+export interface LogPosition {
+  /** The next offset to read. */
+  readonly offset: number;
+  /** The epoch with which a new leader checks the position (KIP-320), or -1. */
+  readonly leaderEpoch: number;
+}
+
+export type PartitionPosition = PartitionRef & LogPosition;
+
+/** Requests stay inside the cluster, so their timeouts and backoffs are short. */
+export const READ_SETTINGS = consumerSettings({
+  // Each consumer replaces this name with that of its group.
+  'group.id': 'gateway',
+  'auto.offset.reset': 'earliest',
+  'isolation.level': 'read_committed',
+  'fetch.max.bytes': 512 * 1024,
+  'max.partition.fetch.bytes': 128 * 1024,
+  'request.timeout.ms': 5_000,
+  'retry.backoff.ms': 50,
+  'retry.backoff.max.ms': 500,
+  'reconnect.backoff.max.ms': 500,
+});
+
+/** While there is no controller, a stream starts after this time with the metadata that its broker has. */
+const BARRIER_TIMEOUT_MS = 1_000;
+
+export const isRetriable = (thrown: unknown): thrown is TidemarkError =>
+  thrown instanceof TidemarkError && thrown.retriable;
+
+export class ReadingClient {
+  readonly context: ReadingContext;
+  readonly caller: Caller;
+  readonly wiring: Wiring;
+  readonly leaders: LeaderCalls;
+  readonly #closing = new AbortController();
+  readonly #release: () => void;
+  readonly #onFailed: (thrown: unknown) => void;
+  #stopWatching: (() => void) | undefined;
+
+  /** Throws THROTTLING_QUOTA_EXCEEDED. `onFailed` must end the stream. */
+  constructor(context: ReadingContext, caller: Caller, onFailed: (thrown: unknown) => void) {
+    const { connection, release } = connectCaller(context, caller);
+    const { requestTimeoutMs, retryBackoff } = READ_SETTINGS;
+    this.context = context;
+    this.caller = caller;
+    this.wiring = createWiring({ ...connection, skipTopicCreation: true });
+    this.leaders = new LeaderCalls({ ...this.wiring, requestTimeoutMs, retryBackoff });
+    this.#release = release;
+    this.#onFailed = onFailed;
+  }
+
+  /** This signal aborts when the client is closed. */
+  get signal(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** Ends the stream if `work` fails. The returned promise never rejects. */
+  supervise(work: Promise<void>): Promise<void> {
+    return work.catch((thrown: unknown) => this.fail(thrown));
+  }
+
+  fail(thrown: unknown): void {
+    const isExpected = thrown instanceof TidemarkError || thrown instanceof Interrupted;
+    if (!(isExpected && this.signal.aborted)) this.#onFailed(thrown);
+  }
+
+  /** Repeats `attempt` after retriable errors, until the client is closed. */
+  persist<T>(attempt: () => Promise<T>, onError: (error: TidemarkError) => void): Promise<T> {
+    const { clock, random } = this.wiring;
+    const policy = { ...READ_SETTINGS.retryBackoff, random, isRetriable, signal: this.signal };
+    const onRetry = (thrown: unknown): void => onError(TidemarkError.wrap(thrown));
+    return retryOnThrow(clock, { ...policy, onRetry }, attempt);
+  }
+
+  /** Returns no partitions if the topic does not exist. */
+  partitions(topic: string): PartitionRef[] {
+    const image = this.context.metadata.image.topicByName(topic);
+    return image?.partitions.map((_, partition) => ({ topic, topicId: image.id, partition })) ?? [];
+  }
+
+  topicId(topic: string): TopicId | undefined {
+    return this.context.metadata.image.topicByName(topic)?.id;
+  }
+
+  /** Rejects unless the caller may read the topics and all of them exist. */
+  async requireTopics(topics: readonly string[]): Promise<void> {
+    const invalid = topics.find((topic) => !isTopicName(topic));
+    if (invalid !== undefined) {
+      const text = `"${invalid}" is not the name of a topic; use 1 to 249 letters, digits, dots, hyphens and underscores`;
+      throw new TidemarkError('INVALID_TOPIC_EXCEPTION', text);
+    }
+    // The client may just have created a topic, a partition or an ACL through another broker.
+    const barrier = await this.context.metadata.readBarrier(BARRIER_TIMEOUT_MS);
+    this.signal.throwIfAborted();
+    this.#authorize(topics);
+    const missing = topics.find((topic) => this.topicId(topic) === undefined);
+    if (missing === undefined) return;
+    throw isFailure(barrier)
+      ? new TidemarkError(
+          'REQUEST_TIMED_OUT',
+          `the controller cannot confirm that topic ${missing} exists; try again`,
+        )
+      : new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${missing} does not exist; create it first`);
+  }
+
+  /** Calls `onChange` when one of the topics has changed, and ends the stream if the caller loses its permission. */
+  watchTopics(topics: readonly string[], onChange: () => void): void {
+    const { metadata } = this.context;
+    let seen = metadata.image;
+    const check = (): void => {
+      const [before, image] = [seen, metadata.image];
+      if (this.signal.aborted || before === image) return;
+      seen = image;
+      this.#authorize(topics);
+      if (topics.every((topic) => before.topicByName(topic) === image.topicByName(topic))) return;
+      // The library repeats a refresh that fails.
+      this.wiring.metadata.refreshed(READ_SETTINGS.requestTimeoutMs).catch(() => undefined);
+      onChange();
+    };
+    this.signal.throwIfAborted();
+    // The check waits until the other parts of the node have applied the image.
+    this.#stopWatching = metadata.onImage(() => void this.supervise(Promise.resolve().then(check)));
+  }
+
+  /** With `groupId`, the position of a group that is bound to the topic is that of its first binding. */
+  async lookUp(
+    partitions: readonly PartitionRef[],
+    spec: LookupSpec,
+    groupId?: string,
+    isolation: IsolationLevel = 'read_committed',
+  ): Promise<PartitionPosition[]> {
+    if (partitions.length === 0) return [];
+    const targets = partitions.map(({ topic, partition }) => ({ topic, partition, spec }));
+    const found = await lookUpOffsets(
+      this.leaders,
+      targets,
+      READ_SETTINGS.requestTimeoutMs,
+      isolation,
+      groupId,
+    );
+    return found.map(({ topic, partition, offset, leaderEpoch }, at) => {
+      return { topic, topicId: partitions[at]!.topicId, partition, offset, leaderEpoch };
+    });
+  }
+
+  close(): void {
+    this.#closing.abort(new Interrupted());
+    this.#stopWatching?.();
+    this.wiring.metadata.close();
+    this.wiring.connections.close();
+    this.#release();
+  }
+
+  #authorize(topics: readonly string[]): void {
+    const permission = topicPermission(this.context, this.caller, 'read');
+    for (const topic of topics) {
+      const denied = permission({ topic, topicId: '' });
+      if (denied !== undefined) throw TidemarkError.from(denied);
+    }
+  }
+}

@@ -1,0 +1,266 @@
+// Turns fetched batches into the messages of ReadRecords and ConsumeRecords, in one synchronous pass.
+//
+// Contract: the records of a partition are sent in order, and a gap is reported before the records after it.
+// Partitions take turns, and share each message equally.
+
+import { Fetcher, newConsumerMetrics } from '@tidemark/client/internal';
+import { DeadlineTimer, type TidemarkError } from '@tidemark/core';
+import { ReceivedRecordsWriter, receivedRecordBytes } from '@tidemark/grpc';
+import type { RecordGap } from '@tidemark/messages';
+import type { RecordCursor } from '@tidemark/record';
+import { oversizedError, type MessageLimit } from './message-limit.ts';
+import { PartitionFeed } from './partition-feed.ts';
+import { ReadAhead } from './read-ahead.ts';
+import { READ_SETTINGS, type PartitionPosition, type ReadingClient } from './reading-client.ts';
+import { MESSAGE_BYTES, type RecordOutbox } from './record-outbox.ts';
+
+export interface Room {
+  readonly records: number;
+  /** The last record may exceed these bytes. */
+  readonly bytes: number;
+}
+
+/** The part that differs between readers and consumers. */
+export interface RecordSink {
+  /** The largest possible size of the token in a message. */
+  readonly tokenBytes: number;
+  /** Returns how much the client may get now. */
+  room(): Room;
+  /** Returns the delivery ID of a record that is about to be sent, or undefined to leave the record out. */
+  deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): Uint8Array | undefined;
+  token?(): Uint8Array;
+  onGap(gap: RecordGap, partition: PartitionFeed): void;
+  /** The feed has sent all that it can for now. */
+  onIdle(): void;
+  /** The feed has closed, because it cannot get past a record or a partition's error. */
+  onBlocked(error: TidemarkError): void;
+}
+
+export interface FeedOptions extends MessageLimit {
+  /** Leaders send only the records that match the bindings and the filter of this group. */
+  readonly groupId?: string;
+  readonly stopsAtEnd: boolean;
+}
+
+/** No further batch is decompressed while the open ones have this size. */
+const MAX_OPEN_BYTES = 1024 * 1024;
+/** How long a stream may keep memory that it cannot use while others wait for it. */
+const TURN_MS = 500;
+/** The metadata reports failed leaders, so probes only have to find broken links. */
+const PROBE_AFTER_MS = 60_000;
+
+export class RecordFeed {
+  readonly #client: ReadingClient;
+  readonly #outbox: RecordOutbox;
+  readonly #sink: RecordSink;
+  readonly #options: FeedOptions;
+  readonly #metrics = newConsumerMetrics();
+  readonly #fetcher: Fetcher;
+  readonly #readAhead: ReadAhead;
+  readonly #timer: DeadlineTimer;
+  /** The first partition has the next turn. */
+  readonly #partitions = new Set<PartitionFeed>();
+  #openBytes = 0;
+  /** While this is above 0, fetching is paused until that much memory is reserved. */
+  #neededBytes = 0;
+  /** Until this time, granted memory is kept for records that have not arrived yet. */
+  #turnEndsMs = -Infinity;
+  #oversized: TidemarkError | undefined;
+  #isScheduled = false;
+  #isClosed = false;
+
+  constructor(client: ReadingClient, outbox: RecordOutbox, sink: RecordSink, options: FeedOptions) {
+    const { groupId } = options;
+    const wake = (): void => this.wake();
+    this.#client = client;
+    this.#outbox = outbox;
+    this.#sink = sink;
+    this.#options = options;
+    this.#readAhead = new ReadAhead(client.context.streamMemory, client.caller);
+    this.#timer = new DeadlineTimer(client.context.clock, wake);
+    this.#fetcher = new Fetcher({
+      ...client.wiring,
+      settings: READ_SETTINGS,
+      calls: client.leaders,
+      metrics: this.#metrics,
+      filter: groupId === undefined ? undefined : { groupId },
+      probeAfterMs: PROBE_AFTER_MS,
+      onUpdate: wake,
+      onTruncation: wake,
+      onDeletion: wake,
+      onStall: (error) => outbox.warn(error),
+    });
+    outbox.onRoom = wake;
+  }
+
+  get partitions(): ReadonlySet<PartitionFeed> {
+    return this.#partitions;
+  }
+
+  get isCaughtUp(): boolean {
+    for (const partition of this.#partitions) if (!partition.isCaughtUp) return false;
+    return true;
+  }
+
+  add(position: PartitionPosition): PartitionFeed {
+    const partition = new PartitionFeed(this.#fetcher, position, this.#neededBytes > 0);
+    this.#partitions.add(partition);
+    this.wake();
+    return partition;
+  }
+
+  remove(partition: PartitionFeed): void {
+    if (this.#partitions.delete(partition)) partition.close();
+    this.wake();
+  }
+
+  /** Finds out where the client catches up. Repeat this after an election, which may have shortened a log. */
+  findEnds(): void {
+    const client = this.#client;
+    const attempt = async (): Promise<void> => {
+      const behind = [...this.#partitions].filter(({ isCaughtUp }) => !isCaughtUp);
+      const ends = await client.lookUp(behind, 'end');
+      for (const [at, partition] of behind.entries()) partition.limitEnd(ends[at]!.offset);
+      this.wake();
+    };
+    void client.supervise(client.persist(attempt, (error) => this.#outbox.warn(error)));
+  }
+
+  /** Sends what can be sent, after the current task. */
+  wake(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    queueMicrotask(() => {
+      this.#isScheduled = false;
+      if (!this.#isClosed) this.#run();
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const partition of this.#partitions) partition.close();
+    this.#fetcher.close();
+    this.#timer.cancel();
+    this.#readAhead.close();
+  }
+
+  get #heldBytes(): number {
+    return this.#metrics.prefetchedBytes + this.#openBytes;
+  }
+
+  #run(): void {
+    for (let ready = this.#findReady(); ready.length > 0; ready = this.#findReady()) {
+      const room = this.#room();
+      if (room === undefined) break;
+      this.#sendRecords(ready, room);
+    }
+    const error = this.#oversized ?? this.#fetcher.nextError();
+    if (error === undefined) {
+      this.#settleMemory();
+      this.#sink.onIdle();
+    } else {
+      this.close();
+      this.#sink.onBlocked(error);
+    }
+  }
+
+  #room(): Room | undefined {
+    if (this.#outbox.isFull || this.#oversized !== undefined) return undefined;
+    const room = this.#sink.room();
+    return room.records > 0 && room.bytes > 0 ? room : undefined;
+  }
+
+  /** Reports gaps, and returns the partitions that have a record for the client. */
+  #findReady(): readonly PartitionFeed[] {
+    const ready: PartitionFeed[] = [];
+    this.#openBytes = 0;
+    for (const { openBytes } of this.#partitions) this.#openBytes += openBytes;
+    if (!this.#readAhead.cover(this.#heldBytes)) this.#discard();
+    for (const partition of this.#partitions) {
+      // The fetcher would continue in a new topic of the same name. The sink is about to remove the partition.
+      if (this.#client.wiring.metadata.topic(partition.topic)?.id !== partition.topicId) continue;
+      const gap = partition.takeGap();
+      if (gap !== undefined) this.#sink.onGap(gap, partition);
+      if (gap?.reason === 'GAP_REASON_TRUNCATED') this.findEnds();
+      if (this.#peek(partition) !== undefined) ready.push(partition);
+    }
+    return this.#neededBytes > 0 ? [] : ready;
+  }
+
+  #peek(partition: PartitionFeed): RecordCursor | undefined {
+    if (partition.record === undefined && this.#openBytes < MAX_OPEN_BYTES) {
+      partition.open(this.#client.context.codecs);
+      this.#openBytes += partition.openBytes;
+      if (!this.#readAhead.cover(this.#heldBytes)) this.#discard();
+    }
+    if (this.#options.stopsAtEnd && (partition.record?.offset ?? partition.offset) >= partition.endOffset)
+      this.remove(partition);
+    return partition.record;
+  }
+
+  #sendRecords(ready: readonly PartitionFeed[], room: Room): void {
+    const bytes = Math.min(room.bytes, MESSAGE_BYTES);
+    const share = { records: Math.ceil(room.records / ready.length), bytes: bytes / ready.length };
+    const writer = new ReceivedRecordsWriter();
+    for (const partition of ready) {
+      const records = Math.min(room.records, writer.count + share.records);
+      if (!this.#write(writer, partition, { records, bytes: writer.sizeBytes + share.bytes })) break;
+      if (this.#partitions.delete(partition)) this.#partitions.add(partition);
+      if (writer.count >= room.records || writer.sizeBytes >= bytes) break;
+    }
+    this.#turnEndsMs = -Infinity;
+    if (writer.count === 0) return;
+    const encoded = writer.finish(this.#sink.token?.());
+    this.#outbox.send({ encoded }, encoded.byteLength);
+  }
+
+  /** Adds records until the message has the size `upTo`. Returns false if the next record does not fit into it. */
+  #write(writer: ReceivedRecordsWriter, partition: PartitionFeed, upTo: Room): boolean {
+    const { tokenBytes } = this.#sink;
+    const maxBytes = this.#options.maxMessageBytes - tokenBytes;
+    writer.usePartition(partition);
+    while (writer.count < upTo.records && writer.sizeBytes < upTo.bytes) {
+      const record = this.#peek(partition);
+      if (record === undefined) break;
+      const headers = record.headers();
+      const bytes = receivedRecordBytes(partition.topic, record, headers);
+      if (writer.count > 0 && writer.sizeBytes + bytes > maxBytes) return false;
+      const isOversized = bytes > maxBytes;
+      if (isOversized && !this.#options.omitOversized) {
+        this.#oversized = oversizedError(partition, record.offset, bytes + tokenBytes, this.#options);
+        return false;
+      }
+      const id = this.#sink.deliver(partition, record, isOversized ? 0 : bytes);
+      if (id !== undefined && isOversized) writer.addOmitted(id, record, bytes + tokenBytes);
+      else if (id !== undefined) writer.add(id, record, headers);
+      const { openBytes } = partition;
+      partition.advance(record);
+      this.#openBytes -= openBytes - partition.openBytes;
+    }
+    return true;
+  }
+
+  /** Records that remain here wait for the client, so they make way for streams that could send theirs. */
+  #settleMemory(): void {
+    const { clock, streamMemory } = this.#client.context;
+    const nowMs = clock.monotonicMs();
+    if (this.#heldBytes > 0 && streamMemory.hasWaiters('read')) this.#discard();
+    if (nowMs >= this.#turnEndsMs) this.#readAhead.resize(this.#heldBytes);
+    if (nowMs < this.#turnEndsMs || this.#heldBytes > 0) this.#timer.setAt(nowMs + TURN_MS);
+    if (this.#neededBytes === 0 || this.#room() === undefined) return;
+    this.#readAhead.wait(this.#neededBytes, () => {
+      this.#neededBytes = 0;
+      this.#turnEndsMs = clock.monotonicMs() + TURN_MS;
+      this.#timer.setAt(this.#turnEndsMs);
+      for (const partition of this.#partitions) partition.restart(false);
+    });
+  }
+
+  #discard(): void {
+    // More records may arrive next time.
+    this.#neededBytes = this.#heldBytes + Math.min(this.#heldBytes, MESSAGE_BYTES);
+    this.#turnEndsMs = -Infinity;
+    this.#openBytes = 0;
+    for (const partition of this.#partitions) partition.restart(true);
+  }
+}

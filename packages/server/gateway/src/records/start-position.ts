@@ -1,0 +1,81 @@
+// Checks the `StartPosition` of a request, and finds its offsets.
+
+import { partitionName, TidemarkError } from '@tidemark/core';
+import type { StartPositionOutput } from '@tidemark/messages';
+import type { PartitionPosition, PartitionRef, ReadingClient } from './reading-client.ts';
+
+export type Start =
+  | { readonly kind: 'earliest' | 'latest' }
+  | { readonly kind: 'time'; readonly timestampMs: number }
+  /** The keys are names of partitions. */
+  | { readonly kind: 'offsets'; readonly offsets: ReadonlyMap<string, number> };
+
+export const EARLIEST: Start = { kind: 'earliest' };
+
+export const invalidRequest = (text: string): TidemarkError => new TidemarkError('INVALID_REQUEST', text);
+
+export const partitionKey = ({ topic, partition }: Omit<PartitionRef, 'topicId'>): string =>
+  partitionName(topic, partition);
+
+function wholeNumber(field: string, value: number): number {
+  if (Number.isSafeInteger(value) && value >= 0) return value;
+  throw invalidRequest(`${field} is ${value}; use 0 to ${Number.MAX_SAFE_INTEGER}`);
+}
+
+/** Throws INVALID_REQUEST. */
+export function parseStart(start: StartPositionOutput | null, topics: readonly string[]): Start {
+  if (start?.kind === 'latest') return { kind: 'latest' };
+  if (start?.kind === 'timestampMs')
+    return { kind: 'time', timestampMs: wholeNumber('start.timestamp_ms', start.timestampMs!) };
+  if (start?.kind !== 'offsets') return EARLIEST;
+  const offsets = new Map<string, number>();
+  for (const { topic, partition, offset } of start.offsets!.positions) {
+    const name = partitionName(topic === '' && topics.length === 1 ? topics[0]! : topic, partition);
+    if (offsets.has(name)) throw invalidRequest(`start.offsets names ${name} twice; remove one of them`);
+    offsets.set(name, wholeNumber(`the start offset of ${name}`, offset));
+  }
+  return { kind: 'offsets', offsets };
+}
+
+/** Throws INVALID_REQUEST if `start` has an offset for another partition. */
+export function checkStartPartitions(start: Start, partitions: readonly PartitionRef[]): void {
+  if (start.kind !== 'offsets') return;
+  const names = new Set(partitions.map(partitionKey));
+  const other = [...start.offsets.keys()].find((name) => !names.has(name));
+  if (other !== undefined)
+    throw invalidRequest(`start.offsets names ${other}, which this stream does not read; remove it`);
+}
+
+/** Returns the positions in the order of `partitions`. */
+export async function findStart(
+  client: ReadingClient,
+  start: Start,
+  partitions: readonly PartitionRef[],
+  groupId?: string,
+): Promise<PartitionPosition[]> {
+  switch (start.kind) {
+    case 'earliest':
+      return client.lookUp(partitions, 'start', groupId);
+    case 'latest':
+      return client.lookUp(partitions, 'end', groupId);
+    case 'time': {
+      // The ends come first. Otherwise, a record that is stored between the two lookups would be skipped.
+      const ends = await client.lookUp(partitions, 'end', groupId);
+      const found = await client.lookUp(partitions, { timestampMs: start.timestampMs }, groupId);
+      return found.map((position, at) => (position.offset < 0 ? ends[at]! : position));
+    }
+    case 'offsets': {
+      const [starts, ends] = await Promise.all([
+        client.lookUp(partitions, 'start', groupId),
+        client.lookUp(partitions, 'end', undefined, 'read_uncommitted'),
+      ]);
+      return ends.map((end, at) => {
+        const offset = start.offsets.get(partitionKey(end));
+        if (offset === undefined) return starts[at]!;
+        if (offset <= end.offset) return { ...end, offset };
+        const text = `the start offset of ${partitionKey(end)} is ${offset}, beyond its end at ${end.offset}; use a lower one`;
+        throw new TidemarkError('OFFSET_OUT_OF_RANGE', text);
+      });
+    }
+  }
+}
