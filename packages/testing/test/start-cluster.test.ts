@@ -1,12 +1,12 @@
 import { Consumer, Producer, stringDeserializer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
-import { Channel, queueService } from '@tidemark/grpc';
+import { Channel, publicAdminService, queueService } from '@tidemark/grpc';
 import { startCluster, type TestCluster } from '@tidemark/testing';
 import { expect } from 'chai';
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { until } from '../../../test/eventually.ts';
+import { eventually, until } from '../../../test/eventually.ts';
 
 const isAlive = (pid: number): boolean => {
   try {
@@ -78,6 +78,23 @@ describe('startCluster', () => {
         await inSync(3);
         expect([broker.isRunning, broker.address]).to.deep.equal([true, address]);
       });
+    }
+  });
+
+  it('also cuts the calls that brokers make to an isolated one for their clients @extended', async () => {
+    const settings = { 'broker.session.timeout.ms': '600000', 'broker.unreachable.timeout.ms': '0' };
+    await using cluster = await startCluster({ brokers: 3, settings });
+    await using admin = new Admin({ brokers: cluster.brokers });
+    await admin.topics.create({ name: 'orders', assignments: [[2]] });
+    const channel = new Channel(cluster.broker(1).address);
+    const describe = () => channel.unary(publicAdminService.DescribeTopic, { topic: 'orders' });
+    try {
+      await eventually('the offsets', async () => (await describe()).partitions[0]!.error === null);
+      await cluster.broker(2).isolate();
+      const { partitions } = await eventually('a description', describe);
+      expect(partitions[0]).to.include({ leader: 2 }).and.to.have.nested.property('error.retriable', true);
+    } finally {
+      channel.close();
     }
   });
 

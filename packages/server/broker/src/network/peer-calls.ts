@@ -10,7 +10,7 @@ import { PassThrough } from 'node:stream';
 import { IN_PROCESS_ENDPOINT, type Caller } from '@tidemark/api';
 import type { CallStream, Connection, Transport } from '@tidemark/client/internal';
 import { hostAndPort, type BrokerConfig } from '@tidemark/config';
-import { TidemarkError, type Clock } from '@tidemark/core';
+import { TidemarkError, type Clock, type NodeId } from '@tidemark/core';
 import type { ClusterAccess } from '@tidemark/gateway';
 import {
   CallServer,
@@ -22,6 +22,7 @@ import {
   type CallOptions,
   type ServiceRegistration,
 } from '@tidemark/grpc';
+import type { MetadataNode } from '@tidemark/quorum';
 import type { Listeners } from '../listeners/listeners.ts';
 import { callerHeaders } from '../security/forwarded-caller.ts';
 import { peerTlsOf } from './peer-network.ts';
@@ -34,6 +35,8 @@ export interface PeerCallsOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly listeners: Listeners;
+  /** It is called only after the node has opened. */
+  readonly metadata: () => Pick<MetadataNode, 'addressOf' | 'image'>;
 }
 
 export class PeerCalls {
@@ -79,7 +82,20 @@ export class PeerCalls {
 
   #transport(caller: Caller): Transport {
     const headers = callerHeaders(caller);
-    return (address) => new SharedConnection(this.#channel(address), headers);
+    return (address) => new SharedConnection(address, this.#channel(this.#route(address)), headers);
+  }
+
+  /**
+   * Clients know the address that a broker advertises, but `controller.quorum.voters` can have another one for it.
+   * Calls take the way of all other traffic to the node, so they need no second route, and fail together with it.
+   */
+  #route(advertised: string): string {
+    const metadata = this.#options.metadata();
+    const broker = metadata.image
+      .brokers()
+      .find(({ endpoints }) => endpoints.some(({ host, port }) => hostAndPort(host, port) === advertised));
+    const endpoint = broker && metadata.addressOf(broker.id as number as NodeId);
+    return endpoint === undefined ? advertised : hostAndPort(endpoint.host, endpoint.port);
   }
 
   #channel(address: string): Channel {
@@ -102,8 +118,8 @@ class SharedConnection implements Connection {
   readonly #closing = new AbortController();
   readonly #streams = new Set<{ cancel(): void }>();
 
-  constructor(channel: Channel, headers: CallHeaders) {
-    this.address = channel.address;
+  constructor(address: string, channel: Channel, headers: CallHeaders) {
+    this.address = address;
     this.#channel = channel;
     this.#headers = headers;
     setMaxListeners(0, this.#closing.signal);

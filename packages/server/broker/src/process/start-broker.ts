@@ -145,7 +145,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const [storage, replication] = [new StorageMetrics(), new ReplicationMetrics()];
     const tracing = new Tracing(() => options.tracer ?? registeredTracer(), clock);
     const folder = resolve(config.get('log.dirs')[0]!);
-    const peerCalls = new PeerCalls({ config, clock, listeners });
+    const peerCalls: PeerCalls = new PeerCalls({ config, clock, listeners, metadata: () => node.metadata });
     let network: TcpNetwork | undefined;
     const peerContext = { config, clock, log, listeners, metrics: requests.security, calls: peerCalls };
     const node = await openNode(
