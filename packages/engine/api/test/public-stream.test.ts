@@ -3,6 +3,8 @@ import {
   ANONYMOUS_CALLER,
   definePublicStream,
   PublicCalls,
+  STREAM_BYTES,
+  StreamMemory,
   timeLeftMs,
   type MessageStream,
   type PublicStreamContext,
@@ -45,6 +47,7 @@ class FakeTransport implements Stream {
 describe('a public stream', () => {
   let clock: SimClock;
   let publicCalls: PublicCalls;
+  let streamMemory: StreamMemory;
   let isolate: () => void;
 
   beforeEach(() => {
@@ -59,6 +62,7 @@ describe('a public stream', () => {
         return () => undefined;
       },
     };
+    streamMemory = new StreamMemory(clock, 8 * STREAM_BYTES, () => undefined);
     publicCalls = new PublicCalls(clock, replicas);
   });
 
@@ -74,11 +78,19 @@ describe('a public stream', () => {
         opened.onMessage((message) => received.push(message));
         return { drain: () => drained };
       },
-    }).open({ clock, publicCalls }, transport);
+    }).open({ clock, publicCalls, streamMemory }, transport);
     const start = (heartbeatIntervalMs: number, clientTimeoutMs: number): void =>
       transport.receive({ kind: 'data', liveness: { heartbeatIntervalMs, clientTimeoutMs } });
     return { transport, stream, received, start };
   }
+
+  it('gives way to others while it has sent no request', () => {
+    const started = open();
+    started.start(0, 0);
+    const silent = Array.from({ length: 7 }, () => open().transport);
+    expect(silent[0]!.status).to.include('before this stream sent its first request');
+    expect([started.transport, ...silent].filter(({ isClosed }) => isClosed)).to.have.length(1);
+  });
 
   it('sends heartbeats only while it is idle and its client reads', async () => {
     const { transport, stream, start } = open();

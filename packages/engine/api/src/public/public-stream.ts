@@ -3,12 +3,13 @@
 
 import { TidemarkError } from '@tidemark/core';
 import type { Heartbeat, LivenessOutput } from '@tidemark/messages';
+import { STREAM_BYTES } from '../memory/stream-memory.ts';
 import type { MessageStream, StreamDefinition, StreamHandler } from '../message-stream.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { OpenStream } from './public-calls.ts';
 import { StreamLiveness, type LivenessListener } from './stream-liveness.ts';
 
-export type PublicStreamContext = Pick<NodeContext, 'clock' | 'publicCalls'>;
+export type PublicStreamContext = Pick<NodeContext, 'clock' | 'publicCalls' | 'streamMemory'>;
 
 interface PublicResponse {
   heartbeat?: Heartbeat | null;
@@ -59,6 +60,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   #findLiveness: ((first: Received) => LivenessOutput | null | undefined) | undefined;
   #handler: StreamHandler | undefined;
   #onHalfClose: (() => void) | undefined;
+  #releaseUnstarted: (() => void) | undefined;
   #draining: Promise<void> | undefined;
   #isPaused = false;
   #isHalfClosed = false;
@@ -85,6 +87,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
 
   attach(open: () => StreamHandler): void {
     try {
+      this.#admitUnstarted();
       this.#handler = open();
     } catch (thrown) {
       this.fail(thrown);
@@ -176,10 +179,27 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
     else this.fail(error);
   }
 
+  /** Handlers admit a stream at its first request. Until then, it gives way to any caller that needs the memory. */
+  #admitUnstarted(): void {
+    const { streamMemory } = this.#context;
+    const release = streamMemory.admit(this.caller, STREAM_BYTES, 'write');
+    const withdraw = streamMemory.offer(() => {
+      const text =
+        'record.streams.max.bytes was reached before this stream sent its first request; open it again, and send that request at once';
+      this.fail(new TidemarkError('THROTTLING_QUOTA_EXCEEDED', text));
+    });
+    this.#releaseUnstarted = () => {
+      this.#releaseUnstarted = undefined;
+      withdraw();
+      release();
+    };
+  }
+
   #configure(message: Received): void {
     if (this.#findLiveness === undefined) return;
     const liveness = this.#findLiveness(message);
     this.#findLiveness = undefined;
+    this.#releaseUnstarted?.();
     if (this.#transport.hasSingleRequest === true && liveness?.clientTimeoutMs) {
       const text = `liveness.client_timeout_ms is ${liveness.clientTimeoutMs}, but the client of this call cannot send heartbeats; leave it at 0`;
       throw new TidemarkError('INVALID_REQUEST', text);
@@ -189,6 +209,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
 
   #stop(): void {
     this.#hasEnded = true;
+    this.#releaseUnstarted?.();
     this.#liveness.stop();
     this.#context.publicCalls.remove(this);
   }

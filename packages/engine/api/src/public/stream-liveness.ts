@@ -5,7 +5,7 @@ import type { LivenessOutput } from '@tidemark/messages';
 import { fieldInRange } from './field-range.ts';
 
 const DEFAULT_HEARTBEAT_INTERVAL_MS = 10_000;
-/** A stream is charged for its memory only from its first request on, so that request must arrive in time. */
+/** A stream has no heartbeats before its first request, so that request must arrive in time. */
 const FIRST_REQUEST_TIMEOUT_MS = 30_000;
 /**
  * After a pause of this process, timers run before the messages that have arrived meanwhile are read. So a client
