@@ -60,6 +60,8 @@ export class JobEventReader {
   readonly #pending = new Map<number, Pending>();
   readonly #backoff: Backoff;
   readonly #stops: readonly (() => void)[];
+  /** Set if a metadata watch replaces the probes. */
+  #stopWatching: (() => void) | undefined;
   #topicId = '';
   #lastId = 0;
   #idleTicks = 0;
@@ -109,6 +111,7 @@ export class JobEventReader {
     this.#disconnect();
     for (const timer of [this.#tickTimer, this.#retryTimer]) timer?.cancel();
     for (const stop of this.#stops) stop();
+    this.#stopWatching?.();
     this.#onClosed();
     for (const { reject } of this.#pending.values()) reject(error);
     this.#pending.clear();
@@ -130,7 +133,9 @@ export class JobEventReader {
       id: -1,
       address: metadata.anyAddress(),
     };
-    const stream: OpenStream['stream'] = connections.channel(address).stream(logService.JobEventStream);
+    const channel = connections.channel(address);
+    if (channel.isMonitored === true) this.#stopWatching ??= metadata.watchTopics('tracked');
+    const stream: OpenStream['stream'] = channel.stream(logService.JobEventStream);
     const unsent = new Set(this.#pending.keys());
     const open = {
       stream,
@@ -232,7 +237,7 @@ export class JobEventReader {
         this.close(new TidemarkError('NETWORK_EXCEPTION', 'the reader is idle'));
       return;
     }
-    if (open === undefined) return;
+    if (open === undefined || this.#stopWatching !== undefined) return;
     open.silentTicks += 1;
     if (open.silentTicks === TICKS.probe) this.#sendSoon();
     else if (open.silentTicks >= TICKS.reconnect) {

@@ -52,6 +52,11 @@ export class Connections {
     return new Connections(this.#options);
   }
 
+  /** See `Connection.isMonitored`. False for an address that was not used yet. */
+  isMonitored(address: string): boolean {
+    return this.#connections.get(address)?.isMonitored === true;
+  }
+
   /** `address` is `host:port`. */
   channel(address: string): Connection {
     if (this.#closed) throw new TidemarkError('NETWORK_EXCEPTION', 'the client is closed');

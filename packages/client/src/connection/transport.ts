@@ -30,6 +30,11 @@ export interface CallStream<Request, Response> {
 export interface Connection {
   /** `host:port`. */
   readonly address: string;
+  /**
+   * True inside a broker. Its connections have no proxies, so their keepalive finds a dead peer, and metadata
+   * watches cost no messages. An idle stream then watches the metadata instead of probing its leader.
+   */
+  readonly isMonitored?: boolean;
   /** Sends one request and returns its response. Rejects with REQUEST_TIMED_OUT at the deadline, and with the signal's reason on abort. */
   unary<Request, Response>(
     method: CallDefinition<Request, Response>,

@@ -40,6 +40,8 @@ export interface FetchConnectionOptions {
   readonly onSilent: () => void;
   /** The stream has failed and must be replaced. */
   readonly onBroken: (error: TidemarkError) => void;
+  /** Replaces the probes on a monitored connection. Returns the function that ends the watch. */
+  readonly watchLeaders: () => () => void;
 }
 
 /** After this period of silence, the broker is probed. */
@@ -62,6 +64,7 @@ export class FetchConnection {
   #heardMs = -Infinity;
   #probedMs = -Infinity;
   #timer: Timer | undefined;
+  #stopWatching: (() => void) | undefined;
   #scheduled = false;
   #closed = false;
 
@@ -95,6 +98,7 @@ export class FetchConnection {
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
+    this.#stopWatching?.();
     const stream = this.#stream;
     this.#stream = undefined;
     stream?.cancel();
@@ -134,7 +138,8 @@ export class FetchConnection {
     const { channel, clock, onResult, onHeard, onBroken } = this.#options;
     const stream = channel.stream(logService.FetchStream);
     this.#heardMs = clock.monotonicMs();
-    this.#listen();
+    if (channel.isMonitored === true) this.#stopWatching = this.#options.watchLeaders();
+    else this.#listen();
     const broken = (error: TidemarkError): void => {
       if (this.#closed) return;
       this.close();

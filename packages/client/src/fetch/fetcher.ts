@@ -449,6 +449,7 @@ export class Fetcher {
       ),
       minBytes: settings.minBytes,
       maxWaitMs: settings.maxWaitMs,
+      watchLeaders: () => this.#options.metadata.watchTopics('tracked'),
       isolationLevel: settings.isolationLevel,
       readerId,
       filter,

@@ -433,7 +433,7 @@ export class ClusterMetadata {
   /** Queries one address after another until one responds. A slow broker keeps its chance while the next one is queried. */
   #send(request: RequestOf<typeof clusterService.GetMetadata>): Promise<MetadataResponse | undefined> {
     const { connections, clock, requestTimeoutMs } = this.#options;
-    const addresses = this.#addresses.roundRobin();
+    const addresses = this.#addressesToQuery();
     const rest = new AbortController();
     return new Promise((resolve) => {
       let open = 0;
@@ -470,6 +470,15 @@ export class ClusterMetadata {
       };
       next();
     });
+  }
+
+  /** A client inside a broker asks that broker first, unless the watch shows that it has no current metadata. */
+  #addressesToQuery(): string[] {
+    const { connections, bootstrap } = this.#options;
+    const addresses = this.#addresses.roundRobin();
+    const own = bootstrap[0]!;
+    if (!this.#watch.isLive || !connections.isMonitored(own)) return addresses;
+    return [own, ...addresses.filter((address) => address !== own)];
   }
 
   #refreshIn(delayMs: number): void {

@@ -3,7 +3,6 @@
 import type { ServerDuplexStream, ServerWritableStream } from '@grpc/grpc-js';
 import {
   ANONYMOUS_CALLER,
-  shuttingDownError,
   streams,
   type MessageStream,
   type OnDenied,
@@ -20,6 +19,7 @@ import { MalformedRequest } from '@tidemark/messages';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';
+import { serveStream } from './serve-stream.ts';
 import { errorToGrpcStatus } from './unary-call.ts';
 
 type Duplex = ServerDuplexStream<unknown, unknown>;
@@ -136,48 +136,16 @@ export function streamCallHandler<Context extends ProcessContext, Received, Sent
   const borrows = definition.name === streams.produceStream.name;
   return (call) => {
     const stream = new GrpcStream<Received, Sent>(context, call, borrows);
-    const handler = definition.open(context, stream, onDenied);
-    const endings = endingsOf(context.closing);
-    metrics.streams += 1;
-    // On shutdown, the client retries or uses another broker.
-    const end = (): void => {
-      void (handler.drain?.() ?? Promise.resolve()).then(() => {
-        if (!stream.isClosed) stream.fail(shuttingDownError());
-      });
-    };
-    let isClosed = false;
+    const close = serveStream(context, definition, stream, onDenied);
     const finish = (): void => {
-      if (isClosed) return;
-      isClosed = true;
-      metrics.streams -= 1;
-      endings.delete(end);
       stream.ended();
-      handler.close?.();
+      close();
     };
     // The lifetime of a stream is no latency, so only its failure is recorded.
     call.once('error', () => metrics.observe(0, true));
     call.once('cancelled', finish);
     call.once('close', finish);
-    endings.add(end);
     // The stream may have ended while it was opened.
     if (call.cancelled) finish();
-    else if (context.closing.aborted) end();
   };
-}
-
-const streamEnds = new WeakMap<AbortSignal, Set<() => void>>();
-
-/**
- * Returns the callbacks that end the open streams when the node closes. They share one abort listener, because an event target scans all
- * its listeners on every add and remove, which is slow with 10,000 streams.
- */
-export function endingsOf(closing: AbortSignal): Set<() => void> {
-  const known = streamEnds.get(closing);
-  if (known !== undefined) return known;
-  const ends = new Set<() => void>();
-  streamEnds.set(closing, ends);
-  closing.addEventListener('abort', () => {
-    for (const end of [...ends]) end();
-  });
-  return ends;
 }

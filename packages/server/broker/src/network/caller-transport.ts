@@ -25,6 +25,7 @@ export function callerTransport(
  */
 class LocallyWatchingConnection implements Connection {
   readonly address: string;
+  readonly isMonitored = true;
   readonly #peer: Connection;
   readonly #local: Connection;
 

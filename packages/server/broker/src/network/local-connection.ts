@@ -4,14 +4,14 @@
 // same errors. Each message takes a turn of the event loop, so a busy client cannot starve sockets and timers.
 
 import { Metadata } from '@grpc/grpc-js';
-import { runRequest, shuttingDownError, type ApiCall, type Caller, type OnDenied } from '@tidemark/api';
+import { runRequest, type ApiCall, type Caller, type OnDenied } from '@tidemark/api';
 import { abortReason } from '@tidemark/async';
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import { invariant, TidemarkError } from '@tidemark/core';
 import { errorFromStatus, UndecodableRequest, type CallDefinition, type CallOptions } from '@tidemark/grpc';
 import { MalformedRequest } from '@tidemark/messages';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
-import { endingsOf } from '../grpc/grpc-stream.ts';
+import { serveStream } from '../grpc/serve-stream.ts';
 import type { ServedMethod } from '../grpc/services.ts';
 import { errorToGrpcStatus } from '../grpc/unary-call.ts';
 import { LocalStream, type LocalRoute } from './local-stream.ts';
@@ -31,6 +31,7 @@ export interface LocalNode {
 
 export class LocalConnection implements Connection {
   readonly address: string;
+  readonly isMonitored = true;
   readonly #node: LocalNode;
   readonly #caller: Caller;
   readonly #calls = new Set<{ cancel(): void }>();
@@ -90,25 +91,12 @@ export class LocalConnection implements Connection {
     const { context, methods, onDenied } = this.#node;
     const found = methods.get(method.path);
     invariant(found?.stream !== undefined, 'a local stream has a handler', { path: method.path });
-    const metrics = context.metrics.rpc(found.stream.name);
-    const endings = endingsOf(context.closing);
     const stream = new LocalStream(this.#route(method, found), this.#caller, () => {
-      metrics.streams -= 1;
-      endings.delete(shutDown);
       this.#calls.delete(stream);
+      close();
     });
-    const { served } = stream;
-    const shutDown = (): void =>
-      void Promise.resolve(served.handler?.drain?.()).then(() => served.fail(shuttingDownError()));
-    metrics.streams += 1;
-    endings.add(shutDown);
+    const close = serveStream(context, found.stream, stream.served, onDenied);
     this.#calls.add(stream);
-    try {
-      if (context.closing.aborted) shutDown();
-      else served.handler = found.stream.open(context, served, onDenied);
-    } catch (thrown) {
-      served.fail(thrown);
-    }
     return stream;
   }
 

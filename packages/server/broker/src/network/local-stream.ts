@@ -3,7 +3,7 @@
 // Contract: messages arrive in order, and never during the call that sends them. They are serialized as on the
 // network, because that fills in defaults and copies bytes that the sender reuses.
 
-import type { Caller, MessageStream, StreamHandler } from '@tidemark/api';
+import type { Caller, MessageStream } from '@tidemark/api';
 import type { CallStream } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 
@@ -58,7 +58,6 @@ export class ServedStream<Request, Response> implements MessageStream<unknown, u
   readonly caller: Caller;
   readonly traceParent = undefined;
   isClosed = false;
-  handler: StreamHandler | undefined;
   readonly #route: LocalRoute<Request, Response>;
   readonly #client: LocalStream<Request, Response>;
   readonly #onClosed: () => void;
@@ -166,7 +165,6 @@ export class ServedStream<Request, Response> implements MessageStream<unknown, u
     this.#inbox.length = 0;
     this.#route.defer(() => {
       this.#onClosed();
-      this.handler?.close?.();
       this.#client.emit(error === undefined ? 'end' : 'error', error);
     });
   }

@@ -56,7 +56,7 @@ export class CallerClients {
         client.queues.set(queue, this.#context.streamMemory.admit(caller, QUEUE_BYTES, use));
     } catch (thrown) {
       // If the client's own queues have filled the memory, the next call can reclaim it.
-      if (client.users === 1) this.#current.delete(identity);
+      if (client.users === 1 && this.#current.get(identity) === client) this.#current.delete(identity);
       release();
       throw thrown;
     }
