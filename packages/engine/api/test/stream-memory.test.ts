@@ -39,6 +39,16 @@ describe('the memory of public streams', () => {
     expect(memory.hasRefusedRecently).to.equal(false);
   });
 
+  it('admits no more than the heap has room for, and new streams as soon as others have ended', () => {
+    memory = new StreamMemory({ monotonicMs: () => 0 } as Clock, 2 ** 30, () => undefined);
+    const release = memory.admit(ann, 2 ** 24, 'read');
+    memory.limitGrowth(100);
+    expect(() => memory.admit(ann, 1, 'read')).to.throw('max-old-space-size');
+    memory.admit(ann, 100, 'write');
+    release();
+    memory.admit(ann, 2 ** 23, 'read');
+  });
+
   it('leaves room for other namespaces', () => {
     memory.admit(shop, 262, 'read');
     expect(() => memory.admit(shop, 1, 'read')).to.throw('namespace shop has used up its share');

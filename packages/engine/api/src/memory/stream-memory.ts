@@ -17,6 +17,8 @@ export const STREAM_BYTES = 16 * 1024;
 export const STREAM_MEMORY_SHARES = { streams: 3 / 4, read: 1 / 8, write: 1 / 8 } as const;
 /** Readers are admitted only up to this share of the part for streams. The rest is kept for writers. */
 const READER_SHARE = 7 / 8;
+/** Streams get this much even if other parts of the node have filled the heap. */
+const MIN_HEAP_BYTES = 4 * 1024 * 1024;
 /** How long the health check reports a refusal. */
 const RECENT_MS = 60_000;
 
@@ -37,6 +39,8 @@ export class StreamMemory {
   readonly #findNamespace: (caller: Caller) => string | undefined;
   readonly #parts: Readonly<Record<MemoryPartName, MemoryPart>>;
   readonly #refusals = { streams: 0, read: 0, write: 0 };
+  /** What the heap has room for, which can be less than the part for streams. */
+  #heapBytes = Infinity;
   #lastRefusalMs = -Infinity;
   /** Ends admissions that are only kept in case they are needed again. The first one is the oldest. */
   readonly #reclaimable = new Set<() => void>();
@@ -65,7 +69,8 @@ export class StreamMemory {
   admit(caller: Caller, bytes: number, use: MemoryUse): ReleaseMemory {
     const namespace = this.#findNamespace(caller);
     const part = this.#parts.streams;
-    const maxBytes = use === 'read' ? Math.floor(part.maxBytes * READER_SHARE) : part.maxBytes;
+    const sharedBytes = Math.min(part.maxBytes, this.#heapBytes);
+    const maxBytes = use === 'read' ? Math.floor(sharedBytes * READER_SHARE) : sharedBytes;
     while (!part.fitsWithin(namespace, bytes, maxBytes)) {
       const [reclaim] = this.#reclaimable;
       if (reclaim === undefined) throw this.#refuse(caller, bytes, 'streams', maxBytes);
@@ -73,6 +78,14 @@ export class StreamMemory {
       reclaim();
     }
     return part.charge(namespace, bytes);
+  }
+
+  /**
+   * Admits only `freeHeapBytes` more than now, until the next call. Charges are estimates: a reader of a thousand
+   * partitions needs more than one of three, and the rest of the node uses the same heap.
+   */
+  limitGrowth(freeHeapBytes: number): void {
+    this.#heapBytes = Math.max(MIN_HEAP_BYTES, this.#parts.streams.usedBytes + freeHeapBytes);
   }
 
   /**
@@ -119,9 +132,11 @@ export class StreamMemory {
     this.#lastRefusalMs = this.#clock.monotonicMs();
     const subject =
       namespace === undefined ? 'this broker has used up' : `namespace ${namespace} has used up its share of`;
+    const isHeap = part === 'streams' && this.#heapBytes < this.#parts.streams.maxBytes;
+    const limit = isHeap ? 'its heap (--max-old-space-size)' : `record.streams.max.bytes (${this.maxBytes})`;
     return new TidemarkError(
       'THROTTLING_QUOTA_EXCEEDED',
-      `${subject} the ${maxBytes} bytes that record.streams.max.bytes (${this.maxBytes}) allows for ${PURPOSES[part]}, ` +
+      `${subject} the ${maxBytes} bytes that ${limit} allows for ${PURPOSES[part]}, ` +
         `and ${bytes} more are needed; try again later or on another broker, or raise the setting`,
     );
   }

@@ -1,0 +1,38 @@
+// Reports how much of the heap is free after each full garbage collection. At other times, the heap's size
+// includes garbage and says nothing about the room that is left.
+
+import { constants, PerformanceObserver, type NodeGCPerformanceDetail } from 'node:perf_hooks';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+
+const MIB = 1024 * 1024;
+/** V8 spends most of its time on collections when more than this part of the heap is in use. */
+const USABLE_PART = 0.88;
+/** The limit that V8 reports includes about this much for young objects. */
+const YOUNG_BYTES = 48 * MIB;
+
+/** `onFree` gets a negative number if the heap is too full. Returns the function that ends the watch. */
+export function watchFreeHeap(onFree: (bytes: number) => void): () => void {
+  const usableBytes = oldSpaceLimitBytes() * USABLE_PART;
+  const observer = new PerformanceObserver((list) => {
+    const entries = list.getEntries() as readonly { readonly detail?: NodeGCPerformanceDetail }[];
+    if (entries.some(({ detail }) => detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR))
+      onFree(Math.floor(usableBytes - oldObjectBytes()));
+  });
+  observer.observe({ entryTypes: ['gc'] });
+  onFree(Math.floor(usableBytes - oldObjectBytes()));
+  return () => observer.disconnect();
+}
+
+function oldObjectBytes(): number {
+  return getHeapSpaceStatistics()
+    .filter((space) => !space.space_name.startsWith('new_'))
+    .reduce((sum, space) => sum + space.space_used_size, 0);
+}
+
+function oldSpaceLimitBytes(): number {
+  const options = [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ');
+  const configuredMib = [...options.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
+  return configuredMib === undefined
+    ? getHeapStatistics().heap_size_limit - YOUNG_BYTES
+    : Number(configuredMib) * MIB;
+}
