@@ -19,6 +19,7 @@ import { JobEventLoad } from './job-event-load.ts';
 import type { GroupProtocolChoice } from './group-protocol.ts';
 import { GroupReader, type ReaderMode } from './group-reader.ts';
 import { PartitionOwnerHistory } from './partition-owner-history.ts';
+import { ProduceLoad } from './produce-load.ts';
 import { QueueLoad, type QueueLoadOptions } from './queue-load.ts';
 import { RoutingLoad, type RoutingLoadOptions } from './routing-load.ts';
 import { ScheduleLoad, type ScheduleLoadOptions } from './schedule-load.ts';
@@ -127,6 +128,7 @@ export class ClientLoad {
       this.#applications.push(new FlowLoad(world, this.#network, options.flows, prng.fork('flows')));
     }
     if (options.gateway !== undefined) {
+      this.#applications.push(new ProduceLoad(world, this.#network, options.gateway, prng.fork('produce')));
       this.#applications.push(new GatewayLoad(world, this.#network, options.gateway, prng.fork('gateway')));
       this.#applications.push(
         new GatewayJobLoad(world, this.#network, options.gateway, prng.fork('gateway jobs')),

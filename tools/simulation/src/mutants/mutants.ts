@@ -17,6 +17,7 @@ import { invariantMutants } from './invariant-mutants.ts';
 import { kafkaMutants } from './kafka-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { outageMutants } from './outage-mutants.ts';
+import { produceMutants } from './produce-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
 import { reachabilityMutants } from './reachability-mutants.ts';
 import { readMutants } from './read-mutants.ts';
@@ -148,6 +149,7 @@ export const mutants: readonly Mutant[] = [
   ...clientMutants,
   ...transactionMutants,
   ...queueMutants,
+  ...produceMutants,
   ...applicationMutants,
   ...jobEventMutants,
   ...workerMutants,
