@@ -68,6 +68,19 @@ describe('the first batches of a producer', () => {
     expect([await sent(0), await sent(1)]).deep.equal(['ok', 'ok']);
   });
 
+  it('are not stored again if a broker resends them after the producer was forgotten', async () => {
+    await expire();
+    const partitions = [{ address: at('t'), currentLeaderEpoch: undefined, bytes: sequenced(0) }];
+    const { outcomes } = node.producePath.produce({
+      acks: 'all',
+      timeoutMs: 1_000,
+      partitions,
+      isResend: true,
+    });
+    const { failure } = (await node.clock.settle(outcomes))[0]!;
+    expect(failure?.error).equal('UNKNOWN_PRODUCER_ID');
+  });
+
   it('are checked for each producer of a request', async () => {
     await create();
     const outcome = async (...batches: Uint8Array[]): Promise<string | undefined> =>

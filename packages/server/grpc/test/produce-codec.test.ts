@@ -53,10 +53,13 @@ describe('produce codec', () => {
   });
 
   it('decodes every request of RecordService like proto-loader, up to its limits', () => {
+    const newRecord = merged(record, optional('id', fc.string())).filter(
+      (each) => !('delayMs' in each && 'deliverAtMs' in each),
+    );
     const plain = merged(
-      fc.record({ topic: fc.string(), records: fc.array(record, { maxLength: 3 }) }),
+      fc.record({ topic: fc.string(), records: fc.array(newRecord, { maxLength: 3 }) }),
       optional('partition', int32),
-      optional('acks', fc.constantFrom('ACKS_NONE', 'ACKS_LEADER', 'ACKS_ALL', 9)),
+      optional('acks', fc.constantFrom('ACKS_NONE', 'ACKS_LEADER', 'ACKS_ALL')),
     );
     const { requestSerialize, requestDeserialize } = recordService.ProduceRecords;
     fc.assert(

@@ -249,6 +249,26 @@ describe('ProduceRecordStream', () => {
       expect(fixture.nowMs - startMs).to.be.above(6_000);
     },
   );
+
+  scenario(
+    'reports that a partition has lost confirmed records in an unclean election',
+    async (cluster, fixture) => {
+      const [first, second] = fixture.hosts;
+      const name = 'unclean';
+      const configs = { 'min.insync.replicas': '1', 'unclean.leader.election.enable': 'true' };
+      await fixture.admin.topics.create({ name, assignments: [[first!.id, second!.id]], configs });
+      const writes = [{ topic: name, records: [record('a')] }];
+      fixture.stopReplicationFrom(first!);
+      const { tokens } = await cluster.stream({ topics: [name] }, writes);
+      first!.end('kill');
+      await fixture.pause(4_000);
+      const resumed = await cluster.stream(
+        { topics: [name], resumeToken: tokens[1]!, resendCount: 1 },
+        writes,
+      );
+      expect(resumed).to.deep.include({ error: 'OUT_OF_ORDER_SEQUENCE_NUMBER', outcomes: [] });
+    },
+  );
 });
 
 describe('ProduceRecords', () => {

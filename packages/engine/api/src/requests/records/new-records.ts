@@ -82,21 +82,6 @@ export function maxPackedBytes({ key, value, headers, id, deliverAtMs, delayMs }
   return deliverAtMs === undefined && delayMs === undefined ? bytes : bytes + FIELD_HEADER_BYTES;
 }
 
-/** Returns how many records from `start` on fit into a batch of `maxBytes`. The first one always counts. */
-export function countFittingRecords(
-  records: readonly UnpackedRecord[],
-  start: number,
-  maxBytes: number,
-): number {
-  let bytes = BATCH_HEADER_BYTES;
-  let end = start;
-  for (; end < records.length; end++) {
-    bytes += maxPackedBytes(records[end]!);
-    if (bytes > maxBytes && end > start) break;
-  }
-  return end - start;
-}
-
 /** Encodes at least one record as one uncompressed batch. The timestamps must have been checked. */
 export function packRecords(
   records: readonly UnpackedRecord[],
