@@ -1,39 +1,69 @@
-// Sends three orders, then processes them. Usage: go run . [HOST:PORT]
+// Command orders runs the examples of docs/guides/clients.md. Its input and output are lines "KEY VALUE".
 package main
 
 import (
+	"bufio"
 	"context"
+	"errors"
 	"fmt"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-	"orders/tidemark/v1"
+	"log"
 	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	pb "orders/tidemark/v1"
 )
 
 func main() {
-	address, plaintext := append(os.Args, "127.0.0.1:9290")[1], grpc.WithTransportCredentials(insecure.NewCredentials())
-	connection, _ := grpc.NewClient(address, plaintext)
-	service := tidemark.NewRecordServiceClient(connection)
-	orders := []*tidemark.PlainRecord{{Value: []byte("order 1")}, {Value: []byte("order 2")}, {Value: []byte("order 3")}}
-	producer, err := service.ProduceRecords(context.Background())
+	if err := run(os.Args[1:]); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(args []string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	channel, err := connect()
 	if err != nil {
-		panic(err) // such as: connection refused
+		return err
 	}
-	producer.Send(&tidemark.ProduceRecordsRequest{Topic: "orders", Records: orders})
-	response, err := producer.Recv()
-	fmt.Println("stored:", response.GetReceipts(), err)
-	consumer, _ := service.ConsumeRecords(context.Background())
-	consumer.Send(&tidemark.ConsumeRecordsRequest{Join: &tidemark.ConsumeJoin{Group: "billing", Topics: []string{"orders"}}})
-	processed := 0
-	for response, err := consumer.Recv(); err == nil; response, err = consumer.Recv() {
-		fmt.Print(response.Error.GetMessage())
-		for _, record := range response.Records {
-			fmt.Println("processing", string(record.Value))
-			consumer.Send(&tidemark.ConsumeRecordsRequest{Acknowledge: &tidemark.ConsumeAcknowledge{Ids: []int64{record.Id}}})
-			processed++
+	defer channel.Close()
+	service := pb.NewRecordServiceClient(channel)
+
+	switch {
+	case len(args) == 4 && args[0] == "send":
+		receipt, err := send(ctx, service, args[1], []byte(args[2]), []byte(args[3]))
+		if err == nil {
+			fmt.Printf("stored in partition %d at offset %d\n", receipt.Partition, receipt.Offset)
 		}
-		if processed >= len(orders) {
-			consumer.CloseSend() // leaves the group; a real service would go on
-		}
+		return err
+	case len(args) == 2 && args[0] == "produce":
+		records := make(chan *pb.NewRecord, 1000)
+		go readLines(records)
+		return produce(ctx, service, args[1], records)
+	case len(args) == 3 && args[0] == "consume":
+		return consume(ctx, service, args[1], args[2], show)
+	case len(args) == 2 && args[0] == "read":
+		return read(ctx, service, args[1], show)
 	}
+	return errors.New("usage: orders send TOPIC KEY VALUE | produce TOPIC | consume GROUP TOPIC | read TOPIC")
+}
+
+func readLines(records chan<- *pb.NewRecord) {
+	lines := bufio.NewScanner(os.Stdin)
+	lines.Buffer(nil, 4<<20)
+	for lines.Scan() {
+		key, value, _ := strings.Cut(lines.Text(), " ")
+		records <- &pb.NewRecord{Key: []byte(key), Value: []byte(value)}
+	}
+	if err := lines.Err(); err != nil {
+		log.Fatal(err)
+	}
+	close(records)
+}
+
+func show(record *pb.ReceivedRecord) error {
+	_, err := fmt.Printf("%s %s\n", record.Key, record.Value)
+	return err
 }

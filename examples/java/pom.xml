@@ -14,6 +14,7 @@
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-netty-shaded</artifactId><version>${grpc.version}</version></dependency>
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-protobuf</artifactId><version>${grpc.version}</version></dependency>
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-stub</artifactId><version>${grpc.version}</version></dependency>
+    <dependency><groupId>com.google.code.gson</groupId><artifactId>gson</artifactId><version>2.11.0</version></dependency>
   </dependencies>
   <build>
     <sourceDirectory>.</sourceDirectory>
@@ -25,7 +26,8 @@
         <version>3.10.2</version>
         <configuration>
           <protocVersion>${protobuf.version}</protocVersion>
-          <sourceDirectories><sourceDirectory>${protos}</sourceDirectory></sourceDirectories>
+          <sourceDirectories><sourceDirectory>proto</sourceDirectory></sourceDirectories>
+          <includes><include>tidemark/v1/*.proto</include></includes>
           <binaryMavenPlugins>
             <binaryMavenPlugin><groupId>io.grpc</groupId><artifactId>protoc-gen-grpc-java</artifactId><version>${grpc.version}</version></binaryMavenPlugin>
           </binaryMavenPlugins>

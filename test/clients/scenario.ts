@@ -1,41 +1,29 @@
-// `make suite NAME=clients`: runs the examples in Python, Go and Java against a server. Prints `skipped` for languages that are not installed.
-import { mkdir } from 'node:fs/promises';
-import { fileURLToPath } from 'node:url';
-import { defineScenario } from '@tidemark/harness';
-import { startServer } from '../integration/start-server.ts';
-import { examples, isAvailable, processed } from './examples.ts';
+// `make suite NAME=clients`: checks the examples in all languages that are installed. `make test-all` leaves out Java, because Maven needs the internet.
+import { defineScenario, option, print } from '@tidemark/harness';
+import { checks, startFixture } from './example-checks.ts';
+import { buildExample, examples, isAvailable } from './examples.ts';
 
-const CACHE = fileURLToPath(new URL('../../node_modules/.cache/examples', import.meta.url));
-const ORDERS = 'order 1, order 2, order 3';
+const LANGUAGES = ['node', 'python', 'go', 'java'] as const;
 
 export const scenario = defineScenario({
   summary: 'The client examples (needs Python, Go or Java)',
-  options: {},
-  run,
-});
-
-async function run(): Promise<void> {
-  for (const [language, example] of Object.entries(examples)) {
-    if (!(await isAvailable(example))) {
-      console.log(`${language}: skipped, because it is not installed`);
-      continue;
-    }
-    const folder = `${CACHE}/${language}`;
-    await mkdir(folder, { recursive: true });
-    const command = await example.build(folder);
-    const server = await startServer();
-    try {
-      const created = await server.cli(['topic', 'create', 'orders']);
-      if (created.code !== 0) throw new Error(created.stderr);
-      // The second run gets only its own orders, because those of the first are acknowledged.
-      for (const run of ['first', 'second']) {
-        const seen = (await processed(command, server.address)).join(', ');
-        if (seen !== ORDERS)
-          throw new Error(`${language}, ${run} run: processed "${seen}" instead of "${ORDERS}"`);
+  options: { languages: option.choice(LANGUAGES, 'the examples to check').list().default(LANGUAGES) },
+  async run({ languages }, { folder }) {
+    for (const language of languages) {
+      if (!(await isAvailable(examples[language]!))) {
+        print(`${language}: skipped, because it or its gRPC tools are not installed`);
+        continue;
       }
-      console.log(`${language}: passed`);
-    } finally {
-      await server.dispose();
+      const fixture = await startFixture(folder, await buildExample(language, folder));
+      try {
+        for (const [title, check] of Object.entries(checks[language])) {
+          print(`${language} ${title}`);
+          await check(fixture);
+        }
+      } finally {
+        await fixture.stop();
+      }
     }
-  }
-}
+    return { passed: true };
+  },
+});

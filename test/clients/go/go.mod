@@ -1,4 +1,4 @@
-// The packages and generators for the Go worker of docs/guides/queue-service.md. `.ci/run` downloads them.
+// The packages and generators for examples/go and the Go worker of docs/guides/queue-service.md. `.ci/run` downloads them.
 module worker
 
 go 1.26.0

@@ -1,0 +1,81 @@
+// What all examples share: the channel, retries, and streams with heartbeats.
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import grpc from '@grpc/grpc-js';
+import { loadSync } from '@grpc/proto-loader';
+
+const PROTOS = `${import.meta.dirname}/proto`;
+const HEARTBEAT_MS = 2000;
+export const liveness = { heartbeatIntervalMs: HEARTBEAT_MS, clientTimeoutMs: 10_000 };
+const PROXY_OUTAGES = ['INTERNAL', 'CANCELLED', 'UNKNOWN', 'UNIMPLEMENTED'];
+const RETRIABLE = new Set(['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'RESOURCE_EXHAUSTED', ...PROXY_OUTAGES]);
+
+export function connect() {
+  const { BROKER_ADDRESS = '127.0.0.1:9290', BROKER_CA_FILE, BROKER_USER, BROKER_PASSWORD } = process.env;
+  let credentials = grpc.credentials.createInsecure();
+  if (BROKER_CA_FILE || BROKER_USER) {
+    credentials = grpc.credentials.createSsl(BROKER_CA_FILE ? readFileSync(BROKER_CA_FILE) : null);
+  }
+  if (BROKER_USER) {
+    const header = new grpc.Metadata();
+    header.set(
+      'authorization',
+      `Basic ${Buffer.from(`${BROKER_USER}:${BROKER_PASSWORD}`).toString('base64')}`,
+    );
+    const login = grpc.credentials.createFromMetadataGenerator((_, done) => done(null, header));
+    credentials = grpc.credentials.combineChannelCredentials(credentials, login);
+  }
+  const options = { includeDirs: [PROTOS], longs: Number, defaults: true, oneofs: true };
+  const { tidemark } = grpc.loadPackageDefinition(loadSync('tidemark/v1/records.proto', options));
+  return new tidemark.v1.RecordService(BROKER_ADDRESS, credentials, {
+    'grpc.service_config': readFileSync(`${PROTOS}/tidemark/v1/service-config.json`, 'utf8'),
+    'grpc.max_reconnect_backoff_ms': 1000, // The default is two minutes.
+    'grpc.keepalive_time_ms': 10_000, // Pings replace a dead connection, which new calls would reuse.
+    'grpc.keepalive_timeout_ms': 5000,
+  });
+}
+
+/** A failure without a gRPC status, after which another attempt may succeed. */
+export class TryAgain extends Error {}
+
+/** Calls `attempt` until it resolves, its error is final, or `signal` is aborted. */
+export async function retry(attempt, signal) {
+  for (let delayMs = 100; ; delayMs = Math.min(2 * delayMs, 1000)) {
+    const beganMs = performance.now();
+    try {
+      return await attempt();
+    } catch (error) {
+      if (signal?.aborted || !(error instanceof TryAgain || RETRIABLE.has(grpc.status[error.code])))
+        throw error;
+      console.error('trying again:', error.message);
+    }
+    if (performance.now() - beganMs > 5000) delayMs = 100;
+    await sleep((delayMs * (1 + Math.random())) / 2);
+  }
+}
+
+/**
+ * Runs `body(send, receive)` on a call with streams in both directions. It then closes the sending side, and
+ * waits until the broker has handled all requests.
+ */
+export async function withStream(call, body) {
+  call.on('error', () => {}); // The iterator throws the error.
+  const responses = call[Symbol.asyncIterator]();
+  const send = (request) => call.writable && call.write(request);
+  const heartbeats = setInterval(send, HEARTBEAT_MS, { heartbeat: {} });
+  // The watchdog runs only here, so slow processing does not trigger it.
+  async function receive() {
+    const watchdog = setTimeout(() => call.cancel(), 3 * HEARTBEAT_MS);
+    const { done, value } = await responses.next().finally(() => clearTimeout(watchdog));
+    if (done && !call.writableEnded) throw new TryAgain('the stream has ended early');
+    return value;
+  }
+  try {
+    await body(send, receive);
+    call.end();
+    while (await receive());
+  } finally {
+    clearInterval(heartbeats);
+    call.cancel();
+  }
+}

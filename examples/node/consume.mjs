@@ -1,0 +1,40 @@
+// Prints records as a member of a group, until Ctrl-C. Usage: node consume.mjs GROUP TOPIC
+import { connect, liveness, retry, withStream } from './connection.mjs';
+
+/** Leaves the group when `signal` is aborted, so that other members take over at once. */
+async function consume(service, group, topic, handle, signal) {
+  const processed = new Map(); // The broker has not confirmed these acknowledgements yet.
+  let resumeToken;
+
+  async function attempt(send, receive) {
+    const processedDeliveryIds = [...processed.values()];
+    send({ join: { group, topics: [topic], resumeToken, processedDeliveryIds, liveness } });
+    while (!signal.aborted) {
+      const response = await receive();
+      const { kind, joined, records, acknowledged, lost } = response;
+      if (joined) resumeToken = joined.resumeToken;
+      if (['lost', 'gap', 'topicDeleted', 'warning'].includes(kind)) console.error(kind, response[kind]);
+      for (const id of (acknowledged ?? lost)?.deliveryIds ?? []) processed.delete(id.toString('hex'));
+      for (const record of records?.records ?? []) {
+        if (signal.aborted) break;
+        await handle(record);
+        processed.set(record.deliveryId.toString('hex'), record.deliveryId);
+        send({ acknowledge: { deliveryIds: [record.deliveryId] } });
+      }
+    }
+  }
+  await retry(() => withStream(service.consumeRecords(), attempt), signal);
+}
+
+const stop = new AbortController();
+for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => stop.abort());
+const [group, topic] = process.argv.slice(2);
+const service = connect();
+await consume(
+  service,
+  group,
+  topic,
+  ({ key = '', value = '' }) => console.log(`${key} ${value}`),
+  stop.signal,
+);
+service.close();
