@@ -10,6 +10,7 @@ await runProgram({
     differential: () => import('../packages/server/kafka/test/differential/suite.ts'),
     'follower-reads': () => import('./follower-reads/scenario.ts'),
     fuzz: () => import('../packages/server/kafka/test/fuzz.ts'),
+    'grpc-pipeline': () => import('./deploy/grpc-pipeline/scenario.js'),
     kubernetes: () => import('./deploy/kubernetes/scenario.js'),
     monitoring: () => import('./deploy/monitoring/scenario.js'),
     'rolling-restart': () => import('./deploy/rolling-restart/scenario.js'),

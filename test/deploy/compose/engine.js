@@ -25,7 +25,7 @@ export async function missingEngine(signal) {
 
 export class Project {
   #name;
-  #file;
+  #files;
   #environment;
   /** Addresses on this machine. */
   brokers;
@@ -34,12 +34,12 @@ export class Project {
   kafkaBrokers;
   consoleUrls;
 
-  /** @param {{ readonly file: string, readonly name: string, readonly image: string }} options */
-  static async make({ file, name, image }) {
+  /** @param {{ readonly file: string, readonly override?: string, readonly name: string, readonly image: string }} options */
+  static async make({ file, override, name, image }) {
     const ports = await freePorts(16);
     const project = new Project();
     project.#name = name;
-    project.#file = `${root}deploy/${file}`;
+    project.#files = [`${root}deploy/${file}`].concat(override ?? []);
     project.#environment = { ...process.env, TIDEMARK_IMAGE: image, TIDEMARK_CLUSTER: name };
     const variables = ['TIDEMARK_PORT', 'TIDEMARK_HTTP_PORT', 'TIDEMARK_KAFKA_PORT', 'TIDEMARK_CONSOLE_PORT'];
     for (const [at, port] of ports.entries()) {
@@ -58,8 +58,7 @@ export class Project {
       'compose',
       '-p',
       this.#name,
-      '-f',
-      this.#file,
+      ...this.#files.flatMap((file) => ['-f', file]),
       '--ansi',
       'never',
       '--progress',
@@ -79,7 +78,7 @@ export class Project {
     const environment = {
       ...this.environment,
       ...changes,
-      COMPOSE_FILE: this.#file,
+      COMPOSE_FILE: this.#files.join(':'),
     };
     return run([`${root}deploy/rolling-update.sh`], { environment, ...options });
   }

@@ -1,0 +1,159 @@
+// `make suite NAME=grpc-pipeline`: the examples' Go producer, Python transactions and Go reader work through HAProxy, with TLS
+// and passwords, while each broker is killed in turn. Each record must arrive once, in the order of its key, and without a long pause.
+import { chmodSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { performance } from 'node:perf_hooks';
+import { defineScenario, option, requirePrograms, Skipped } from '@tidemark/harness';
+import { freePorts } from '@tidemark/launcher';
+import { buildExample, examples, isAvailable } from '../../clients/examples.ts';
+import { Program } from '../../clients/program.ts';
+import { Authority } from '../../integration/certificates.ts';
+import { pause, REPOSITORY, say, step, until } from '../compose/steps.js';
+import { NODE_IDS, startContainers, startProcesses } from './clusters.js';
+import { Ledger } from './ledger.js';
+
+const MAX_PAUSE_MS = 5_000;
+/** This is longer than the allowed pause, so the pipeline must recover without the broker. */
+const DOWN_MS = 10_000;
+/** The records of a round are spread over this time. */
+const ROUND_MS = 25_000;
+const FIRST_RECORDS = 1_000;
+const PERMISSIONS = {
+  producer: ['--topic orders --operation write'],
+  step: [
+    '--topic orders --operation read',
+    '--group capitals --operation read',
+    '--topic invoices --operation write',
+    '--transactional-id capitals/ --prefixed --operation write',
+  ],
+  reader: ['--topic invoices --operation read'],
+};
+
+export const scenario = defineScenario({
+  summary:
+    'Exactly once with generated stubs while brokers are killed (needs Docker, HAProxy, Go and Python)',
+  options: {
+    records: option.positive('the number of records').default(100_000),
+    local: option.flag('run the brokers as plain processes'),
+    image: option.text('name', 'use this image instead of building one'),
+  },
+  run: testPipeline,
+});
+
+async function testPipeline({ records, local, image }, context) {
+  requirePrograms('haproxy');
+  for (const language of ['go', 'python']) {
+    if (!(await isAvailable(examples[language])))
+      throw new Skipped(`gRPC for ${language} is not installed: see .ci/run`);
+  }
+  say('building and starting the cluster and the examples');
+  const tls = issueCertificates(`${context.folder}/tls`);
+  const cluster = await (local ? startProcesses(tls, context) : startContainers(tls, image, context));
+  const programs = await startPrograms(cluster, tls, context);
+  const ledger = new Ledger();
+  programs.reader.onLine = (line) => ledger.receive(line);
+
+  /** Produces at an even rate until there are `total` records, and waits until all have arrived. */
+  async function flow(total, durationMs, signal) {
+    const [first, beganMs] = [ledger.sent, performance.now()];
+    while (ledger.sent < total || ledger.received < total) {
+      await pause(20, signal);
+      for (const program of Object.values(programs)) program.requireRunning();
+      const share = Math.min(1, (performance.now() - beganMs) / durationMs);
+      programs.producer.write(ledger.take(first + Math.floor(share * (total - first)) - ledger.sent));
+    }
+  }
+
+  await step('the first records arrive', 60_000, context.signal, async (signal) => {
+    await flow(Math.min(records, FIRST_RECORDS), 1_000, signal);
+    return formatLongest(ledger.takeLongest());
+  });
+  let pauseMs = 0;
+  for (const [round, id] of NODE_IDS.entries()) {
+    await step(`node${id} is killed and returns`, 120_000, context.signal, async (signal) => {
+      const total = ledger.sent + Math.ceil((records - ledger.sent) / (NODE_IDS.length - round));
+      await Promise.all([flow(total, ROUND_MS, signal), killAndRestart(cluster, id, signal)]);
+      const longest = ledger.takeLongest();
+      pauseMs = Math.max(pauseMs, longest.pauseMs);
+      return formatLongest(longest);
+    });
+  }
+  for (const name of Object.keys(PERMISSIONS)) {
+    const code = await programs[name].end(name === 'producer' ? undefined : 'SIGTERM');
+    if (code !== 0) ledger.problems.push(`the ${name} exited with ${code}`);
+  }
+  for (const problem of ledger.problems.slice(0, 10)) say(problem);
+  return {
+    passed: ledger.problems.length === 0 && ledger.received === records && pauseMs <= MAX_PAUSE_MS,
+    detail: `${ledger.received} of ${records} records, ${ledger.problems.length} problems, longest pause ${Math.round(pauseMs)} ms (limit: ${MAX_PAUSE_MS})`,
+  };
+}
+
+const formatLongest = ({ pauseMs, delayMs }) =>
+  `longest pause of a key ${Math.round(pauseMs)} ms, longest delay ${Math.round(delayMs)} ms`;
+
+async function killAndRestart(cluster, id, signal) {
+  await pause(2_000, signal);
+  await cluster.kill(id);
+  say('  killed');
+  await pause(DOWN_MS, signal);
+  await cluster.start(id);
+  for (const port of cluster.httpPorts) {
+    await until(
+      'all nodes are ready',
+      signal,
+      async () => (await fetch(`http://127.0.0.1:${port}/readyz`, { signal })).ok,
+    );
+  }
+  say('  ready');
+}
+
+/** The files are readable by all, because the containers run as another user. */
+function issueCertificates(tls) {
+  mkdirSync(tls);
+  const authority = new Authority(tls, 'ca');
+  for (const name of ['proxy', ...NODE_IDS.map((id) => `node${id}`)]) {
+    const { certificate, key } = authority.issue({ commonName: name, names: [name, '127.0.0.1'] });
+    chmodSync(key, 0o644);
+    renameSync(key, `${tls}/${name}.key`);
+    renameSync(certificate, `${tls}/${name}.crt`);
+  }
+  return tls;
+}
+
+async function startPrograms(cluster, tls, { folder, signal, defer }) {
+  const [go, python] = [await buildExample('go', folder), await buildExample('python', folder)];
+  const cli = (command, input) => cluster.cli(command.split(' '), input);
+  for (const topic of ['orders', 'invoices']) await cli(`topic create ${topic} -p 6 -r 3`);
+  for (const [user, permissions] of Object.entries(PERMISSIONS)) {
+    await cli(`user create ${user}`, `secret of ${user}`);
+    for (const permission of permissions) await cli(`acl add --allow User:${user} ${permission}`);
+  }
+
+  // Only addresses and paths differ from the published configuration.
+  const address = `127.0.0.1:${(await freePorts(1, signal))[0]}`;
+  const configuration = readFileSync(`${REPOSITORY}deploy/proxies/haproxy.cfg`, 'utf8')
+    .replaceAll('/run/tls', tls)
+    .replace('0.0.0.0:9443', address)
+    .replace(
+      /node(\d):9290(.*)9292/g,
+      (_, id, rest) => cluster.addresses[id - 1] + rest + cluster.httpPorts[id - 1],
+    );
+  writeFileSync(`${folder}/haproxy.cfg`, configuration);
+  const login = (user) => ({
+    BROKER_ADDRESS: address,
+    BROKER_CA_FILE: `${tls}/ca.pem`,
+    BROKER_USER: user,
+    BROKER_PASSWORD: `secret of ${user}`,
+  });
+  const programs = {
+    proxy: new Program(['haproxy', '-db', '-f', 'haproxy.cfg'], folder),
+    producer: go(['produce', 'orders'], login('producer')),
+    step: python(['transform', 'capitals', 'orders', 'invoices'], login('step')),
+    reader: go(['read', 'invoices'], login('reader')),
+  };
+  for (const [name, program] of Object.entries(programs)) {
+    program.process.stderr.on('data', (text) => say(`    ${name}: ${String(text).trim().slice(0, 200)}`));
+    defer(() => program.end('SIGKILL'));
+  }
+  return programs;
+}
