@@ -121,7 +121,16 @@ describe('the authorization header', () => {
   });
 
   it('keeps a shared connection when one of its users is over the limit of a namespace @extended', async () => {
-    const create = ['namespace', 'create', 'few', '--user', 'dora', '--max-connections', '1'];
+    const create = [
+      'namespace',
+      'create',
+      'few',
+      '--user',
+      'dora',
+      '--max-connections',
+      '1',
+      '--allow-anonymous',
+    ];
     await secured.createUser('dora', 'secret');
     const { code, stderr } = await runInProcess([...create, '--brokers', `127.0.0.1:${secured.broker.port}`]);
     expect(code, stderr).to.equal(0);

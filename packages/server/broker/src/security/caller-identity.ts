@@ -66,8 +66,8 @@ export function createCallerIdentifier(
       if (client === undefined || isOpen) return { caller, session };
       const error = connections.identify(client, caller);
       if (error === undefined) return { caller, session };
-      // The connection of a proxy may carry the calls of other users, too.
-      if (client.identity.principal === ANONYMOUS) connections.closeRejected(client);
+      // A connection that has served another user stays open, because it may belong to a proxy.
+      if (client.identity.principal === '') connections.closeRejected(client);
       return new TidemarkError('THROTTLING_QUOTA_EXCEEDED', error.message);
     };
     if (isOpen) return of(ANONYMOUS);
