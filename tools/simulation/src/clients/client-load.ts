@@ -8,6 +8,7 @@ import type { SimWorld } from '../cluster/nodes/sim-world.ts';
 import type { SimPrng } from '../ports/sim-prng.ts';
 import type { ApplicationLoad, ApplicationLoadOptions } from './application-load.ts';
 import { ClientNetwork } from './client-network.ts';
+import { CommitTransactionLoad } from './commit-transaction-load.ts';
 import { ConnectLoad } from './connect-load.ts';
 import { CopyLoad, type CopyLoadOptions } from './copy-load.ts';
 import { DeliveryHistory } from './delivery-history.ts';
@@ -54,6 +55,7 @@ export interface ClientLoadOptions {
   /** Clients of RecordService and QueueService. Undefined, also in older saved runs: none. */
   readonly gateway?: ApplicationLoadOptions | undefined;
   readonly results?: ApplicationLoadOptions | undefined;
+  readonly commits?: ApplicationLoadOptions | undefined;
   readonly flows?: ApplicationLoadOptions | undefined;
 }
 
@@ -123,6 +125,11 @@ export class ClientLoad {
     }
     if (options.results !== undefined) {
       this.#applications.push(new JobEventLoad(world, this.#network, options.results, prng.fork('results')));
+    }
+    if (options.commits !== undefined) {
+      this.#applications.push(
+        new CommitTransactionLoad(world, this.#network, options.commits, prng.fork('commits')),
+      );
     }
     if (options.flows !== undefined) {
       this.#applications.push(new FlowLoad(world, this.#network, options.flows, prng.fork('flows')));

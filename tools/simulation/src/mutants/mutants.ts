@@ -8,6 +8,7 @@ import { workerMutants } from './worker-mutants.ts';
 import { bufferMutants } from './buffer-mutants.ts';
 import { cleanupMutants } from './cleanup-mutants.ts';
 import { clientMutants } from './client-mutants.ts';
+import { commitTransactionMutants } from './commit-transaction-mutants.ts';
 import { diskReplacementMutants } from './disk-replacement-mutants.ts';
 import { fileMutants } from './file-mutants.ts';
 import { followerReadMutants } from './follower-read-mutants.ts';
@@ -151,6 +152,7 @@ export const mutants: readonly Mutant[] = [
   ...queueMutants,
   ...produceMutants,
   ...applicationMutants,
+  ...commitTransactionMutants,
   ...jobEventMutants,
   ...workerMutants,
   ...flowMutants,

@@ -118,6 +118,8 @@ export const checkerNames = [
   'recurring-time-skipped',
   /** A record of a share group overtook an unfinished one with the same key. */
   'key-order',
+  /** CommitTransaction has repeated, skipped or wrongly refused a record. */
+  'commit-not-once',
   /** The dead letter of a record has no or other content, or the record was accepted. */
   'wrong-dead-letter',
   /** A partition with a backlog got nothing in many responses that served other partitions. */

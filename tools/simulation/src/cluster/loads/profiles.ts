@@ -130,6 +130,7 @@ export function withProfile(loads: Workloads, profile: Profile, prng: SimPrng): 
       gateway: application('gateway'),
       results: application('results'),
       flows: application('flows'),
+      commits: application('commits'),
     };
     return { ...quiet, clients: { ...clients, ...applications, routing, burst: 6 } };
   }

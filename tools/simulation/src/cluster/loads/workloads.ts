@@ -50,6 +50,7 @@ export const clientWorkloadKinds = [
   'gateway',
   'results',
   'flows',
+  'commits',
   'all',
 ] as const;
 export type ClientWorkloadKind = (typeof clientWorkloadKinds)[number];
@@ -100,6 +101,7 @@ export function randomWorkloads(prng: SimPrng, share: ClientWorkloadSelection): 
       routing: only === 'routing' ? drawRouting(prng.fork('routing')) : undefined,
       connect: only === 'connect' ? drawApplication(prng.fork('connect')) : undefined,
       gateway: only === 'gateway' ? drawApplication(prng.fork('gateway')) : undefined,
+      commits: only === 'commits' ? drawApplication(prng.fork('commits')) : undefined,
       flows: only === 'flows' ? drawApplication(prng.fork('flows')) : undefined,
       results: only === 'results' ? drawApplication(prng.fork('results')) : undefined,
     },
