@@ -6,6 +6,7 @@
 import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
 import { flag, integer, struct, text } from '@tidemark/codec';
 import {
+  coordinatorPartitionFor,
   failure,
   TRANSACTIONS_TOPIC,
   type ErrorName,
@@ -24,6 +25,7 @@ import {
   type TransactionVerificationRequest,
 } from '@tidemark/replica';
 import type { TransactionalId } from '@tidemark/transaction';
+import { unlessLeaderReplaced } from './replaced-leader.ts';
 import type { TransactionCoordinator } from './transaction-coordinator.ts';
 
 export interface AddPartitionsToTxnManagerOptions extends CallContext {
@@ -106,9 +108,7 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
     }
     this.#waiting += 1;
     try {
-      return await retry(this.#sleeper, RETRY, () =>
-        this.#calls.callCoordinator(TRANSACTIONS_TOPIC, request.transactionalId, request),
-      );
+      return await retry(this.#sleeper, RETRY, () => this.#callCoordinator(request));
     } finally {
       this.#waiting -= 1;
     }
@@ -116,6 +116,19 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
 
   close(): void {
     this.#sleeper.close();
+  }
+
+  /** Only producers with transaction version 2 let the broker add partitions, and a verification changes nothing. */
+  #callCoordinator(request: AddPartitionsCall): Promise<Failure | undefined> {
+    const { transactionalId } = request;
+    const count = this.#options.image().topicByName(TRANSACTIONS_TOPIC)?.partitions.length ?? 1;
+    const call = this.#calls.callCoordinator(TRANSACTIONS_TOPIC, transactionalId, request);
+    return unlessLeaderReplaced(
+      this.#options,
+      TRANSACTIONS_TOPIC,
+      coordinatorPartitionFor(transactionalId, count),
+      call,
+    );
   }
 
   /** Partitions that are added to the same transaction share one record. */

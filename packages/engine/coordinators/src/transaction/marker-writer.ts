@@ -25,6 +25,7 @@ import {
   type TransactionPartition,
   type TransactionPartitions,
 } from '@tidemark/replica';
+import { unlessLeaderReplaced } from './replaced-leader.ts';
 
 export interface MarkerWriterOptions extends CallContext {
   /** Resolves when `image` contains everything that was committed at the time of the call. */
@@ -131,7 +132,10 @@ export class MarkerWriter {
         isImageCurrent = !isFailure(await readBarrier());
       } else {
         const request = { topic: topic.name, topicId: topic.id, partition, marker };
-        const failed = await this.#calls.callLeader(topic, partition, request);
+        const call = this.#calls.callLeader(topic, partition, request);
+        const failed = await (marker.transactionVersion === 2
+          ? unlessLeaderReplaced(this.#options, topic.name, partition, call)
+          : call);
         // The producer has begun a later transaction there, so this marker was written before.
         if (failed === undefined || failed.error === 'INVALID_PRODUCER_EPOCH') return true;
         if (backoff.isAtMax) {
