@@ -5,6 +5,7 @@ import { decodeUtf8, encodeUtf8, TidemarkError } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';
 import type { CommitTransactionRequest, ReceivedRecordOutput } from '@tidemark/messages';
 import { ClientFixture } from './client-fixture.ts';
+import { BackedUpCluster } from './lost-cluster.ts';
 
 const write = (topic: string, values: readonly string[], partition = 0) => ({
   topic,
@@ -229,7 +230,78 @@ describe('CommitTransaction with consumed records', () => {
     }),
   );
 
+  it(
+    'continues after records that retention has deleted @extended',
+    scenario(async (fixture) => {
+      const first = await Step.receive(fixture, 4);
+      await fixture.admin.topics.deleteRecords([{ topic: 'in', partition: 0, beforeOffset: 2 }]);
+      const resumed = await Step.receive(fixture, 2, 1, first.token);
+      expect(await commit(fixture, 2, resumed.copy('c'))).to.equal('committed');
+    }),
+  );
+
+  it('repeats nothing after a restore @extended', async () => {
+    let step: Step;
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      const { fixture } = cluster;
+      await cluster.createTopics(['in', 'out']);
+      await commit(fixture, 0, numbered(1, write('in', ['a', 'b'])));
+      step = await Step.receive(fixture, 2);
+      expect(await commit(fixture, 1, step.copy('a'))).to.equal('committed');
+      await cluster.backUp();
+      expect(await commit(fixture, 1, step.copy('b'))).to.equal('committed');
+      await cluster.upload();
+    });
+    await lost.restored(async ({ fixture }) => {
+      expect(await commit(fixture, 1, step.copy('b'))).to.include('UNKNOWN_MEMBER_ID');
+      const resumed = await Step.receive(fixture, 1, 0, step.token);
+      step.token = resumed.token;
+      expect(await commit(fixture, 1, step.copy('a'))).to.include('already acknowledged');
+      expect(await commit(fixture, 1, resumed.copy('b'))).to.equal('committed');
+      expect(await fixture.values('out')).to.deep.equal(['a', 'b']);
+    });
+  });
+
   for (const broker of [0, 1, 2]) {
+    for (const moment of ['joins', 'markers']) {
+      it(
+        `does not wait for killed broker ${broker} to answer ${moment} @extended`,
+        scenario(async (fixture) => {
+          await fixture.admin.topics.create({ name: 'wide', partitions: 3 });
+          await fixture.pause(500);
+          const writes = [0, 1, 2].map((partition) => write('wide', ['w'], partition));
+          let stage = 'joins';
+          let isKilled = false;
+          fixture.onCommitted((topic) => {
+            if (topic === 'wide') stage = 'markers';
+            if (topic !== '__transaction_state' || stage !== moment || isKilled) return;
+            isKilled = true;
+            // The broker first sends its response, and then takes requests without answering them.
+            fixture.main.clock.after(0, () => fixture.hosts[broker]!.pause());
+            fixture.main.clock.after(100, () => fixture.hosts[broker]!.end('kill'));
+          });
+          const startMs = fixture.nowMs;
+          expect(await commit(fixture, broker + 1, numbered(3, ...writes))).to.equal('committed');
+          expect(await commit(fixture, broker + 1, numbered(4, ...writes))).to.equal('committed');
+          expect(fixture.nowMs - startMs).to.be.below(3_000);
+        }),
+      );
+    }
+
+    it(
+      `ignores the attempt of frozen broker ${broker} after later transactions @extended`,
+      scenario(async (fixture) => {
+        const step = await Step.receive(fixture, 4, broker + 1);
+        const frozen = commit(fixture, broker, step.copy('a'));
+        await whileOpen(fixture, () => fixture.hosts[broker]!.pause());
+        expect(await commit(fixture, broker + 1, step.copy('a'))).to.equal('committed');
+        expect(await commit(fixture, broker + 2, step.copy('b'))).to.equal('committed');
+        fixture.hosts[broker]!.resume();
+        expect(await frozen).not.to.equal('committed');
+        expect(await fixture.values('out')).to.deep.equal(['a', 'b']);
+      }),
+    );
+
     it(
       `ends the transaction of killed broker ${broker} with a retry @extended`,
       scenario(async (fixture) => {
