@@ -1,9 +1,9 @@
 // The public calls for consumer groups. Queues and Kafka Connect have groups, too, which these calls treat as
 // not found, so that they cannot repeat or drop jobs.
 
-import { defineAdminCall, pageByName, requireName } from '@tidemark/api';
+import { defineAdminCall, pageByName, requireName, type NodeContext } from '@tidemark/api';
 import type { Admin, GroupInfo, GroupSeekTarget } from '@tidemark/client/admin';
-import { partitionName, TidemarkError } from '@tidemark/core';
+import { OFFSETS_TOPIC, partitionName, TidemarkError } from '@tidemark/core';
 import type {
   ConsumerGroupState,
   DeleteConsumerGroupRequestOutput,
@@ -23,13 +23,21 @@ import { describePartitions, lookupTimeoutMs } from './describe-topic.ts';
 export const listConsumerGroups = defineAdminCall(
   'ListConsumerGroups',
   async (
-    context: GatewayContext,
+    context: GatewayContext & Pick<NodeContext, 'metadata'>,
     request: ListConsumerGroupsRequestOutput,
     call,
     timeoutMs,
   ): Promise<ListConsumerGroupsResponse> => {
-    const { groups, incomplete } = await openAdmin(context, call, timeoutMs).groups.list();
-    if (incomplete[0] !== undefined) throw incomplete[0].error;
+    const { groups, incomplete } = await openAdmin(context, call, lookupTimeoutMs(timeoutMs)).groups.list();
+    // The list is complete without a broker that has failed, once others have taken over its groups.
+    for (const { leader } of context.metadata.image.topicByName(OFFSETS_TOPIC)?.partitions ?? []) {
+      if (leader >= 0 && incomplete.every(({ brokerId }) => brokerId !== leader)) continue;
+      const text = 'the coordinator of some groups is not available; try again';
+      throw (
+        incomplete.find(({ brokerId }) => brokerId === leader)?.error ??
+        new TidemarkError('COORDINATOR_NOT_AVAILABLE', text)
+      );
+    }
     const { items, nextPageToken } = pageByName(
       request,
       groups.filter(isConsumerGroup),
