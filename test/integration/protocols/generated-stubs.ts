@@ -115,6 +115,10 @@ export class StubStream<Name extends RpcName> {
     while ((await this.#responses.next()).done !== true);
   }
 
+  [Symbol.asyncIterator](): AsyncIterator<RpcResponse<Name>, undefined> {
+    return this.#responses;
+  }
+
   cancel(): void {
     this.#call.cancel();
   }

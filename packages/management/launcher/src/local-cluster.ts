@@ -183,11 +183,14 @@ async function assignPorts(
 ): Promise<readonly PlacedNode[]> {
   const specs: readonly NodeSpec[] =
     typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => ({ id: at + 1 })) : nodes;
-  const missing = specs.flatMap(({ ports }) => listeners.filter((name) => ports?.[name] === undefined));
+  // A dedicated controller refuses to start with a listener for Kafka clients.
+  const served = ({ roles }: NodeSpec) =>
+    listeners.filter((name) => name !== 'KAFKA' || roles !== 'controller');
+  const missing = specs.flatMap((spec) => served(spec).filter((name) => spec.ports?.[name] === undefined));
   const free = [...(await freePorts(missing.length, released))];
   return specs.map((spec) => ({
     ...spec,
-    ports: Object.fromEntries(listeners.map((name) => [name, spec.ports?.[name] ?? free.pop()!])),
+    ports: Object.fromEntries(served(spec).map((name) => [name, spec.ports?.[name] ?? free.pop()!])),
   }));
 }
 

@@ -39,7 +39,7 @@ export async function startWithContext(
 }
 
 export class KafkaClient {
-  readonly #server: Server;
+  readonly #server: Server | undefined;
   readonly #socket: Socket;
   readonly #frames = new FrameDecoder(MAX_BYTES);
   readonly #waiting: {
@@ -49,7 +49,7 @@ export class KafkaClient {
   /** Why the broker closed the connection. */
   #failure: unknown;
 
-  private constructor(server: Server, socket: Socket) {
+  private constructor(server: Server | undefined, socket: Socket) {
     this.#server = server;
     this.#socket = socket;
     socket.on('data', (chunk: Buffer) => {
@@ -92,6 +92,13 @@ export class KafkaClient {
     return client;
   }
 
+  /** Connects to the KAFKA listener of another process. */
+  static async connectToPort(port: number): Promise<KafkaClient> {
+    const socket = connect(port, '127.0.0.1');
+    await once(socket, 'connect');
+    return new KafkaClient(undefined, socket);
+  }
+
   /** Sends a request in a version and returns the response. Rejects if the broker closes the connection. */
   async send<Request, Response>(
     api: Api<Request, Response>,
@@ -110,6 +117,6 @@ export class KafkaClient {
 
   close(): void {
     this.#socket.destroy();
-    this.#server.close();
+    this.#server?.close();
   }
 }
