@@ -123,8 +123,10 @@ export class ConsumerMembership implements GroupMembership {
       this.#subscription.close();
     }
     await revokeAll(holder, this.#loops, clock, timeoutMs);
+    // The coordinator can still have a member that is about to rejoin, for example after the group was moved.
+    const mayBeMember = this.#epoch > JOIN_EPOCH || (isFinal && this.#identity !== NO_MEMBER);
     this.#identity = NO_MEMBER;
-    if (this.#epoch > JOIN_EPOCH) await this.#leave(reason, timeoutMs, isFinal);
+    if (mayBeMember) await this.#leave(reason, timeoutMs, isFinal);
   }
 
   async #sendHeartbeats(): Promise<void> {
