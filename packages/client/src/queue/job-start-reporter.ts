@@ -12,8 +12,6 @@ import type { LockedRecords } from './locked-records.ts';
 export interface JobStartReporterOptions {
   readonly clock: Clock;
   readonly acknowledger: Pick<Acknowledger, 'send'>;
-  /** The application passes its jobs on to a client that may have a buffer of its own. */
-  readonly forwardsJobs: boolean;
   /**
    * The jobs run in another process, which survives a crash of this one. Their starts are reported only for a rate limit, so such a
    * crash uses no attempt.
@@ -76,20 +74,19 @@ export class JobStartReporter<K, V> {
 
   /** Whether records with this rule have to wait while another suspect runs. They must not take the place of other records meanwhile. */
   waitsForJob(rule: ShareStartRuleOutput): boolean {
-    return this.#alone !== undefined && isSuspect(rule) && this.#isAlone(rule);
+    return this.#alone !== undefined && isSuspect(rule) && rule === 'SHARE_START_RULE_ALONE';
   }
 
   /** Returns the record if the application can have it at once. A suspect comes from `takeConfirmed` later. */
   begin(delivered: DeliveredRecord<K, V>, rule: ShareStartRuleOutput): DeliveredRecord<K, V> | undefined {
     if (isSuspect(rule)) {
-      if (this.#isAlone(rule)) [this.#alone, this.#aloneUntilMs] = [delivered.locked, Infinity];
+      if (rule === 'SHARE_START_RULE_ALONE') [this.#alone, this.#aloneUntilMs] = [delivered.locked, Infinity];
       void this.#confirm(delivered);
       return undefined;
     }
-    const { forwardsJobs, inProgress, runsJobsRemotely } = this.#options;
+    const { runsJobsRemotely } = this.#options;
     if (runsJobsRemotely === true && !this.isUrgent) return delivered;
-    // A forwarded job may wait behind the others.
-    if (rule === 'SHARE_START_RULE_REPORT' && !(forwardsJobs && inProgress() > 0)) {
+    if (rule === 'SHARE_START_RULE_REPORT') {
       if (this.#unreported.push(delivered.locked) === 1)
         this.#reportTimer.setAt(this.#nowMs + (this.isUrgent ? 0 : REPORT_MS));
     }
@@ -101,8 +98,7 @@ export class JobStartReporter<K, V> {
     if (starting?.isConfirmed !== true) return undefined;
     this.#starting = undefined;
     const { locked } = starting.suspect;
-    // A forwarded suspect could wait behind the long one, and would count as started.
-    if (locked === this.#alone && !this.#options.forwardsJobs) {
+    if (locked === this.#alone) {
       this.#aloneUntilMs = this.#nowMs + ALONE_PART * locked.lockMs;
       this.#timer.setAt(this.#aloneUntilMs);
     }
@@ -131,10 +127,6 @@ export class JobStartReporter<K, V> {
 
   get #nowMs(): number {
     return this.#options.clock.monotonicMs();
-  }
-
-  #isAlone(rule: ShareStartRuleOutput): boolean {
-    return rule === 'SHARE_START_RULE_ALONE' || this.#options.forwardsJobs;
   }
 
   async #confirm(suspect: DeliveredRecord<K, V>): Promise<void> {

@@ -49,11 +49,6 @@ export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
    */
   readonly onError?: ((error: unknown, job?: ShareRecord<K, V>) => void) | undefined;
   /**
-   * Set this if the application passes jobs on to a buffer or another process, so that taking a job does not mean starting it. After a crash, it
-   * gets the suspects one at a time. Default: false.
-   */
-  readonly forwardsJobs?: boolean | undefined;
-  /**
    * For `share.acquire.mode=record_limit`, with `max.poll.records` as the number of concurrent jobs. While jobs take less than 50 ms, fetches 5 ms of work
    * beyond that limit. Records that have not started after 50 ms are released. Default: false.
    */
@@ -158,7 +153,6 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       prefetch,
       demand: remote?.demand,
       runsJobsRemotely: remote !== undefined,
-      forwardsJobs: options.forwardsJobs ?? false,
       onUpdate: () => this.#wake(),
       onError: this.#onError,
     });

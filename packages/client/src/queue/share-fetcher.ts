@@ -40,7 +40,6 @@ export interface ShareFetcherOptions<K, V> {
   /** The offsets of these records in a partition. */
   readonly offsetsInProgress: (topicId: string, partition: number) => readonly number[];
   /** See `JobStartReporterOptions`. */
-  readonly forwardsJobs: boolean;
   readonly runsJobsRemotely?: boolean | undefined;
   /** Raises an exact limit while jobs are short. */
   readonly prefetch?: JobPrefetchWindow | undefined;

@@ -32,7 +32,6 @@ const properties = {
   onTruncation: true,
   onGroupEvent: true,
   onPreparedTransaction: true,
-  forwardsJobs: true,
   followsBindings: true,
   wirings: true,
   remote: true,

@@ -20,13 +20,13 @@ class Fixture {
   readonly fetcher: ShareFetcher<Uint8Array, Uint8Array>;
 
   /** The broker delivers a record for each rule. */
-  static async start(rules: readonly string[], forwardsJobs = false, config = {}): Promise<Fixture> {
-    const fixture = new Fixture(rules, forwardsJobs, config);
+  static async start(rules: readonly string[], config = {}): Promise<Fixture> {
+    const fixture = new Fixture(rules, config);
     await quiet(3);
     return fixture;
   }
 
-  private constructor(rules: readonly string[], forwardsJobs: boolean, config: object) {
+  private constructor(rules: readonly string[], config: object) {
     const acquired = rules.map((rule, at) => {
       return { firstOffset: at, lastOffset: at, deliveryCount: 1, start: `SHARE_START_RULE_${rule}` };
     });
@@ -55,7 +55,6 @@ class Fixture {
       deserializers: {} as Options['deserializers'],
       inProgress: () => this.#running.size,
       offsetsInProgress: () => [],
-      forwardsJobs,
       onUpdate: () => undefined,
       onError: () => undefined,
     });
@@ -128,7 +127,7 @@ describe('a share consumer', () => {
 
   it('fetches other jobs in place of suspects that wait for a running one', async () => {
     const config = { 'max.poll.records': 4, 'share.acquire.mode': 'record_limit' };
-    const fixture = await Fixture.start(['CONFIRM', 'CONFIRM', 'CONFIRM', 'CONFIRM'], true, config);
+    const fixture = await Fixture.start(['ALONE', 'ALONE', 'ALONE', 'ALONE'], config);
     expect(await fixture.takeSuspect()).to.equal(0);
     expect(fixture.requested).to.deep.equal([4, 3]);
   });
@@ -148,13 +147,5 @@ describe('a share consumer', () => {
     await fixture.respond();
     fixture.clock.advance(100);
     expect(fixture.sent).to.deep.equal(['start 0', 'release 0']);
-  });
-
-  it('that forwards its jobs reports only the first one, and forwards all suspects one at a time', async () => {
-    const fixture = await Fixture.start(['REPORT', 'REPORT', 'CONFIRM', 'CONFIRM'], true);
-    expect([fixture.take(), fixture.take()]).to.deep.equal([0, 1]);
-    expect([await fixture.takeSuspect(), await fixture.takeSuspect()]).to.deep.equal([2, undefined]);
-    fixture.clock.advance(100);
-    expect(fixture.sent).to.deep.equal(['start 2', 'start 0']);
   });
 });

@@ -57,7 +57,6 @@ class Fixture {
       onError: ({ error }) => this.errors.push(error),
       inProgress: () => this.inProgress,
       offsetsInProgress: () => [],
-      forwardsJobs: false,
     });
     this.fetcher.assign(
       'me',
