@@ -119,11 +119,7 @@ class ConsumerStream implements StreamHandler {
   async #finish(wantsToLeave: boolean, cause: TidemarkError | undefined): Promise<void> {
     const isHalfClose = wantsToLeave && cause === undefined;
     await this.#starting;
-    if (cause === undefined || !isReplaced(cause))
-      await Promise.all([
-        this.#flush(),
-        isHalfClose ? sleep(this.#context.clock, CANCEL_DELAY_MS) : undefined,
-      ]);
+    if (cause === undefined || !isReplaced(cause)) await this.#flush(isHalfClose);
     const leaves = isHalfClose ? !this.#stream.isClosed && this.#error?.retriable !== true : wantsToLeave;
     if (leaves && !isHalfClose) await this.#consumer?.giveUp();
     await this.#consumer?.close(leaves);
@@ -132,11 +128,18 @@ class ConsumerStream implements StreamHandler {
     else this.#stream.fail(this.#error);
   }
 
-  #flush(): Promise<void> {
+  #flush(isHalfClose: boolean): Promise<void> {
+    const flush = async (): Promise<void> => {
+      await this.#consumer?.flush();
+      if (!isHalfClose) return;
+      await sleep(this.#context.clock, CANCEL_DELAY_MS);
+      // The join of a broken stream must not go on, because it would fence the stream on which the client resumes.
+      if (!this.#stream.isClosed) await this.#consumer?.flushEarlier();
+    };
     const onTimeout = (): void => {
       const text = `the acknowledgements were not stored within ${FLUSH_TIMEOUT_MS} ms; resume, and send them as processed_delivery_ids`;
       this.#error ??= new TidemarkError('REQUEST_TIMED_OUT', text);
     };
-    return withTimeout(this.#context.clock, FLUSH_TIMEOUT_MS, () => this.#consumer?.flush(), onTimeout);
+    return withTimeout(this.#context.clock, FLUSH_TIMEOUT_MS, flush, onTimeout);
   }
 }

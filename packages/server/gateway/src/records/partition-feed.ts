@@ -40,6 +40,11 @@ export class PartitionFeed implements PartitionPosition {
     return this.offset >= this.endOffset;
   }
 
+  /** True if the leader had more records when it last sent some. */
+  get hasBacklog(): boolean {
+    return this.offset < this.#fetched.highWatermark;
+  }
+
   /** The size of the open batch after decompression. */
   get openBytes(): number {
     return this.record?.recordsBytes ?? 0;

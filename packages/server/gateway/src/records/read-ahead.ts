@@ -20,6 +20,10 @@ export class ReadAhead {
     this.#caller = caller;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Raises the reservation to `bytes`. Returns false if they do not fit. */
   cover(bytes: number): boolean {
     if (bytes <= Math.max(this.#bytes, NEGLIGIBLE_BYTES)) return true;

@@ -44,7 +44,7 @@ export interface FeedOptions extends MessageLimit {
 
 /** No further batch is decompressed while the open ones have this size. */
 const MAX_OPEN_BYTES = 1024 * 1024;
-/** How long a stream may keep memory that it cannot use while others wait for it. */
+/** How long a stream may keep memory while others wait for it. */
 const TURN_MS = 500;
 /** The metadata reports failed leaders, so probes only have to find broken links. */
 const PROBE_AFTER_MS = 60_000;
@@ -63,7 +63,7 @@ export class RecordFeed {
   #openBytes = 0;
   /** While this is above 0, fetching is paused until that much memory is reserved. */
   #neededBytes = 0;
-  /** Until this time, granted memory is kept for records that have not arrived yet. */
+  /** Until this time, a stream that has waited for memory keeps all of it, unless it has nothing to send. */
   #turnEndsMs = -Infinity;
   #oversized: TidemarkError | undefined;
   #isScheduled = false;
@@ -208,7 +208,6 @@ export class RecordFeed {
       if (this.#partitions.delete(partition)) this.#partitions.add(partition);
       if (writer.count >= room.records || writer.sizeBytes >= bytes) break;
     }
-    this.#turnEndsMs = -Infinity;
     if (writer.count === 0) return;
     const encoded = writer.finish(this.#sink.token?.());
     this.#outbox.send({ encoded }, encoded.byteLength);
@@ -244,7 +243,8 @@ export class RecordFeed {
   #settleMemory(): void {
     const { clock, streamMemory } = this.#client.context;
     const nowMs = clock.monotonicMs();
-    if (this.#heldBytes > 0 && streamMemory.hasWaiters('read')) this.#discard();
+    if (nowMs < this.#turnEndsMs && !this.#usesTurn()) this.#turnEndsMs = -Infinity;
+    if (nowMs >= this.#turnEndsMs && this.#heldBytes > 0 && streamMemory.hasWaiters('read')) this.#discard();
     if (nowMs >= this.#turnEndsMs) this.#readAhead.resize(this.#heldBytes);
     if (nowMs < this.#turnEndsMs || this.#heldBytes > 0) this.#timer.setAt(nowMs + TURN_MS);
     if (this.#neededBytes === 0 || this.#room() === undefined) return;
@@ -256,9 +256,17 @@ export class RecordFeed {
     });
   }
 
+  #usesTurn(): boolean {
+    const { records, bytes } = this.#sink.room();
+    return records > 0 && bytes > 0 && [...this.#partitions].some(({ hasBacklog }) => hasBacklog);
+  }
+
   #discard(): void {
     // More records may arrive next time.
-    this.#neededBytes = this.#heldBytes + Math.min(this.#heldBytes, MESSAGE_BYTES);
+    this.#neededBytes = Math.max(
+      this.#readAhead.bytes,
+      this.#heldBytes + Math.min(3 * this.#heldBytes, READ_SETTINGS.windowBytes),
+    );
     this.#turnEndsMs = -Infinity;
     this.#openBytes = 0;
     for (const partition of this.#partitions) partition.restart(true);
