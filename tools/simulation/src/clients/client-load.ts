@@ -15,7 +15,7 @@ import { DeliveryHistory } from './delivery-history.ts';
 import { enabledExpectations, type Expectation } from './expectations.ts';
 import { FlowLoad } from './flow-load.ts';
 import { GatewayJobLoad } from './gateway-job-load.ts';
-import { GatewayLoad } from './gateway-load.ts';
+import { GatewayReadLoad } from './gateway-read-load.ts';
 import { JobEventLoad } from './job-event-load.ts';
 import type { GroupProtocolChoice } from './group-protocol.ts';
 import { GroupReader, type ReaderMode } from './group-reader.ts';
@@ -136,7 +136,9 @@ export class ClientLoad {
     }
     if (options.gateway !== undefined) {
       this.#applications.push(new ProduceLoad(world, this.#network, options.gateway, prng.fork('produce')));
-      this.#applications.push(new GatewayLoad(world, this.#network, options.gateway, prng.fork('gateway')));
+      this.#applications.push(
+        new GatewayReadLoad(world, this.#network, options.gateway, prng.fork('gateway')),
+      );
       this.#applications.push(
         new GatewayJobLoad(world, this.#network, options.gateway, prng.fork('gateway jobs')),
       );

@@ -20,14 +20,6 @@ export const applicationMutants: readonly Mutant[] = [
     expected: ['key-order'],
   },
   {
-    name: 'gateway: a consumer group commits past a record that is not acknowledged',
-    file: 'gateway/dist/records/delivery-ledger.js',
-    find: 'open < 0 ? undefined :',
-    replace: 'true ? undefined :',
-    clients: 'gateway',
-    expected: ['liveness'],
-  },
-  {
     name: 'gateway: a job that its worker gives back counts as completed',
     file: 'gateway/dist/queues/worker-results.js',
     find: 'RELEASED = { released: { delayMs: 0 } }',

@@ -12,6 +12,7 @@ import { commitTransactionMutants } from './commit-transaction-mutants.ts';
 import { diskReplacementMutants } from './disk-replacement-mutants.ts';
 import { fileMutants } from './file-mutants.ts';
 import { followerReadMutants } from './follower-read-mutants.ts';
+import { gatewayReadMutants } from './gateway-read-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
 import { hangingDiskMutants } from './hanging-disk-mutants.ts';
 import { invariantMutants } from './invariant-mutants.ts';
@@ -141,6 +142,7 @@ export const mutants: readonly Mutant[] = [
   ...followerReadMutants,
   ...bufferMutants,
   ...kafkaMutants,
+  ...gatewayReadMutants,
   ...groupMutants,
   ...reachabilityMutants,
   ...hangingDiskMutants,

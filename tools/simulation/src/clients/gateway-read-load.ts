@@ -1,0 +1,164 @@
+// A reader and two consumers that have nothing but the protos. They resume on a random broker when a stream ends or
+// is silent, and at random times. The consumers finish records in any order, and also crash or leave.
+
+import { decodeRecordDelivery } from '@tidemark/api';
+import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
+import { recordService } from '@tidemark/grpc';
+import type { ReceivedRecordOutput, RecordPositionOutput } from '@tidemark/messages';
+import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
+import { ApplicationLoad, unless } from './application-load.ts';
+import { ResumingConsumer, ResumingReader } from './resuming-readers.ts';
+
+const TOPIC = `${JOB_TOPIC_PREFIX}gateway-records`;
+const GROUP = 'gateway-consumers';
+const CONSUMERS = ['gateway-consumer-1', 'gateway-consumer-2'];
+const LIVENESS = { heartbeatIntervalMs: 500 };
+
+type Location = Pick<RecordPositionOutput, 'offset' | 'partition'>;
+
+const locate = ({ partition, offset }: Location): string => `${partition}:${offset}`;
+
+export class GatewayReadLoad extends ApplicationLoad {
+  readonly clients = ['gateway-reader', ...CONSUMERS];
+  /** These three have the values of records by their location. */
+  readonly #stored = new Map<string, string>();
+  readonly #read = new Map<string, string>();
+  readonly #finished = new Map<string, string>();
+  /** The offset after the last stored acknowledgement, by partition. */
+  readonly #acknowledged = new Map<number, number>();
+
+  start(): void {
+    this.track(`the records in ${TOPIC}`, this.#run());
+  }
+
+  async #run(): Promise<void> {
+    const process = this.process('gateway-operator');
+    const admin = this.admin(process);
+    const { partitions, pauseMs } = this.options;
+    const topic = { name: TOPIC, partitions, configs: { 'retention.ms': '-1' } };
+    await this.until(process, () => admin.topics.create(topic).catch(unless('TOPIC_ALREADY_EXISTS')));
+    void this.#keepReading();
+    for (const name of CONSUMERS) void this.#keepConsuming(name);
+    const connections = this.network.addresses.map(process.options.transport!);
+    for (let sent = 0; !this.faultsStopped || this.#stored.size === 0;) {
+      const values = Array.from({ length: 1 + this.prng.below(8) }, () => `${sent++}`);
+      const records = values.map((value) => ({ value: encodeUtf8(value) }));
+      const request = { topic: TOPIC, partition: this.prng.below(partitions), records };
+      const { receipts } = await this.until(process, () =>
+        this.prng.pick(connections).unary(recordService.ProduceRecords, request, { timeoutMs: 1_000 }),
+      );
+      for (const [at, receipt] of receipts.entries())
+        if (receipt.offset >= 0) this.#stored.set(locate(receipt), values[at]!);
+      await process.pause(this.prng.below(2 * pauseMs));
+    }
+    for (const [location, value] of this.#stored) {
+      while (!this.#read.has(location) || !this.#finished.has(location)) await process.pause(200);
+      if (this.#read.get(location) !== value || this.#finished.get(location) !== value)
+        this.world.violations.report('record-misrouted', `the receipt of record ${value} names ${location}`);
+    }
+  }
+
+  async #keepReading(): Promise<void> {
+    const reader = new ResumingReader(this.process('gateway-reader'), {
+      topic: TOPIC,
+      follow: true,
+      liveness: LIVENESS,
+    });
+    const next = new Map<number, number>();
+    reader.onResponse = ({ records }) => {
+      for (const record of records?.records ?? []) {
+        this.#checkOrder('the reader', next, record);
+        this.#read.set(locate(record), decodeUtf8(record.value!));
+      }
+    };
+    for (;;) {
+      await this.#whileOpen(reader.open(this.prng.pick(this.network.addresses)));
+      reader.cancel();
+    }
+  }
+
+  async #keepConsuming(name: string): Promise<void> {
+    for (;;) {
+      const process = this.process(name);
+      const member = name === CONSUMERS[0] ? name : '';
+      const join = { group: GROUP, topics: [TOPIC], member, resumeTimeoutMs: 2_000, liveness: LIVENESS };
+      const consumer = new ResumingConsumer(process, join);
+      do {
+        consumer.cancel();
+        this.#observe(consumer);
+        await this.#whileOpen(consumer.open(this.prng.pick(this.network.addresses)));
+      } while (!this.prng.chance(5));
+      if (this.prng.chance(2)) {
+        consumer.leave();
+        await process.pause(100);
+      }
+      process.kill();
+    }
+  }
+
+  /** Checks the consumer's next stream, and works on its records. */
+  #observe(consumer: ResumingConsumer): void {
+    const { violations } = this.world;
+    const { name, clock } = consumer.process;
+    const acknowledgedBefore = new Map(this.#acknowledged);
+    const brought = new Set([...consumer.held, ...consumer.processed].map(locate));
+    const next = new Map<number, number>();
+    consumer.onResponse = ({ assigned, revoked, records, acknowledged, lost }) => {
+      for (const { partition, offset } of assigned?.positions ?? []) {
+        next.set(partition, offset);
+        if (offset < (acknowledgedBefore.get(partition) ?? 0))
+          violations.report(
+            'group-offset-lost',
+            `${name} begins at ${partition}:${offset}, which was acknowledged`,
+          );
+      }
+      if (revoked ?? lost) brought.clear();
+      for (const id of acknowledged?.deliveryIds ?? [])
+        this.#onAcknowledged(decodeRecordDelivery('acknowledged', id));
+      for (const record of records?.records ?? []) {
+        this.#checkOrder(name, next, record);
+        if (brought.has(locate(record)))
+          violations.report('duplicate', `${name} resumed with ${locate(record)}, and got it again`);
+        // Some records take much longer than the ones after them.
+        clock.after(this.prng.below(this.prng.chance(10) ? 400 : 30), () => {
+          this.#finished.set(locate(record), decodeUtf8(record.value!));
+          consumer.acknowledge([record]);
+        });
+      }
+    };
+  }
+
+  #onAcknowledged({ partition, offset }: Location): void {
+    for (let at = this.#acknowledged.get(partition) ?? 0; at <= offset; at++) {
+      if (!this.#finished.has(locate({ partition, offset: at })))
+        this.world.violations.report(
+          'input-skipped',
+          `${GROUP} has passed the unfinished record ${partition}:${at}`,
+        );
+      this.#acknowledged.set(partition, at + 1);
+    }
+  }
+
+  #checkOrder(name: string, next: Map<number, number>, record: ReceivedRecordOutput): void {
+    const expected = next.get(record.partition) ?? 0;
+    next.set(record.partition, record.offset + 1);
+    // A consumer does not get a record that it has acknowledged since it resumed.
+    const isSkipped =
+      name !== 'the reader' &&
+      record.offset > expected &&
+      this.#finished.has(locate({ ...record, offset: expected }));
+    if (record.offset !== expected && !isSkipped)
+      this.world.violations.report(
+        'client-order',
+        `${name} got ${locate(record)} instead of offset ${expected}`,
+      );
+  }
+
+  async #whileOpen(client: ResumingConsumer | ResumingReader): Promise<void> {
+    const { clock } = client.process;
+    const endMs = clock.monotonicMs() + this.prng.below(this.options.workerMs);
+    const isSilent = (): boolean => clock.monotonicMs() > client.heardMs + 3 * LIVENESS.heartbeatIntervalMs;
+    do await client.process.pause(100);
+    while (client.end === undefined && !isSilent() && (this.faultsStopped || clock.monotonicMs() < endMs));
+  }
+}

@@ -1,0 +1,160 @@
+// Clients of ReadRecords and ConsumeRecords that follow the comments of the protos. Each `open` resumes, and the
+// messages of earlier streams are ignored from then on.
+
+import type { CallStream } from '@tidemark/client/internal';
+import { decodeUtf8, type TidemarkError } from '@tidemark/core';
+import { errorFromStatus, recordService, type CallDefinition } from '@tidemark/grpc';
+import type {
+  ConsumeJoin,
+  ConsumeRecordsRequest,
+  ConsumeRecordsResponseOutput,
+  ReadRecordsRequest,
+  ReadRecordsResponseOutput,
+  ReceivedRecordOutput,
+} from '@tidemark/messages';
+import type { ClientProcess } from './client-process.ts';
+
+const idKey = (id: Uint8Array): string => id.join();
+
+abstract class ResumingStream<
+  Request,
+  Response extends ConsumeRecordsResponseOutput | ReadRecordsResponseOutput,
+> {
+  readonly responses: Response[] = [];
+  /** How each stream has ended, in the order of the streams. It is undefined for an open one. */
+  readonly ends: (TidemarkError | 'OK' | undefined)[] = [];
+  token: Uint8Array = new Uint8Array(0);
+  onResponse: (response: Response) => void = () => undefined;
+  process: ClientProcess;
+  heardMs = 0;
+  protected stream: CallStream<Request, Response> | undefined;
+
+  constructor(process: ClientProcess) {
+    this.process = process;
+  }
+
+  get end(): TidemarkError | 'OK' | undefined {
+    return this.ends.at(-1);
+  }
+
+  get records(): readonly ReceivedRecordOutput[] {
+    return this.responses.flatMap(({ records }) => records?.records ?? []);
+  }
+
+  get values(): readonly string[] {
+    return this.records.map(({ value }) => (value === undefined ? '' : decodeUtf8(value)));
+  }
+
+  /** Returns the contents of all responses of one kind. */
+  told<Kind extends keyof Response>(kind: Kind): NonNullable<Response[Kind]>[] {
+    return this.responses.flatMap((response) => (response[kind] ? [response[kind]] : []));
+  }
+
+  cancel(): void {
+    this.stream?.cancel();
+    this.stream = undefined;
+  }
+
+  protected abstract receive(response: Response): void;
+
+  protected call(address: string, method: CallDefinition<Request, Response>, first: Request): this {
+    const { clock, options } = this.process;
+    const stream = (this.stream = options.transport!(address).stream(method));
+    const index = this.ends.push(undefined) - 1;
+    this.heardMs = clock.monotonicMs();
+    stream.on('error', (cause) => (this.ends[index] = errorFromStatus(cause, address)));
+    stream.on('end', () => (this.ends[index] = 'OK'));
+    stream.on('data', (response) => {
+      if (this.stream !== stream) return;
+      this.heardMs = clock.monotonicMs();
+      this.responses.push(response);
+      this.receive(response);
+      this.onResponse(response);
+    });
+    stream.write(first);
+    return this;
+  }
+}
+
+export class ResumingReader extends ResumingStream<ReadRecordsRequest, ReadRecordsResponseOutput> {
+  readonly #request: ReadRecordsRequest;
+
+  constructor(process: ClientProcess, request: ReadRecordsRequest) {
+    super(process);
+    this.#request = request;
+  }
+
+  open(address: string, changes: ReadRecordsRequest = {}): this {
+    return this.call(address, recordService.ReadRecords, {
+      ...this.#request,
+      resumeToken: this.token,
+      ...changes,
+    });
+  }
+
+  protected receive({ resumeToken }: ReadRecordsResponseOutput): void {
+    if (resumeToken.length > 0) this.token = resumeToken;
+  }
+}
+
+export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, ConsumeRecordsResponseOutput> {
+  readonly #join: ConsumeJoin;
+  readonly #held = new Map<string, ReceivedRecordOutput>();
+  readonly #processed = new Map<string, ReceivedRecordOutput>();
+  #isLeaving = false;
+
+  constructor(process: ClientProcess, join: ConsumeJoin) {
+    super(process);
+    this.#join = join;
+  }
+
+  /** The records that are not processed yet. */
+  get held(): readonly ReceivedRecordOutput[] {
+    return [...this.#held.values()];
+  }
+
+  /** The records whose acknowledgements have no response yet. */
+  get processed(): readonly ReceivedRecordOutput[] {
+    return [...this.#processed.values()];
+  }
+
+  open(address: string, changes: ConsumeJoin = {}): this {
+    const heldDeliveryIds = this.held.map(({ deliveryId }) => deliveryId);
+    const processedDeliveryIds = this.processed.map(({ deliveryId }) => deliveryId);
+    const join = {
+      ...this.#join,
+      resumeToken: this.token,
+      heldDeliveryIds,
+      processedDeliveryIds,
+      ...changes,
+    };
+    this.#isLeaving = false;
+    return this.call(address, recordService.ConsumeRecords, { join });
+  }
+
+  /** Leaves out the records that the client has lost meanwhile. */
+  acknowledge(records = this.held): void {
+    const held = records.filter(({ deliveryId }) => this.#held.delete(idKey(deliveryId)));
+    for (const record of held) this.#processed.set(idKey(record.deliveryId), record);
+    if (held.length > 0 && this.end === undefined && !this.#isLeaving)
+      this.stream?.write({ acknowledge: { deliveryIds: held.map(({ deliveryId }) => deliveryId) } });
+  }
+
+  leave(): void {
+    if (!this.#isLeaving) this.stream?.end();
+    this.#isLeaving = true;
+  }
+
+  protected receive({ joined, records, acknowledged, lost, revoked }: ConsumeRecordsResponseOutput): void {
+    this.token = joined?.resumeToken ?? this.token;
+    for (const record of records?.records ?? []) this.#held.set(idKey(record.deliveryId), record);
+    for (const id of (acknowledged ?? lost)?.deliveryIds ?? []) {
+      this.#processed.delete(idKey(id));
+      this.#held.delete(idKey(id));
+    }
+    for (const { topic, partition } of revoked?.positions ?? []) {
+      for (const [key, record] of this.#held)
+        if (record.topic === topic && record.partition === partition) this.#held.delete(key);
+    }
+  }
+}
