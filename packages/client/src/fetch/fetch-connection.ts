@@ -31,8 +31,6 @@ export interface FetchConnectionOptions {
   readonly readerId: string | undefined;
   readonly filter: FetchFilter | undefined;
   readonly rackId: string | undefined;
-  /** The broker is probed after this period of silence. Default: 1.5 s. */
-  readonly probeAfterMs?: number | undefined;
   readonly onResult: (result: FetchPartitionResultOutput) => void;
   /** Called after each message, including empty ones, when its results were handled. */
   readonly onHeard: () => void;
@@ -160,12 +158,12 @@ export class FetchConnection {
     return stream;
   }
 
-  /** Sets the timer that probes the broker after `probeAfterMs` without a message. */
+  /** Sets the timer that probes the broker after `SILENT_MS` without a message. */
   #listen(): void {
-    const { clock, probeAfterMs = SILENT_MS } = this.#options;
+    const { clock } = this.#options;
     const quietMs = clock.monotonicMs() - this.#heardMs;
-    this.#timer = clock.setTimer(Math.max(1, Math.ceil(probeAfterMs - quietMs)), () => {
-      if (clock.monotonicMs() - this.#heardMs < probeAfterMs) this.#listen();
+    this.#timer = clock.setTimer(Math.max(1, Math.ceil(SILENT_MS - quietMs)), () => {
+      if (clock.monotonicMs() - this.#heardMs < SILENT_MS) this.#listen();
       else this.#probe();
     });
   }

@@ -45,8 +45,6 @@ export interface FetcherOptions extends StorageStallOptions {
   /** See `ConsumerOptions.readerId`. */
   readonly readerId?: string | undefined;
   readonly filter?: FetchFilter | undefined;
-  /** See `FetchConnectionOptions`. */
-  readonly probeAfterMs?: number | undefined;
   /** Looks up the group's committed offsets. Undefined without a group. */
   readonly committed?: CommittedOffsetLookup | undefined;
   /** Called when a group starts reading the partition at its position. */
@@ -453,7 +451,6 @@ export class Fetcher {
       isolationLevel: settings.isolationLevel,
       readerId,
       filter,
-      probeAfterMs: this.#options.probeAfterMs,
       rackId: this.#replicas.rack,
       onResult: (result) => this.#pushed(connection, result),
       onHeard: () => this.#heard(connection),

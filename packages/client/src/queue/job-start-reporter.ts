@@ -74,7 +74,7 @@ export class JobStartReporter<K, V> {
 
   /** Whether records with this rule have to wait while another suspect runs. They must not take the place of other records meanwhile. */
   waitsForJob(rule: ShareStartRuleOutput): boolean {
-    return this.#alone !== undefined && isSuspect(rule) && rule === 'SHARE_START_RULE_ALONE';
+    return this.#alone !== undefined && rule === 'SHARE_START_RULE_ALONE';
   }
 
   /** Returns the record if the application can have it at once. A suspect comes from `takeConfirmed` later. */

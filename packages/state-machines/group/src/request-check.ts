@@ -44,8 +44,9 @@ function checkConsumerHeartbeat(request: ConsumerHeartbeatRequest): Failure | un
     [isJoin && rebalanceTimeoutMs === undefined, 'joins without a rebalance timeout'],
     [!isInt32(rebalanceTimeoutMs ?? 0, 0), `has the rebalance timeout ${rebalanceTimeoutMs}`],
     [
-      request.sessionTimeoutMs !== undefined && !isInt32(request.sessionTimeoutMs, 1_000),
-      `has the session timeout ${request.sessionTimeoutMs}, below 1000 ms`,
+      request.sessionTimeoutMs !== undefined &&
+        !(request.sessionTimeoutMs >= 1_000 && request.sessionTimeoutMs <= 45_000),
+      `has the session timeout ${request.sessionTimeoutMs}, outside of 1000 to 45000 ms`,
     ],
     [isJoin && topics === undefined && pattern === undefined, 'joins without subscribed topics'],
     [isShare && isJoin && topics?.length === 0, 'joins without subscribed topics'],

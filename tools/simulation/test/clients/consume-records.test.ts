@@ -151,7 +151,7 @@ describe('ConsumeRecords', () => {
     it(
       'stops at a record that is too large only after the earlier ones',
       withTopic(1, async (s) => {
-        await s.send(['before', 'x'.repeat(100_000), 'after']);
+        await s.send(['before', 'x'.repeat(65_500), 'after']);
         const consumer = await s.holding(1, { maxMessageBytes: 65_536 });
         consumer.acknowledge();
         await s.until(() => consumer.end);

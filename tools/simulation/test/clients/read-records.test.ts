@@ -98,14 +98,25 @@ describe('ReadRecords', () => {
   it(
     'names a record that is too large, and offers two ways on @extended',
     withTopic(1, async (s) => {
-      await s.send(['before', 'x'.repeat(100_000), 'after']);
+      await s.send(['before', 'x'.repeat(65_500), 'after']);
       const reader = await s.readAll({ maxMessageBytes: 65_536 });
       expect(String(reader.end)).to.match(/MESSAGE_TOO_LARGE.*offset 1 of orders/);
       reader.open(s.brokers[1], { omitOversized: true });
       await s.until(() => reader.end);
       expect(reader.values).to.deep.equal(['before', '', 'after']);
       const { values } = await s.readAll({ maxMessageBytes: reader.records[1]!.omittedBytes });
-      expect(values[1]).to.have.length(100_000);
+      expect(values[1]).to.have.length(65_500);
+    }),
+  );
+
+  it(
+    'sends the client on if its broker cannot reach a leader that is alive @extended',
+    withTopic(3, async (s) => {
+      const reader = s.read({ follow: true });
+      await s.until(() => reader.told('caughtUp').length);
+      s.fixture.network.cut(`gateway of ${s.brokers[0]}`, s.brokers[1]);
+      await s.until(() => reader.end);
+      expect(String(reader.end)).to.contain(`has not reached the broker at ${s.brokers[1]}`);
     }),
   );
 });

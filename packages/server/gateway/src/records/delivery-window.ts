@@ -73,24 +73,34 @@ export class DeliveryWindow {
   /** `records` were acknowledged together. */
   acknowledge(records: readonly SentRecord[], nowMs: number): void {
     if (records.length === 0) return;
-    const { minRecords, processingTimeoutMs } = this.#limits;
-    const largest = Math.max(this.#size, MAX_GROWTH * this.#records);
+    const held = this.#records;
+    const isFirst = this.#acknowledgedCount === 0;
     const oldest = records.reduce((one, other) => (other.sentMs < one.sentMs ? other : one));
     for (const record of records) this.remove(record);
     this.#acknowledgedCount += records.length;
     this.#progressMs = nowMs;
 
     const latencyMs = Math.max(1, nowMs - oldest.sentMs);
-    // Records hardly wait in the smallest window, so this latency replaces one from a time when they were faster.
-    const isSmallest =
-      this.#size <= minRecords && this.#acknowledgedCount - oldest.acknowledgedBefore <= minRecords;
-    this.#minLatencyMs = isSmallest ? latencyMs : Math.min(this.#minLatencyMs, latencyMs);
-    const rate = (this.#acknowledgedCount - oldest.acknowledgedBefore) / latencyMs;
+    const count = this.#acknowledgedCount - oldest.acknowledgedBefore;
+    const rate = count / latencyMs;
+    // Records that reach an idle client may arrive just before its timer, so their latency is too short. A very
+    // short one corrects itself, because it leads to the smallest window.
+    const wasIdle = latencyMs > QUEUED_WORK_MS && this.#records === 0 && (isFirst || held < this.#size);
+    const wanted = wasIdle ? this.#size : rate * this.#workMs(latencyMs, count);
     // A client that acknowledges a whole window at once must finish it well within its timeout.
-    const workMs = Math.min(LATENCY_GAIN * this.#minLatencyMs + QUEUED_WORK_MS, processingTimeoutMs / 2);
+    const safe = (rate * this.#limits.processingTimeoutMs) / 2;
+    const largest = Math.max(this.#size, MAX_GROWTH * held);
     this.#size = this.#clamp(
-      Math.min(largest, Math.max(this.#size - records.length, Math.floor(rate * workMs))),
+      Math.max(this.#size - records.length, Math.floor(Math.min(wanted, safe, largest))),
     );
+  }
+
+  /** Returns the time that the window should cover. `count` records were acknowledged within `latencyMs`. */
+  #workMs(latencyMs: number, count: number): number {
+    // Records hardly wait in the smallest window, so this latency replaces one from a time when they were faster.
+    const isSmallest = Math.max(this.#size, count) <= this.#limits.minRecords;
+    this.#minLatencyMs = isSmallest ? latencyMs : Math.min(this.#minLatencyMs, latencyMs);
+    return LATENCY_GAIN * this.#minLatencyMs + QUEUED_WORK_MS;
   }
 
   #clamp(size: number): number {

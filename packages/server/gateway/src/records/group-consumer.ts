@@ -190,9 +190,7 @@ export class GroupConsumer implements RecordSink {
 
   /** Like `flush`, for the acknowledgements of an earlier stream that still wait for the join. */
   async flushEarlier(): Promise<void> {
-    if (this.#deliveries.earlier.size === 0) return;
-    await this.#joining;
-    await this.#partitions.whenStarted();
+    if (this.#deliveries.earlier.size > 0) await this.#joining.then(() => this.#partitions.whenStarted());
     await this.#committer.commit();
   }
 

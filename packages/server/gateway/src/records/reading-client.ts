@@ -16,6 +16,7 @@ import {
 import { isFailure, isTopicName, TidemarkError, type IsolationLevel, type TopicId } from '@tidemark/core';
 import { connectCaller } from '../caller-connection.ts';
 import type { GatewayContext } from '../context.ts';
+import { BrokerLinks } from './broker-links.ts';
 
 export type ReadingContext = GatewayContext & BrokerContext;
 
@@ -62,7 +63,10 @@ export class ReadingClient {
   readonly #closing = new AbortController();
   readonly #release: () => void;
   readonly #onFailed: (thrown: unknown) => void;
-  #stopWatching: (() => void) | undefined;
+  readonly #links: BrokerLinks;
+  readonly #stopWatching: () => void;
+  #image: ReadingContext['metadata']['image'];
+  #watch: { readonly topics: readonly string[]; readonly onChange: () => void } | undefined;
 
   /** Throws THROTTLING_QUOTA_EXCEEDED. `onFailed` must end the stream. */
   constructor(context: ReadingContext, caller: Caller, onFailed: (thrown: unknown) => void) {
@@ -70,10 +74,17 @@ export class ReadingClient {
     const { requestTimeoutMs, retryBackoff } = READ_SETTINGS;
     this.context = context;
     this.caller = caller;
-    this.wiring = createWiring({ ...connection, skipTopicCreation: true });
+    this.#links = new BrokerLinks(connection, (error) => this.fail(error));
+    const transport = (address: string) => this.#links.connect(address);
+    this.wiring = createWiring({ ...connection, transport, skipTopicCreation: true });
     this.leaders = new LeaderCalls({ ...this.wiring, requestTimeoutMs, retryBackoff });
     this.#release = release;
     this.#onFailed = onFailed;
+    this.#image = context.metadata.image;
+    // The stream looks at an image only after the other parts of the node have applied it.
+    this.#stopWatching = context.metadata.onImage(
+      () => void this.supervise(Promise.resolve().then(() => this.#onImage())),
+    );
   }
 
   /** This signal aborts when the client is closed. */
@@ -132,21 +143,7 @@ export class ReadingClient {
 
   /** Calls `onChange` when one of the topics has changed, and ends the stream if the caller loses its permission. */
   watchTopics(topics: readonly string[], onChange: () => void): void {
-    const { metadata } = this.context;
-    let seen = metadata.image;
-    const check = (): void => {
-      const [before, image] = [seen, metadata.image];
-      if (this.signal.aborted || before === image) return;
-      seen = image;
-      this.#authorize(topics);
-      if (topics.every((topic) => before.topicByName(topic) === image.topicByName(topic))) return;
-      // The library repeats a refresh that fails.
-      this.wiring.metadata.refreshed(READ_SETTINGS.requestTimeoutMs).catch(() => undefined);
-      onChange();
-    };
-    this.signal.throwIfAborted();
-    // The check waits until the other parts of the node have applied the image.
-    this.#stopWatching = metadata.onImage(() => void this.supervise(Promise.resolve().then(check)));
+    this.#watch = { topics, onChange };
   }
 
   /** With `groupId`, the position of a group that is bound to the topic is that of its first binding. */
@@ -172,10 +169,28 @@ export class ReadingClient {
 
   close(): void {
     this.#closing.abort(new Interrupted());
-    this.#stopWatching?.();
+    this.#stopWatching();
     this.wiring.metadata.close();
     this.wiring.connections.close();
+    this.#links.close();
     this.#release();
+  }
+
+  #onImage(): void {
+    const [before, { image }] = [this.#image, this.context.metadata];
+    const { metadata } = this.wiring;
+    if (this.signal.aborted || before === image) return;
+    this.#image = image;
+    for (const { id } of metadata.brokers)
+      if (image.broker(id)?.fenced !== false && before.broker(id)?.fenced === false)
+        this.#links.onFenced(metadata.address(id)!);
+    if (this.#watch === undefined) return;
+    const { topics, onChange } = this.#watch;
+    this.#authorize(topics);
+    if (topics.every((topic) => before.topicByName(topic) === image.topicByName(topic))) return;
+    // The library repeats a refresh that fails.
+    metadata.refreshed(READ_SETTINGS.requestTimeoutMs).catch(() => undefined);
+    onChange();
   }
 
   #authorize(topics: readonly string[]): void {

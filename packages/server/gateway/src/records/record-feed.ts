@@ -46,8 +46,6 @@ export interface FeedOptions extends MessageLimit {
 const MAX_OPEN_BYTES = 1024 * 1024;
 /** How long a stream may keep memory while others wait for it. */
 const TURN_MS = 500;
-/** The metadata reports failed leaders, so probes only have to find broken links. */
-const PROBE_AFTER_MS = 60_000;
 
 export class RecordFeed {
   readonly #client: ReadingClient;
@@ -84,7 +82,6 @@ export class RecordFeed {
       calls: client.leaders,
       metrics: this.#metrics,
       filter: groupId === undefined ? undefined : { groupId },
-      probeAfterMs: PROBE_AFTER_MS,
       onUpdate: wake,
       onTruncation: wake,
       onDeletion: wake,
@@ -132,7 +129,11 @@ export class RecordFeed {
     this.#isScheduled = true;
     queueMicrotask(() => {
       this.#isScheduled = false;
-      if (!this.#isClosed) this.#run();
+      try {
+        if (!this.#isClosed) this.#run();
+      } catch (thrown) {
+        this.#client.fail(thrown);
+      }
     });
   }
 

@@ -27,7 +27,7 @@ export interface StoredConsumer {
   /** The assignor that the member prefers. */
   readonly assignor: string | undefined;
   readonly classic: ClassicMetadata | undefined;
-  /** The member has asked for a shorter session than that of its group. Kafka has no such field. */
+  /** The member has asked for another session timeout than that of its group. Kafka has no such field. */
   readonly sessionTimeoutMs?: number | undefined;
 }
 

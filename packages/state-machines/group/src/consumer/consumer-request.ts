@@ -17,7 +17,7 @@ export interface ConsumerHeartbeat {
   readonly takesOver?: boolean | undefined;
   /** The member that takes over still has the records of the old one, so it also takes over its revocations. */
   readonly resumes?: boolean | undefined;
-  /** With a join: shortens the session of this member. */
+  /** With a join: replaces the group's session timeout for this member. */
   readonly sessionTimeoutMs?: number | undefined;
   /** 0 to join, -1 to leave, -2 if a static member leaves for a restart. */
   readonly memberEpoch: number;

@@ -92,9 +92,7 @@ export class LiveGroup {
 
   sessionTimeoutMs(memberId: MemberId, groupTimeoutMs: number): number {
     const member = this.state.members.get(memberId);
-    return (
-      member?.classic?.sessionTimeoutMs ?? Math.min(member?.sessionTimeoutMs ?? Infinity, groupTimeoutMs)
-    );
+    return member?.classic?.sessionTimeoutMs ?? member?.sessionTimeoutMs ?? groupTimeoutMs;
   }
 
   /** Gives every member a new session and drops those of former members. */

@@ -1,0 +1,124 @@
+// The connections of one stream of records to the brokers. They use what this broker knows and a remote client does
+// not: it has the metadata itself, and it learns at once when the controller fences another broker.
+
+import type { CallStream, Connection } from '@tidemark/client/internal';
+import { TidemarkError, type Clock } from '@tidemark/core';
+import { clusterService, groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
+import type { ClusterAccess } from '../context.ts';
+
+const LOCAL_PATHS: ReadonlySet<string> = new Set([
+  clusterService.GetMetadata.path,
+  clusterService.WatchMetadata.path,
+  groupService.FindCoordinator.path,
+]);
+
+/** The controller fences a broker that has failed well within this time. */
+const UNREACHABLE_MS = 10_000;
+/** A stream without records gives no sign of success, so failures further apart than this count as separate. */
+const SAME_OUTAGE_MS = 30_000;
+const MIN_FAILURES = 3;
+
+export class BrokerLinks {
+  readonly access: ClusterAccess & { readonly clock: Clock };
+  /** Calls to a broker keep failing although it is not fenced. Another broker may be able to reach it. */
+  readonly onUnreachable: (error: TidemarkError) => void;
+  readonly #links = new Map<string, BrokerLink>();
+
+  constructor(access: BrokerLinks['access'], onUnreachable: BrokerLinks['onUnreachable']) {
+    this.access = access;
+    this.onUnreachable = onUnreachable;
+  }
+
+  connect(address: string): Connection {
+    const link = this.#links.get(address) ?? new BrokerLink(this, address);
+    this.#links.set(address, link);
+    return link;
+  }
+
+  /** Fails the calls that wait for a broker, which may be frozen, so that they go to its successors. */
+  onFenced(address: string): void {
+    this.#links.get(address)?.close();
+  }
+
+  close(): void {
+    for (const link of this.#links.values()) link.close();
+  }
+}
+
+/** A link connects again when it is used after `close`. */
+class BrokerLink implements Connection {
+  readonly address: string;
+  readonly isMonitored = true;
+  readonly #links: BrokerLinks;
+  #connection: Connection | undefined;
+  #outage: { readonly sinceMs: number; lastMs: number; failures: number } | undefined;
+
+  constructor(links: BrokerLinks, address: string) {
+    this.#links = links;
+    this.address = address;
+  }
+
+  async unary<Request, Response>(
+    method: CallDefinition<Request, Response>,
+    request: Request,
+    options?: CallOptions,
+  ): Promise<Response> {
+    const local = this.#localLink(method.path);
+    if (local !== undefined) return local.unary(method, request, options);
+    const connection = this.#connect();
+    try {
+      const response = await connection.unary(method, request, options);
+      this.#outage = undefined;
+      return response;
+    } catch (thrown) {
+      if (thrown instanceof TidemarkError) this.#onFailure(connection);
+      throw thrown;
+    }
+  }
+
+  stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
+    const local = this.#localLink(method.path);
+    if (local !== undefined) return local.stream(method);
+    const connection = this.#connect();
+    const stream = connection.stream(method);
+    let isCancelled = false;
+    stream.on('data', () => (this.#outage = undefined));
+    stream.on('error', () => isCancelled || this.#onFailure(connection));
+    return {
+      on: stream.on.bind(stream),
+      write: (message, taken) => stream.write(message, taken),
+      end: () => stream.end(),
+      cancel: () => {
+        isCancelled = true;
+        stream.cancel();
+      },
+    };
+  }
+
+  close(): void {
+    const connection = this.#connection;
+    this.#connection = undefined;
+    this.#outage = undefined;
+    connection?.close();
+  }
+
+  #localLink(path: string): Connection | undefined {
+    const own = this.#links.access.brokers[0]!;
+    return own !== this.address && LOCAL_PATHS.has(path) ? this.#links.connect(own) : undefined;
+  }
+
+  #connect(): Connection {
+    return (this.#connection ??= this.#links.access.transport(this.address));
+  }
+
+  #onFailure(connection: Connection): void {
+    if (connection !== this.#connection) return;
+    const nowMs = this.#links.access.clock.monotonicMs();
+    if (this.#outage === undefined || nowMs > this.#outage.lastMs + SAME_OUTAGE_MS)
+      this.#outage = { sinceMs: nowMs, lastMs: nowMs, failures: 0 };
+    this.#outage.lastMs = nowMs;
+    if (++this.#outage.failures < MIN_FAILURES || nowMs < this.#outage.sinceMs + UNREACHABLE_MS) return;
+    const text = `this broker has not reached the broker at ${this.address} for ${UNREACHABLE_MS} ms; resume on another one`;
+    this.#links.onUnreachable(new TidemarkError('NETWORK_EXCEPTION', text));
+  }
+}
