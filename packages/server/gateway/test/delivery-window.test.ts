@@ -24,7 +24,7 @@ function heldAfter(steps: number, pace: Pace, limits: Partial<WindowLimits> = {}
 
 describe('the window of a consumer', () => {
   it('holds about a second of work', () => {
-    expect(heldAfter(500, () => [1, 20])).to.be.within(40, 60);
+    expect(heldAfter(500, () => [1, 20])).to.be.within(25, 60);
     expect(heldAfter(500, () => [1, 30_000])).to.be.within(2, 3);
     expect(heldAfter(50, (held) => [held, 20 * held])).to.be.within(40, 70);
   });

@@ -161,6 +161,24 @@ describe('ConsumeRecords', () => {
       }),
     );
 
+    it(
+      'keeps up with a trickle although each message costs it 300 ms',
+      withTopic(1, async (s) => {
+        const consumer = s.consume();
+        let working = Promise.resolve();
+        consumer.onResponse = ({ records }) => {
+          if (records)
+            working = working
+              .then(() => s.fixture.pause(300))
+              .then(() => consumer.acknowledge(records.records));
+        };
+        for (let round = 0; round < 200; round++)
+          await Promise.all([s.send(numbers(5)), s.fixture.pause(40)]);
+        await s.fixture.pause(2_000);
+        expect(await s.committed()).to.equal(1_000);
+      }),
+    );
+
     for (const fault of ['killed', 'frozen'] as const) {
       for (const victim of [0, 1, 2]) {
         it(

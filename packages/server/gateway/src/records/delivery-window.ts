@@ -27,6 +27,10 @@ const QUEUED_WORK_MS = 1_000;
 const LATENCY_GAIN = 1.5;
 /** The window grows to at most this multiple of the records that the client has had at once. */
 const MAX_GROWTH = 8;
+/** A slow client that has not answered this many small messages gets the next records together. */
+const MAX_SMALL_MESSAGES = 3;
+const SMALL_MESSAGE_BYTES = 32 * 1024;
+const SLOW_MS = 50;
 
 export class DeliveryWindow {
   readonly #limits: WindowLimits;
@@ -36,6 +40,11 @@ export class DeliveryWindow {
   #acknowledgedCount = 0;
   #minLatencyMs = Infinity;
   #progressMs = 0;
+  /** The last few messages, as far as they were sent after all acknowledged records. */
+  #unanswered: { readonly sentMs: number; bytes: number }[] = [];
+  #isSlow = false;
+  /** A refill begins when half of the window is free, and lasts until it is full. */
+  #isRefilling = true;
 
   constructor(limits: WindowLimits) {
     this.#limits = limits;
@@ -53,8 +62,9 @@ export class DeliveryWindow {
 
   get room(): Room {
     const free = this.#size - this.#records;
-    // A client that acknowledges single records would otherwise get a message for each.
-    const isWorthSending = free >= this.#size / 8 || this.#records < this.#limits.minRecords;
+    // Many clients pay for each message, for example with a commit, so a window must not crumble into small ones.
+    const isWorthSending =
+      (this.#isRefilling && !this.#hasSmallMessages) || this.#records < this.#limits.minRecords;
     return { records: isWorthSending ? free : 0, bytes: this.#limits.maxBytes - this.#bytes };
   }
 
@@ -62,6 +72,10 @@ export class DeliveryWindow {
     if (this.#records === 0) this.#progressMs = sentMs;
     this.#records += 1;
     this.#bytes += bytes;
+    if (this.#records >= this.#size) this.#isRefilling = false;
+    const last = this.#unanswered.at(-1);
+    if (last?.sentMs === sentMs) last.bytes += bytes;
+    else if (this.#unanswered.push({ sentMs, bytes }) > MAX_SMALL_MESSAGES) this.#unanswered.shift();
   }
 
   /** Frees the room of a record that will not be acknowledged. */
@@ -81,6 +95,8 @@ export class DeliveryWindow {
     this.#progressMs = nowMs;
 
     const latencyMs = Math.max(1, nowMs - oldest.sentMs);
+    this.#isSlow = latencyMs > SLOW_MS;
+    this.#unanswered = this.#unanswered.filter(({ sentMs }) => sentMs > records.at(-1)!.sentMs);
     const count = this.#acknowledgedCount - oldest.acknowledgedBefore;
     const rate = count / latencyMs;
     // Records that reach an idle client may arrive just before its timer, so their latency is too short. A very
@@ -93,6 +109,12 @@ export class DeliveryWindow {
     this.#size = this.#clamp(
       Math.max(this.#size - records.length, Math.floor(Math.min(wanted, safe, largest))),
     );
+    this.#isRefilling = this.#records <= this.#size / 2;
+  }
+
+  get #hasSmallMessages(): boolean {
+    if (!this.#isSlow || this.#records < INITIAL_RECORDS) return false;
+    return this.#unanswered.filter(({ bytes }) => bytes < SMALL_MESSAGE_BYTES).length === MAX_SMALL_MESSAGES;
   }
 
   /** Returns the time that the window should cover. `count` records were acknowledged within `latencyMs`. */

@@ -41,6 +41,8 @@ const NO_ROOM: Room = { records: 0, bytes: 0 };
 const SKIPPED_COMMIT_MS = 1_000;
 /** The coordinator cannot see a client's progress, so `ProgressWatch` limits a revocation instead. */
 const REBALANCE_TIMEOUT_MS = 2 ** 31 - 1;
+/** The ledgers get memory for this many records before each message. */
+const MESSAGE_RECORDS = 1_000;
 const LEAVE_TIMEOUT_MS = 1_000;
 
 export class GroupConsumer implements RecordSink {
@@ -149,7 +151,7 @@ export class GroupConsumer implements RecordSink {
     if (nowMs >= this.#partitions.revokingSinceMs + join.processingTimeoutMs) return NO_ROOM;
     const { records, bytes } = window.room;
     const wanted = Math.min(records, 2 * join.maxRecords - size);
-    if (wanted > 0) this.#memory.resize(this.#deliveryCount + 1);
+    if (wanted > 0) this.#memory.resize(this.#deliveryCount + Math.min(wanted, MESSAGE_RECORDS));
     return { records: Math.min(wanted, this.#memory.capacity - this.#deliveryCount), bytes };
   }
 
