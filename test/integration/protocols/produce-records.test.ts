@@ -32,6 +32,8 @@ describe('producing over plain gRPC', () => {
   before(async () => {
     broker = await SecuredBroker.start({
       listeners: 'CLIENT://127.0.0.1:0,CLIENT_SASL://127.0.0.1:0,HTTP://127.0.0.1:0',
+      'message.max.bytes': '5500000',
+      'socket.request.max.bytes': '6000000',
       'auto.create.topics.enable': 'true',
       'record.streams.max.bytes': `${8 * 1024 * 1024}`,
     });
@@ -79,6 +81,14 @@ describe('producing over plain gRPC', () => {
       const call = produce(client, { topic: 'invalid', records, ...fields });
       expect(await statusName(call), JSON.stringify(fields)).to.equal('INVALID_ARGUMENT');
     }
+  });
+
+  it('stores records up to the limits of the topic and the listener', async () => {
+    const { client } = broker.caller('CLIENT');
+    const send = (bytes: number) =>
+      produce(client, { topic: 'huge', records: [{ value: Buffer.alloc(bytes) }] });
+    expect(await statusName(send(5_000_000))).to.equal('OK');
+    expect(await send(5_999_950).catch(String)).to.match(/MESSAGE_TOO_LARGE: .*socket.request.max.bytes/);
   });
 
   it('lets streams and calls wait while the memory for writes is in use', async () => {

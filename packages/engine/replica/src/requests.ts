@@ -73,8 +73,8 @@ export interface ProduceRequest {
   /** Optional. */
   readonly trace?: ProduceTrace | undefined;
   readonly traffic?: AppendObserver | undefined;
-  /** An earlier attempt may have stored some of the records. `produce/resent-batch.ts` has the rules. */
-  readonly isResend?: boolean | undefined;
+  /** An attempt up to this long ago may have stored some of the records. See `produce/resent-batch.ts`. */
+  readonly resendAgeMs?: number | undefined;
 }
 
 /** The result of a successful append. */

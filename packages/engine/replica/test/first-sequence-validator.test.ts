@@ -68,17 +68,16 @@ describe('the first batches of a producer', () => {
     expect([await sent(0), await sent(1)]).deep.equal(['ok', 'ok']);
   });
 
-  it('are not stored again if a broker resends them after the producer was forgotten', async () => {
+  const resent = async (sequence: number, resendAgeMs: number): Promise<string> => {
+    const partitions = [{ address: at('t'), currentLeaderEpoch: undefined, bytes: sequenced(sequence) }];
+    const { outcomes } = node.producePath.produce({ acks: 'all', timeoutMs: 1_000, partitions, resendAgeMs });
+    const { failure, receipt } = (await node.clock.settle(outcomes))[0]!;
+    return failure?.error ?? (receipt!.duplicate ? 'duplicate' : 'ok');
+  };
+
+  it('can be resent for a forgotten producer only if the first attempt is too recent to be forgotten', async () => {
     await expire();
-    const partitions = [{ address: at('t'), currentLeaderEpoch: undefined, bytes: sequenced(0) }];
-    const { outcomes } = node.producePath.produce({
-      acks: 'all',
-      timeoutMs: 1_000,
-      partitions,
-      isResend: true,
-    });
-    const { failure } = (await node.clock.settle(outcomes))[0]!;
-    expect(failure?.error).equal('UNKNOWN_PRODUCER_ID');
+    expect([await resent(0, DAY_MS), await resent(1, 5_000)]).deep.equal(['UNKNOWN_PRODUCER_ID', 'ok']);
   });
 
   it('are checked for each producer of a request', async () => {

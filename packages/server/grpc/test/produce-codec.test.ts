@@ -68,8 +68,6 @@ describe('produce codec', () => {
         expect(decodeProduceRecordsRequest(wire)).to.deep.equal(requestDeserialize(wire));
       }),
     );
-    const large = requestSerialize({ records: [{ value: Buffer.alloc(4 * 1024 * 1024) }] });
-    expect(() => decodeProduceRecordsRequest(large)).to.throw(/^MESSAGE_TOO_LARGE: .* divide its records/);
     const many = requestSerialize({ records: new Array(100_001).fill({}) });
     expect(() => decodeProduceRecordsRequest(many)).to.throw(/^INVALID_REQUEST: .* at most 100000/);
   });

@@ -12,6 +12,7 @@ import type {
 } from '@tidemark/messages';
 import { ResumingProducer } from '../../src/clients/resuming-producer.ts';
 import { ClientFixture, failureOf } from './client-fixture.ts';
+import { BackedUpCluster } from './lost-cluster.ts';
 
 const topic = 'jobs-orders';
 const LARGE = 'x'.repeat(3_000);
@@ -269,6 +270,36 @@ describe('ProduceRecordStream', () => {
       expect(resumed).to.deep.include({ error: 'OUT_OF_ORDER_SEQUENCE_NUMBER', outcomes: [] });
     },
   );
+
+  scenario(
+    'recognizes resent records that were deleted, also on another leader',
+    async (cluster, fixture) => {
+      const writes = [write(0, 'a'), write(0, 'b')];
+      const { tokens } = await cluster.stream({}, writes.slice(0, 1));
+      await fixture.admin.topics.deleteRecords([{ topic, partition: 0, beforeOffset: 1 }]);
+      fixture.hosts[0]!.end('kill');
+      await fixture.pause(4_000);
+      const resumed = await cluster.stream({ resumeToken: tokens[0]!, resendCount: 2 }, writes);
+      expect(resumed.outcomes).to.deep.equal(['duplicate', 'stored']);
+    },
+  );
+
+  it('rejects a token from before a restore, even if its producer ID is issued again @extended', async () => {
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      await cluster.createTopics([topic]);
+      await cluster.backUp();
+    });
+    let resumeToken: Uint8Array;
+    const restored = await lost.restored(async ({ fixture }) => {
+      resumeToken = (await new Cluster(fixture).stream({}, [])).tokens[0]!;
+    });
+    await restored.restored(async ({ fixture }) => {
+      const cluster = new Cluster(fixture);
+      await cluster.stream({}, [write(0, 'of another producer')]);
+      const resumed = await cluster.stream({ resumeToken, resendCount: 1 }, [write(0, 'a')]);
+      expect(resumed).to.deep.include({ error: 'UNKNOWN_TOPIC_ID', outcomes: [] });
+    });
+  });
 });
 
 describe('ProduceRecords', () => {

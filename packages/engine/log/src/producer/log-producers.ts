@@ -5,6 +5,7 @@ import type { AppendBatch } from '../append/appender.ts';
 import type { LogState } from '../log-state.ts';
 import type { TransactionStart } from '../transaction/pending-transactions.ts';
 import type { ProducerBudget } from './producer-budget.ts';
+import { RETRY_WINDOW_MS } from './producer-budget.ts';
 import type { ProducerEntry } from './producer-sequences.ts';
 import { encodeProducerSnapshot } from './producer-snapshot.ts';
 import { SCHEDULED_PRODUCER_ID, type ProducerMarker } from './producer-state.ts';
@@ -64,6 +65,12 @@ export class LogProducers {
   /** Returns THROTTLING_QUOTA_EXCEEDED if the node has no memory for another producer in this partition. */
   checkNewProducer(): Failure | undefined {
     return this.#budget.checkNewProducer(this.#state.producers);
+  }
+
+  /** How long a producer is remembered after its last batch, at least, in ms. */
+  get minRetentionMs(): number {
+    const { config, producers } = this.#state;
+    return producers.isFull ? 0 : Math.min(config.producerIdExpirationMs, RETRY_WINDOW_MS);
   }
 
   /** Called by a new leader: no producer with an ID from `nextProducerId` on has written to this log yet. */

@@ -362,6 +362,11 @@ export class ProducerState {
     return entry;
   }
 
+  /** Each new producer evicts another one, however recent that is. */
+  get isFull(): boolean {
+    return this.#idle.size >= this.#maxProducers;
+  }
+
   #evict(): void {
     while (this.#idle.size > this.#maxProducers) {
       const [oldest, second] = this.#idle.keys();

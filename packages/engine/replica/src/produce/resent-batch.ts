@@ -1,4 +1,4 @@
-// The rules for a request with `isResend`, whose single batch may overlap earlier ones in any way. Its producer sends
+// The rules for a request with `resendAgeMs`, whose single batch may overlap earlier ones in any way. Its producer sends
 // one batch at a time, so the log has every record up to the producer's last sequence.
 
 import { failure, partitionName, type Failure } from '@tidemark/core';
@@ -22,8 +22,10 @@ const MAX_DISTANCE = 2 ** 30;
 
 /** A producer that the log has forgotten can continue with any sequence, which would store a resent batch twice. */
 export const resendCheck: AppendCheck = ({ request, entry, partition }) => {
-  if (request.isResend !== true || entry.bytes.length < BATCH_HEADER_BYTES) return undefined;
+  if (request.resendAgeMs === undefined || entry.bytes.length < BATCH_HEADER_BYTES) return undefined;
   const { producers } = partition.log;
+  // `mayHaveForgotten` is also true for some producers that never wrote here, but a recent batch would be known.
+  if (request.resendAgeMs < producers.minRetentionMs) return undefined;
   const producerId = batchProducerId(entry.bytes);
   if (producers.get(producerId) !== undefined || !producers.mayHaveForgotten(producerId)) return undefined;
   const name = partitionName(partition.topic, partition.index);
@@ -39,7 +41,7 @@ export const resendCheck: AppendCheck = ({ request, entry, partition }) => {
  */
 export function findStoredPrefix({ request, entry, partition }: PendingAppend): StoredPrefix | undefined {
   const { bytes, currentLeaderEpoch } = entry;
-  if (request.isResend !== true || bytes.length < BATCH_HEADER_BYTES) return undefined;
+  if (request.resendAgeMs === undefined || bytes.length < BATCH_HEADER_BYTES) return undefined;
   if (partition.checkLeader(currentLeaderEpoch) !== undefined) return undefined;
   const last = partition.log.producers.get(batchProducerId(bytes))?.batches.at(-1);
   if (last?.epoch !== batchProducerEpoch(bytes)) return undefined;

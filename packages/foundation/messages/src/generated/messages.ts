@@ -2486,8 +2486,9 @@ export interface ForwardedBatch {
   'partition'?: (number);
   'leaderEpoch'?: (number);
   'batch'?: (Uint8Array);
-  'isResend'?: (boolean);
+  'resendAgeMs'?: (number);
   'transactionalId'?: (string);
+  '_resendAgeMs'?: "resendAgeMs";
 }
 
 export interface ForwardedBatchOutput {
@@ -2501,8 +2502,9 @@ export interface ForwardedBatchOutput {
   'partition': (number);
   'leaderEpoch': (number);
   'batch': (Uint8Array);
-  'isResend': (boolean);
+  'resendAgeMs'?: (number);
   'transactionalId': (string);
+  '_resendAgeMs'?: "resendAgeMs";
 }
 
 export interface ForwardedResult {

@@ -15,7 +15,6 @@ import {
   type DirectCall,
   type RequestSource,
 } from '@tidemark/grpc';
-import { MalformedRequest } from '@tidemark/messages';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';
@@ -68,7 +67,7 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
   onMessage(listener: (message: Received) => void): void {
     const receive = (message: unknown): void => {
       try {
-        if (message instanceof UndecodableRequest) throw new MalformedRequest(message.reason);
+        if (message instanceof UndecodableRequest) throw message.error;
         listener(message as Received);
       } catch (thrown) {
         this.fail(thrown);

@@ -12,7 +12,6 @@ import {
 } from '@tidemark/api';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { errorStatus, grpcStatus, resetCall, UndecodableRequest } from '@tidemark/grpc';
-import { MalformedRequest } from '@tidemark/messages';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';
@@ -82,7 +81,7 @@ export function unaryCallHandler<Context extends ProcessContext, Request, Respon
     const respond = async (): Promise<void> => {
       try {
         const { request } = call;
-        if (request instanceof UndecodableRequest) throw new MalformedRequest(request.reason);
+        if (request instanceof UndecodableRequest) throw request.error;
         const response = await runRequest(context, definition, request, info, onDenied);
         const startedMs = clock.monotonicMs();
         callback(null, response);

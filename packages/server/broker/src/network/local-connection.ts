@@ -9,7 +9,6 @@ import { abortReason } from '@tidemark/async';
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import { invariant, TidemarkError } from '@tidemark/core';
 import { errorFromStatus, UndecodableRequest, type CallDefinition, type CallOptions } from '@tidemark/grpc';
-import { MalformedRequest } from '@tidemark/messages';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import { serveStream } from '../grpc/serve-stream.ts';
 import type { ServedMethod } from '../grpc/services.ts';
@@ -114,7 +113,7 @@ export class LocalConnection implements Connection {
       defer,
       toHandler: (request) => {
         const received = codec.requestDeserialize(copied(client.requestSerialize(request)));
-        if (received instanceof UndecodableRequest) throw new MalformedRequest(received.reason);
+        if (received instanceof UndecodableRequest) throw received.error;
         return received;
       },
       toClient: (response) => client.responseDeserialize(copied(codec.responseSerialize(response))),

@@ -3,6 +3,7 @@
 // UndecodableRequest and returns the reason, while grpc-js alone would return INTERNAL.
 
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
+import { TidemarkError } from '@tidemark/core';
 import { requestShape } from '../definitions.ts';
 import { MessageReader, WIRE_BYTES } from '../protobuf-wire.ts';
 import type { MessageShape } from '../service-codecs.ts';
@@ -15,9 +16,12 @@ const MAX_CONTENT_REQUEST_BYTES = 4 * 1024 * 1024;
 /** Replaces a request that could not be decoded. */
 export class UndecodableRequest {
   readonly reason: string;
+  /** The error for the client. */
+  readonly error: TidemarkError;
 
-  constructor(reason: string) {
-    this.reason = reason;
+  constructor(cause: unknown) {
+    this.reason = cause instanceof Error ? cause.message : String(cause);
+    this.error = cause instanceof TidemarkError ? cause : new TidemarkError('INVALID_REQUEST', this.reason);
   }
 }
 
@@ -58,7 +62,7 @@ function guarded(method: AnyMethod, maxBytes: number): AnyMethod {
           checkStructure(method, bytes);
         return method.requestDeserialize(bytes);
       } catch (thrown) {
-        return new UndecodableRequest(thrown instanceof Error ? thrown.message : String(thrown));
+        return new UndecodableRequest(thrown);
       }
     },
   };

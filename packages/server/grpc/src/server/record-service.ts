@@ -17,7 +17,7 @@ import { MAX_CONTROL_REQUEST_BYTES, withDecodeLimits } from './decode-limits.ts'
 import { newItemBudget, readAcks, readHeader, chargeItemBudget, type ItemBudget } from './produce-codec.ts';
 import { withEncodedResponses } from './received-records-codec.ts';
 
-/** The size limit of a request, which equals the largest message that gRPC clients accept by default. */
+/** The size limit of a transaction. Other requests with records are limited by the listener. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
 
 function readNewRecord(reader: MessageReader, allowance: ItemBudget): NewRecordOutput {
@@ -83,7 +83,6 @@ function checkSize({ length }: Buffer, maxBytes = MAX_REQUEST_BYTES): void {
 }
 
 export function decodeProduceRecordsRequest(bytes: Buffer): ProduceRecordsRequestOutput {
-  checkSize(bytes);
   const allowance = newItemBudget();
   const request: ProduceRecordsRequestOutput = { topic: '', records: [], acks: 'ACKS_UNSPECIFIED' };
   const reader = new MessageReader(bytes);
@@ -95,7 +94,6 @@ export function decodeProduceRecordsRequest(bytes: Buffer): ProduceRecordsReques
 }
 
 function decodeProduceRecordStreamRequest(bytes: Buffer): ProduceRecordStreamRequestOutput {
-  checkSize(bytes);
   let write: TopicRecordsOutput | undefined;
   let kinds = 0;
   for (const reader = new MessageReader(bytes); reader.next();) {

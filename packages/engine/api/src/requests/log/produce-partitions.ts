@@ -125,8 +125,8 @@ export interface ProduceArrival {
   readonly traceParent: string | undefined;
   readonly traffic: CallerTraffic;
   readonly quota: CallerQuotas;
-  /** See `ForwardedBatch.is_resend`. */
-  readonly isResend?: boolean;
+  /** See `ForwardedBatch.resend_age_ms`. */
+  readonly resendAgeMs?: number | undefined;
 }
 
 /** Validates and appends in call order. `results` resolves when `acks` is satisfied. Throws `MalformedRequest`. */
@@ -158,7 +158,7 @@ export function startProduce(
         chargeTime: (workedMs) => void arrival.quota.use('request_percentage', workedMs),
         supportsJoin: !partitionsAdded,
         headerRule: permission.headerRule(),
-        isResend: arrival.isResend,
+        resendAgeMs: arrival.resendAgeMs,
         trace,
         traffic: arrival.traffic,
       });

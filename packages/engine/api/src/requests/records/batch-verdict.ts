@@ -76,3 +76,9 @@ export function judgeBatch(
   // The leader checks permissions before it looks for an earlier attempt.
   return { kind: isResend && name === 'TOPIC_AUTHORIZATION_FAILED' ? 'unknown' : 'refused', cause };
 }
+
+/** The router has not sent the batch. */
+export function judgeUnsentBatch(recordCount: number, cause: Failure): BatchVerdict {
+  if (errorTable[cause.error].retriable) return { kind: 'retry', cause, mayBeStored: false };
+  return recordCount > 1 ? { kind: 'split', count: recordCount >> 1 } : { kind: 'refused', cause };
+}

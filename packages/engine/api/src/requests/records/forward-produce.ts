@@ -67,7 +67,7 @@ export async function appendForwarded(
   const bytes = batch.length;
   if (!replicas.requestBudget.tryAcquire(bytes)) return { correlationId, throttleMs: MEMORY_BACKOFF_MS };
 
-  const { acks, topicId, partition, leaderEpoch, transactionalId, isResend } = forwarded;
+  const { acks, topicId, partition, leaderEpoch, transactionalId, resendAgeMs } = forwarded;
   const partitions = [
     {
       topic: '',
@@ -84,7 +84,7 @@ export async function appendForwarded(
   const { results, released } = startProduce(
     context,
     { acks, timeoutMs: COMMIT_TIMEOUT_MS, partitions, transactionalId, partitionsAdded: false },
-    { bytes, receivedMs, traceParent, traffic: context.traffic.of(caller), quota, isResend },
+    { bytes, receivedMs, traceParent, traffic: context.traffic.of(caller), quota, resendAgeMs },
     producePermission(context, caller),
   );
   void released.then(() => replicas.requestBudget.release(bytes));

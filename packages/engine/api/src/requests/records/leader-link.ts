@@ -22,14 +22,29 @@ export type OnResult = (result: ForwardedResult) => void;
 
 /** Batches share a message up to this size. */
 const MESSAGE_BYTES = 512 * 1024;
-/** An estimate for the fields that accompany a batch. */
-const FIELD_BYTES = 256;
+/** An upper bound for the numbers, tags and topic ID that accompany a batch. */
+const FIELD_BYTES = 128;
 /** The link is closed if no result arrives in an interval of this length, although batches wait for one. */
 const SILENCE_MS = 15_000;
+
+/** Returns an upper bound for the size of the batch in a message. A character takes up to three bytes. */
+export function forwardedBytes({
+  batch,
+  principal,
+  host,
+  clientId,
+  traceparent,
+  transactionalId,
+}: ForwardedBatchOutput): number {
+  const characters =
+    principal.length + host.length + clientId.length + traceparent.length + transactionalId.length;
+  return batch.length + FIELD_BYTES + 3 * characters;
+}
 
 export class LeaderLink {
   readonly address: string;
   readonly #clock: Clock;
+  readonly #messageBytes: number;
   readonly #stream: ForwardStream;
   readonly #pending = new Map<
     number,
@@ -41,7 +56,8 @@ export class LeaderLink {
   #hasHeard = false;
   #isClosed = false;
 
-  constructor(clock: Clock, address: string, stream: ForwardStream) {
+  constructor(clock: Clock, address: string, stream: ForwardStream, maxRequestBytes: number) {
+    this.#messageBytes = Math.min(MESSAGE_BYTES, maxRequestBytes);
     this.address = address;
     this.#clock = clock;
     this.#stream = stream;
@@ -61,9 +77,9 @@ export class LeaderLink {
 
   /** The batch is sent by the next `flush` at the latest. */
   add(batch: ForwardedBatchOutput, onResult: OnResult): void {
-    const bytes = batch.batch.length + FIELD_BYTES;
+    const bytes = forwardedBytes(batch);
     this.#pending.set(batch.correlationId, { batch, onResult });
-    if (this.#unsentBytes + bytes > MESSAGE_BYTES) this.flush();
+    if (this.#unsentBytes + bytes > this.#messageBytes) this.flush();
     this.#unsent.push(batch);
     this.#unsentBytes += bytes;
   }

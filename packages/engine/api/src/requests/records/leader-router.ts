@@ -8,7 +8,7 @@ import type { ForwardedBatchOutput } from '@tidemark/messages';
 import type { BrokerContext } from '../../node-context.ts';
 import { clientEndpoint } from '../cluster/metadata-responses.ts';
 import { appendForwarded } from './forward-produce.ts';
-import { LeaderLink, type ForwardStream, type OnResult } from './leader-link.ts';
+import { forwardedBytes, LeaderLink, type ForwardStream, type OnResult } from './leader-link.ts';
 
 /** Calls LogService.ForwardProduce on the PEER listener at `host:port`. Failures are events of the stream. */
 export type OpenForwardStream = (address: string) => ForwardStream;
@@ -18,6 +18,7 @@ export type RoutedBatch = Omit<ForwardedBatchOutput, 'correlationId' | 'leaderEp
 export class LeaderRouter {
   readonly #context: BrokerContext;
   readonly #open: OpenForwardStream;
+  readonly #maxRequestBytes: number;
   readonly #links = new Map<BrokerId, LeaderLink>();
   #senders: (() => void)[] = [];
   #nextCorrelationId = 0;
@@ -27,6 +28,7 @@ export class LeaderRouter {
   constructor(context: BrokerContext, open: OpenForwardStream) {
     this.#context = context;
     this.#open = open;
+    this.#maxRequestBytes = context.config.get('socket.request.max.bytes');
     context.metadata.onImage((image) => this.#leaveFormerLeaders(image));
   }
 
@@ -57,6 +59,12 @@ export class LeaderRouter {
       leaderEpoch: partition.leaderEpoch,
       ...batch,
     };
+    // A larger message would end the stream that all clients share. The result must not depend on the leader.
+    const bytes = forwardedBytes(forwarded);
+    if (bytes > this.#maxRequestBytes) {
+      const text = `the record needs ${bytes} bytes, above socket.request.max.bytes (${this.#maxRequestBytes}); send a smaller one`;
+      return failure('MESSAGE_TOO_LARGE', text);
+    }
     if (partition.leader === self) {
       void appendForwarded(this.#context, forwarded).then(onResult);
       return undefined;
@@ -90,7 +98,7 @@ export class LeaderRouter {
         `the leader, broker ${leader}, is fenced or has no PEER listener`,
       );
     }
-    link = new LeaderLink(this.#context.clock, address, this.#open(address));
+    link = new LeaderLink(this.#context.clock, address, this.#open(address), this.#maxRequestBytes);
     this.#links.set(leader, link);
     return link;
   }

@@ -10,7 +10,8 @@ import { failure, isFailure, type Failure } from '@tidemark/core';
 import { addSequence } from '@tidemark/replica';
 import type { AcksOutput } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
-import { judgeBatch, type BatchVerdict } from './batch-verdict.ts';
+import { catchUp } from '../queues/queue-requests.ts';
+import { judgeBatch, judgeUnsentBatch, type BatchVerdict } from './batch-verdict.ts';
 import { packRecords, type PartitionRecords } from './new-records.ts';
 import type { PendingWrite } from './pending-write.ts';
 import type { PartitionProducer } from './producer-pool.ts';
@@ -49,6 +50,8 @@ export class PartitionWriter {
   /** The numbers of records at the head of the queue that are in flight, and that earlier attempts may have stored. */
   #flightCount = 0;
   #doubtCount = 0;
+  /** No attempt to store the doubtful records began before this monotonic time. */
+  #doubtSinceMs = 0;
   /** The limit is lowered to find a refused record, and doubles with each stored batch. */
   #maxRecords = Infinity;
   #failing: { readonly sinceMs: number; readonly backoff: Backoff } | undefined;
@@ -68,7 +71,12 @@ export class PartitionWriter {
   /** Resent writes must be added before all others. The write is never settled during this call. */
   add(write: PendingWrite, group: PartitionRecords): void {
     this.#queue.add(write, group);
-    if (write.options.isResent) this.#doubtCount += group.records.length;
+    const { isResent, notBeforeMs = 0 } = write.options;
+    if (isResent) {
+      const { clock } = this.#context;
+      this.#doubtCount += group.records.length;
+      this.#doubtSinceMs = clock.monotonicMs() - Math.abs(clock.wallMs() - notBeforeMs);
+    }
     if (!this.#isActive) this.#schedule();
   }
 
@@ -119,6 +127,7 @@ export class PartitionWriter {
     const { clock, recordWriters, replicas, streamMemory } = this.#context;
     const { caller, acks, topic, partition, isShared } = this.#options;
     const isResend = this.#doubtCount > 0;
+    if (!isResend) this.#doubtSinceMs = clock.monotonicMs();
     // New records never join a resent batch, so they cannot be mistaken for duplicates.
     const maxCount = isResend ? Math.min(this.#doubtCount, this.#maxRecords) : this.#maxRecords;
     const records = this.#queue.peek(maxCount, Math.min(MAX_BATCH_BYTES, replicas.maxBatchBytes(topic.name)));
@@ -149,12 +158,12 @@ export class PartitionWriter {
         topicId: topic.id,
         partition,
         batch,
-        isResend,
+        ...(isResend && { resendAgeMs: Math.ceil(clock.monotonicMs() - this.#doubtSinceMs) }),
         transactionalId,
       },
       (result) => finish(judgeBatch({ recordCount, isResend, isShared }, result)),
     );
-    if (unsent !== undefined) finish({ kind: 'retry', cause: unsent, mayBeStored: false });
+    if (unsent !== undefined) finish(judgeUnsentBatch(recordCount, unsent));
   }
 
   #apply(verdict: BatchVerdict, recordCount: number): void {
@@ -194,8 +203,8 @@ export class PartitionWriter {
    */
   async #leaveSequence(kind: 'outOfSequence' | 'unknown', cause: Failure): Promise<void> {
     if (!this.#hasSyncedMetadata && cause.error !== 'DUPLICATE_SEQUENCE_NUMBER') {
-      const synced = await this.#context.metadata.readBarrier(RETRY_MS);
-      if (isFailure(synced)) return this.#interrupt(synced);
+      const behind = await catchUp(this.#context);
+      if (behind !== undefined) return this.#interrupt(behind);
       this.#hasSyncedMetadata = true;
       return this.#schedule();
     }

@@ -9,6 +9,8 @@ export interface PendingWriteOptions {
   readonly recordCount: number;
   /** An earlier stream may have stored the records. */
   readonly isResent: boolean;
+  /** No stream has received the write before this wall time. */
+  readonly notBeforeMs?: number;
   readonly traceParent: string | undefined;
   readonly connection: ClientConnection | undefined;
   /** It is released when all records have a receipt. */

@@ -14,6 +14,7 @@ import { partitionRecords, spreadPartition, type PartitionRecords } from './new-
 export const MAX_SESSION_TOPICS = 100;
 /** Replaces the sequence of a partition that has refused a record, and takes no further ones. */
 export const REFUSED = 2 ** 31;
+const MAX_TIME_MS = 2 ** 48;
 const MAX_INT32 = 2 ** 31 - 1;
 
 export interface SessionTopic {
@@ -26,6 +27,8 @@ export interface SessionTopic {
 export class ProducerSession {
   readonly producerId: number;
   readonly topics = new Map<TopicId, SessionTopic>();
+  /** No broker has received a write without a result before this wall time. */
+  notBeforeMs = 0;
   /** The number of writes with a result. It wraps around like a sequence. */
   #writeCount = 0;
   #hasRefusal = false;
@@ -42,6 +45,7 @@ export class ProducerSession {
     const reader = new FieldReader(payload);
     try {
       const session = new ProducerSession(reader.unsigned(FIRST_INTERNAL_PRODUCER_ID - 1), []);
+      session.notBeforeMs = reader.unsigned(MAX_TIME_MS);
       session.#writeCount = reader.unsigned(MAX_INT32);
       for (let topics = reader.unsigned(MAX_SESSION_TOPICS); topics > 0; topics--) {
         const id = decodeUtf8(reader.bytes(reader.count())) as TopicId;
@@ -66,6 +70,7 @@ export class ProducerSession {
   encode(): Uint8Array {
     const writer = new FieldWriter();
     writer.unsigned(this.producerId);
+    writer.unsigned(Math.floor(this.notBeforeMs));
     writer.unsigned(this.#writeCount);
     writer.unsigned(this.topics.size);
     for (const [id, { partitionCount, sequences }] of this.topics) {

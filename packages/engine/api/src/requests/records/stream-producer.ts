@@ -50,6 +50,7 @@ export class StreamProducer {
     this.#started = started;
     this.#onSettled = onSettled;
     this.#resendsLeft = started.resendCount;
+    if (started.resendCount === 0) started.session.notBeforeMs = context.clock.wallMs();
   }
 
   get isIdle(): boolean {
@@ -105,6 +106,7 @@ export class StreamProducer {
     const write = new PendingWrite({
       recordCount: request.records.length,
       isResent,
+      notBeforeMs: isResent ? session.notBeforeMs : this.#context.clock.wallMs(),
       traceParent,
       connection: caller.connection,
       memory,
@@ -123,6 +125,7 @@ export class StreamProducer {
     const { receipts, interruption } = write;
     if (interruption !== undefined) throw interruptionError(interruption);
     this.#pending.shift();
+    this.#started.session.notBeforeMs = write.options.notBeforeMs!;
     this.#started.session.advance(topic, groups, (index) => receipts[index]!.error == null);
     topic.partitionCount = Math.max(topic.partitionCount, partitionCount);
     if (write.errorCount > 0 && this.#firstRefusal === undefined) {
