@@ -77,7 +77,7 @@ describe('the first batches of a producer', () => {
 
   it('can be resent for a forgotten producer only if the first attempt is too recent to be forgotten', async () => {
     await expire();
-    expect([await resent(0, DAY_MS), await resent(1, 5_000)]).deep.equal(['UNKNOWN_PRODUCER_ID', 'ok']);
+    expect([await resent(1, DAY_MS), await resent(1, 5_000)]).deep.equal(['UNKNOWN_PRODUCER_ID', 'ok']);
   });
 
   it('are checked for each producer of a request', async () => {

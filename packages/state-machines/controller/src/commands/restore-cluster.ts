@@ -75,7 +75,10 @@ export const restoreCluster = defineCommand({
       created.push(records);
     }
     if (validateOnly) return commandResult({});
-    const nextProducerId = Math.max(source.nextProducerId, image.nextProducerId) + PRODUCER_ID_GAP;
+    // A second restore of this backup must not issue the IDs of the first one again. Two producers would share an
+    // ID, and the log would drop the records of one as retries of the other.
+    const gap = PRODUCER_ID_GAP + context.prng.uint32() * 1_000;
+    const nextProducerId = Math.max(source.nextProducerId, image.nextProducerId) + gap;
     return commandResult({}, [
       { type: 'clusterRestore', prefix, isRunning: true },
       { type: 'producerIds', nextProducerId: nextProducerId as ProducerId },
