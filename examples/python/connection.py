@@ -63,8 +63,10 @@ class Stream:
     def __init__(self, method, first):
         # Each call needs its own queue: the thread of a failed call takes one more request and drops it.
         self._requests = queue.SimpleQueue()
+        self._responses = queue.SimpleQueue()  # The windows of consumers and producers limit its size.
         self._closed = False
         self._call = method(self._with_heartbeats(first))
+        threading.Thread(target=self._read, daemon=True).start()
 
     def _with_heartbeats(self, request):
         heartbeat = type(request)(heartbeat={})
@@ -75,20 +77,31 @@ class Stream:
             except queue.Empty:
                 request = heartbeat
 
+    def _read(self):
+        try:
+            for response in self._call:
+                if not response.HasField("heartbeat") or self._responses.empty():
+                    self._responses.put(response)
+            self._responses.put(None if self._closed else TryAgain("the stream has ended early"))
+        except grpc.RpcError as error:
+            self._responses.put(error)
+
     def send(self, request):
         self._requests.put(request)
 
     def receive(self):
         """Returns the next response. The watchdog runs only here, so slow processing does not trigger it."""
-        watchdog = threading.Timer(3 * HEARTBEAT_SECONDS, self._call.cancel)
-        watchdog.start()
         try:
-            response = next(self._call, None)
-        finally:
-            watchdog.cancel()
-        if response is None and not self._closed:
-            raise TryAgain("the stream has ended early")
+            response = self._responses.get(timeout=3 * HEARTBEAT_SECONDS)
+        except queue.Empty:
+            raise TryAgain("the heartbeats have stopped") from None
+        if isinstance(response, Exception):
+            raise response
         return response
+
+    def receive_all(self):
+        """Waits for one response and adds those that have arrived."""
+        return [self.receive()] + [self.receive() for _ in range(self._responses.qsize())]
 
     def finish(self):
         """Closes the sending side, and waits until the broker has handled all requests."""

@@ -29,16 +29,19 @@ def transform(service, group, source, target, convert, stop):
     def attempt():
         nonlocal token
         join = {"group": group, "topics": [source], "resume_token": token, "liveness": LIVENESS}
+        join.update(max_unacknowledged_bytes=1024 * 1024)  # The results must fit in a request of 4 MiB.
         with Stream(service.ConsumeRecords, ConsumeRecordsRequest(join=join)) as stream:
             while not stop.is_set():
-                response = stream.receive()
-                kind = response.WhichOneof("kind")
-                if kind == "joined":
-                    token = response.joined.resume_token
-                elif kind == "records":
-                    commit(response.records.records)
-                elif kind in ("gap", "topic_deleted", "warning"):
-                    logging.warning("%s", response)
+                records = []
+                for response in stream.receive_all():
+                    kind = response.WhichOneof("kind")
+                    if kind == "joined":
+                        token = response.joined.resume_token
+                    elif kind in ("gap", "topic_deleted", "warning"):
+                        logging.warning("%s", response)
+                    records += response.records.records
+                if records:
+                    commit(records)
             stream.finish()
 
     retry(attempt, give_up=stop.is_set)
