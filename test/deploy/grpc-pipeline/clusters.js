@@ -10,7 +10,7 @@ import { run } from '../compose/steps.js';
 export const NODE_IDS = [1, 2, 3];
 
 const securitySettings = (tls, id) => ({
-  'listener.security.protocol.map': 'CLIENT_HOST:SASL_SSL,PEER:SSL',
+  'listener.security.protocol.map': 'CLIENT_HOST:SASL_SSL,KAFKA_HOST:SASL_SSL,CONSOLE:SASL_SSL,PEER:SSL',
   'ssl.keystore.location': `${tls}/node${id}.crt`,
   'ssl.keystore.key.location': `${tls}/node${id}.key`,
   'ssl.truststore.location': `${tls}/ca.pem`,
