@@ -97,11 +97,12 @@ async function killAndRestart(cluster, id, signal) {
   say('  killed');
   await pause(DOWN_MS, signal);
   await cluster.start(id);
+  // A request to the published port of a container that is starting may never end, so each has a timeout.
   for (const port of cluster.httpPorts) {
     await until(
       'all nodes are ready',
       signal,
-      async () => (await fetch(`http://127.0.0.1:${port}/readyz`, { signal })).ok,
+      async () => (await fetch(`http://127.0.0.1:${port}/readyz`, { signal: AbortSignal.timeout(2_000) })).ok,
     );
   }
   say('  ready');
