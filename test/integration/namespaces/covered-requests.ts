@@ -36,10 +36,11 @@ export const grpcCoverage: Coverage = {
     UpdateQueue EnsureQueue RemoveQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreCluster RestoreTopic WatchMetadata`),
   neverDenied: {
     // The name of the queue is checked as that of its group.
-    AlterQueue: 'topic',
     UpdateQueue: 'topic',
     // The ID is only compared with that of the queue's topic.
     AddParents: 'topicId',
+    // The ID is only compared with that of the named topic.
+    DeleteTopic: 'topicId',
     // The topic only selects from the bindings that the user may see.
     DescribeBindings: 'topic',
     // The ID is only compared with that of the queue's event log.

@@ -98,6 +98,29 @@ export function grpcRequest({ fields }: MessageShape, target: Target, parent = '
   return Object.fromEntries(entries) as object;
 }
 
+const records = [{ value: Buffer.from('intruder') }];
+const configResource = ({ subject, topic, group }: Target) => (subject === 'group' ? { group } : { topic });
+
+/** These calls refuse a request with all fields, because of its alternatives or tokens, before they check any name. */
+export const writtenRequests: Readonly<Record<string, (target: Target) => object>> = {
+  AlterConfig: (target) => ({
+    ...configResource(target),
+    configs: { [textAt('configs.name', target)]: textAt('configs.value', target) },
+  }),
+  CommitTransaction: ({ topic, transactionalId }) => ({
+    writes: [{ topic, records }],
+    sequence: { transactionalId, number: 1 },
+  }),
+  ConsumeRecords: ({ topic, group }) => ({ join: { group, topics: [topic] } }),
+  DescribeConfig: configResource,
+  ProcessJobs: ({ topic }) => ({ start: { queue: topic, slots: 1 } }),
+  ProduceRecordStream: ({ topic }) => ({ start: { topics: [topic] } }),
+  ReadRecords: ({ topic }) => ({ topic }),
+  ResetConsumerGroup: ({ topic, group }) => ({ topic, group, timestampMs: 0 }),
+  WaitForJob: ({ topic }) => ({ queue: topic, id: 'x' }),
+  WatchJobs: ({ topic }) => ({ queue: topic }),
+};
+
 export function kafkaRequest(
   { shape, rules }: FieldDescription,
   version: number,

@@ -10,7 +10,7 @@ import type { TestCaller } from '../../../packages/server/broker/test/security-h
 import * as apis from '../../../packages/server/kafka/src/generated/apis.ts';
 import type { RawClient } from '../../../packages/server/kafka/test/raw-client.ts';
 import { type Coverage, grpcCoverage, kafkaCoverage } from './covered-requests.ts';
-import { grpcRequest, kafkaRequest, type Target } from './generated-requests.ts';
+import { grpcRequest, kafkaRequest, writtenRequests, type Target } from './generated-requests.ts';
 import { NamespaceBroker } from './namespace-broker.ts';
 import { populate, SECRET } from './victim.ts';
 
@@ -201,7 +201,9 @@ describe('isolation of namespaces @extended', () => {
     it(`gRPC ${nameOf(method)}`, async () => {
       // A stream does not respond to an empty message.
       const build = (target: Target) =>
-        method.requestStream && target.selectsAll ? undefined : grpcRequest(method.request, target);
+        method.requestStream && target.selectsAll
+          ? undefined
+          : (writtenRequests[nameOf(method)]?.(target) ?? grpcRequest(method.request, target));
       await verify(grpcCoverage, nameOf(method), [
         await probe(build, (request) => firstResponse(intruder, method, request)),
       ]);
