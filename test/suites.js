@@ -13,6 +13,7 @@ await runProgram({
     'grpc-pipeline': () => import('./deploy/grpc-pipeline/scenario.js'),
     kubernetes: () => import('./deploy/kubernetes/scenario.js'),
     monitoring: () => import('./deploy/monitoring/scenario.js'),
+    proxies: () => import('./proxies/scenario.ts'),
     'rolling-restart': () => import('./deploy/rolling-restart/scenario.js'),
     upgrade: () => import('./upgrade/scenario.js'),
   },
