@@ -17,25 +17,7 @@ import {
   type StreamDefinition,
 } from '@tidemark/api';
 import { invariant } from '@tidemark/core';
-import {
-  addFlow,
-  addJobs,
-  adminRequests,
-  cancelJob,
-  commitTransaction,
-  consumeRecords,
-  discardJobs,
-  findJob,
-  getChildren,
-  getJobCounts,
-  listQueueJobs,
-  processJobs,
-  readRecords,
-  resendJobs,
-  runJobNow,
-  waitForJob,
-  watchJobs,
-} from '@tidemark/gateway';
+import * as gateway from '@tidemark/gateway';
 import {
   adminService,
   clusterService,
@@ -117,19 +99,8 @@ export function clientServices(
   ];
 }
 
-const allStreams = { ...streams, consumeRecords, readRecords, processJobs, waitForJob, watchJobs };
-const queueRequests = {
-  addFlow,
-  addJobs,
-  cancelJob,
-  discardJobs,
-  findJob,
-  getChildren,
-  getJobCounts,
-  listQueueJobs,
-  resendJobs,
-  runJobNow,
-};
+const allStreams = { ...streams, ...gateway.streams };
+const allRequests = { ...requests, ...gateway.requests };
 
 type NodeRpcs = typeof adminService & typeof clusterService & typeof quorumService & typeof securityService;
 /** The RPCs of `BROKER_SERVICES`. */
@@ -159,19 +130,15 @@ type RequestsFor<Rpcs, Context> = {
 };
 
 // Fails to compile if a request has other types than its RPC, needs a broker where there may be none, or is missing (run `make generate`).
-({ ...requests, commitTransaction }) satisfies RequestsFor<NodeRpcs, NodeContext> &
-  RequestsFor<BrokerRpcs, RecordsContext & ProcessContext>;
-queueRequests satisfies RequestsFor<typeof queueService, ProcessContext>;
-({ ...requests, ...adminRequests }) satisfies RequestsFor<typeof publicAdminService, ProcessContext>;
+allRequests satisfies RequestsFor<NodeRpcs, NodeContext> &
+  RequestsFor<BrokerRpcs, RecordsContext & ProcessContext> &
+  RequestsFor<typeof queueService & typeof publicAdminService, ProcessContext>;
 
 type AnyRequest = RequestDefinition<ProcessContext, unknown, object>;
 type AnyStream = StreamDefinition<ProcessContext, object, object>;
 
-const queueRequestsByName = new Map(
-  Object.values({ ...queueRequests, ...adminRequests, commitTransaction }).map((each) => [
-    each.name,
-    each as unknown as AnyRequest,
-  ]),
+const gatewayRequestsByName = new Map(
+  Object.values(gateway.requests).map((each) => [each.name, each as unknown as AnyRequest]),
 );
 const streamsByName = new Map(
   Object.values(allStreams).map((each) => [each.name, each as unknown as AnyStream]),
@@ -203,7 +170,7 @@ export function servedMethods(): ReadonlyMap<string, ServedMethod> {
 }
 
 function findHandler(name: string): Omit<ServedMethod, 'codec'> {
-  const request = (requestOfRpc(name) as AnyRequest | undefined) ?? queueRequestsByName.get(name);
+  const request = (requestOfRpc(name) as AnyRequest | undefined) ?? gatewayRequestsByName.get(name);
   const stream = streamsByName.get(name) as ServedMethod['stream'];
   invariant(request !== undefined || stream !== undefined, 'an RPC has no request in the API', { name });
   return { request, stream };
