@@ -39,7 +39,7 @@ describe('QueueService', () => {
       ...SETTINGS,
       'authorizer.class.name': 'StandardAuthorizer',
       'super.users': 'User:ANONYMOUS',
-      'record.streams.max.bytes': `${32 * MIB}`,
+      'record.streams.max.bytes': `${64 * MIB}`,
     });
     caller = broker.secured.admin;
     tidemark = connect(broker.brokers);

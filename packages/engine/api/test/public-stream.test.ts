@@ -62,7 +62,7 @@ describe('a public stream', () => {
         return () => undefined;
       },
     };
-    streamMemory = new StreamMemory(clock, 8 * STREAM_BYTES, () => undefined);
+    streamMemory = new StreamMemory(clock, 7 * STREAM_BYTES, () => undefined);
     publicCalls = new PublicCalls(clock, replicas);
   });
 
@@ -84,10 +84,13 @@ describe('a public stream', () => {
     return { transport, stream, received, start };
   }
 
-  it('gives way to others while it has sent no request', () => {
+  it('gives way to others while it has sent no request', async () => {
     const started = open();
     started.start(0, 0);
-    const silent = Array.from({ length: 7 }, () => open().transport);
+    const silent = Array.from({ length: 6 }, () => open().transport);
+    expect(open().transport.status).to.include('has used up');
+    await clock.advance(1_000);
+    silent.push(open().transport);
     expect(silent[0]!.status).to.include('before this stream sent its first request');
     expect([started.transport, ...silent].filter(({ isClosed }) => isClosed)).to.have.length(1);
   });

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { TidemarkError, type Clock } from '@tidemark/core';
+import { SimClock } from '@tidemark/simulation';
 import type { ReleaseMemory } from '../src/memory/memory-part.ts';
 import { StreamMemory } from '../src/memory/stream-memory.ts';
 
@@ -9,7 +10,7 @@ const [ann, shop, bank] = [inNamespace(''), inNamespace('shop'), inNamespace('ba
 
 describe('the memory of public streams', () => {
   let nowMs: number;
-  /** It has 600 bytes for streams, 525 of them also for readers, and 100 for each kind of data. */
+  /** It has 1,400 bytes for streams, 1,312 of them also for readers, and 100 for each kind of data. */
   let memory: StreamMemory;
   let granted: Map<string, ReleaseMemory>;
   const wait = (name: string, bytes: number, caller = ann) =>
@@ -21,17 +22,17 @@ describe('the memory of public streams', () => {
     granted = new Map();
     memory = new StreamMemory(
       { monotonicMs: () => nowMs } as Clock,
-      800,
+      1_600,
       ({ clientId }) => clientId || undefined,
     );
   });
 
   it('serves writers when idle and stalled readers have all that they can get', () => {
-    memory.admit(ann, 525, 'read');
+    memory.admit(ann, 1_312, 'read');
     memory.charge(ann, 500, 'read');
-    expect(() => memory.admit(ann, 1, 'read')).to.throw(TidemarkError, /525 bytes .* open streams/);
+    expect(() => memory.admit(ann, 1, 'read')).to.throw(TidemarkError, /1312 bytes .* open streams/);
     expect(() => memory.reserve(ann, 1, 'read')).to.throw(/data for readers/);
-    memory.admit(ann, 75, 'write');
+    memory.admit(ann, 88, 'write');
     memory.reserve(ann, 100, 'write');
     expect(memory.usage.map(({ refusals }) => refusals)).to.deep.equal([1, 1, 0]);
     expect(memory.hasRefusedRecently).to.equal(true);
@@ -50,7 +51,7 @@ describe('the memory of public streams', () => {
   });
 
   it('leaves room for other namespaces', () => {
-    memory.admit(shop, 262, 'read');
+    memory.admit(shop, 656, 'read');
     expect(() => memory.admit(shop, 1, 'read')).to.throw('namespace shop has used up its share');
     memory.admit(bank, 100, 'read');
   });
@@ -63,7 +64,7 @@ describe('the memory of public streams', () => {
   });
 
   it('reclaims the oldest idle clients, and no more than it needs', () => {
-    for (const bytes of [300, 200]) memory.offer(memory.admit(ann, bytes, 'write'));
+    for (const bytes of [1_100, 200]) memory.offer(memory.admit(ann, bytes, 'write'));
     memory.admit(ann, 150, 'write');
     expect(memory.usage[0]!.usedBytes).to.equal(350);
   });
@@ -77,6 +78,19 @@ describe('the memory of public streams', () => {
     expect(await grantedNames()).to.deep.equal(['large']);
     granted.get('large')!();
     expect(await grantedNames()).to.deep.equal(['large', 'small']);
+  });
+
+  it('resets the oldest stalled reader, but only when another reader needs its memory', async () => {
+    const clock = new SimClock();
+    const reset: string[] = [];
+    memory = new StreamMemory(clock, 1_600, () => undefined);
+    for (const name of ['old', 'new'])
+      memory.chargeUnsent({ caller: ann, reset: () => void reset.push(name) }, 50);
+    await clock.advance(60_000);
+    expect(reset).to.deep.equal([]);
+    wait('healthy', 10);
+    await clock.advance(1_000);
+    expect([reset, await grantedNames()]).to.deep.equal([['old'], ['healthy']]);
   });
 
   it('does not wait for a namespace that has used up its share', async () => {

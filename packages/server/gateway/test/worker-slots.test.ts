@@ -35,7 +35,7 @@ function connectWorker() {
   const slots = new WorkerSlots({
     stream,
     outbox: new WorkerOutbox(stream),
-    memory: { charge: () => () => undefined, hasWaiters: () => false },
+    memory: { charge: () => () => undefined, chargeUnsent: () => () => undefined, hasWaiters: () => false },
     tidemark: undefined as never,
     onChange: () => undefined,
   });

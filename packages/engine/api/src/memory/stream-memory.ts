@@ -6,6 +6,7 @@
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { Caller } from '../access/caller.ts';
 import { MemoryPart, type ReleaseMemory } from './memory-part.ts';
+import { StalledReaders } from './stalled-readers.ts';
 
 export type MemoryUse = 'read' | 'write';
 export type MemoryPartName = MemoryUse | 'streams';
@@ -14,9 +15,9 @@ export type MemoryPartName = MemoryUse | 'streams';
 export const STREAM_BYTES = 16 * 1024;
 
 /** How `record.streams.max.bytes` is divided. Streams are objects in the heap, and data is outside of it. */
-export const STREAM_MEMORY_SHARES = { streams: 3 / 4, read: 1 / 8, write: 1 / 8 } as const;
+export const STREAM_MEMORY_SHARES = { streams: 7 / 8, read: 1 / 16, write: 1 / 16 } as const;
 /** Readers are admitted only up to this share of the part for streams. The rest is kept for writers. */
-const READER_SHARE = 7 / 8;
+const READER_SHARE = 15 / 16;
 /** Streams get this much even if other parts of the node have filled the heap. */
 const MIN_HEAP_BYTES = 4 * 1024 * 1024;
 /** How long the health check reports a refusal. */
@@ -38,6 +39,7 @@ export class StreamMemory {
   readonly #clock: Clock;
   readonly #findNamespace: (caller: Caller) => string | undefined;
   readonly #parts: Readonly<Record<MemoryPartName, MemoryPart>>;
+  readonly #stalled: StalledReaders;
   readonly #refusals = { streams: 0, read: 0, write: 0 };
   /** What the heap has room for, which can be less than the part for streams. */
   #heapBytes = Infinity;
@@ -51,6 +53,7 @@ export class StreamMemory {
     this.#findNamespace = findNamespace;
     const part = (name: MemoryPartName) => new MemoryPart(Math.floor(maxBytes * STREAM_MEMORY_SHARES[name]));
     this.#parts = { streams: part('streams'), read: part('read'), write: part('write') };
+    this.#stalled = new StalledReaders(clock, this.#parts.read);
   }
 
   get usage(): readonly MemoryUsage[] {
@@ -120,6 +123,11 @@ export class StreamMemory {
   /** Counts bytes that are already in memory, even beyond the limit. The caller must wait before it takes more. */
   charge(caller: Caller, bytes: number, use: MemoryUse): ReleaseMemory {
     return this.#parts[use].charge(this.#findNamespace(caller), bytes);
+  }
+
+  /** Counts a response until its client has taken it. Resets the call if that takes long while memory is short. */
+  chargeUnsent(call: { readonly caller: Caller; reset(): void }, bytes: number): ReleaseMemory {
+    return this.#stalled.watch(call, this.charge(call.caller, bytes, 'read'));
   }
 
   hasWaiters(use: MemoryUse): boolean {

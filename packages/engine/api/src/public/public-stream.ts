@@ -11,6 +11,9 @@ import { StreamLiveness, type LivenessListener } from './stream-liveness.ts';
 
 export type PublicStreamContext = Pick<NodeContext, 'clock' | 'publicCalls' | 'streamMemory'>;
 
+/** A new stream keeps its memory for this long, because its first request is probably on its way. */
+const UNSTARTED_GRACE_MS = 1_000;
+
 interface PublicResponse {
   heartbeat?: Heartbeat | null;
 }
@@ -181,16 +184,19 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
 
   /** Handlers admit a stream at its first request. Until then, it gives way to any caller that needs the memory. */
   #admitUnstarted(): void {
-    const { streamMemory } = this.#context;
+    const { clock, streamMemory } = this.#context;
     const release = streamMemory.admit(this.caller, STREAM_BYTES, 'write');
-    const withdraw = streamMemory.offer(() => {
+    const giveWay = (): void => {
       const text =
         'record.streams.max.bytes was reached before this stream sent its first request; open it again, and send that request at once';
       this.fail(new TidemarkError('THROTTLING_QUOTA_EXCEEDED', text));
-    });
+    };
+    let withdraw: (() => void) | undefined;
+    const timer = clock.setTimer(UNSTARTED_GRACE_MS, () => (withdraw = streamMemory.offer(giveWay)));
     this.#releaseUnstarted = () => {
       this.#releaseUnstarted = undefined;
-      withdraw();
+      timer.cancel();
+      withdraw?.();
       release();
     };
   }

@@ -392,11 +392,11 @@ const networkSpecs = {
     own: true,
     doc: 'The maximum total size of fetched data that waits to be sent, for all connections. When it is reached, further fetches wait. The default is lower if the node has little memory.',
   }),
-  'record.streams.max.bytes': long(512 * MIB, {
+  'record.streams.max.bytes': long(1024 * MIB, {
     min: 0,
     unit: 'bytes',
     own: true,
-    doc: 'The memory for RecordService and QueueService, which clients in any language use (docs/guides/clients.md). Three quarters are for open streams, an eighth is for data on its way to readers, and an eighth for data from writers (docs/operations/memory.md). When a part is full, new calls fail with RESOURCE_EXHAUSTED, and open streams wait. The default is lower if the node has little memory.',
+    doc: 'The memory for RecordService and QueueService, which clients in any language use (docs/guides/clients.md). A sixteenth is for data on its way to readers, a sixteenth for data from writers, and the rest for open streams (docs/operations/memory.md). When a part is full, new calls fail with RESOURCE_EXHAUSTED, and open streams wait. The default is lower if the node has little memory.',
   }),
   'fetch.max.bytes': int(55 * MIB, {
     min: 1024,

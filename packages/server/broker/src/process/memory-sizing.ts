@@ -43,7 +43,7 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
     // Responses as read from the log and as sent.
     '2 x queued.max.response.bytes': 2 * config.get('queued.max.response.bytes'),
     // The rest of it is for open streams, which are in the heap.
-    'record.streams.max.bytes / 4':
+    'record.streams.max.bytes / 8':
       config.get('record.streams.max.bytes') * (1 - STREAM_MEMORY_SHARES.streams),
     // zlib's output and the buffer into which it is joined. Node decompresses one batch at a time.
     '2 x max.inflated.batch.bytes': 2 * config.get('max.inflated.batch.bytes'),

@@ -7,7 +7,7 @@ import type { GatewayContext } from '../context.ts';
 
 /** Returns a client that is closed when the call ends. Each of its operations keeps trying for `timeoutMs`. */
 export function openAdmin(context: GatewayContext, call: ApiCall, timeoutMs: number): Admin {
-  const { connection, release } = connectCaller(context, call.caller, 'write');
+  const { connection, release } = connectCaller(context, call.caller, 'admin');
   const config = { 'default.api.timeout.ms': timeoutMs, 'request.timeout.ms': timeoutMs };
   const admin = new Admin({ ...connection, config });
   call.onEnd(() => void admin.close().finally(release));

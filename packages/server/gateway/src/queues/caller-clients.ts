@@ -7,7 +7,7 @@
 import type { Caller, MemoryUse, ReleaseMemory } from '@tidemark/api';
 import { connect, type Tidemark } from '@tidemark/client';
 import { requireQueueName } from '@tidemark/client/internal';
-import { callerClientBytes, QUEUE_BYTES } from '../client-memory.ts';
+import { CALLER_CLIENT_BYTES, QUEUE_BYTES } from '../client-memory.ts';
 import type { GatewayContext } from '../context.ts';
 
 const IDLE_MS = 60_000;
@@ -70,7 +70,7 @@ export class CallerClients {
 
   #connect(identity: string, caller: Caller, use: MemoryUse): CallerClient {
     const { clock, gateway, streamMemory } = this.#context;
-    const releaseMemory = streamMemory.admit(caller, callerClientBytes(this.#context), use);
+    const releaseMemory = streamMemory.admit(caller, CALLER_CLIENT_BYTES, use);
     const { brokers, ...access } = gateway.connect(caller);
     const config = { 'client.id': caller.clientId };
     const options = { ...access, clock, config, freesBuffers: true, onError: () => undefined };

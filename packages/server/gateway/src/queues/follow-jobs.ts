@@ -1,12 +1,6 @@
 // QueueService.WaitForJob and WatchJobs.
 
-import {
-  definePublicStream,
-  STREAM_BYTES,
-  watcherToken,
-  type MessageStream,
-  type StreamHandler,
-} from '@tidemark/api';
+import { definePublicStream, watcherToken, type MessageStream, type StreamHandler } from '@tidemark/api';
 import type { Queue } from '@tidemark/client';
 import { waitForEnd } from '@tidemark/client/internal';
 import type {
@@ -15,6 +9,7 @@ import type {
   WatchJobsRequestOutput,
   WatchJobsResponse,
 } from '@tidemark/messages';
+import { WATCHER_BYTES } from '../client-memory.ts';
 import { eventBytes, eventMessage } from './job-result-messages.ts';
 import { callEndedError } from './queue-call.ts';
 import type { JobData } from './queue-client.ts';
@@ -65,9 +60,9 @@ function follow<Request extends { readonly queue: string }, Response>(
 ): StreamHandler {
   const { caller } = stream;
   const stop = new AbortController();
-  const release = streamMemory.admit(caller, STREAM_BYTES, 'read');
+  const release = streamMemory.admit(caller, WATCHER_BYTES, 'read');
   const send = async (response: Response, bytes = 0): Promise<void> => {
-    if (!stream.isClosed) await stream.sent(response).finally(streamMemory.charge(caller, bytes, 'read'));
+    if (!stream.isClosed) await stream.sent(response).finally(streamMemory.chargeUnsent(stream, bytes));
   };
   stream.onMessage((request) => {
     queueGateway

@@ -54,15 +54,18 @@ export function defineQueueCall<Request extends { readonly queue: string }, Resp
     name,
     allow: allowAuthenticated,
     async handle(context: QueueServiceContext, request: Request, call: ApiCall) {
-      const releases = [context.streamMemory.admit(call.caller, CALL_BYTES, 'write')];
+      const release = context.streamMemory.admit(call.caller, CALL_BYTES, 'write');
+      let releaseRead: (() => void) | undefined;
       try {
-        if (readBytes > 0) releases.push(await waitForMemory(context, call, readBytes));
+        if (readBytes > 0) releaseRead = await waitForMemory(context, call, readBytes);
         if (call.isClosed) throw callEndedError();
         return await context.queueGateway.call(call.caller, { queue: request.queue }, (queue) =>
           respond(queue, request),
         );
       } finally {
-        for (const release of releases) call.onEnd(release);
+        call.onEnd(context.streamMemory.chargeUnsent(call, readBytes));
+        releaseRead?.();
+        call.onEnd(release);
       }
     },
   });

@@ -4,7 +4,7 @@
 import type { Caller, MemoryUse } from '@tidemark/api';
 import type { Queue, Tidemark } from '@tidemark/client';
 import { borrowClient, keepResultsAsBytes } from '@tidemark/client/internal';
-import { workerBytes } from '../client-memory.ts';
+import { clientBytes } from '../client-memory.ts';
 import type { CallerClients } from './caller-clients.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 
@@ -35,7 +35,7 @@ export function openQueueClient(
   caller: Caller,
   options: QueueClientOptions,
 ): QueueClient {
-  const releaseWorker = context.streamMemory.admit(caller, workerBytes(context), 'read');
+  const releaseWorker = context.streamMemory.admit(caller, clientBytes(context, 'worker'), 'read');
   try {
     // The queue may have been deleted since the shared client has declared it.
     const client = borrowQueueClient(context.queueGateway.clients, caller, 'read', options, options.queue);

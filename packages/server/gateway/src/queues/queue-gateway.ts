@@ -10,7 +10,7 @@ import { borrowQueueClient, type JobData, type QueueClientOptions } from './queu
 
 export const DEFAULT_SEND_TIMEOUT_MS = 30_000;
 /** The part of the gateway's memory from which a queue accepts no more jobs until some are stored. */
-const PENDING_PART = 1 / 16;
+const PENDING_PART = 1 / 32;
 /** How long a shutdown waits for the clients to close, in ms. Other brokers may be stopping, too. */
 const CLEANUP_MS = 3_000;
 
@@ -61,7 +61,7 @@ export class QueueGateway {
     const pending = this.#pendingBytes.get(queue) ?? 0;
     const maxBytes = Math.floor(this.#context.streamMemory.maxBytes * PENDING_PART);
     if (pending > maxBytes) {
-      const text = `the jobs that wait to be added to ${queue} exceed ${maxBytes} bytes (1/16 of record.streams.max.bytes); the queue may be full, so try again later`;
+      const text = `the jobs that wait to be added to ${queue} exceed ${maxBytes} bytes (1/32 of record.streams.max.bytes); the queue may be full, so try again later`;
       throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', text);
     }
     this.#pendingBytes.set(queue, pending + bytes);

@@ -39,7 +39,7 @@ export const MAX_HELD_BYTES = 256 * 1024;
 export interface WorkerSlotsOptions {
   readonly stream: JobStream;
   readonly outbox: WorkerOutbox;
-  readonly memory: Pick<StreamMemory, 'charge' | 'hasWaiters'>;
+  readonly memory: Pick<StreamMemory, 'charge' | 'chargeUnsent' | 'hasWaiters'>;
   readonly tidemark: Tidemark;
   /** The worker may be able to take more jobs. */
   readonly onChange: () => void;
@@ -214,7 +214,7 @@ export class WorkerSlots implements RemoteWorker {
     const { memory, onChange, outbox, stream } = this.#options;
     const { record } = job;
     const bytes = record.valueBytes?.length ?? 0;
-    const release = memory.charge(stream.caller, bytes, 'read');
+    const release = memory.chargeUnsent(stream, bytes);
     this.#unsent.hold(record);
     await outbox.send(() => {
       if (delivery.state !== 'unsent') return undefined;

@@ -17,7 +17,7 @@ export const readRecords = definePublicStream({
   name: 'ReadRecords',
   liveness: (request) => request.liveness,
   open(context: ReadingContext, stream: Stream): StreamHandler {
-    const client = new ReadingClient(context, stream.caller, (thrown) => end(thrown));
+    const client = new ReadingClient(context, stream.caller, 'reader', (thrown) => end(thrown));
     const outbox = new RecordOutbox(context, stream);
     let reader: TopicReader | undefined;
     const stop = (): void => {
