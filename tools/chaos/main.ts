@@ -21,6 +21,7 @@ await runProgram({
     'large-groups': () => import('./scale/groups/figures.ts'),
     partitions: () => import('./scale/metadata-scale.ts'),
     connections: () => import('./scale/kafka/connections.ts'),
+    'idle-streams': () => import('./scale/idle-streams.ts'),
     quota: () => import('./scale/client-quota.ts'),
   },
 });

@@ -12,99 +12,11 @@ import { adminService, authService, clusterService, logService } from '@tidemark
 import { batchOf } from '../../../packages/server/broker/test/harness.ts';
 import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/server/net/src/peer/handshake.ts';
 import { kafkaAttacks } from './kafka-attacks.ts';
+import { publicAttacks } from './public-attacks.ts';
+import { call, closed, frame, http2, repeat, serialized, Sessions } from './raw-grpc.ts';
 import { FROM, ignore, MIB, running, tcp, type Target, type Timed } from './target.ts';
 
 export type Attack = (target: Target, forMs: number) => Promise<void>;
-
-function http2({ host }: Target, port: number): ClientHttp2Session {
-  const session = connectHttp2(`http://${host}:${port}`, {
-    createConnection: () => {
-      const socket = connectTcp({ host, port, localAddress: FROM });
-      socket.on('error', ignore);
-      return socket;
-    },
-  });
-  session.on('error', ignore);
-  return session;
-}
-
-/** Opens a new session when the broker has closed the previous one, which is the expected reaction. */
-class Sessions {
-  readonly #target: Target;
-  readonly #port: number;
-  #session: ClientHttp2Session | undefined;
-
-  constructor(target: Target, port: number = target.port) {
-    this.#target = target;
-    this.#port = port;
-  }
-
-  get current(): ClientHttp2Session {
-    const known = this.#session;
-    if (known !== undefined && !known.destroyed && !known.closed) return known;
-    this.#session = http2(this.#target, this.#port);
-    return this.#session;
-  }
-
-  close(): void {
-    this.#session?.destroy();
-  }
-}
-
-function call(
-  session: ClientHttp2Session,
-  path: string,
-  headers: Record<string, string> = {},
-): ClientHttp2Stream {
-  const stream = session.request({
-    ':method': 'POST',
-    ':path': path,
-    'content-type': 'application/grpc',
-    te: 'trailers',
-    ...headers,
-  });
-  stream.on('error', ignore);
-  stream.resume();
-  return stream;
-}
-
-function frame(message: Buffer, flags = 0, declared = message.length): Buffer {
-  const head = Buffer.alloc(5);
-  head[0] = flags;
-  head.writeUInt32BE(declared, 1);
-  return Buffer.concat([head, message]);
-}
-
-const closed = (stream: ClientHttp2Stream): Promise<void> =>
-  new Promise((resolve) => {
-    if (stream.closed || stream.destroyed) resolve();
-    stream.once('close', () => resolve());
-  });
-
-/** Sends one message after another, with `parallel` calls at a time. */
-async function repeat(
-  target: Target,
-  untilMs: number,
-  path: string,
-  message: () => Buffer,
-  options: { headers?: Record<string, string>; parallel?: number; port?: number } = {},
-): Promise<void> {
-  const { parallel = 8, port = target.port } = options;
-  const sessions = new Sessions(target, port);
-  const worker = async (): Promise<void> => {
-    while (running(untilMs)) {
-      const stream = call(sessions.current, path, options.headers ?? {});
-      stream.end(message());
-      await Promise.race([closed(stream), pause(2_000)]);
-      await pause(1);
-    }
-  };
-  await Promise.all(Array.from({ length: parallel }, worker));
-  sessions.close();
-}
-
-const serialized = <T>(method: { requestSerialize: (request: T) => Buffer }, request: T): Buffer =>
-  frame(method.requestSerialize(request));
 
 // Created in advance, so that this does not take up the time of an attack.
 const zeros = Buffer.alloc(256 * MIB);
@@ -523,6 +435,7 @@ const timed: Readonly<Record<string, Timed>> = {
   'unauthenticated-admin': unauthenticatedAdmin,
   'posing-as-node': posingAsNode,
   ...kafkaAttacks,
+  ...publicAttacks,
 };
 
 /**

@@ -85,6 +85,7 @@ export class HostileRun {
       { name: 'quiet', partitions: 1 },
       { name: 'small', partitions: 1 },
     ]);
+    for (const queue of ['jobs', 'large-jobs']) await admin.queues.declare(queue, {});
     await admin.security.upsertCredential({ user: 'admin', password: 'hard to guess' });
     await admin.security.alterQuotas({ clientId: '' }, { controller_mutation_rate: 5 });
     await admin.close();

@@ -1,0 +1,183 @@
+// Opens thousands of idle gRPC streams on one of three nodes with the settings of the compose file. Prints what
+// each kind costs and what it is charged. The node must hold them all, and still store and deliver records.
+import { setTimeout as pause } from 'node:timers/promises';
+import { Admin } from '@tidemark/client/admin';
+import { Channel, queueService, recordService, type CallDefinition } from '@tidemark/grpc';
+import {
+  defineScenario,
+  option,
+  print,
+  processUsage,
+  type OptionValues,
+  type Verdict,
+} from '@tidemark/harness';
+import { eventually, until } from '../../../test/eventually.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../../../test/integration/cluster.ts';
+import { COMPOSE_MEMORY_MB, COMPOSE_NODE } from '../compose-node.ts';
+
+const IDS = [1, 2, 3];
+const MIB = 1024 * 1024;
+const OPENED_TOGETHER = 5;
+const SETTLE_MS = 6_000;
+const TIMEOUT_MS = 60_000;
+const COLLECT_GARBAGE = new URL('../soak/collect-garbage.js', import.meta.url).href;
+
+const OPTIONS = {
+  identities: option.positive('number of identities, each with a connection and ten streams').default(500),
+  topics: option.positive('number of topics and of queues, each with three partitions').default(20),
+  seconds: option.decimal('how long to measure the idle CPU time after each kind').default(20),
+};
+
+export const scenario = defineScenario({
+  summary: 'Hold 5,000 idle gRPC streams on a node with the memory of the compose file',
+  options: OPTIONS,
+  run,
+});
+
+class Streams {
+  readonly errors: string[] = [];
+  /** The number of responses of each `kind`. */
+  readonly received = new Map<string | undefined, number>();
+
+  /** Resolves at the first response. */
+  open<Request>(
+    channel: Channel,
+    method: CallDefinition<Request, { readonly kind?: string }> & { readonly requestStream: boolean },
+    first: NoInfer<Request>,
+  ): Promise<void> {
+    return new Promise((resolve) => {
+      const stream = channel.stream(method);
+      stream.on('data', ({ kind }: { kind?: string }) => {
+        this.received.set(kind, (this.received.get(kind) ?? 0) + 1);
+        resolve();
+      });
+      stream.on('error', (error) => resolve(void this.errors.push(error.message)));
+      stream.write(first);
+      if (!method.requestStream) stream.end();
+    });
+  }
+}
+
+async function run({ identities, topics, seconds }: OptionValues<typeof OPTIONS>): Promise<Verdict> {
+  const cluster = await Cluster.start({
+    ...COMPOSE_NODE,
+    // The nodes and the clients share one machine, which the opening of the streams can saturate.
+    settings: { ...COMPOSE_NODE.settings, ...ONLY_KILLS_FAIL_OVER },
+    hasHttp: true,
+    nodes: IDS.map((id) => ({ id })),
+    nodeOptions: [...COMPOSE_NODE.nodeOptions, '--expose-gc', `--import=${COLLECT_GARBAGE}`],
+  });
+  const topic = (at: number): string => `topic-${at % topics}`;
+  const queue = (at: number): string => `queue-${at % topics}`;
+  const admin = new Admin({ brokers: cluster.addresses() });
+  for (let at = 0; at < topics; at++) {
+    await admin.topics.create({ name: topic(at), partitions: 3 });
+    await admin.queues.declare(queue(at), { partitions: 3 });
+  }
+  await admin.close();
+  const connect = (clientId: string) => new Channel(cluster.node(1).address, { clientId });
+  const channels = Array.from({ length: identities }, (_, at) => connect(`service-${at}`));
+  const streams = new Streams();
+  const { ConsumeRecords, ProduceRecordStream, ProduceRecords, ReadRecords } = recordService;
+  const { AddJobs, ProcessJobs, WatchJobs } = queueService;
+  // Each consumer has a group of its own, so that it reads from all three brokers.
+  const kinds: [name: string, perIdentity: number, open: (channel: Channel, at: number) => Promise<void>][] =
+    [
+      [
+        'producers',
+        5,
+        (channel, at) => streams.open(channel, ProduceRecordStream, { start: { topics: [topic(at)] } }),
+      ],
+      [
+        'readers',
+        2,
+        (channel, at) =>
+          streams.open(channel, ReadRecords, { topic: topic(at), start: { earliest: {} }, follow: true }),
+      ],
+      [
+        'consumers',
+        1,
+        (channel, at) =>
+          streams.open(channel, ConsumeRecords, {
+            join: { group: `group-${at}`, topics: [topic(at)], start: { earliest: {} } },
+          }),
+      ],
+      ['watchers', 1, (channel, at) => streams.open(channel, WatchJobs, { queue: queue(at) })],
+      [
+        'workers',
+        1,
+        (channel, at) => streams.open(channel, ProcessJobs, { start: { queue: queue(at), slots: 1 } }),
+      ],
+    ];
+
+  print(row('ADDED', 'CHARGED MiB', 'HEAP MiB', 'BUFFERS MiB', 'RSS MiB', 'CPU ms/s'));
+  const before = await report(cluster, 'nothing', seconds);
+  for (const [name, perIdentity, open] of kinds) {
+    const count = perIdentity * identities;
+    let next = 0;
+    const openNext = async (): Promise<void> => {
+      while (next < count) await open(channels[next % identities]!, next++);
+    };
+    await Promise.all(Array.from({ length: OPENED_TOGETHER }, openNext));
+    await report(cluster, `${count} ${name}`, seconds);
+  }
+  if (streams.errors.length > 0) {
+    print(`${streams.errors.length} streams have failed, the first with: ${streams.errors[0]!}`);
+    return { passed: false };
+  }
+
+  const writer = connect('writer');
+  const startedMs = performance.now();
+  const [value, options] = [Buffer.alloc(1_000), { timeoutMs: TIMEOUT_MS }];
+  for (let at = 0; at < topics; at++) {
+    await writer.unary(ProduceRecords, { topic: topic(at), records: [{ value }] }, options);
+    await writer.unary(AddJobs, { queue: queue(at), jobs: [{ data: value }] }, options);
+  }
+  const hasArrived = () =>
+    streams.received.get('records') === 3 * identities && streams.received.get('job') === topics;
+  await until(hasArrived, TIMEOUT_MS);
+  print(
+    `A record for each topic and queue was delivered in ${Math.round(performance.now() - startedMs)} ms.`,
+  );
+  const after = await report(cluster, 'records', seconds);
+  const passed =
+    streams.errors.length === 0 &&
+    after.rssMb < COMPOSE_MEMORY_MB &&
+    after.heapMb - before.heapMb <= after.chargedMb;
+  for (const channel of [...channels, writer]) channel.close();
+  await report(cluster, 'all closed', seconds);
+  await cluster.dispose();
+  return { passed };
+}
+
+/** Prints the figures of all nodes, and returns those of the first. */
+async function report(cluster: Cluster, name: string, seconds: number) {
+  await pause(SETTLE_MS);
+  const nodes = await Promise.all(
+    IDS.map(async (id) => {
+      const { pid, listeners } = cluster.node(id).server;
+      const started = processUsage(pid);
+      await pause(seconds * 1_000);
+      const { cpuSeconds, rssBytes } = processUsage(pid);
+      const page = await eventually(
+        'the metrics',
+        async () => (await fetch(`http://${listeners.HTTP!}/metrics`)).text(),
+        TIMEOUT_MS,
+      );
+      const readMb = (metric: string): number => Number.parseFloat(page.split(`\n${metric} `)[1]!) / MIB;
+      return {
+        chargedMb: readMb('tidemark_stream_memory_bytes{part="streams"}'),
+        heapMb: readMb('nodejs_heap_size_used_bytes'),
+        buffersMb: readMb('nodejs_external_memory_bytes'),
+        rssMb: rssBytes / MIB,
+        cpuMs: ((cpuSeconds - started.cpuSeconds) * 1_000) / seconds,
+      };
+    }),
+  );
+  const columns = ['chargedMb', 'heapMb', 'buffersMb', 'rssMb', 'cpuMs'] as const;
+  print(row(name, ...columns.map((column) => nodes.map((node) => node[column].toFixed(0)).join(' / '))));
+  return nodes[0]!;
+}
+
+const row = (name: string, ...cells: readonly string[]): string =>
+  name.padEnd(16) + cells.map((cell) => cell.padStart(18)).join('');
