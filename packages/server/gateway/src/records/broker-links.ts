@@ -37,7 +37,7 @@ export class BrokerLinks {
 
   /** Fails the calls that wait for a broker, which may be frozen, so that they go to its successors. */
   onFenced(address: string): void {
-    this.#links.get(address)?.close();
+    this.#links.get(address)?.abandonCalls();
   }
 
   close(): void {
@@ -45,45 +45,51 @@ export class BrokerLinks {
   }
 }
 
-/** A link connects again when it is used after `close`. */
 class BrokerLink implements Connection {
   readonly address: string;
   readonly isMonitored = true;
   readonly #links: BrokerLinks;
-  #connection: Connection | undefined;
+  readonly #connection: Connection;
+  /** These functions reject the unary calls in flight. */
+  readonly #calls = new Set<(error: TidemarkError) => void>();
   #outage: { readonly sinceMs: number; lastMs: number; failures: number } | undefined;
 
   constructor(links: BrokerLinks, address: string) {
     this.#links = links;
     this.address = address;
+    this.#connection = links.access.transport(address);
   }
 
-  async unary<Request, Response>(
+  unary<Request, Response>(
     method: CallDefinition<Request, Response>,
     request: Request,
     options?: CallOptions,
   ): Promise<Response> {
     const local = this.#localLink(method.path);
     if (local !== undefined) return local.unary(method, request, options);
-    const connection = this.#connect();
-    try {
-      const response = await connection.unary(method, request, options);
-      this.#outage = undefined;
-      return response;
-    } catch (thrown) {
-      if (thrown instanceof TidemarkError) this.#onFailure(connection);
-      throw thrown;
-    }
+    return new Promise((resolve, reject) => {
+      this.#calls.add(reject);
+      this.#connection.unary(method, request, options).then(
+        (response) => {
+          this.#calls.delete(reject);
+          this.#outage = undefined;
+          resolve(response);
+        },
+        (thrown: unknown) => {
+          if (this.#calls.delete(reject) && thrown instanceof TidemarkError) this.#onFailure();
+          reject(thrown instanceof Error ? thrown : TidemarkError.wrap(thrown));
+        },
+      );
+    });
   }
 
   stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
     const local = this.#localLink(method.path);
     if (local !== undefined) return local.stream(method);
-    const connection = this.#connect();
-    const stream = connection.stream(method);
+    const stream = this.#connection.stream(method);
     let isCancelled = false;
     stream.on('data', () => (this.#outage = undefined));
-    stream.on('error', () => isCancelled || this.#onFailure(connection));
+    stream.on('error', () => isCancelled || this.#onFailure());
     return {
       on: stream.on.bind(stream),
       write: (message, taken) => stream.write(message, taken),
@@ -95,11 +101,16 @@ class BrokerLink implements Connection {
     };
   }
 
-  close(): void {
-    const connection = this.#connection;
-    this.#connection = undefined;
+  /** Streams stay open, because the fetcher moves them when it learns of the new leaders. */
+  abandonCalls(): void {
+    for (const reject of this.#calls)
+      reject(new TidemarkError('NETWORK_EXCEPTION', `the broker at ${this.address} is fenced`));
+    this.#calls.clear();
     this.#outage = undefined;
-    connection?.close();
+  }
+
+  close(): void {
+    this.#connection.close();
   }
 
   #localLink(path: string): Connection | undefined {
@@ -107,12 +118,7 @@ class BrokerLink implements Connection {
     return own !== this.address && LOCAL_PATHS.has(path) ? this.#links.connect(own) : undefined;
   }
 
-  #connect(): Connection {
-    return (this.#connection ??= this.#links.access.transport(this.address));
-  }
-
-  #onFailure(connection: Connection): void {
-    if (connection !== this.#connection) return;
+  #onFailure(): void {
     const nowMs = this.#links.access.clock.monotonicMs();
     if (this.#outage === undefined || nowMs > this.#outage.lastMs + SAME_OUTAGE_MS)
       this.#outage = { sinceMs: nowMs, lastMs: nowMs, failures: 0 };

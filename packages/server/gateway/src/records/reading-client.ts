@@ -181,9 +181,11 @@ export class ReadingClient {
     const { metadata } = this.wiring;
     if (this.signal.aborted || before === image) return;
     this.#image = image;
-    for (const { id } of metadata.brokers)
-      if (image.broker(id)?.fenced !== false && before.broker(id)?.fenced === false)
-        this.#links.onFenced(metadata.address(id)!);
+    for (const { id } of metadata.brokers) {
+      if (image.broker(id)?.fenced === false || before.broker(id)?.fenced !== false) continue;
+      this.#links.onFenced(metadata.address(id)!);
+      metadata.refreshSoon();
+    }
     if (this.#watch === undefined) return;
     const { topics, onChange } = this.#watch;
     this.#authorize(topics);
