@@ -44,8 +44,10 @@ export interface FeedOptions extends MessageLimit {
 
 /** No further batch is decompressed while the open ones have this size. */
 const MAX_OPEN_BYTES = 1024 * 1024;
-/** How long a stream may keep memory while others wait for it. */
-const TURN_MS = 500;
+/** How long a stream may keep records that its client has no room for while others wait for it. */
+const IDLE_HOLD_MS = 500;
+/** A turn must outlast a fetch on a busy node. Otherwise, streams would only fetch and discard. */
+const TURN_MS = 3_000;
 
 export class RecordFeed {
   readonly #client: ReadingClient;
@@ -247,7 +249,7 @@ export class RecordFeed {
     if (nowMs < this.#turnEndsMs && !this.#usesTurn()) this.#turnEndsMs = -Infinity;
     if (nowMs >= this.#turnEndsMs && this.#heldBytes > 0 && streamMemory.hasWaiters('read')) this.#discard();
     if (nowMs >= this.#turnEndsMs) this.#readAhead.resize(this.#heldBytes);
-    if (nowMs < this.#turnEndsMs || this.#heldBytes > 0) this.#timer.setAt(nowMs + TURN_MS);
+    if (nowMs < this.#turnEndsMs || this.#heldBytes > 0) this.#timer.setAt(nowMs + IDLE_HOLD_MS);
     if (this.#neededBytes === 0 || this.#room() === undefined) return;
     this.#readAhead.wait(this.#neededBytes, () => {
       this.#neededBytes = 0;
@@ -263,10 +265,11 @@ export class RecordFeed {
   }
 
   #discard(): void {
-    // More records may arrive next time.
+    // The records of the other leaders may not have arrived yet.
     this.#neededBytes = Math.max(
       this.#readAhead.bytes,
-      this.#heldBytes + Math.min(3 * this.#heldBytes, READ_SETTINGS.windowBytes),
+      this.#heldBytes +
+        Math.min(5 * this.#heldBytes, this.#client.context.gateway.brokerCount() * READ_SETTINGS.windowBytes),
     );
     this.#turnEndsMs = -Infinity;
     this.#openBytes = 0;
