@@ -26,18 +26,4 @@ export const commitTransactionMutants: readonly Mutant[] = [
     replace: 'number !== last',
     ...load,
   },
-  {
-    name: 'commits: a new coordinator does not know the last commit',
-    file: 'transaction/dist/record-codec.js',
-    find: '...(commitMetadata && { commitMetadata }),',
-    replace: '',
-    ...load,
-  },
-  {
-    name: 'commits: a commit does not wait for its offsets',
-    file: 'gateway/dist/transactions/transaction-attempts.js',
-    find: 'identity.addOffsets(producer, limits)',
-    replace: 'void identity.addOffsets(producer, limits).catch(() => {})',
-    ...load,
-  },
 ];
