@@ -1,6 +1,5 @@
 // Plain gRPC. After UNAVAILABLE, it resumes on the next broker, as it would behind a load balancer.
 import { status, type ServiceError } from '@grpc/grpc-js';
-import { deferred } from '@tidemark/async';
 import type { RecordReceiptOutput } from '@tidemark/messages';
 import { TestCaller } from '../../../packages/server/broker/test/security-harness.ts';
 import { until } from '../../eventually.ts';
@@ -73,12 +72,11 @@ export function grpcDriver(addresses: readonly string[], defer: Defer, writes: '
         }
       },
     );
-    return (value: string) => {
-      const { promise, resolve } = deferred();
-      pending.push({ value: Buffer.from(value), resolve });
-      flush(-1);
-      return promise;
-    };
+    return (value: string) =>
+      new Promise<void>((resolve) => {
+        pending.push({ value: Buffer.from(value), resolve });
+        flush(-1);
+      });
   }
 
   function unaryWriter(topic: string) {

@@ -1,8 +1,8 @@
 // kafkajs. It has no share groups, so jobs use the requests of our own tests for Kafka's protocol.
 import { randomUUID } from 'node:crypto';
 import { Kafka, logLevel, Partitioners, type KafkaMessage, type ProducerConfig } from 'kafkajs';
-import { deferred } from '@tidemark/async';
 import { KafkaClient } from '../../../packages/server/kafka/test/kafka-client.ts';
+import { eventually } from '../../eventually.ts';
 import { kafkaUser } from '../queues/kafka-user.ts';
 import type { Defer, Driver } from './driver.ts';
 
@@ -54,9 +54,9 @@ export function kafkaDriver(brokers: readonly string[], defer: Defer): Driver {
     async copyNext(input, outputs) {
       const producer = await openProducer({ ...IDEMPOTENT, transactionalId: input });
       const transaction = await producer.transaction();
-      const first = deferred<KafkaMessage>();
-      const consumer = await consume(input, input, false, first.resolve);
-      const { offset, value } = await first.promise;
+      const messages: KafkaMessage[] = [];
+      const consumer = await consume(input, input, false, (message) => messages.push(message));
+      const { offset, value } = await eventually('a record', () => messages[0]);
       try {
         const partitions = [{ partition: 0, offset: String(Number(offset) + 1) }];
         await transaction.sendOffsets({ consumerGroupId: input, topics: [{ topic: input, partitions }] });

@@ -14,7 +14,7 @@ import type { publicAdminService, queueService, recordService } from '@tidemark/
 
 type Services = typeof publicAdminService & typeof queueService & typeof recordService;
 type Rpcs = { [Name in keyof Services as string extends Name ? never : Name]: Services[Name] };
-export type RpcName = keyof Rpcs & string;
+export type RpcName = keyof Rpcs;
 export type RpcRequest<Name extends RpcName> = Parameters<Rpcs[Name]['requestSerialize']>[0];
 export type RpcResponse<Name extends RpcName> = ReturnType<Rpcs[Name]['responseDeserialize']>;
 

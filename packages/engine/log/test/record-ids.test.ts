@@ -19,7 +19,7 @@ describe('a log with record IDs', () => {
     builder.append(0, Buffer.from('a'), Buffer.from('3'), [
       recordIdStamp('topic-id', nowMs)(Buffer.from('x')),
     ]);
-    await append(log, builder.build({})).written;
+    expect(append(log, builder.build({}))).to.include({ ok: true });
     await put(log, [['a', '4']]);
     await rollOver(log);
     expect(await cleanAll(world, nowMs + 4_999)).to.have.length.at.most(2);

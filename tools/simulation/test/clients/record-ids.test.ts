@@ -5,7 +5,7 @@ import { RECORD_ID_HEADER } from '@tidemark/record';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 
 const topic = 'orders';
-type Send = (id: string, fields?: Partial<ProducerRecord>) => Promise<'duplicate' | 'stored'>;
+type Send = (id: string, fields?: Partial<ProducerRecord<string, string>>) => Promise<'duplicate' | 'stored'>;
 
 const scenario = (body: (fixture: ClientFixture, send: Send) => Promise<void>) => (): Promise<void> =>
   ClientFixture.run(async (fixture) => {
