@@ -87,7 +87,10 @@ export async function deliversLastMessages(client: ProxyClient): Promise<void> {
   const stream = client.openWithoutWindow(path);
   const seen = { hasMessage: false, status: 'none' };
   stream.on('data', () => (seen.hasMessage = true));
-  stream.on('trailers', (trailers) => (seen.status = status[Number(trailers['grpc-status'])]!));
+  stream.on(
+    'trailers',
+    (trailers: Record<string, string>) => (seen.status = status[Number(trailers['grpc-status'])]!),
+  );
   const ended = new Promise((resolve) => stream.once('trailers', resolve).once('close', resolve));
   stream.write(frame);
   // A proxy may hold the headers back until it can send a message.
@@ -114,7 +117,7 @@ export async function survivesStop(
   void stopped.then(() => (state.hasStopped = true));
   const follow = async (): Promise<string[]> => {
     const values: string[] = [];
-    for (let resumeToken: Buffer | undefined; ; state.resumes += 1) {
+    for (let resumeToken: Uint8Array | undefined; ; state.resumes += 1) {
       const { call } = client.open(recordService.ReadRecords, {
         topic,
         start,
@@ -132,10 +135,11 @@ export async function survivesStop(
     }
   };
   // Some of these readers are on the broker that stops.
-  const readers = Array.from({ length: 9 }, follow);
+  const readers = Array.from({ length: 18 }, (_, index) => pause(150 * index).then(follow));
   const [sent, failures]: [string[], string[]] = [[], []];
   let [lastMs, longestMs] = [performance.now(), 0];
-  for (let inRow = 0; sent.at(-1) !== 'end'; await pause(50)) {
+  for (let inRow = 0; sent.at(-1) !== 'end';) {
+    await pause(50);
     const id = inRow < 30 ? `${sent.length}` : 'end';
     const failure = await client
       .call(recordService.ProduceRecords, { topic, records: [{ id, value: Buffer.from(id) }] })

@@ -1,12 +1,12 @@
 import { expect } from 'chai';
-import type { ScramCredential } from '@tidemark/controller';
+import { EMPTY_ACCESS_IMAGE, type ScramCredential } from '@tidemark/controller';
 import { SimClock } from '@tidemark/simulation';
 import { SecurityMetrics } from '../src/metrics/security-metrics.ts';
 import { AuthenticationThrottle } from '../src/security/authentication-throttle.ts';
 import { PasswordAuthenticator, type PasswordLogin } from '../src/security/password-authenticator.ts';
 import { RejectionLog } from '../src/security/rejection-log.ts';
 import { ScramAuthenticator } from '../src/security/scram-authenticator.ts';
-import type { ScramExchanges } from '../src/security/scram-exchanges.ts';
+import { ScramExchanges } from '../src/security/scram-exchanges.ts';
 import { TokenSessions } from '../src/security/token-sessions.ts';
 import { silent } from './harness.ts';
 
@@ -43,7 +43,7 @@ describe('the check of clear passwords', () => {
     const credentialsOf = (user: string) => [users.get(user)];
     limit = new AuthenticationThrottle(clock, 100, credentialsOf);
     const logins = new ScramAuthenticator({
-      exchanges: {} as ScramExchanges,
+      exchanges: new ScramExchanges(clock, () => EMPTY_ACCESS_IMAGE),
       sessions: new TokenSessions({ clock, lifetimeMs: 0, credentialsOf }),
       rejections: new RejectionLog(clock, silent, ''),
       limit,
