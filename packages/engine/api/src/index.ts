@@ -38,7 +38,7 @@ export * as requests from './generated/requests.ts';
 export { FetchReaders } from './requests/log/fetch-readers.ts';
 export { peerAddress } from './requests/records/leader-router.ts';
 export { TransactionWrites } from './requests/records/transaction-writes.ts';
-export { syncMetadata } from './requests/records/writable-topic.ts';
+export { syncMetadata } from './requests/linearizable-reads.ts';
 export { WriteMemory, writeMemoryBytes } from './requests/records/write-memory.ts';
 export { RecordWriters, type RecordsContext } from './requests/records/record-writers.ts';
 export * as streams from './generated/streams.ts';

@@ -1,8 +1,9 @@
 // Linearizable reads on any node: they see every change that was acknowledged before the request (read index, Raft thesis 6.4). Requests
 // with `allow_stale` skip this.
 
-import { type Failure, isFailure } from '@tidemark/core';
+import { type Failure, isFailure, TidemarkError } from '@tidemark/core';
 import type { ResponseError } from '@tidemark/messages';
+import type { NodeContext } from '../node-context.ts';
 import { quorumError } from './quorum/controller-hint.ts';
 import type { QuorumContext } from './quorum/quorum-context.ts';
 import { requestTimeoutOf } from './request-timeout.ts';
@@ -17,4 +18,18 @@ export async function waitForReadBarrier(
     requestTimeoutOf(request),
   );
   return isFailure(barrier) ? quorumError(context, barrier) : undefined;
+}
+
+type SyncContext = Pick<NodeContext, 'config' | 'metadata'>;
+
+/** Waits until the metadata of this node has every change that was acknowledged before. */
+export async function catchUp({ config, metadata }: SyncContext): Promise<Failure | undefined> {
+  const barrier = await metadata.readBarrier(config.get('controller.quorum.request.timeout.ms'));
+  return isFailure(barrier) ? barrier : undefined;
+}
+
+/** Like `catchUp`, but throws the error, which is retriable. */
+export async function syncMetadata(context: SyncContext): Promise<void> {
+  const behind = await catchUp(context);
+  if (behind !== undefined) throw TidemarkError.from(behind);
 }

@@ -17,7 +17,7 @@ const CLEANUP_MS = 3_000;
 export interface QueueServiceContext
   extends
     GatewayContext,
-    Pick<NodeContext, 'authorizer' | 'clusterId' | 'metadata' | 'metrics' | 'publicCalls'> {
+    Pick<NodeContext, 'authorizer' | 'clusterId' | 'config' | 'metadata' | 'metrics' | 'publicCalls'> {
   readonly queueGateway: QueueGateway;
 }
 

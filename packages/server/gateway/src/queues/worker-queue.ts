@@ -1,14 +1,12 @@
 // Finds the queue of a worker in this broker's metadata, and checks that the worker can go on.
 
-import { checkWorkerPermission, type Caller } from '@tidemark/api';
+import { checkWorkerPermission, syncMetadata, type Caller } from '@tidemark/api';
 import type { Queue } from '@tidemark/client';
 import { declareQueue, type ResumableJob } from '@tidemark/client/internal';
-import { isFailure, TidemarkError, type TopicId } from '@tidemark/core';
+import { TidemarkError, type TopicId } from '@tidemark/core';
 import type { JobData } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 import type { ResumedDelivery, Resumption } from './worker-identity.ts';
-
-const CATCH_UP_MS = 10_000;
 
 /**
  * Returns the ID of the queue, which a new worker creates if necessary. A worker that resumes needs the controller
@@ -25,15 +23,15 @@ export async function findQueueId(
     const isKnown = resumption.deliveries.every(
       ({ job }) => job === undefined || resolveJob(context, caller, job) !== undefined,
     );
-    if (!isKnown || currentId() !== resumption.queueId) await catchUp(context);
+    if (!isKnown || currentId() !== resumption.queueId) await syncMetadata(context);
     return resumption.queueId;
   }
-  await catchUp(context);
+  await syncMetadata(context);
   if (currentId() !== undefined) return currentId();
   const denied = checkWorkerPermission(context, caller, queue.name);
   if (denied !== undefined) throw denied;
   await declareQueue(queue);
-  await catchUp(context);
+  await syncMetadata(context);
   return currentId();
 }
 
@@ -60,9 +58,4 @@ export function resolveJob(
   const topic = metadata.image.topicById(job.topicId as TopicId);
   if (topic?.partitions[job.partition] === undefined) return undefined;
   return authorizer.allows(caller, 'read', 'topic', topic.name) ? { ...job, topic: topic.name } : undefined;
-}
-
-async function catchUp({ metadata }: QueueServiceContext): Promise<void> {
-  const barrier = await metadata.readBarrier(CATCH_UP_MS);
-  if (isFailure(barrier)) throw new TidemarkError(barrier.error, barrier.message);
 }

@@ -21,7 +21,7 @@ import { createPartitions } from '../admin/create-partitions.ts';
 import { createTopics } from '../admin/create-topics.ts';
 import { deleteTopics } from '../admin/delete-topics.ts';
 import { listTopicNames } from '../admin/list-topic-names.ts';
-import { catchUp } from '../queues/queue-requests.ts';
+import { catchUp } from '../linearizable-reads.ts';
 
 export const createTopic = defineAdminCall(
   'CreateTopic',

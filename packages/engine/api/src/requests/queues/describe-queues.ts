@@ -11,7 +11,8 @@ import {
 import { allOf, allowAuthenticated } from '../../access/access-rule.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { catchUp, onQueue } from './queue-requests.ts';
+import { catchUp } from '../linearizable-reads.ts';
+import { onQueue } from './queue-requests.ts';
 
 export const describeQueues = defineRequest({
   name: 'DescribeQueues',

@@ -13,7 +13,8 @@ import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkBacklogLimit } from '../admin/backlog-limit.ts';
 import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
 import { checkNoRestoreAwaited } from '../restore/awaited-restore.ts';
-import { authorizeOptions, catchUp, chargeMutations } from './queue-requests.ts';
+import { catchUp } from '../linearizable-reads.ts';
+import { authorizeOptions, chargeMutations } from './queue-requests.ts';
 
 export const ensureQueue = defineRequest({
   name: 'EnsureQueue',

@@ -1,6 +1,6 @@
 // What the requests that manage queues have in common. A queue has no ACLs of its own: those of its topic and its group apply.
 
-import { failure, isFailure, type AclOperation, type Failure } from '@tidemark/core';
+import { failure, type AclOperation, type Failure } from '@tidemark/core';
 import { authorizationErrorMessage, withHint } from '../../access/authorization-messages.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { NodeContext } from '../../node-context.ts';
@@ -18,12 +18,6 @@ export function authorizeOptions(
   if (authorizer.allows(caller, 'alter-configs', 'group', queue)) return undefined;
   const message = authorizationErrorMessage(caller, 'alter-configs', 'group', queue);
   return failure('GROUP_AUTHORIZATION_FAILED', withHint(message, authorizer, caller));
-}
-
-/** Waits until the metadata of this node has every change that was acknowledged before. */
-export async function catchUp({ config, metadata }: NodeContext): Promise<Failure | undefined> {
-  const barrier = await metadata.readBarrier(config.get('controller.quorum.request.timeout.ms'));
-  return isFailure(barrier) ? barrier : undefined;
 }
 
 /** Charges created or deleted partitions to `controller_mutation_rate` (KIP-599). THROTTLING_QUOTA_EXCEEDED while it is used up. */

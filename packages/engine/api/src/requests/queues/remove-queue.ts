@@ -9,7 +9,8 @@ import type { Caller } from '../../access/caller.ts';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { submitToController } from '../controller-submit.ts';
-import { catchUp, chargeMutations, onQueue } from './queue-requests.ts';
+import { catchUp } from '../linearizable-reads.ts';
+import { chargeMutations, onQueue } from './queue-requests.ts';
 
 export const removeQueue = defineRequest({
   name: 'RemoveQueue',

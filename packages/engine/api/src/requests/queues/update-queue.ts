@@ -9,7 +9,7 @@ import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkBacklogLimit } from '../admin/backlog-limit.ts';
 import { submitToController } from '../controller-submit.ts';
-import { catchUp } from './queue-requests.ts';
+import { catchUp } from '../linearizable-reads.ts';
 
 export const updateQueue = defineRequest({
   name: 'UpdateQueue',

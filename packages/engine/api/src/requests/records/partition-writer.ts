@@ -10,7 +10,7 @@ import { failure, isFailure, type Failure } from '@tidemark/core';
 import { addSequence } from '@tidemark/replica';
 import type { AcksOutput } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
-import { catchUp } from '../queues/queue-requests.ts';
+import { catchUp } from '../linearizable-reads.ts';
 import { judgeBatch, judgeUnsentBatch, type BatchVerdict } from './batch-verdict.ts';
 import { packRecords, type PartitionRecords } from './new-records.ts';
 import type { PendingWrite } from './pending-write.ts';

@@ -6,8 +6,9 @@ import type { AcksOutput, ProducerStartOutput } from '@tidemark/messages';
 import type { BrokerContext } from '../../node-context.ts';
 import { invalidTokenError, openToken } from '../../public/token.ts';
 import type { ApiCall } from '../../request.ts';
+import { syncMetadata } from '../linearizable-reads.ts';
 import { MAX_SESSION_TOPICS, ProducerSession } from './producer-session.ts';
-import { findWritableTopic, requestedAcks, resolveWritableTopic, syncMetadata } from './writable-topic.ts';
+import { findWritableTopic, requestedAcks, resolveWritableTopic } from './writable-topic.ts';
 
 export interface StartedProducer {
   readonly acks: AcksOutput;

@@ -8,11 +8,10 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import type { ApiCall } from '../../request.ts';
 import { autoCreateTopics } from '../cluster/get-metadata.ts';
+import { syncMetadata } from '../linearizable-reads.ts';
 import { acksLevel } from '../log/produce-partitions.ts';
 import { checkTopicName } from '../partition-validation.ts';
 import { spreadPartition } from './new-records.ts';
-
-const SYNC_TIMEOUT_MS = 5_000;
 
 type Target = Pick<TopicRecordsOutput, 'partition' | 'topic'>;
 
@@ -53,6 +52,7 @@ export async function resolveWritableTopic(
   let topic = findWritableTopic(context, call.caller, target);
   if (topic !== undefined) return topic;
   await autoCreateTopics(context, [{ name: target.topic, topicId: '' }], call);
+  // The client may have created the topic through another broker a moment ago.
   await syncMetadata(context);
   topic = findWritableTopic(context, call.caller, target);
   if (topic !== undefined) return topic;
@@ -63,12 +63,6 @@ export async function resolveWritableTopic(
       ? `topic ${target.topic} does not exist; create it first`
       : `topic ${target.topic} has partitions 0 to ${count - 1}, but no partition ${target.partition}`,
   );
-}
-
-/** The client may have changed the metadata through another broker a moment ago. Throws a retriable error. */
-export async function syncMetadata({ metadata }: BrokerContext): Promise<void> {
-  const synced = await metadata.readBarrier(SYNC_TIMEOUT_MS);
-  if (isFailure(synced)) throw TidemarkError.from(synced);
 }
 
 /** The calls of one turn use the same partition for their records without a key, so that they share a batch. */
