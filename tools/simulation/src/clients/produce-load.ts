@@ -78,7 +78,9 @@ export class ProduceLoad extends ApplicationLoad {
     let isDone = false;
     const connect = (): void => {
       const own = ++connections;
-      const leave = (): void => void (own === connections && !isDone && connect());
+      const leave = (): void => {
+        if (own === connections && !isDone) connect();
+      };
       process.clock.after(200 + this.prng.below(this.options.workerMs), leave);
       void producer.connect(this.prng.pick(this.network.addresses)).then((error) => {
         if (own === connections && error?.retriable === false)

@@ -10,13 +10,18 @@ import { failure, isFailure, type Failure } from '@tidemark/core';
 import { addSequence } from '@tidemark/replica';
 import type { AcksOutput } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { catchUp } from '../linearizable-reads.ts';
 import { judgeBatch, judgeUnsentBatch, type BatchVerdict } from './batch-verdict.ts';
+import type { LeaderRouter } from './leader-router.ts';
 import { packRecords, type PartitionRecords } from './new-records.ts';
 import type { PendingWrite } from './pending-write.ts';
-import type { PartitionProducer } from './producer-pool.ts';
+import type { PartitionProducer, ProducerPool } from './producer-pool.ts';
 import { NOT_ATTEMPTED, RecordQueue } from './record-queue.ts';
-import type { RecordsContext } from './record-writers.ts';
+
+interface WriterContext extends BrokerContext {
+  readonly recordWriters: { readonly router: LeaderRouter; readonly producers: ProducerPool };
+}
 
 export interface PartitionWriterOptions {
   readonly caller: Caller;
@@ -40,7 +45,7 @@ const THROTTLED = failure('THROTTLING_QUOTA_EXCEEDED', 'the client has exceeded 
 const NOT_SENT = failure('REQUEST_TIMED_OUT', 'the call ended before the record was sent');
 
 export class PartitionWriter {
-  readonly #context: RecordsContext;
+  readonly #context: WriterContext;
   readonly #options: PartitionWriterOptions;
   readonly #queue: RecordQueue;
   readonly #poolKey: string;
@@ -60,7 +65,7 @@ export class PartitionWriter {
   /** The error for all further records. */
   #stopped: Failure | undefined;
 
-  constructor(context: RecordsContext, options: PartitionWriterOptions) {
+  constructor(context: WriterContext, options: PartitionWriterOptions) {
     this.#context = context;
     this.#options = options;
     this.#queue = new RecordQueue(options.topic.name);
@@ -118,7 +123,10 @@ export class PartitionWriter {
 
   async #createProducer(): Promise<void> {
     const producerId = await this.#context.producerIds.next();
-    if (isFailure(producerId)) return this.#retry(producerId);
+    if (isFailure(producerId)) {
+      this.#retry(producerId);
+      return;
+    }
     this.#producer = { producerId, producerEpoch: 0, nextSequence: 0 };
     this.#schedule();
   }
@@ -174,26 +182,31 @@ export class PartitionWriter {
         this.#maxRecords *= 2;
         this.#forgetErrors();
         this.#queue.confirm(this.#options.acks === 'ACKS_NONE' ? { ...verdict, baseOffset: -1 } : verdict);
-        return this.#schedule();
+        this.#schedule();
+        return;
       case 'throttled':
         this.#lastCause = THROTTLED;
         for (const { options } of this.#queue.writes) options.memory?.moveToThrottled();
-        return this.#sleep(Math.min(verdict.waitMs, MAX_THROTTLE_MS));
+        this.#sleep(Math.min(verdict.waitMs, MAX_THROTTLE_MS));
+        return;
       case 'split':
         this.#maxRecords = verdict.count;
-        return this.#schedule();
+        this.#schedule();
+        return;
       case 'retry':
         if (verdict.mayBeStored) this.#doubtCount = Math.max(this.#doubtCount, recordCount);
-        return this.#retry(verdict.cause);
+        this.#retry(verdict.cause);
+        return;
       case 'refused':
         if (!this.#options.isShared) this.stop(NOT_ATTEMPTED);
         this.#returnProducer();
         this.#forgetErrors();
         this.#queue.refuseFirst(verdict.cause);
-        return this.#schedule();
+        this.#schedule();
+        return;
       case 'outOfSequence':
       case 'unknown':
-        return void this.#leaveSequence(verdict.kind, verdict.cause);
+        void this.#leaveSequence(verdict.kind, verdict.cause);
     }
   }
 
@@ -204,11 +217,18 @@ export class PartitionWriter {
   async #leaveSequence(kind: 'outOfSequence' | 'unknown', cause: Failure): Promise<void> {
     if (!this.#hasSyncedMetadata && cause.error !== 'DUPLICATE_SEQUENCE_NUMBER') {
       const behind = await catchUp(this.#context);
-      if (behind !== undefined) return this.#interrupt(behind);
+      if (behind !== undefined) {
+        this.#interrupt(behind);
+        return;
+      }
       this.#hasSyncedMetadata = true;
-      return this.#schedule();
+      this.#schedule();
+      return;
     }
-    if (kind === 'unknown' || this.#options.producer !== undefined) return this.#interrupt(cause);
+    if (kind === 'unknown' || this.#options.producer !== undefined) {
+      this.#interrupt(cause);
+      return;
+    }
     // The log has lost batches of the borrowed producer, or a client has used its ID.
     this.#producer = undefined;
     this.#doubtCount = 0;

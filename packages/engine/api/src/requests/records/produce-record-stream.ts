@@ -83,7 +83,8 @@ class ProduceRecordStream implements StreamHandler {
     const producer = this.#producer;
     if (producer === undefined) {
       if (start == null) throw new TidemarkError('INVALID_REQUEST', 'the first message must be start');
-      return this.#prepare(this.#start(start));
+      this.#prepare(this.#start(start));
+      return;
     }
     if (write == null) {
       throw new TidemarkError(
@@ -169,7 +170,10 @@ class ProduceRecordStream implements StreamHandler {
 
   #end(): void {
     const missing = this.#producer?.resendsLeft ?? 0;
-    if (missing === 0) return this.#stream.end();
+    if (missing === 0) {
+      this.#stream.end();
+      return;
+    }
     const text = `${missing} of the writes in start.resend_count were not sent; resume and send all writes without a result`;
     this.#stream.fail(new TidemarkError('INVALID_REQUEST', text));
   }
