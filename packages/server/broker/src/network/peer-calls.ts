@@ -26,6 +26,7 @@ import type { MetadataNode } from '@tidemark/quorum';
 import type { Listeners } from '../listeners/listeners.ts';
 import { callerHeaders } from '../security/forwarded-caller.ts';
 import { peerTlsOf } from './peer-network.ts';
+import { TurnQueue } from './turn-queue.ts';
 
 /** Many clients share a connection. The limits for their number are enforced by the node that they are connected to. */
 const MAX_CALLS = 100_000;
@@ -42,7 +43,7 @@ export interface PeerCallsOptions {
 export class PeerCalls {
   /** Connects a client that runs in this node to the others, with the identity and the permissions of `caller`. */
   readonly access: (caller: Caller) => ClusterAccess;
-  readonly defer = (work: () => void): void => void setImmediate(work);
+  readonly defer = new TurnQueue().add;
   readonly #options: PeerCallsOptions;
   readonly #channels = new Map<string, Channel>();
   #server: CallServer | undefined;
