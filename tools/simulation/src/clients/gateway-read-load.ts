@@ -1,7 +1,6 @@
 // A reader and two consumers that have nothing but the protos. They resume on a random broker when a stream ends or
 // is silent, and at random times. The consumers finish records in any order, and also crash or leave.
 
-import { decodeRecordDelivery } from '@tidemark/api';
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';
 import type { ReceivedRecordOutput, RecordPositionOutput } from '@tidemark/messages';
@@ -24,6 +23,8 @@ export class GatewayReadLoad extends ApplicationLoad {
   readonly #stored = new Map<string, string>();
   readonly #read = new Map<string, string>();
   readonly #finished = new Map<string, string>();
+  /** The keys are delivery IDs. */
+  readonly #delivered = new Map<string, Location>();
   /** The offset after the last stored acknowledgement, by partition. */
   readonly #acknowledged = new Map<number, number>();
 
@@ -113,9 +114,9 @@ export class GatewayReadLoad extends ApplicationLoad {
           );
       }
       if (revoked ?? lost) brought.clear();
-      for (const id of acknowledged?.deliveryIds ?? [])
-        this.#onAcknowledged(decodeRecordDelivery('acknowledged', id));
+      for (const id of acknowledged?.deliveryIds ?? []) this.#onAcknowledged(this.#delivered.get(id.join())!);
       for (const record of records?.records ?? []) {
+        this.#delivered.set(record.deliveryId.join(), record);
         this.#checkOrder(name, next, record);
         if (brought.has(locate(record)))
           violations.report('duplicate', `${name} resumed with ${locate(record)}, and got it again`);

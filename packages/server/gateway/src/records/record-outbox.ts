@@ -53,7 +53,7 @@ export class RecordOutbox {
     this.#unsentBytes += bytes;
     if (this.#unsentBytes > MAX_UNSENT_BYTES) stream.pause();
     stream.send(message, () => {
-      const wasFull = this.isFull;
+      const wasFull = this.#unsentBytes >= MESSAGE_BYTES;
       release();
       this.#unsent.delete(release);
       this.#unsentBytes -= bytes;
