@@ -135,10 +135,8 @@ async function startPrograms(cluster, tls, { folder, signal, defer }) {
   const configuration = readFileSync(`${REPOSITORY}deploy/proxies/haproxy.cfg`, 'utf8')
     .replaceAll('/run/tls', tls)
     .replace('0.0.0.0:9443', address)
-    .replace(
-      /node(\d):9290(.*)9292/g,
-      (_, id, rest) => cluster.addresses[id - 1] + rest + cluster.httpPorts[id - 1],
-    );
+    .replace(/node(\d):9290/g, (_, id) => cluster.addresses[id - 1])
+    .replace(/(?<=node(\d) port )9292/g, (_, id) => cluster.httpPorts[id - 1]);
   writeFileSync(`${folder}/haproxy.cfg`, configuration);
   const login = (user) => ({
     BROKER_ADDRESS: address,
