@@ -5,7 +5,6 @@ export { NamespaceAuthorizer, namespaceOfCaller } from './access/namespace-autho
 export { QueueAuthorizer } from './access/queue-authorizer.ts';
 export { requirePermission } from './access/required-permission.ts';
 export { topicPermission } from './access/topic-permission.ts';
-export { checkWorkerPermission } from './access/worker-permission.ts';
 export { jobDeliveryId, watcherToken, workerToken } from './public/queue-tokens.ts';
 export { ownerPolicy } from './access/owner-policy.ts';
 export type { ClientConnection } from './connections/client-connection.ts';

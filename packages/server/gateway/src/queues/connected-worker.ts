@@ -18,7 +18,7 @@ import { openQueueClient, type QueueClient } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 import { WorkerIdentity } from './worker-identity.ts';
 import { WorkerOutbox, type JobStream } from './worker-outbox.ts';
-import { checkWorker, findQueueId, resolveJob } from './worker-queue.ts';
+import { findQueueId, requireQueue, resolveJob } from './worker-queue.ts';
 import { MAX_SLOTS, WorkerSlots } from './worker-slots.ts';
 
 /**
@@ -120,8 +120,11 @@ export class ConnectedWorker {
     const { caller } = this.#stream;
     const { queue } = this.#client;
     const check = (): void => {
-      const error = this.#isEnding ? undefined : checkWorker(context, caller, queue.name, queueId);
-      if (error !== undefined) this.#fail(error);
+      try {
+        if (!this.#isEnding) requireQueue(context, caller, queue.name, queueId);
+      } catch (thrown) {
+        this.#fail(thrown);
+      }
     };
     check();
     if (this.#isEnding) return;
@@ -168,7 +171,7 @@ export class ConnectedWorker {
   }
 
   /** The status can wait behind unread responses, so the worker stops without waiting for `close`. */
-  #fail(error: TidemarkError): void {
+  #fail(error: unknown): void {
     this.#stream.fail(error);
     void this.#breakOff();
   }

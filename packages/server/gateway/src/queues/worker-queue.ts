@@ -1,6 +1,6 @@
 // Finds the queue of a worker in this broker's metadata, and checks that the worker can go on.
 
-import { checkWorkerPermission, syncMetadata, type Caller } from '@tidemark/api';
+import { requirePermission, syncMetadata, topicPermission, type Caller } from '@tidemark/api';
 import type { Queue } from '@tidemark/client';
 import { declareQueue, type ResumableJob } from '@tidemark/client/internal';
 import { TidemarkError, type TopicId } from '@tidemark/core';
@@ -28,25 +28,23 @@ export async function findQueueId(
   }
   await syncMetadata(context);
   if (currentId() !== undefined) return currentId();
-  const denied = checkWorkerPermission(context, caller, queue.name);
-  if (denied !== undefined) throw denied;
+  requireRead(context, caller, queue.name);
   await declareQueue(queue);
   await syncMetadata(context);
   return currentId();
 }
 
-/** Returns the error with which the stream of the worker has to end, if any. */
-export function checkWorker(
+/** Throws the error with which the stream of the worker has to end, if any. */
+export function requireQueue(
   context: QueueServiceContext,
   caller: Caller,
   queue: string,
   queueId: string | undefined,
-): TidemarkError | undefined {
-  const denied = checkWorkerPermission(context, caller, queue);
-  if (denied !== undefined || (queueId !== undefined && context.metadata.image.queue(queue)?.id === queueId))
-    return denied;
+): void {
+  requireRead(context, caller, queue);
+  if (queueId !== undefined && context.metadata.image.queue(queue)?.id === queueId) return;
   const text = `the queue ${queue} was deleted; stop its jobs, and start without \`resume\` to work on a new queue with this name`;
-  return new TidemarkError('RESOURCE_NOT_FOUND', text);
+  throw new TidemarkError('RESOURCE_NOT_FOUND', text);
 }
 
 /** Adds the name of the job's topic. Returns undefined unless its partition exists and the caller may read it. */
@@ -58,4 +56,10 @@ export function resolveJob(
   const topic = metadata.image.topicById(job.topicId as TopicId);
   if (topic?.partitions[job.partition] === undefined) return undefined;
   return authorizer.allows(caller, 'read', 'topic', topic.name) ? { ...job, topic: topic.name } : undefined;
+}
+
+function requireRead(context: QueueServiceContext, caller: Caller, queue: string): void {
+  requirePermission(context, caller, 'read', 'group', queue);
+  const denied = topicPermission(context, caller, 'read')({ topic: queue, topicId: '' });
+  if (denied !== undefined) throw new TidemarkError(denied.error, denied.message);
 }
