@@ -54,6 +54,11 @@ export class RecordWriter {
     return isReady ? this.#send(write, deadline) : this.#sendAfter(setUp, write, deadline);
   }
 
+  /** Call this when the signal of a deadline was aborted. */
+  dropCancelled(): void {
+    if (!this.#isClosed) for (const producer of this.#producers.values()) producer.dropCancelled();
+  }
+
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#producers.values()].map((producer) => producer.close({ timeoutMs })));
@@ -92,7 +97,7 @@ export class RecordWriter {
     pending.count += 1;
     this.#stalled.began(record.topic);
     try {
-      const receipt = await producer.sendUntil(record, deadline.atMs);
+      const receipt = await producer.sendUntil(record, deadline.atMs, deadline.signal);
       const checking = onStored?.(receipt.topicId);
       if (checking !== undefined) await deadline.isMetBy(checking);
       return receipt;

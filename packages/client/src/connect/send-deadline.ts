@@ -1,5 +1,5 @@
 // The end of the time that `sendTimeout` gives one call, for all of its steps together.
-import { settledWithin } from '@tidemark/async';
+import { settledUntil, settledWithin } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 
 export const DEFAULT_SEND_TIMEOUT_MS = 120_000;
@@ -8,23 +8,28 @@ export class SendDeadline {
   /** In monotonic time. */
   readonly atMs: number;
   readonly timeoutMs: number;
+  /** No time is left once this signal is aborted. */
+  readonly signal: AbortSignal | undefined;
   readonly #clock: Clock;
 
   /** `limitMs` ends this call before `sendTimeout` does. */
-  constructor(clock: Clock, timeoutMs: number, limitMs = Infinity) {
+  constructor(clock: Clock, timeoutMs: number, limitMs = Infinity, signal?: AbortSignal) {
+    this.signal = signal;
     this.#clock = clock;
     this.timeoutMs = timeoutMs;
     this.atMs = clock.monotonicMs() + Math.min(timeoutMs, limitMs);
   }
 
   get leftMs(): number {
+    if (this.signal?.aborted === true) return 0;
     return Math.max(0, Math.ceil(this.atMs - this.#clock.monotonicMs()));
   }
 
   /** Resolves with true when `step` has settled, or with false at the deadline. The step then continues, and its result is ignored. */
   async isMetBy(step: Promise<unknown>): Promise<boolean> {
     let isSettled = false;
-    await settledWithin(this.#clock, [step.finally(() => (isSettled = true))], this.leftMs);
+    const steps = [step.finally(() => (isSettled = true))];
+    await settledWithin(this.#clock, this.signal ? [settledUntil(steps, this.signal)] : steps, this.leftMs);
     return isSettled;
   }
 

@@ -41,6 +41,8 @@ export interface BorrowOptions {
   readonly onError?: ErrorListener | undefined;
   /** Can only shorten the `sendTimeout` of the owner. */
   readonly sendTimeoutMs?: number | undefined;
+  /** Writes that still wait are dropped when it is aborted. */
+  readonly signal?: AbortSignal | undefined;
   /** This queue is declared on its next use, even if the owner has done so before. */
   readonly redeclaredQueue?: string | undefined;
 }
@@ -65,6 +67,7 @@ export class SharedClients {
   readonly #sendTimeoutMs: number;
   /** Set if the clients are borrowed. */
   readonly #owner: SharedClients | undefined;
+  #signal: AbortSignal | undefined;
   /** The workers have ended. */
   #isClosed = false;
 
@@ -94,9 +97,18 @@ export class SharedClients {
     onError = this.onError,
     sendTimeoutMs = Infinity,
     redeclaredQueue,
+    signal,
   }: BorrowOptions): SharedClients {
     if (redeclaredQueue !== undefined) this.provisioner.queue(redeclaredQueue).forget();
-    return new SharedClients(this.options, onError, Math.min(sendTimeoutMs, this.#sendTimeoutMs), this);
+    const borrowed = new SharedClients(
+      this.options,
+      onError,
+      Math.min(sendTimeoutMs, this.#sendTimeoutMs),
+      this,
+    );
+    borrowed.#signal = signal;
+    signal?.addEventListener('abort', () => this.#records.dropCancelled());
+    return borrowed;
   }
 
   /** Serializes the record at once. Records are sent in the order of the calls. `resultOf` gets no receipt in a transaction. */
@@ -114,7 +126,7 @@ export class SharedClients {
 
   /** Returns the deadline of a write that begins now. */
   sendDeadline(): SendDeadline {
-    return new SendDeadline(this.clock, this.#sendTimeoutMs);
+    return new SendDeadline(this.clock, this.#sendTimeoutMs, Infinity, this.#signal);
   }
 
   transaction<T>(work: (transaction: TransactionBuffer) => T): Promise<Awaited<T>> {

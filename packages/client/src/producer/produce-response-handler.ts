@@ -295,6 +295,7 @@ export class ProduceResponseHandler {
     const lacksReplicas = error === 'NOT_ENOUGH_REPLICAS' && batch.rejections === batch.attempts;
     const spent =
       nowMs >= batch.deadlineMs ||
+      batch.isCancelled ||
       (lacksReplicas && nowMs - batch.createdAtMs >= settings.notEnoughReplicasTimeoutMs) ||
       (error === 'THROTTLING_QUOTA_EXCEEDED' && batch.rejections >= maxThrottledAttempts);
     const isPointless = batch.settled || spent || identity?.hasFailed === true;

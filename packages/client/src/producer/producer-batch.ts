@@ -35,6 +35,11 @@ export interface BatchPosition {
   readonly deadlineMs: number;
 }
 
+/** Whether the caller of `Producer.sendUntil` no longer wants the record with this callback to be stored. */
+export const isCancelled = (
+  callback: (DeliveryCallback & { readonly signal?: AbortSignal }) | undefined,
+): boolean => callback?.signal?.aborted === true;
+
 export class ProducerBatch implements BatchPosition {
   readonly topic: string;
   readonly partition: number;
@@ -76,6 +81,16 @@ export class ProducerBatch implements BatchPosition {
 
   get settled(): boolean {
     return this.#settled;
+  }
+
+  /** All its records are cancelled, and no attempt can have stored them. */
+  get isCancelled(): boolean {
+    const thunks = this.#thunks;
+    return (
+      this.rejections === this.attempts &&
+      thunks?.length === this.recordCount &&
+      thunks.every(({ callback }) => isCancelled(callback))
+    );
   }
 
   get recordCount(): number {

@@ -245,14 +245,17 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /** Like `send`, but the record fails at `deadlineMs` on the monotonic clock, wherever it waits, and is not sent afterwards. @internal */
-  sendUntil(record: ProducerRecord<K, V>, deadlineMs: number): Promise<Receipt> {
+  sendUntil(record: ProducerRecord<K, V>, deadlineMs: number, signal?: AbortSignal): Promise<Receipt> {
     return new Promise((resolve, reject) => {
-      this.#take(
-        record,
-        (error, receipt) => (error === undefined ? resolve(receipt!) : reject(error)),
-        deadlineMs,
-      );
+      const callback: DeliveryCallback = (error, receipt) =>
+        error === undefined ? resolve(receipt!) : reject(error);
+      this.#take(record, signal === undefined ? callback : Object.assign(callback, { signal }), deadlineMs);
     });
+  }
+
+  /** Fails the waiting batches that have only records of `sendUntil` whose signals are aborted. @internal */
+  dropCancelled(): void {
+    this.#undelivered.dropCancelled();
   }
 
   /**

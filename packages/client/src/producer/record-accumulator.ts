@@ -21,7 +21,7 @@ import {
   type Partitioner,
   type PartitionerInput,
 } from './partitioner.ts';
-import { ProducerBatch, type BatchPosition } from './producer-batch.ts';
+import { isCancelled, ProducerBatch, type BatchPosition } from './producer-batch.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
 import type { DeliveryCallback } from './receipt.ts';
 import { RecordsAwaitingMetadata } from './records-awaiting-metadata.ts';
@@ -561,7 +561,10 @@ export class RecordAccumulator {
   /** Adds a waiting record to a batch, or fails it if its deadline has passed. Returns false if it must wait for memory. */
   #place(queue: PartitionQueue, record: WaitingRecord): boolean {
     const { timestampMs, key, value, headers, callback, bytes, deadlineMs } = record;
-    if (deadlineMs !== Infinity && deadlineMs <= this.#options.clock.monotonicMs()) {
+    if (
+      isCancelled(callback) ||
+      (deadlineMs !== Infinity && deadlineMs <= this.#options.clock.monotonicMs())
+    ) {
       this.#abandon(record, notSentError(queue, TIME_RAN_OUT));
       return true;
     }

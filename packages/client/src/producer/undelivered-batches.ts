@@ -35,6 +35,11 @@ export class UndeliveredBatches {
     this.#timer.setAt(deadlineMs);
   }
 
+  /** Call this when records were cancelled. */
+  dropCancelled(): void {
+    this.#timer.setAt(this.#options.clock.monotonicMs());
+  }
+
   /** Fails all records that are not in flight, including records that wait for memory or metadata. */
   failAll(error: TidemarkError): void {
     this.#options.accumulator.failWaiting(error);
@@ -78,7 +83,7 @@ export class UndeliveredBatches {
   #expire(): void {
     const { clock, accumulator, sender, onFailed } = this.#options;
     const now = clock.monotonicMs();
-    const isOld = ({ deadlineMs }: ProducerBatch): boolean => deadlineMs <= now;
+    const isOld = (batch: ProducerBatch): boolean => batch.deadlineMs <= now || batch.isCancelled;
     for (const queue of accumulator.queues()) {
       for (const batch of queue.overdue(isOld)) onFailed(batch, this.#tooLate(queue, batch));
       this.#abandon(queue, isOld, (batch) => this.#tooLate(queue, batch));

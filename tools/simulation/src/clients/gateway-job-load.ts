@@ -135,8 +135,8 @@ export class GatewayJobLoad extends ApplicationLoad {
       await Promise.race([ended, process.pause(lifetimeMs)]);
       worker.detach();
       // Behind a proxy, the broker can notice a cut much later than the worker.
-      process.clock.after(prng.chance(2) ? 0 : prng.below(2_000), () => connection.close());
-      await process.pause(1 + prng.below(100));
+      process.clock.after(prng.below(prng.chance(3) ? 2_000 : 300), () => connection.close());
+      await process.pause(1 + prng.below(prng.chance(3) ? 100 : 800));
     }
   }
 

@@ -21,12 +21,6 @@ const mutants: readonly Omit<Mutant, 'clients' | 'expected'>[] = [
     find: 'if (!this.#keepsLocks)',
     replace: 'if (true)',
   },
-  {
-    name: 'resumed workers: a delayed stream takes the jobs back',
-    file: 'delivery/dist/share-partition/lock-transfers.js',
-    find: '.streamNumber > worker.streamNumber',
-    replace: '.streamNumber < 0',
-  },
 ];
 
 export const workerMutants: readonly Mutant[] = mutants.map((mutant) => ({

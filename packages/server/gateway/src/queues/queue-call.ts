@@ -24,7 +24,7 @@ export const callEndedError = (): TidemarkError =>
 
 export const invalidRequest = (text: string): TidemarkError => new TidemarkError('INVALID_REQUEST', text);
 
-/** Runs a call that adds jobs of this size, with a client that sends nothing after the call's deadline. */
+/** Runs a call that adds jobs of this size, with a client that sends nothing after the call has ended. */
 export async function addWithin<Response>(
   { clock, queueGateway, streamMemory }: QueueServiceContext,
   call: ApiCall,
@@ -35,11 +35,15 @@ export async function addWithin<Response>(
   const sendTimeout =
     call.deadlineMs === undefined ? DEFAULT_SEND_TIMEOUT_MS : timeLeftMs(clock, call, MAX_SEND_TIMEOUT_MS);
   const release = streamMemory.reserve(call.caller, bytes, 'write');
+  const stop = new AbortController();
+  let isPending = true;
+  call.onEnd(() => isPending && stop.abort(callEndedError()));
   try {
     return await queueGateway.limitPending(queue, bytes, () =>
-      queueGateway.call(call.caller, { queue, sendTimeout }, add),
+      queueGateway.call(call.caller, { queue, sendTimeout, signal: stop.signal }, add),
     );
   } finally {
+    isPending = false;
     call.onEnd(release);
   }
 }

@@ -16,6 +16,8 @@ export interface QueueClientOptions {
   readonly onError?: ((error: unknown) => void) | undefined;
   /** How long a write may take, in ms. The default and the maximum are two minutes. */
   readonly sendTimeout?: number | undefined;
+  /** Writes that still wait are dropped when it is aborted. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface QueueClient {
@@ -55,11 +57,11 @@ export function borrowQueueClient(
   clients: CallerClients,
   caller: Caller,
   use: MemoryUse,
-  { queue: name, onError, sendTimeout }: QueueClientOptions,
+  { queue: name, onError, sendTimeout, signal }: QueueClientOptions,
   redeclaredQueue?: string,
 ): QueueClient {
   const { shared, release } = clients.acquire(caller, name, use);
-  const tidemark = borrowClient(shared, { onError, sendTimeoutMs: sendTimeout, redeclaredQueue });
+  const tidemark = borrowClient(shared, { onError, sendTimeoutMs: sendTimeout, signal, redeclaredQueue });
   const queue = tidemark.queue<JobData>(name, AS_BYTES);
   keepResultsAsBytes(queue);
   return { tidemark, queue, release, close: (timeout) => tidemark.close({ timeout }) };

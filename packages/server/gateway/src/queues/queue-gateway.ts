@@ -40,12 +40,12 @@ export class QueueGateway {
   /** Runs a call with the client of this caller. Rejects with the error for the caller. */
   async call<T>(
     caller: Caller,
-    { queue, sendTimeout = DEFAULT_SEND_TIMEOUT_MS }: Omit<QueueClientOptions, 'onError'>,
+    { queue, sendTimeout = DEFAULT_SEND_TIMEOUT_MS, signal }: Omit<QueueClientOptions, 'onError'>,
     work: (queue: Queue<JobData>, tidemark: Tidemark) => Promise<T>,
     use: MemoryUse = 'write',
   ): Promise<T> {
     if (this.#isClosed) throw shuttingDownError();
-    const client = borrowQueueClient(this.clients, caller, use, { queue, sendTimeout });
+    const client = borrowQueueClient(this.clients, caller, use, { queue, sendTimeout, signal });
     try {
       return await work(client.queue, client.tidemark);
     } catch (thrown) {
