@@ -103,6 +103,18 @@ export class LockTakeover {
     return true;
   }
 
+  /** The broker that the worker has lost may be the leader. If its host is dead, the request outlasts the locks. */
+  #whileLedBy<T>(leaderId: number, { topic, partition }: TopicPartition, requested: Promise<T>): Promise<T> {
+    const { metadata } = this.#options;
+    return new Promise((resolve, reject) => {
+      const stop = metadata.onChange(() => {
+        if (metadata.leader(topic, partition)?.id !== leaderId)
+          reject(new TidemarkError('NOT_LEADER_OR_FOLLOWER', `broker ${leaderId} is no longer the leader`));
+      });
+      requested.finally(stop).then(resolve, reject);
+    });
+  }
+
   async #transfer({ topic, topicId, partition }: Target, records: readonly ResumedRecord[]): Promise<void> {
     const { calls, clock, memberId, metadata, settings, onKept, onEnded } = this.#options;
     metadata.use(topic);
@@ -111,11 +123,12 @@ export class LockTakeover {
       throw new TidemarkError('LEADER_NOT_AVAILABLE', `${partitionName(topic, partition)} has no leader`);
     const partitions = [{ topic, topicId, partition, transfer: { records: [...records] } }];
     const sentMs = clock.monotonicMs();
-    const response = await calls.acknowledge(
+    const requested = calls.acknowledge(
       leader.address,
       { groupId: settings.groupId, memberId, partitions },
       settings.requestTimeoutMs,
     );
+    const response = await this.#whileLedBy(leader.id, { topic, partition }, requested);
     throwFromDetail(response.error ?? response.results[0]!.error);
     if (this.#closing.signal.aborted) return;
     const { keptOffsets, cancelledOffsets } = response.results[0]!;

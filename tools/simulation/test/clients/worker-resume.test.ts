@@ -172,6 +172,37 @@ describe('a worker that resumes', () => {
       await expectCompletion();
     }));
 
+  it('does not wait for a leader that has stopped responding @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const { worker, own, other, expectCompletion } = await prepare(fixture);
+      fixture.isolateBroker(fixture.hosts.find((host) => host !== own.host && host !== other.host)!);
+      const startMs = fixture.nowMs;
+      worker.connect(other.address);
+      await expectCompletion();
+      expect(fixture.nowMs - startMs).to.be.below(8_000);
+    }));
+
+  it('continues a job of a bound topic, and a request whose caller gets the failure @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const { tidemark, queue, worker, other, jobs, told, confirmed } = await prepare(
+        fixture,
+        { slots: 3 },
+        { attempts: 5 },
+      );
+      await queue.bind('orders', '#');
+      await tidemark.topic('orders').send('b', { routingKey: 'eu' });
+      const reply = queue.request('c').catch(String);
+      await fixture.until(() => jobs.length === 3);
+      worker.connect(other.address);
+      for (const job of jobs)
+        worker.finish(
+          job,
+          decodeUtf8(job.data) === '"c"' ? { failed: { error: 'sold out' } } : { completed: {} },
+        );
+      await confirmed();
+      expect([told.join(), await reply]).to.deep.equal(['stored,stored,stored', 'HandlerError: sold out']);
+    }));
+
   it('keeps its job through a restart of all brokers @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { worker, other, expectCompletion } = await prepare(fixture);

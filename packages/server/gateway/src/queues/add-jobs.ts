@@ -41,7 +41,9 @@ export const addJobs = defineRequest({
 });
 
 const mayBeStored = ({ error }: TidemarkError): boolean =>
-  error === 'REQUEST_TIMED_OUT' || error === 'NETWORK_EXCEPTION';
+  error === 'REQUEST_TIMED_OUT' ||
+  error === 'NETWORK_EXCEPTION' ||
+  error === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND';
 
 async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall): Promise<AddJobResult> {
   const { data } = job;
