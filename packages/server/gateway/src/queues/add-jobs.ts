@@ -10,8 +10,9 @@ import {
   type AddJobsResponse,
   type NewJobOutput,
 } from '@tidemark/messages';
+import { invalidRequest } from '../invalid-request.ts';
 import { jobsBytes, toAddOptions } from './new-job.ts';
-import { addWithin, invalidRequest } from './queue-call.ts';
+import { addWithin } from './queue-call.ts';
 import type { JobData } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 

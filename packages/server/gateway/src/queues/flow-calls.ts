@@ -12,8 +12,9 @@ import type {
   GetChildrenRequestOutput,
   GetChildrenResponse,
 } from '@tidemark/messages';
+import { invalidRequest } from '../invalid-request.ts';
 import { jobsBytes, toAddOptions } from './new-job.ts';
-import { addWithin, defineQueueCall, invalidRequest, PAGE_BYTES } from './queue-call.ts';
+import { addWithin, defineQueueCall, PAGE_BYTES } from './queue-call.ts';
 import { AS_BYTES } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 import { ResultPage } from './result-page.ts';

@@ -3,7 +3,8 @@
 import type { AddOptions } from '@tidemark/client';
 import { ownHeaders } from '@tidemark/client/internal';
 import type { HeaderOutput, NewJobOutput } from '@tidemark/messages';
-import { CALL_BYTES, invalidRequest } from './queue-call.ts';
+import { invalidRequest } from '../invalid-request.ts';
+import { CALL_BYTES } from './queue-call.ts';
 
 /** The memory of a pending job or of a header, in addition to its bytes. */
 const JOB_BYTES = 400;

@@ -3,8 +3,8 @@
 import { definePublicStream, type StreamHandler } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
 import type { ProcessJobsRequestOutput } from '@tidemark/messages';
+import { invalidRequest } from '../invalid-request.ts';
 import { ConnectedWorker } from './connected-worker.ts';
-import { invalidRequest } from './queue-call.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 import type { JobStream } from './worker-outbox.ts';
 

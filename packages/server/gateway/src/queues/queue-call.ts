@@ -22,8 +22,6 @@ const MAX_SEND_TIMEOUT_MS = 120_000;
 export const callEndedError = (): TidemarkError =>
   new TidemarkError('NETWORK_EXCEPTION', 'the call has ended');
 
-export const invalidRequest = (text: string): TidemarkError => new TidemarkError('INVALID_REQUEST', text);
-
 /** Runs a call that adds jobs of this size, with a client that sends nothing after the call has ended. */
 export async function addWithin<Response>(
   { clock, queueGateway, streamMemory }: QueueServiceContext,

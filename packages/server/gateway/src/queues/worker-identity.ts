@@ -13,7 +13,7 @@ import {
   type WorkerMember,
 } from '@tidemark/core';
 import type { WorkerResumeOutput, WorkerStartOutput } from '@tidemark/messages';
-import { invalidRequest } from './queue-call.ts';
+import { invalidRequest } from '../invalid-request.ts';
 
 /** A delivery of an earlier stream. */
 export interface ResumedDelivery {

@@ -16,8 +16,8 @@ import {
   type JobReportOutput,
   type JobResultOutput,
 } from '@tidemark/messages';
+import { invalidRequest } from '../invalid-request.ts';
 import { jobsBytes, toAddOptions, toHeaders } from './new-job.ts';
-import { invalidRequest } from './queue-call.ts';
 import { AS_BYTES, type JobData } from './queue-client.ts';
 
 export type JobOutcome = Pick<JobResultOutput, 'completed' | 'failed' | 'released'>;

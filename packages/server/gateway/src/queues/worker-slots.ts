@@ -17,8 +17,8 @@ import {
 import { MAX_WORKER_DELIVERIES, TidemarkError } from '@tidemark/core';
 import type { ConfirmedResult, JobReportOutput, JobResultOutput } from '@tidemark/messages';
 import { RetainedMemory } from '../retained-memory.ts';
+import { invalidRequest } from '../invalid-request.ts';
 import { deliveredJobMessage } from './job-messages.ts';
-import { invalidRequest } from './queue-call.ts';
 import type { JobData } from './queue-client.ts';
 import type { JobStream, WorkerOutbox } from './worker-outbox.ts';
 import {

@@ -13,11 +13,11 @@ import {
 import { sleep, withTimeout } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumeJoinOutput, ConsumeRecordsRequestOutput } from '@tidemark/messages';
+import { invalidRequest } from '../invalid-request.ts';
 import { MAX_DELIVERY_IDS, parseDeliveryIds, parseJoin } from './consumer-join.ts';
 import { GroupConsumer, isReplaced } from './group-consumer.ts';
 import { ReadingClient, type ReadingContext } from './reading-client.ts';
 import { RecordOutbox, type RecordsResponse } from './record-outbox.ts';
-import { invalidRequest } from './start-position.ts';
 
 type Stream = MessageStream<ConsumeRecordsRequestOutput, RecordsResponse>;
 

@@ -3,9 +3,10 @@
 import { consumerToken, decodeRecordDelivery, fieldInRange, type RecordDelivery } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumeJoinOutput } from '@tidemark/messages';
+import { invalidRequest } from '../invalid-request.ts';
 import type { WindowLimits } from './delivery-window.ts';
 import { parseMessageLimit, type MessageLimit } from './message-limit.ts';
-import { invalidRequest, parseStart, type Start } from './start-position.ts';
+import { parseStart, type Start } from './start-position.ts';
 
 export interface ConsumerJoin extends MessageLimit, WindowLimits {
   readonly groupId: string;

@@ -5,9 +5,10 @@ import { integer, listOf, struct, uuid } from '@tidemark/codec';
 import { encodeUtf8, TidemarkError, type TopicId } from '@tidemark/core';
 import type { ReadRecordsRequestOutput } from '@tidemark/messages';
 import { crc32cOfParts } from '@tidemark/record';
+import { invalidRequest } from '../invalid-request.ts';
 import { parseMessageLimit, type MessageLimit } from './message-limit.ts';
 import type { LogPosition, ReadingClient } from './reading-client.ts';
-import { checkStartPartitions, findStart, invalidRequest, parseStart } from './start-position.ts';
+import { checkStartPartitions, findStart, parseStart } from './start-position.ts';
 
 interface RemainingRange extends LogPosition {
   readonly partition: number;

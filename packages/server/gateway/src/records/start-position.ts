@@ -2,6 +2,7 @@
 
 import { partitionName, TidemarkError } from '@tidemark/core';
 import type { StartPositionOutput } from '@tidemark/messages';
+import { invalidRequest } from '../invalid-request.ts';
 import type { PartitionPosition, PartitionRef, ReadingClient } from './reading-client.ts';
 
 export type Start =
@@ -11,8 +12,6 @@ export type Start =
   | { readonly kind: 'offsets'; readonly offsets: ReadonlyMap<string, number> };
 
 export const EARLIEST: Start = { kind: 'earliest' };
-
-export const invalidRequest = (text: string): TidemarkError => new TidemarkError('INVALID_REQUEST', text);
 
 export const partitionKey = ({ topic, partition }: Omit<PartitionRef, 'topicId'>): string =>
   partitionName(topic, partition);
