@@ -26,6 +26,8 @@ describe('a call of QueueService', () => {
       void add('cancelled', cancelled);
       await fixture.pause(100);
       const patient = add('patient', LONG);
+      // Calls within 20 ms of each other can share a batch, which is dropped only as a whole.
+      await fixture.pause(100);
       await add('late', { timeoutMs: 1_000 });
       stop.abort();
       await fixture.pause(50);
