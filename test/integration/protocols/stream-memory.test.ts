@@ -88,7 +88,7 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
 
   it('refuses new producers rather than forget those that may still retry', async () => {
     const produce = async (producerId: number) => {
-      const batches = batchOf(['a'], { producerId, producerEpoch: 0, baseSequence: 0 } as never);
+      const batches = batchOf(['a'], { producerId, producerEpoch: 0, baseSequence: 0 });
       const { results } = await channel.unary(logService.Produce, {
         partitions: [{ topic: 'orders', partition: 0, batches }],
       });

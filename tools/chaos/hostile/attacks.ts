@@ -2,8 +2,8 @@
 // send. All connections come from 127.0.0.2, which distinguishes them from the healthy client.
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { connect as connectHttp2, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
-import { connect as connectTcp, type Socket } from 'node:net';
+import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
+import type { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { gzipSync } from 'node:zlib';
@@ -14,7 +14,7 @@ import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/server/net/
 import { kafkaAttacks } from './kafka-attacks.ts';
 import { publicAttacks } from './public-attacks.ts';
 import { call, closed, frame, http2, repeat, serialized, Sessions } from './raw-grpc.ts';
-import { FROM, ignore, MIB, running, tcp, type Target, type Timed } from './target.ts';
+import { ignore, MIB, running, tcp, type Target, type Timed } from './target.ts';
 
 export type Attack = (target: Target, forMs: number) => Promise<void>;
 

@@ -5,8 +5,8 @@ import type { Caller, MemoryUse } from '@tidemark/api';
 import type { Queue, Tidemark } from '@tidemark/client';
 import { borrowClient, keepResultsAsBytes } from '@tidemark/client/internal';
 import { clientBytes } from '../client-memory.ts';
+import type { GatewayContext } from '../context.ts';
 import type { CallerClients } from './caller-clients.ts';
-import type { QueueServiceContext } from './queue-gateway.ts';
 
 /** Undefined is a record without a value. */
 export type JobData = Uint8Array | undefined;
@@ -33,7 +33,7 @@ export const AS_BYTES = { serializer: (data: JobData) => data!, deserializer: (b
 
 /** Admits the stream of a worker. Throws the error for the caller, for example for an invalid name. */
 export function openQueueClient(
-  context: QueueServiceContext,
+  context: GatewayContext & { readonly queueGateway: { readonly clients: CallerClients } },
   caller: Caller,
   options: QueueClientOptions,
 ): QueueClient {
