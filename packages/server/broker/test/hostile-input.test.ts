@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib';
 import { Client, credentials, status, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { nodeCodecs } from '@tidemark/compression';
-import { adminService, clusterService, logService } from '@tidemark/grpc';
+import { adminService, clusterService, logService, queueService, recordService } from '@tidemark/grpc';
 import { eventually } from '../../../../test/eventually.ts';
 import { batchOf, TestBroker } from './harness.ts';
 
@@ -187,7 +187,23 @@ describe('a broker that receives hostile input', () => {
     try {
       await small.createTopic('t');
       const code = await codeOf(small.produce({ topic: 't', batches: Buffer.alloc(2_100_000) }));
-      expect(code).to.equal(status.RESOURCE_EXHAUSTED);
+      // After RESOURCE_EXHAUSTED, a client would repeat the call for ever.
+      expect(code).to.equal(status.INVALID_ARGUMENT);
+    } finally {
+      await small.stop();
+    }
+  });
+
+  it('counts plain records and jobs by their size, and not like a request with many objects', async () => {
+    const small = await TestBroker.start({
+      'socket.request.max.bytes': '2000000',
+      'queued.max.request.bytes': '4000000',
+    });
+    try {
+      await small.createTopic('t');
+      const value = Buffer.alloc(900_000);
+      await small.call(recordService.ProduceRecords, { topic: 't', records: [{ value }, { value }] });
+      await small.call(queueService.AddJobs, { queue: 'q', jobs: [{ data: value }, { data: value }] });
     } finally {
       await small.stop();
     }

@@ -173,6 +173,25 @@ describe('listener limits', () => {
     while (received.usedBytes > 0) await new Promise(setImmediate);
   });
 
+  it('do not tell a call whose handler has begun that nothing was done', async () => {
+    await start({}, new ReceiveMemory(1_000_000));
+    const session = connectHttp2(`http://127.0.0.1:${port}`);
+    const watch = (nameBytes: number): ClientHttp2Stream => {
+      const { path, requestSerialize } = healthService.Watch;
+      const frame = Buffer.concat([Buffer.alloc(5), requestSerialize({ service: 'x'.repeat(nameBytes) })]);
+      frame.writeUInt32BE(frame.length - 5, 1);
+      return session
+        .request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })
+        .end(frame);
+    };
+    const running = watch(150_000);
+    await once(running, 'data');
+    watch(90_000);
+    const [trailers] = (await once(running, 'trailers')) as [Record<string, string>];
+    expect(Number(trailers['grpc-status'])).to.equal(status.UNAVAILABLE);
+    session.destroy();
+  });
+
   it('end a call that never half-closes, and count its message until then', async () => {
     const received = new ReceiveMemory(1_000_000);
     await start({ beginTimeoutMs: 200 }, received);

@@ -63,7 +63,9 @@ describe('MessageAssembler', () => {
 
   it('rejects a message whose declared length is above the limit', () => {
     const assembler = new MessageAssembler(unpooled, 100);
-    expect(() => assembler.write(framed(101, 0).subarray(0, 5))).to.throw('larger than max (101 vs 100)');
+    expect(() => assembler.write(framed(101, 0).subarray(0, 5))).to.throw(
+      '101 bytes, above socket.request.max.bytes (100)',
+    );
   });
 
   it('detects a message in tiny fragments, but accepts many small messages', () => {

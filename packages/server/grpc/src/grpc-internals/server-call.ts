@@ -1,7 +1,7 @@
 // The internal members of grpc-js's server calls that Tidemark uses. See README.md.
 
 import { constants } from 'node:http2';
-import type { ServerInterceptingCall, ServerInterceptor, status } from '@grpc/grpc-js';
+import type { ServerInterceptingCall, ServerInterceptor } from '@grpc/grpc-js';
 import { invariant } from '@tidemark/core';
 
 /** The part of an HTTP/2 server stream that is used. */
@@ -17,6 +17,8 @@ interface CallStream {
   resume(): unknown;
   close(code: number): void;
 }
+
+export type CallStatus = Parameters<ServerInterceptingCall['sendStatus']>[0];
 
 export interface BaseCallListener {
   onReceiveMetadata(metadata: unknown): void;
@@ -62,7 +64,7 @@ export interface BaseCall extends DirectCall {
   readonly incomingEncoding: string;
   /** Returns the frame that `sendMessage` writes. */
   serializeMessage(message: unknown): Buffer;
-  sendStatus(status: { code: status; details: string; metadata: null }): void;
+  sendStatus(status: CallStatus): void;
   readonly stream: CallStream;
 }
 

@@ -2,12 +2,15 @@
 
 import { createGunzip, createInflate } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
+import type { CallStatus } from '../grpc-internals/server-call.ts';
+import { errorStatus } from './grpc-status.ts';
+import { requestTooLargeError } from './message-assembler.ts';
 
 export interface InflateListener {
   /** The decompressed message has grown by this many bytes. */
   onGrown(bytes: number): void;
   onInflated(message: Buffer): void;
-  onFailed(code: status, details: string): void;
+  onFailed(failed: CallStatus): void;
 }
 
 /** `encoding` is the header `grpc-encoding` of the call. Returns a function that stops the work, after which the listener is not called. */
@@ -19,7 +22,7 @@ export function inflateMessage(
 ): () => void {
   if (encoding !== 'gzip' && encoding !== 'deflate') {
     const details = `Received message compressed with unsupported encoding "${encoding}"`;
-    listener.onFailed(status.UNIMPLEMENTED, details);
+    listener.onFailed({ code: status.UNIMPLEMENTED, details });
     return () => undefined;
   }
   const inflater = encoding === 'gzip' ? createGunzip() : createInflate();
@@ -31,19 +34,18 @@ export function inflateMessage(
     inflater.destroy();
     parts.length = 0;
   };
-  const fail = (code: status, details: string): void => {
+  const fail = (failed: CallStatus): void => {
     if (isStopped) return;
     stop();
-    listener.onFailed(code, details);
+    listener.onFailed(failed);
   };
-  inflater.on('error', () => fail(status.INTERNAL, 'Failed to decompress message'));
+  inflater.on('error', () => fail({ code: status.INTERNAL, details: 'Failed to decompress message' }));
   inflater.on('data', (part: Buffer) => {
     if (isStopped) return;
     bytes += part.length;
     parts.push(part);
     if (bytes <= maxBytes) listener.onGrown(part.length);
-    else
-      fail(status.RESOURCE_EXHAUSTED, `Received message that decompresses to a size larger than ${maxBytes}`);
+    else fail(errorStatus(requestTooLargeError(bytes, maxBytes)));
   });
   inflater.on('end', () => {
     if (!isStopped) listener.onInflated(Buffer.concat(parts, bytes));

@@ -2,7 +2,7 @@
 // is complete. For pieces of one byte, this takes 200 bytes per byte that no limit covers. Here, the buffer grows with the received data,
 // not with the declared length.
 
-import { releaseBytes, type BufferPool } from '@tidemark/core';
+import { TidemarkError, releaseBytes, type BufferPool } from '@tidemark/core';
 import { FrameAssembler } from '@tidemark/net';
 import { FRAME_PREFIX_BYTES } from '../message-frame.ts';
 
@@ -53,7 +53,7 @@ export class MessageAssembler {
         const length = this.#prefix.readUInt32BE(1);
         if (length > this.#maxBytes) {
           for (const { bytes } of whole) releaseBytes(bytes);
-          throw new Error(`Received message larger than max (${length} vs ${this.#maxBytes})`);
+          throw requestTooLargeError(length, this.#maxBytes);
         }
         const pool = this.pool ?? this.#unpooled;
         this.#message = new FrameAssembler(pool, length, this.#maxBytes, MAX_FAST_GROWTH_BYTES);
@@ -87,3 +87,9 @@ export class MessageAssembler {
     return this.#message?.occupiedBytes ?? 0;
   }
 }
+
+export const requestTooLargeError = (bytes: number, maxBytes: number): TidemarkError =>
+  new TidemarkError(
+    'MESSAGE_TOO_LARGE',
+    `the request has at least ${bytes} bytes, above socket.request.max.bytes (${maxBytes}); send smaller requests, or raise that setting`,
+  );

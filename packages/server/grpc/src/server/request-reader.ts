@@ -1,27 +1,37 @@
 // Reads the requests of a call from its HTTP/2 stream, in place of grpc-js, which has no limit for their memory and pauses the stream for
 // each of them. Contract: a request is passed on in the event that completes it. Whatever remains after an event counts against the
-// listener's memory. Calls that are ended for lack of memory return RESOURCE_EXHAUSTED, which clients retry.
+// listener's memory. RESOURCE_EXHAUSTED tells a client to repeat its call, so it is returned only if that is safe and can help.
 
 import { constants } from 'node:http2';
 import { status, type ServerInterceptor } from '@grpc/grpc-js';
-import { BufferPool, releaseBytes, unpoolBytes } from '@tidemark/core';
+import { BufferPool, releaseBytes, TidemarkError, unpoolBytes } from '@tidemark/core';
 import type { ReceiveAllocation, ReceiveMemory } from '@tidemark/net';
-import { logService } from '../definitions.ts';
+import { logService, queueService, recordService } from '../definitions.ts';
 import {
   baseCallOf,
   withoutWrapper,
   type BaseCall,
+  type CallStatus,
   type RequestSource,
 } from '../grpc-internals/server-call.ts';
+import { errorStatus } from './grpc-status.ts';
 import { inflateMessage } from './inflate-message.ts';
 import { MessageAssembler, type AssembledMessage } from './message-assembler.ts';
 
 /**
  * Decoded requests take much more memory than their encoded form, and keep it until the call ends: a long poll with 10,000 partitions takes
- * 0.5 MB on the wire and 5 MB in memory. Produce requests are excluded. Requests of a typical size are not counted.
+ * 0.5 MB on the wire and 5 MB in memory. Requests of a typical size are not counted.
  */
 const OBJECTS_FACTOR = 10;
 const USUAL_REQUEST_BYTES = 64 * 1024;
+/** These handlers count their records themselves. Those for jobs leave out only the padding of a message. */
+const LOWER_FACTORS = new Map([
+  [logService.Produce.path, 0],
+  [recordService.ProduceRecords.path, 0],
+  [recordService.CommitTransaction.path, 0],
+  [queueService.AddJobs.path, 1],
+  [queueService.AddFlow.path, 1],
+]);
 
 export function requestReaderInterceptor(memory: ReceiveMemory, maxRequestBytes: number): ServerInterceptor {
   const unpooled = new BufferPool({ maxIdleBytes: 0 });
@@ -33,7 +43,7 @@ export function requestReaderInterceptor(memory: ReceiveMemory, maxRequestBytes:
       maxBytes: maxRequestBytes,
       decode: method.requestDeserialize,
       isSingle: !method.requestStream,
-      keeps: !method.requestStream && method.path !== logService.Produce.path,
+      keptFactor: method.requestStream ? 0 : (LOWER_FACTORS.get(method.path) ?? OBJECTS_FACTOR),
     });
     return withoutWrapper(intercepted);
   };
@@ -47,8 +57,8 @@ interface RequestReaderOptions {
   readonly decode: (bytes: Buffer) => unknown;
   /** The call has a single request message, which the handler receives only after the end of the request stream. */
   readonly isSingle: boolean;
-  /** The decoded message stays in memory until the call ends. */
-  readonly keeps: boolean;
+  /** The message counts with this multiple of its size until the call ends. */
+  readonly keptFactor: number;
 }
 
 class RequestReader implements ReceiveAllocation, RequestSource {
@@ -71,12 +81,14 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   /** Set while the first message of the queue is decompressed. */
   #stopInflating: (() => void) | undefined;
   #queuedBytes = 0;
-  /** Estimated size of the decoded message of a call that `keeps` it. */
+  /** Estimated size of the decoded message of a call with a `keptFactor`. */
   #keptBytes = 0;
   /** Size of the single message, as far as `#keptBytes` does not cover it. */
   #singleBytes = 0;
   /** grpc-js holds the single message until the end of the request stream, and authentication may hold it longer. */
   #isSingleWaiting = true;
+  /** The handler has received the whole request, so it may have stored something. */
+  #mayHaveBegun = false;
   #isDone = false;
 
   constructor(call: BaseCall, options: RequestReaderOptions) {
@@ -143,7 +155,8 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   abandon(): void {
     const details =
       'the node has no memory for more incoming requests, and this one uses the most; try again later';
-    this.#fail(status.RESOURCE_EXHAUSTED, details);
+    const name = this.#mayHaveBegun ? 'NETWORK_EXCEPTION' : 'THROTTLING_QUOTA_EXCEEDED';
+    this.#fail(errorStatus(new TidemarkError(name, details)));
   }
 
   /** The handler is not called from within its own call of `onMessage` or `resume`. */
@@ -163,7 +176,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
         this.#queuedBytes += message.occupiedBytes;
       }
     } catch (tooLarge) {
-      this.#fail(status.RESOURCE_EXHAUSTED, (tooLarge as Error).message);
+      this.#fail(errorStatus(TidemarkError.wrap(tooLarge)));
     }
     if (this.#assembler.isFragmented) {
       // Close the whole connection: the client would continue, and each frame costs CPU time even after the call has ended.
@@ -191,12 +204,13 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#setStreamPaused(!isWaiting);
     if (!isHalfClosed) return;
     this.#isHalfClosePending = false;
+    this.#mayHaveBegun = true;
     this.#onHalfClose();
   }
 
   #passOn({ bytes, occupiedBytes }: AssembledMessage): void {
-    const { decode, isSingle, keeps } = this.#options;
-    const keptBytes = keeps ? Math.max(0, occupiedBytes - USUAL_REQUEST_BYTES) * OBJECTS_FACTOR : 0;
+    const { decode, isSingle, keptFactor } = this.#options;
+    const keptBytes = Math.max(0, occupiedBytes - USUAL_REQUEST_BYTES) * keptFactor;
     this.#queuedBytes -= occupiedBytes;
     this.#keptBytes += keptBytes;
     if (isSingle) this.#singleBytes += Math.max(0, occupiedBytes - keptBytes);
@@ -205,7 +219,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     try {
       message = decode(bytes);
     } catch {
-      this.#fail(status.INTERNAL, 'Error deserializing request');
+      this.#fail({ code: status.INTERNAL, details: 'Error deserializing request' });
     }
     if (!this.#isDone) this.#onMessage(message);
     releaseBytes(bytes);
@@ -225,7 +239,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
         releaseBytes(bytes);
         this.#deliver();
       },
-      onFailed: (code, details) => this.#fail(code, details),
+      onFailed: (failed) => this.#fail(failed),
     });
   }
 
@@ -248,9 +262,9 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     else this.#call.stream.resume();
   }
 
-  #fail(code: status, details: string): void {
+  #fail(failed: CallStatus): void {
     this.#end();
-    this.#call.sendStatus({ code, details, metadata: null });
+    this.#call.sendStatus(failed);
   }
 
   #end(): void {
