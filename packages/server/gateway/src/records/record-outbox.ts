@@ -1,7 +1,7 @@
 // Sends the messages of a stream of records, and charges them until the transport has taken them.
 
 import type { MessageStream, ReleaseMemory } from '@tidemark/api';
-import { DeadlineTimer, type TidemarkError } from '@tidemark/core';
+import type { TidemarkError } from '@tidemark/core';
 import type { EncodedResponse } from '@tidemark/grpc';
 import { errorDetail, type ConsumeRecordsResponse, type ReadRecordsResponse } from '@tidemark/messages';
 import type { ReadingContext } from './reading-client.ts';
@@ -17,8 +17,6 @@ export const MESSAGE_BYTES = 128 * 1024;
 const MAX_UNSENT_BYTES = 1024 * 1024;
 /** The memory of a waiting message, besides its content. */
 const OVERHEAD_BYTES = 256;
-/** A client that takes no message for this long loses its stream, but only while others wait for memory. */
-const STALLED_MS = 5_000;
 const WARNING_INTERVAL_MS = 10_000;
 
 export class RecordOutbox {
@@ -27,15 +25,12 @@ export class RecordOutbox {
   readonly #context: ReadingContext;
   readonly #stream: MessageStream<unknown, RecordsResponse>;
   readonly #unsent = new Set<ReleaseMemory>();
-  readonly #timer: DeadlineTimer;
   #unsentBytes = 0;
-  #progressMs = 0;
   #warnedMs = -Infinity;
 
   constructor(context: ReadingContext, stream: MessageStream<unknown, RecordsResponse>) {
     this.#context = context;
     this.#stream = stream;
-    this.#timer = new DeadlineTimer(context.clock, () => this.#checkStall());
   }
 
   get isFull(): boolean {
@@ -43,13 +38,11 @@ export class RecordOutbox {
   }
 
   send(message: RecordsResponse, contentBytes = 0): void {
-    const { clock, streamMemory } = this.#context;
     const stream = this.#stream;
     if (stream.isClosed) return;
     const bytes = contentBytes + OVERHEAD_BYTES;
-    const release = streamMemory.charge(stream.caller, bytes, 'read');
-    if (this.#unsent.add(release).size === 1) this.#progressMs = clock.monotonicMs();
-    this.#timer.setAt(this.#progressMs + STALLED_MS);
+    const release = this.#context.streamMemory.chargeUnsent(stream, bytes);
+    this.#unsent.add(release);
     this.#unsentBytes += bytes;
     if (this.#unsentBytes > MAX_UNSENT_BYTES) stream.pause();
     stream.send(message, () => {
@@ -57,7 +50,6 @@ export class RecordOutbox {
       release();
       this.#unsent.delete(release);
       this.#unsentBytes -= bytes;
-      this.#progressMs = clock.monotonicMs();
       if (!wasFull || this.isFull) return;
       stream.resume();
       this.onRoom?.();
@@ -74,16 +66,6 @@ export class RecordOutbox {
 
   /** Must be called when the stream is closed. */
   close(): void {
-    this.#timer.cancel();
     for (const release of this.#unsent) release();
-  }
-
-  #checkStall(): void {
-    const { clock, streamMemory } = this.#context;
-    if (this.#unsent.size === 0) return;
-    const nowMs = clock.monotonicMs();
-    // A status would wait behind the unread messages.
-    if (nowMs >= this.#progressMs + STALLED_MS && streamMemory.hasWaiters('read')) this.#stream.reset();
-    else this.#timer.setAt(nowMs + STALLED_MS / 2);
   }
 }
