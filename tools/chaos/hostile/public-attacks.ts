@@ -73,7 +73,10 @@ const stalledWorkers: Timed = async (target, untilMs) => {
 const flood =
   (count: number, value: Buffer, parallel: number): Timed =>
   (target, untilMs) => {
-    const message = serialized(ProduceRecords, { topic: 'small', records: Array.from({ length: count }, () => ({ value })) });
+    const message = serialized(ProduceRecords, {
+      topic: 'small',
+      records: Array.from({ length: count }, () => ({ value })),
+    });
     return repeat(target, untilMs, ProduceRecords.path, () => message, { parallel });
   };
 

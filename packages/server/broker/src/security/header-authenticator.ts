@@ -17,7 +17,9 @@ export interface HeaderAuthenticatorOptions {
 
 type Outcome = TokenSession | FailedLogin;
 
-const refusal = (message: string): FailedLogin => ({ error: errorDetail('SASL_AUTHENTICATION_FAILED', message) });
+const refusal = (message: string): FailedLogin => ({
+  error: errorDetail('SASL_AUTHENTICATION_FAILED', message),
+});
 
 const missing = refusal(
   'authentication required: send the header "authorization" with "Basic " and the base64 of user:password, or with "Bearer " and a token',
@@ -29,7 +31,9 @@ const malformed = refusal(
   `the header "authorization" is malformed: send "Basic " and the base64 of user:password, which may have ${MAX_LOGIN_BYTES} bytes`,
 );
 const unknownToken = refusal('the token has expired or was not issued by this broker: authenticate again');
-const noJwts = refusal('this broker accepts no JWTs: add OAUTHBEARER to sasl.enabled.mechanisms, or use a password');
+const noJwts = refusal(
+  'this broker accepts no JWTs: add OAUTHBEARER to sasl.enabled.mechanisms, or use a password',
+);
 
 /** Returns without a promise if the broker already knows the password or token. */
 export function authenticateHeader(
@@ -42,7 +46,8 @@ export function authenticateHeader(
   if (scheme === undefined) return missing;
   if (scheme.toLowerCase() === 'bearer') return authenticateToken(options, value, host);
   if (!isEncrypted) return unencrypted;
-  if (Buffer.byteLength(value, 'base64') > MAX_LOGIN_BYTES || !/^[\w+/-]+={0,2}$/.test(value)) return malformed;
+  if (Buffer.byteLength(value, 'base64') > MAX_LOGIN_BYTES || !/^[\w+/-]+={0,2}$/.test(value))
+    return malformed;
   const [, user, password] = /^([^:]+):(.+)$/s.exec(Buffer.from(value, 'base64').toString()) ?? [];
   if (user === undefined || password === undefined) return malformed;
   // A part of a string can keep the whole in memory, and the user's name is kept for longer than the call.

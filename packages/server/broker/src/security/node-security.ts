@@ -77,8 +77,11 @@ export class NodeSecurity {
     const lifetimeMs = config.get('connections.max.reauth.ms');
     const sessions = new TokenSessions({ clock, lifetimeMs, credentialsOf });
     const exchanges = new ScramExchanges(clock, () => metadata.image.access);
-    const limit = new AuthenticationThrottle(clock, config.get('connection.failed.authentication.delay.ms'),
-        (user) => scramMechanisms.flatMap((mechanism) => credentialsOf(user, mechanism)));
+    const limit = new AuthenticationThrottle(
+      clock,
+      config.get('connection.failed.authentication.delay.ms'),
+      (user) => scramMechanisms.flatMap((mechanism) => credentialsOf(user, mechanism)),
+    );
     this.#logins = new ScramAuthenticator({
       exchanges,
       sessions,

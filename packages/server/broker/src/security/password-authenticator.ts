@@ -88,14 +88,19 @@ export class PasswordAuthenticator {
     );
   }
 
-  #accept({ user, host, connection }: PasswordLogin, digest: string, credential: ScramCredential): TokenSession {
+  #accept(
+    { user, host, connection }: PasswordLogin,
+    digest: string,
+    credential: ScramCredential,
+  ): TokenSession {
     const { limit, metrics } = this.#options;
     limit.acceptPassword(host, user, digest);
     metrics.authentications.succeeded += 1;
     this.#verified.set(digest, credential);
     if (connection !== undefined) {
       const loggedIn =
-        this.#loggedIn.get(connection) ?? new RecentMap<string, string>(MAX_LOGINS_PER_CONNECTION, () => false);
+        this.#loggedIn.get(connection) ??
+        new RecentMap<string, string>(MAX_LOGINS_PER_CONNECTION, () => false);
       loggedIn.set(loginKey(host, user), digest);
       this.#loggedIn.set(connection, loggedIn);
     }

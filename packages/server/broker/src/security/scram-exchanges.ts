@@ -136,7 +136,9 @@ export class ScramExchanges {
       const decoy = this.#decoy(user, mechanism);
       const { salt, iterations } = accepted[0] ?? decoy;
       const { storedKey } = await scramKeysOf(mechanism, password, iterations, salt);
-      const found = accepted.find((credential) => timingSafeEqual((credential ?? decoy).storedKey, storedKey));
+      const found = accepted.find((credential) =>
+        timingSafeEqual((credential ?? decoy).storedKey, storedKey),
+      );
       if (found !== undefined) return found;
     }
     return undefined;

@@ -81,7 +81,9 @@ class ConsumerStream implements StreamHandler {
     const join = parseJoin(this.#context.clusterId, request);
     const held = parseDeliveryIds('join.held_delivery_ids', request.heldDeliveryIds);
     this.#acknowledged = parseDeliveryIds('join.processed_delivery_ids', request.processedDeliveryIds);
-    const client = (this.#client = new ReadingClient(this.#context, caller, 'consumer', (thrown) => this.#fail(thrown)));
+    const client = (this.#client = new ReadingClient(this.#context, caller, 'consumer', (thrown) =>
+      this.#fail(thrown),
+    ));
     const start = (): void => {
       // The client may have resumed elsewhere by now, and a join would fence that stream.
       if (this.#stream.isClosed || this.#error !== undefined) return;

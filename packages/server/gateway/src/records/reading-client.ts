@@ -69,7 +69,12 @@ export class ReadingClient {
   #watch: { readonly topics: readonly string[]; readonly onChange: () => void } | undefined;
 
   /** Throws THROTTLING_QUOTA_EXCEEDED. `onFailed` must end the stream. */
-  constructor(context: ReadingContext, caller: Caller, role: 'consumer' | 'reader', onFailed: (thrown: unknown) => void) {
+  constructor(
+    context: ReadingContext,
+    caller: Caller,
+    role: 'consumer' | 'reader',
+    onFailed: (thrown: unknown) => void,
+  ) {
     const { connection, release } = connectCaller(context, caller, role);
     const { requestTimeoutMs, retryBackoff } = READ_SETTINGS;
     this.context = context;
