@@ -39,7 +39,14 @@ describe('the permissions of CommitTransaction', () => {
         brokerId: 1,
       }),
       deliveryIds: [
-        encodeRecordDelivery({ topicId, partition: 0, offset: 0, leaderEpoch: 0, fromOffset: 0 }),
+        encodeRecordDelivery({
+          topicId,
+          partition: 0,
+          offset: 0,
+          leaderEpoch: 0,
+          fromOffset: 0,
+          heldBytes: 0,
+        }),
       ],
     };
     for (const [denied, acl] of [

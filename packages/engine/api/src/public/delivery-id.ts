@@ -16,6 +16,8 @@ export interface RecordDelivery {
    * no record from here to `offset`. So this delivery is the next one if `fromOffset <= committed <= offset`.
    */
   readonly fromOffset: number;
+  /** A stream that resumes counts this size against its window while the client holds the record. */
+  readonly heldBytes: number;
 }
 
 const MAX_INT32 = 2 ** 31 - 1;
@@ -29,6 +31,7 @@ export function encodeRecordDelivery(delivery: RecordDelivery): Uint8Array {
   epochField.write(writer, delivery.leaderEpoch);
   writer.unsigned(delivery.offset);
   writer.unsigned(delivery.offset - delivery.fromOffset);
+  writer.unsigned(delivery.heldBytes);
   return writer.finish();
 }
 
@@ -41,7 +44,8 @@ export function decodeRecordDelivery(field: string, id: Uint8Array): RecordDeliv
     const leaderEpoch = epochField.read(reader);
     const offset = reader.unsigned(Number.MAX_SAFE_INTEGER - 1);
     const fromOffset = offset - reader.unsigned(offset);
-    if (reader.left === 0) return { topicId, partition, offset, leaderEpoch, fromOffset };
+    const heldBytes = reader.unsigned(MAX_INT32);
+    if (reader.left === 0) return { topicId, partition, offset, leaderEpoch, fromOffset, heldBytes };
   } catch (thrown) {
     if (!(thrown instanceof MalformedRecord)) throw thrown;
   }

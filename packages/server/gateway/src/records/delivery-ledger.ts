@@ -7,8 +7,9 @@ import type { SentRecord } from './delivery-window.ts';
 import type { LogPosition, PartitionPosition } from './reading-client.ts';
 
 export interface Delivery extends RecordDelivery, SentRecord {
-  /** An earlier stream may have sent the record with another value, and the client expects its own ID back. */
+  /** An earlier stream may have sent the record with other values, and the client expects its own ID back. */
   fromOffset: number;
+  heldBytes: number;
   isAcknowledged: boolean;
 }
 

@@ -68,14 +68,17 @@ export class OpenDeliveries {
     const ledger = new DeliveryLedger(position, committedOffset);
     const key = partitionIdKey(position);
     const sent = {
-      bytes: 0,
       sentMs: this.#clock.monotonicMs(),
       acknowledgedBefore: this.window.acknowledgedCount,
     };
     this.#ledgers.set(key, ledger);
     // The client may have acknowledged a record since `kept` was read.
     for (const each of kept)
-      this.#add(ledger, { ...(this.earlier.take(each, each.offset) ?? each), ...sent });
+      this.#add(ledger, {
+        ...(this.earlier.take(each, each.offset) ?? each),
+        ...sent,
+        bytes: each.heldBytes,
+      });
     const rest = this.earlier.takeAll((other) => other === key);
     this.#report(
       'acknowledged',
@@ -120,6 +123,7 @@ export class OpenDeliveries {
       offset,
       leaderEpoch,
       fromOffset,
+      heldBytes: isAcknowledged ? earlier.heldBytes : bytes,
       isAcknowledged,
       bytes,
       sentMs,
@@ -140,6 +144,7 @@ export class OpenDeliveries {
         if (!delivery.isAcknowledged) finished.push(delivery);
         delivery.isAcknowledged = true;
         delivery.fromOffset = id.fromOffset;
+        delivery.heldBytes = id.heldBytes;
       } else if (id.offset < (ledger?.committedOffset ?? 0)) stored.push(id);
       else if (this.#mayBeEarlier(id, ledger)) this.earlier.add(id, true);
       else lost.push(id);

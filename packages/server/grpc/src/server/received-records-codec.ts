@@ -24,7 +24,7 @@ export interface EncodedResponse {
 const RECORDS_FIELD = 2;
 const RESUME_TOKEN_FIELD = 7;
 /** These cover the numbers, the delivery ID, and all tags and lengths. */
-const RECORD_OVERHEAD_BYTES = 104;
+const RECORD_OVERHEAD_BYTES = 109;
 const HEADER_OVERHEAD_BYTES = 18;
 
 /** Returns an upper bound for the size of a message with only this record. */
