@@ -81,6 +81,10 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
     await until(async () => (await openWorker()).error === undefined);
   });
 
+  it('serves calls whose deadlines exceed the range of a timer', async () => {
+    for (const days of [30, 365, 36_500]) await addJob('shop', days * 86_400_000);
+  });
+
   it('gives an identity one client, whatever the deadlines of its calls', async () => {
     for (let at = 0; at < 10; at++) await addJob('shop', 60_000 + 1_000 * at);
     expect(await readMetric('tidemark_request_latency_seconds_count{rpc="InitProducerId"}')).to.equal(1);

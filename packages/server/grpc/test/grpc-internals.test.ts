@@ -19,6 +19,7 @@ import { expect } from 'chai';
 import { Channel, healthService } from '@tidemark/grpc';
 import { ConnectorCredentials } from '../src/grpc-internals/connector-credentials.ts';
 import { asBuffer } from '../src/grpc-internals/copied-message.ts';
+import { dropDistantDeadlines } from '../src/grpc-internals/distant-deadlines.ts';
 import { allowPreframedMessages, type FramingMessage } from '../src/grpc-internals/preframed-messages.ts';
 import {
   baseCallOfHandler,
@@ -28,6 +29,7 @@ import {
   withoutWrapper,
   type BaseCall,
 } from '../src/grpc-internals/server-call.ts';
+import { onServerSession } from '../src/grpc-internals/server-sessions.ts';
 import { selfSigned } from './self-signed.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
@@ -101,6 +103,18 @@ describe('grpc-js internals', () => {
     expect(typeof base?.stream.session?.destroy).to.equal('function');
     expect(typeof base?.sendStatus).to.equal('function');
     await once(stream.end(), 'end');
+  });
+
+  it('distant-deadlines.ts: a listener of the session can remove the timeout of a call', async () => {
+    await exchange((call) => call.write(Buffer.from(`${Number.isFinite(call.getDeadline())}`)));
+    onServerSession(server, dropDistantDeadlines);
+    for (const days of [24, 25, 36_500]) {
+      const stream = client.makeBidiStreamRequest(PATH, same, same, {
+        deadline: Date.now() + days * 86_400_000,
+      });
+      stream.on('error', () => undefined);
+      expect(String(await once(stream, 'data'))).to.equal(`${days === 24}`);
+    }
   });
 
   it('server-call.ts: the HTTP/2 stream of a call can be reset, with or without interceptors', async () => {

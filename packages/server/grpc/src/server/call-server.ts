@@ -11,6 +11,7 @@ import {
 } from '@grpc/grpc-js';
 import type { PeerConnection, ReceiveMemory } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
+import { dropDistantDeadlines } from '../grpc-internals/distant-deadlines.ts';
 import { peerName } from '../grpc-internals/server-call.ts';
 import { onServerSession } from '../grpc-internals/server-sessions.ts';
 import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
@@ -64,6 +65,7 @@ export class CallServer {
     });
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
+    onServerSession(this.#server, dropDistantDeadlines);
     onServerSession(this.#server, (session) => keepAlive(nodeClock, limits, session, session.socket));
   }
 
