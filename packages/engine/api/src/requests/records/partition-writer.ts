@@ -186,7 +186,6 @@ export class PartitionWriter {
         return;
       case 'throttled':
         this.#lastCause = THROTTLED;
-        for (const { options } of this.#queue.writes) options.memory?.moveToThrottled();
         this.#sleep(Math.min(verdict.waitMs, MAX_THROTTLE_MS));
         return;
       case 'split':
@@ -247,6 +246,9 @@ export class PartitionWriter {
   }
 
   #sleep(delayMs: number): void {
+    // A quota or a full queue can last long, and must not take the memory of writers to other topics.
+    if (this.#lastCause?.error === 'THROTTLING_QUOTA_EXCEEDED')
+      for (const { options } of this.#queue.writes) options.memory?.moveToThrottled();
     this.#context.clock.setTimer(delayMs, () => this.#schedule());
   }
 
