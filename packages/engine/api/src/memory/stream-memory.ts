@@ -103,8 +103,13 @@ export class StreamMemory {
   /** Reserves memory for data in flight. An idle stream must hold none. Throws THROTTLING_QUOTA_EXCEEDED. */
   reserve(caller: Caller, bytes: number, use: MemoryUse): ReleaseMemory {
     const release = this.tryReserve(caller, bytes, use);
-    if (release === undefined) throw this.#refuse(caller, bytes, use, this.#parts[use].maxBytes);
+    if (release === undefined) throw this.refuse(caller, bytes, use);
     return release;
+  }
+
+  /** Returns the error for a caller that gets no memory for its data, and counts it for the health check. */
+  refuse(caller: Caller, bytes: number, use: MemoryUse): TidemarkError {
+    return this.#refuse(caller, bytes, use, this.#parts[use].maxBytes);
   }
 
   /** Like `reserve`, but returns undefined if the bytes do not fit, or if other callers wait for them. */

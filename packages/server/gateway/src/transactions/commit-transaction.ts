@@ -10,7 +10,6 @@ import {
   writeMemoryBytes,
   type ApiCall,
 } from '@tidemark/api';
-import { abortReason } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import type { CommitTransactionRequestOutput, CommitTransactionResponse } from '@tidemark/messages';
 import { ConsumedIdentity, resolveConsumed } from './consumed-identity.ts';
@@ -49,7 +48,7 @@ export const commitTransaction = defineRequest({
     const timeoutMs = timeLeftMs(clock, call, MAX_CALL_MS);
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const timer = clock.setTimer(timeoutMs, () => {
-      const text = `the transaction has waited ${timeoutMs} ms for replicas, a quota or memory; repeat the call`;
+      const text = `the transaction has waited ${timeoutMs} ms for replicas, a quota or space in a queue; repeat the call`;
       stopped.abort(new TidemarkError('REQUEST_TIMED_OUT', text));
     });
     call.onEnd(() => stopped.abort(cancelledError()));
@@ -112,7 +111,10 @@ function reserveMemory(
       resolve(memory),
     );
     call.onEnd(() => memory.release());
-    if (memory.isWaiting) signal.addEventListener('abort', () => reject(abortReason(signal)));
+    const giveUp = (): void => {
+      if (memory.isWaiting) reject(context.streamMemory.refuse(call.caller, memory.bytes, 'write'));
+    };
+    if (memory.isWaiting) signal.addEventListener('abort', giveUp);
     else resolve(memory);
   });
 }

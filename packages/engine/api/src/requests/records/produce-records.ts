@@ -85,9 +85,8 @@ function store(
       if (write.isSettled) return;
       timer.cancel();
       if (writers.length === 0) {
+        if (memory.isWaiting) reject(context.streamMemory.refuse(caller, memory.bytes, 'write'));
         memory.release();
-        const text = 'the records have waited for memory (record.streams.max.bytes); try again later';
-        reject(new TidemarkError('THROTTLING_QUOTA_EXCEEDED', text));
         return;
       }
       for (const writer of writers) writer.withdraw(write);
