@@ -2,7 +2,7 @@
 // when the first client connects, so that runs without clients are not affected.
 
 import type { handleUnaryCall, MethodDefinition } from '@grpc/grpc-js';
-import type { Caller } from '@tidemark/api';
+import type { Caller, StreamMemory } from '@tidemark/api';
 import {
   callerHeaders,
   clientServices,
@@ -86,6 +86,10 @@ export class SimListener implements ClientFacingServer {
     );
     this.#register('named', named);
     broker.clients = this;
+  }
+
+  get streamMemory(): StreamMemory {
+    return this.#server.context.streamMemory;
   }
 
   stop(): void {
