@@ -40,7 +40,7 @@ export async function startFixture(folder: string, startProgram: StartProgram) {
     cli,
     values: (topic: string) =>
       cli(`consume ${topic} --from start -e -f %v\\n -X isolation.level=read_committed`),
-    start(command: string, password = PASSWORD): Program {
+    start: (command: string, password = PASSWORD): Program => {
       programs.push(startProgram(command.split(' '), { ...variables, BROKER_PASSWORD: password }));
       return programs.at(-1)!;
     },

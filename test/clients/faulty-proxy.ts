@@ -77,7 +77,9 @@ export class FaultyProxy {
       if (passes('responses')) client.respond(response, { endStream, waitForTrailers: !endStream });
     });
     broker.on('data', (bytes) => passes('responses') && client.write(bytes));
-    broker.on('trailers', (trailers) => client.on('wantTrailers', () => client.sendTrailers(trailers)));
+    broker.on('trailers', (trailers: Record<string, string>) =>
+      client.on('wantTrailers', () => client.sendTrailers(trailers)),
+    );
     broker.on('end', () => passes('responses') && client.end());
   }
 }

@@ -281,6 +281,7 @@ export const layers = {
       'backup',
       'coordinators',
       'node',
+      'api',
       'compression',
       'net',
       'grpc',

@@ -14,7 +14,7 @@ export {
   waitForEnd,
 } from './connect/internal-queue-calls.ts';
 export { requireQueueName } from './connect/argument-checks.ts';
-export type { SuspendOptions } from './queue/remote-member.ts';
+export type { SuspendOptions } from './queue/share-record.ts';
 export { JobReleased } from './connect/remote-worker.ts';
 export type {
   AttemptEnd,

@@ -11,7 +11,7 @@ const records = [{ value: Buffer.from('order') }];
 const statusName = (call: Promise<unknown>): Promise<string> =>
   call.then(
     () => 'OK',
-    ({ code }: ServiceError) => status[code],
+    (error: unknown) => status[(error as ServiceError).code],
   );
 
 /** Sends all requests without waiting, and returns the responses. Rejects with the status. */

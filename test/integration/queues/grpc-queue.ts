@@ -11,7 +11,7 @@ import type {
   ProcessJobsResponseOutput,
   WorkerStart,
 } from '@tidemark/messages';
-import type { ClientDuplexStream, ClientReadableStream, ServiceError } from '@grpc/grpc-js';
+import type { ClientDuplexStream, ClientReadableStream } from '@grpc/grpc-js';
 import type { TestCaller } from '../../../packages/server/broker/test/security-harness.ts';
 import { until } from '../../eventually.ts';
 
@@ -20,8 +20,7 @@ export type TextJob = Omit<NewJob, 'data'> & { readonly data: string };
 export const textOf = ({ data }: { readonly data: Uint8Array }): string => Buffer.from(data).toString();
 
 /** Returns the name of the error in the status of a failed call. */
-export const errorName = (status: unknown): string =>
-  errorFromStatus(status as ServiceError, 'the broker').error;
+export const errorName = (status: unknown): string => errorFromStatus(status, 'the broker').error;
 
 export class GrpcQueue {
   readonly caller: TestCaller;

@@ -3,9 +3,8 @@ import type { Offset, TidemarkError } from '@tidemark/core';
 import { jobOptionsOf } from '@tidemark/record';
 import { ConsumerRecord, deserializersOf } from '../consumer/consumer-record.ts';
 import type { ResumedRecord } from '../queue/lock-takeover.ts';
-import type { SuspendOptions } from '../queue/remote-member.ts';
 import type { JobDemand } from '../queue/share-fetcher.ts';
-import type { ShareRecord } from '../queue/share-record.ts';
+import type { ShareRecord, SuspendOptions } from '../queue/share-record.ts';
 import { jobRequestHeaders, jobRequestOf, type JobRequest } from '../request/request-headers.ts';
 import type { JobAttempt } from './job-attempt.ts';
 

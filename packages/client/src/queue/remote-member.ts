@@ -23,11 +23,3 @@ export interface MemberResume<K, V> {
   readonly onKept: (record: ResumedRecord, job: ShareRecord<K, V>) => void;
   readonly onEnded: (record: ResumedRecord) => void;
 }
-
-/** How a consumer leaves its jobs to the worker's next member. */
-export interface SuspendOptions {
-  /** The jobs stay locked for this time. The default is the lock duration of the group. */
-  readonly lockMs?: number | undefined;
-  /** The worker may have crashed, so its jobs use an attempt if their locks expire. */
-  readonly mayHaveCrashed: boolean;
-}

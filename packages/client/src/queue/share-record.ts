@@ -11,7 +11,14 @@ import type { AcknowledgeType, Acknowledger, JobContent, ResultDetails } from '.
 import type { DeliveredRecord } from './delivery.ts';
 import { JobReporter, type JobReport } from './job-reporter.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
-import type { SuspendOptions } from './remote-member.ts';
+
+/** How a consumer leaves its jobs to the worker's next member. */
+export interface SuspendOptions {
+  /** The jobs stay locked for this time. The default is the lock duration of the group. */
+  readonly lockMs?: number | undefined;
+  /** The worker may have crashed, so its jobs use an attempt if their locks expire. */
+  readonly mayHaveCrashed: boolean;
+}
 
 export interface JobContext<K, V> {
   readonly clock: Clock;

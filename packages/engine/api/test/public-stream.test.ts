@@ -38,7 +38,7 @@ class FakeTransport implements Stream {
   pause = () => undefined;
   resume = () => undefined;
   send = (message: Message) => void this.messages.push(message);
-  sent = (message: Message) => Promise.resolve(this.send(message));
+  sent = (message: Message) => Promise.resolve(message).then(this.send);
   end = () => void (this.status = 'OK');
   fail = (thrown: unknown) => void (this.status = String(thrown));
   reset = () => void (this.status = 'reset');

@@ -26,7 +26,7 @@ export async function serveConsole(
     advertisedHost: listener.host,
     authentication: sasl === undefined ? { principalOf } : loginWith(sasl),
     namespaceOf: (principal) => metadata.image.access.namespaceUsers.get(principal)?.namespace ?? undefined,
-    connect: gateway.connect!,
+    connect: gateway.connect,
   });
   listeners.serveSockets('CONSOLE', (socket, connection) => server.accept(socket, connection));
   closing.addEventListener('abort', () => void server.close());

@@ -138,9 +138,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   });
   const failure = new FailureSignal(log);
   if (options.onFailure !== undefined) void failure.raised.then(options.onFailure);
-  const batchWorker = new ThreadBatchWorker(clock, (cause) =>
-    log.error({ err: cause }, 'the thread for large batches failed'),
-  );
+  const batchWorker = startBatchWorker(clock, log);
   try {
     options.onListening?.(listeners.addresses);
     const [storage, replication] = [new StorageMetrics(), new ReplicationMetrics()];
@@ -227,6 +225,9 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     throw thrown;
   }
 }
+
+const startBatchWorker = (clock: Clock, log: Logger): ThreadBatchWorker =>
+  new ThreadBatchWorker(clock, (cause) => log.error({ err: cause }, 'the thread for large batches failed'));
 
 /** The streams of the public API end first, while the node still stores what they have received. */
 async function closeNode(

@@ -56,7 +56,7 @@ export const commitTransaction = defineRequest({
     // A shutdown waits for the transaction, so that it leaves no open one behind.
     const running = {
       fail: (error: TidemarkError) => stopped.abort(error),
-      drain: async () => void (await Promise.allSettled([committing])),
+      drain: () => Promise.allSettled([committing]).then(() => undefined),
     };
     publicCalls.add(running);
     try {

@@ -22,7 +22,10 @@ type AnyMethod = MethodDefinition<unknown, unknown>;
 /** Counts the batches first, because an empty one takes a hundred times more memory than it takes on the wire. */
 function decodeForwardProduceRequest(bytes: Buffer): unknown {
   const allowance = newItemBudget();
-  for (const reader = new MessageReader(bytes); reader.next(); reader.skip()) chargeItemBudget(allowance);
+  for (const reader = new MessageReader(bytes); reader.next();) {
+    chargeItemBudget(allowance);
+    reader.skip();
+  }
   return logService.ForwardProduce.requestDeserialize(bytes);
 }
 
