@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { MetadataImage } from '@tidemark/controller';
 import { pino } from 'pino';
 import type { NodeId, PeerEndpoint } from '@tidemark/core';
 import { healthHandlers, HealthRegistry, healthService } from '@tidemark/grpc';
@@ -69,7 +70,8 @@ describe('the network between nodes with TLS', () => {
     const listeners = await Listeners.bind({ ...shared, http });
     const peers = new PeerDirectory([]);
     peers.addressOf = (node) => endpoints.get(node);
-    const calls = new PeerCalls({ ...shared, listeners });
+    const metadata = () => ({ image: MetadataImage.empty(), addressOf: () => undefined });
+    const calls = new PeerCalls({ ...shared, listeners, metadata });
     const health = new HealthRegistry();
     health.set('', 'SERVING');
     calls.serve([healthHandlers(health)]);
@@ -100,7 +102,7 @@ describe('the network between nodes with TLS', () => {
     const serving = await start(1, nodeCertificate(1));
     const caller = { principal: 'User:ann', host: '10.0.0.1', clientId: '' };
     const sendRequest = async ({ calls }: Node): Promise<unknown> => {
-      const connection = calls.access!(caller).transport(serving.calls.access!(caller).brokers[0]!);
+      const connection = calls.access(caller).transport(serving.calls.access(caller).brokers[0]!);
       return connection.unary(healthService.Check, {}).finally(() => connection.close());
     };
     expect(await sendRequest(await start(2, nodeCertificate(2)))).to.deep.equal({ status: 'SERVING' });

@@ -41,10 +41,13 @@ describe('WatchMetadata on a broker that loses contact with the controller', () 
         return () => listeners.delete(listener);
       },
     };
+    const outcomes: boolean[] = [];
     const context = {
       replicas,
       closing: new AbortController().signal,
-      metrics: { rpc: () => ({ streams: 0 }) },
+      metrics: {
+        rpc: () => ({ streams: 0, observe: (_ms: number, failed: boolean) => outcomes.push(failed) }),
+      },
       metadata: { image: MetadataImage.empty(), leader: undefined, onImage: () => () => undefined },
     };
     const watch = streamCallHandler(context as never, streams.watchMetadata as never) as unknown as (
@@ -56,6 +59,7 @@ describe('WatchMetadata on a broker that loses contact with the controller', () 
     replicas.isIsolated = true;
     for (const listener of listeners) listener();
     expect(call.errors.map(({ code }) => code)).to.deep.equal([status.UNAVAILABLE]);
+    expect(outcomes, 'the metrics count the failure').to.deep.equal([true]);
     await new Promise(setImmediate);
     expect(listeners.size, 'no listeners left').to.equal(0);
     const late = new WatchCall();

@@ -42,8 +42,8 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'job events: the lock of a pinned job expires',
     file: 'queue/dist/acquisition-locks.js',
-    find: 'if (!isPinned)',
-    replace: 'if (true)',
+    find: 'this.#pins.add(hold);',
+    replace: '{ this.#pins.add(hold); this.#deadlines.set(String(hold.id), deadlineMs); }',
     expected: ['job-ended-twice', 'ended-job-started', 'job-effect-wrong'],
   },
   {
