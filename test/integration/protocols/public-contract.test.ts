@@ -31,11 +31,11 @@ describe('the public protos', () => {
 });
 
 describe('the service config', () => {
-  it('has one policy for each call with a single request, and none for streams that must resume', () => {
+  it('has one policy for each unary call, and none for streams, which must resume', () => {
     const listed = methodConfig.flatMap(({ name }) =>
       name.map(({ service, method }) => `/${service}/${method}`),
     );
-    const expected = Object.values(publicMethods).filter(({ requestStream }) => !requestStream);
+    const expected = Object.values(publicMethods).filter(({ responseStream }) => !responseStream);
     expect(listed.sort()).to.deep.equal(expected.map(({ path }) => path).sort());
   });
 
@@ -43,7 +43,7 @@ describe('the service config', () => {
     const changes = methodConfig
       .filter(({ retryPolicy }) => retryPolicy.retryableStatusCodes.join() !== 'RESOURCE_EXHAUSTED')
       .flatMap(({ name }) => name.map(({ method }) => method))
-      .filter((method) => !/^(Describe|Find|Get|List|Read|Wait|Watch)/.test(method));
+      .filter((method) => !/^(Describe|Find|Get|List)/.test(method));
     expect(changes).to.have.members([
       'AddPartitions',
       'AlterConfig',
