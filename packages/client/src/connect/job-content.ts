@@ -39,7 +39,7 @@ export function encodeResult(result: unknown): Uint8Array | undefined {
   const encoded = result === undefined ? undefined : encode(result, JOB_LIMITS.resultBytes);
   if (typeof encoded !== 'string') return encoded;
   throw new UnrecoverableError(
-    `the handler has finished, but its result ${encoded}: return nothing, or a smaller, plain value`,
+    `the handler has finished, but its result ${encoded}: return nothing, or valid JSON within the size limit`,
   );
 }
 
