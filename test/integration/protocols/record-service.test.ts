@@ -150,6 +150,14 @@ describe('RecordService', () => {
     expect(await refusals()).to.deep.equal(['TOPIC_AUTHORIZATION_FAILED']);
     await broker.allow(binding('topic', 'read'));
     expect(await refusals()).to.deep.equal(['GROUP_AUTHORIZATION_FAILED']);
+    const consume = recordService.ConsumeRecords;
+    const joining = ann.client.makeBidiStreamRequest(
+      consume.path,
+      consume.requestSerialize,
+      consume.responseDeserialize,
+    );
+    joining.write({ join });
+    expect(await joining.toArray().catch(String)).to.contain('may not read group');
     await broker.allow(binding('group', 'read'));
     await write('from ann');
     expect(await read()).to.have.length(3);

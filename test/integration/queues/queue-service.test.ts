@@ -504,7 +504,10 @@ describe('QueueService', () => {
     await queue.add({ data: 'secret', id: 'one' });
     await allow('ann', 'topic', 'write');
     await ann.add('a');
-    expect((await bob.tryAdd(['b']))[0]).to.match(/AUTHORIZATION_FAILED$/);
+    const denied = await bob.caller
+      .call(queueService.AddJobs, { queue: queue.name, jobs: [{}] })
+      .catch(String);
+    expect(denied).to.contain('TOPIC_AUTHORIZATION_FAILED: User:bob may not write to topic');
     const request = { queue: queue.name, id: 'one', all: true, state: 'QUEUE_JOB_STATE_WAITING' } as const;
     for (const name of [
       'GetJobCounts',

@@ -1,14 +1,16 @@
-// What the unary calls of QueueService have in common. They check no permissions, because the brokers authorize each
-// request of the caller's client.
+// What the unary calls of QueueService have in common. The brokers authorize each request
+// of the caller's client.
 
 import {
   allowAuthenticated,
   defineRequest,
   timeLeftMs,
+  topicPermission,
   type ApiCall,
   type RequestDefinition,
 } from '@tidemark/api';
 import type { Queue, Tidemark } from '@tidemark/client';
+import { requireQueueName } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import type { JobData } from './queue-client.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, type QueueServiceContext } from './queue-gateway.ts';
@@ -24,12 +26,17 @@ export const callEndedError = (): TidemarkError =>
 
 /** Runs a call that adds jobs of this size, with a client that sends nothing after the call has ended. */
 export async function addWithin<Response>(
-  { clock, queueGateway, streamMemory }: QueueServiceContext,
+  context: QueueServiceContext,
   call: ApiCall,
   { queue, bytes }: { readonly queue: string; readonly bytes: number },
   add: (queue: Queue<JobData>, tidemark: Tidemark) => Promise<Response>,
 ): Promise<Response> {
+  const { clock, queueGateway, streamMemory } = context;
   if (call.isClosed) throw callEndedError();
+  requireQueueName(queue);
+  // The first internal request needs only `describe`, and its error would name too weak a permission.
+  const denied = topicPermission(context, call.caller, 'write')({ topic: queue, topicId: '' });
+  if (denied !== undefined) throw TidemarkError.from(denied);
   const sendTimeout =
     call.deadlineMs === undefined ? DEFAULT_SEND_TIMEOUT_MS : timeLeftMs(clock, call, MAX_SEND_TIMEOUT_MS);
   const release = streamMemory.reserve(call.caller, bytes, 'write');

@@ -5,6 +5,7 @@
 
 import {
   definePublicStream,
+  requirePermission,
   shuttingDownError,
   type MessageStream,
   type RecordDelivery,
@@ -87,6 +88,8 @@ class ConsumerStream implements StreamHandler {
     const start = (): void => {
       // The client may have resumed elsewhere by now, and a join would fence that stream.
       if (this.#stream.isClosed || this.#error !== undefined) return;
+      // The first internal request needs only `describe`, and its error would name too weak a permission.
+      requirePermission(this.#context, caller, 'read', 'group', join.groupId);
       caller.connection?.addGroup(join.groupId);
       this.#consumer = new GroupConsumer({
         client,
