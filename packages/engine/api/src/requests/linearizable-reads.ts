@@ -23,13 +23,19 @@ export async function waitForReadBarrier(
 type SyncContext = Pick<NodeContext, 'config' | 'metadata'>;
 
 /** Waits until the metadata of this node has every change that was acknowledged before. */
-export async function catchUp({ config, metadata }: SyncContext): Promise<Failure | undefined> {
-  const barrier = await metadata.readBarrier(config.get('controller.quorum.request.timeout.ms'));
+export async function catchUp(
+  { config, metadata }: SyncContext,
+  timeoutMs = config.get('controller.quorum.request.timeout.ms'),
+): Promise<Failure | undefined> {
+  const barrier = await metadata.readBarrier(timeoutMs);
   return isFailure(barrier) ? barrier : undefined;
 }
 
-/** Like `catchUp`, but throws the error, which is retriable. */
+/** A public call waits through the election of a controller, as the client library does with its retries. */
+const PUBLIC_CALL_TIMEOUT_MS = 5_000;
+
+/** Like `catchUp`, for public calls. It throws the error, which is retriable. */
 export async function syncMetadata(context: SyncContext): Promise<void> {
-  const behind = await catchUp(context);
+  const behind = await catchUp(context, PUBLIC_CALL_TIMEOUT_MS);
   if (behind !== undefined) throw TidemarkError.from(behind);
 }
