@@ -12,12 +12,11 @@ import {
   type Verdict,
 } from '@tidemark/harness';
 import { eventually, until } from '../../../test/eventually.ts';
-import { Cluster, ONLY_KILLS_FAIL_OVER } from '../../../test/integration/cluster.ts';
+import { Cluster } from '../../../test/integration/cluster.ts';
 import { COMPOSE_MEMORY_MB, COMPOSE_NODE } from '../compose-node.ts';
 
 const IDS = [1, 2, 3];
 const MIB = 1024 * 1024;
-const OPENED_TOGETHER = 5;
 const SETTLE_MS = 6_000;
 const TIMEOUT_MS = 60_000;
 const COLLECT_GARBAGE = new URL('../soak/collect-garbage.js', import.meta.url).href;
@@ -25,6 +24,7 @@ const COLLECT_GARBAGE = new URL('../soak/collect-garbage.js', import.meta.url).h
 const OPTIONS = {
   identities: option.positive('number of identities, each with a connection and ten streams').default(500),
   topics: option.positive('number of topics and of queues, each with three partitions').default(20),
+  together: option.positive('number of streams that are opened at the same time').default(500),
   seconds: option.decimal('how long to measure the idle CPU time after each kind').default(20),
 };
 
@@ -58,11 +58,14 @@ class Streams {
   }
 }
 
-async function run({ identities, topics, seconds }: OptionValues<typeof OPTIONS>): Promise<Verdict> {
+async function run({
+  identities,
+  topics,
+  together,
+  seconds,
+}: OptionValues<typeof OPTIONS>): Promise<Verdict> {
   const cluster = await Cluster.start({
     ...COMPOSE_NODE,
-    // The nodes and the clients share one machine, which the opening of the streams can saturate.
-    settings: { ...COMPOSE_NODE.settings, ...ONLY_KILLS_FAIL_OVER },
     hasHttp: true,
     nodes: IDS.map((id) => ({ id })),
     nodeOptions: [...COMPOSE_NODE.nodeOptions, '--expose-gc', `--import=${COLLECT_GARBAGE}`],
@@ -114,11 +117,15 @@ async function run({ identities, topics, seconds }: OptionValues<typeof OPTIONS>
   const before = await report(cluster, 'nothing', seconds);
   for (const [name, perIdentity, open] of kinds) {
     const count = perIdentity * identities;
+    const openedMs = performance.now();
     let next = 0;
     const openNext = async (): Promise<void> => {
       while (next < count) await open(channels[next % identities]!, next++);
     };
-    await Promise.all(Array.from({ length: OPENED_TOGETHER }, openNext));
+    await Promise.all(Array.from({ length: together }, openNext));
+    print(
+      `Opening took ${Math.round(performance.now() - openedMs)} ms, and ${streams.errors.length} streams have failed.`,
+    );
     await report(cluster, `${count} ${name}`, seconds);
   }
   if (streams.errors.length > 0) {

@@ -140,6 +140,20 @@ describe('a public stream', () => {
     expect(transport.status).to.contain('send the first request');
   });
 
+  it('starts in a later turn if many are opened at once, unless it has ended by then', async () => {
+    const all = Array.from({ length: 10 }, () => open());
+    const countStarted = (): number => {
+      for (const { start } of all) start(0, 0);
+      return all.filter(({ received }) => received.length > 0).length;
+    };
+    expect(countStarted()).to.equal(4);
+    await clock.advance(1);
+    expect(countStarted()).to.equal(8);
+    isolate();
+    await clock.advance(1);
+    expect(countStarted()).to.equal(8);
+  });
+
   it('rejects times that it cannot honor', () => {
     const [tooFast, single] = [open(), open()];
     tooFast.start(10, 0);

@@ -64,6 +64,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   #handler: StreamHandler | undefined;
   #onHalfClose: (() => void) | undefined;
   #releaseUnstarted: (() => void) | undefined;
+  #cancelStart: (() => void) | undefined;
   #draining: Promise<void> | undefined;
   #isPaused = false;
   #isHalfClosed = false;
@@ -89,11 +90,17 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   }
 
   attach(open: () => StreamHandler): void {
-    try {
-      this.#admitUnstarted();
-      this.#handler = open();
-    } catch (thrown) {
-      this.fail(thrown);
+    const { starts } = this.#context.publicCalls;
+    const start = (): void => this.#attempt(() => (this.#handler = open()));
+    this.#attempt(() => this.#admitUnstarted());
+    if (this.isClosed) return;
+    if (starts.tryStart()) start();
+    else {
+      this.pause();
+      this.#cancelStart = starts.wait(() => {
+        this.resume();
+        start();
+      });
     }
   }
 
@@ -108,14 +115,12 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   onMessage(listener: (message: Received) => void): void {
     this.#transport.onMessage((message) => {
       if (this.isClosed) return;
-      try {
+      this.#attempt(() => {
         const isHeartbeat = 'kind' in message && message.kind === 'heartbeat';
         if (!isHeartbeat) this.#configure(message);
         if (this.#findLiveness === undefined && !this.#isPaused) this.#liveness.expectClient();
         if (!isHeartbeat) listener(message);
-      } catch (thrown) {
-        this.fail(thrown);
-      }
+      });
     });
   }
 
@@ -201,6 +206,14 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
     };
   }
 
+  #attempt(work: () => unknown): void {
+    try {
+      work();
+    } catch (thrown) {
+      this.fail(thrown);
+    }
+  }
+
   #configure(message: Received): void {
     if (this.#findLiveness === undefined) return;
     const liveness = this.#findLiveness(message);
@@ -215,6 +228,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
 
   #stop(): void {
     this.#hasEnded = true;
+    this.#cancelStart?.();
     this.#releaseUnstarted?.();
     this.#liveness.stop();
     this.#context.publicCalls.remove(this);
