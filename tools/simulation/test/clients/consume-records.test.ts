@@ -76,6 +76,18 @@ describe('ConsumeRecords', () => {
     );
 
     it(
+      'warns a consumer that waits for more records than its first window has',
+      withTopic(1, async (s) => {
+        await s.send(numbers(30));
+        const consumer = await s.holding(10);
+        await s.fixture.pause(30_000);
+        expect(
+          consumer.told('warning').map(({ message }) => message.includes('min_unacknowledged')),
+        ).to.deep.equal([true]);
+      }),
+    );
+
+    it(
       'never expels a slow consumer, and serves its partitions in turn',
       withTopic(2, async (s) => {
         for (const partition of [0, 1]) await s.send(numbers(30), partition);

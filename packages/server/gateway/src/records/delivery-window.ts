@@ -60,6 +60,11 @@ export class DeliveryWindow {
     return this.#records === 0 ? Infinity : this.#progressMs;
   }
 
+  /** True if the client gets no more records, although its `maxRecords` would allow them. */
+  get isBelowLimitAndFull(): boolean {
+    return this.#records >= this.#size && this.#size < this.#limits.maxRecords;
+  }
+
   get room(): Room {
     const free = this.#size - this.#records;
     // Many clients pay for each message, for example with a commit, so a window must not crumble into small ones.

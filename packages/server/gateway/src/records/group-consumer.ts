@@ -114,6 +114,7 @@ export class GroupConsumer implements RecordSink {
       timeoutMs,
       deliveries,
       refresh: () => this.#committer.refresh(),
+      onWarning: (error) => outbox.warn(error),
       onTimeout: options.onExpelled,
     });
     this.#joining = client.supervise(this.#join());

@@ -11,17 +11,20 @@ export interface ProgressWatchOptions {
   readonly deliveries: OpenDeliveries;
   /** Looks for acknowledgements that went through other brokers. It never rejects. */
   readonly refresh: () => Promise<void>;
+  readonly onWarning: (error: TidemarkError) => void;
   readonly onTimeout: (error: TidemarkError) => void;
 }
 
 const MIN_REFRESH_MS = 1_000;
 const MAX_REFRESH_MS = 10_000;
+const WARNING_MS = 15_000;
 
 export class ProgressWatch {
   readonly #options: ProgressWatchOptions;
   readonly #timer: DeadlineTimer;
   #refreshedMs = -Infinity;
   #isRefreshing = false;
+  #hasWarned = false;
   #isClosed = false;
 
   constructor(options: ProgressWatchOptions) {
@@ -57,9 +60,27 @@ export class ProgressWatch {
       this.#isRefreshing = true;
       await refresh();
       this.#isRefreshing = false;
+      this.#warnOfFullWindow(nowMs);
     }
     if (nowMs < deliveries.window.stalledSinceMs + timeoutMs) this.update();
     else if (!this.#isClosed) onTimeout(this.#timeoutError());
+  }
+
+  /**
+   * A client that waits for more records than the first window has would hang in silence until its timeout. The
+   * window cannot just grow, because a client that is slow with its first record looks the same.
+   */
+  #warnOfFullWindow(nowMs: number): void {
+    const { deliveries, onWarning } = this.#options;
+    const { window } = deliveries;
+    const isStuck =
+      window.acknowledgedCount === 0 &&
+      window.isBelowLimitAndFull &&
+      nowMs >= window.stalledSinceMs + WARNING_MS;
+    if (!isStuck || this.#hasWarned) return;
+    this.#hasWarned = true;
+    const text = `the consumer has acknowledged none of its first ${deliveries.size} records, and gets no more until it does; set join.min_unacknowledged if it waits for more`;
+    onWarning(new TidemarkError('REQUEST_TIMED_OUT', text));
   }
 
   #timeoutError(): TidemarkError {
