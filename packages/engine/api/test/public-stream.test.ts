@@ -70,18 +70,20 @@ describe('a public stream', () => {
     const transport = new FakeTransport();
     const received: Message[] = [];
     let stream!: Stream;
+    let isStarted = false;
     definePublicStream({
       name: 'Test',
       liveness: (first) => first.liveness,
       open: (_context: PublicStreamContext, opened: Stream) => {
         stream = opened;
+        isStarted = true;
         opened.onMessage((message) => received.push(message));
         return { drain: () => drained };
       },
     }).open({ clock, publicCalls, streamMemory }, transport);
     const start = (heartbeatIntervalMs: number, clientTimeoutMs: number): void =>
       transport.receive({ kind: 'data', liveness: { heartbeatIntervalMs, clientTimeoutMs } });
-    return { transport, stream, received, start };
+    return { transport, stream, received, start, isStarted: () => isStarted };
   }
 
   it('gives way to others while it has sent no request', async () => {
@@ -141,10 +143,10 @@ describe('a public stream', () => {
   });
 
   it('starts in a later turn if many are opened at once, unless it has ended by then', async () => {
+    streamMemory = new StreamMemory(clock, 2 ** 24, () => undefined);
     const all = Array.from({ length: 10 }, () => open());
     const countStarted = (): number => {
-      for (const { start } of all) start(0, 0);
-      return all.filter(({ received }) => received.length > 0).length;
+      return all.filter(({ isStarted }) => isStarted()).length;
     };
     expect(countStarted()).to.equal(4);
     await clock.advance(1);

@@ -185,7 +185,9 @@ describe('a broker that receives random requests @extended', () => {
         );
         const code = await stream(method, messages);
         const reported = `${method.name} ${messages.map((each) => each.toString('hex')).join(' ')}`;
-        expect([...RESPONSES, undefined], `${reported}: ${status[code ?? status.OK]}`).to.include(code);
+        // Only brokers may call ForwardProduce.
+        const responses = method.name === 'ForwardProduce' ? [status.PERMISSION_DENIED] : RESPONSES;
+        expect([...responses, undefined], `${reported}: ${status[code ?? status.OK]}`).to.include(code);
       }
     }
     await isWell(`seed ${SEED}`);

@@ -61,12 +61,11 @@ function fieldsOf(type: string): readonly Field[] {
   return message.field;
 }
 
-/** Resolves a type name from a field: it is a full name, is nested in the message, or belongs to the same package. */
+/** Resolves a type name from a field: the innermost scope that has it counts. */
 function inScope(name: string, scope: string): string {
-  const fullName = name.replace(/^\./, '');
-  if (messages.has(fullName)) return fullName;
-  const within = `${scope}.${name}`;
-  return messages.has(within) ? within : `${scope.slice(0, scope.lastIndexOf('.'))}.${name}`;
+  const parts = scope.split('.');
+  const candidates = parts.map((_, dropped) => [...parts.slice(0, parts.length - dropped), name].join('.'));
+  return candidates.find((each) => messages.has(each)) ?? name;
 }
 
 /** The mulberry32 generator. Returns numbers from 0 (inclusive) to 1 (exclusive). */
