@@ -234,7 +234,12 @@ export class RecordFeed {
       }
       const id = this.#sink.deliver(partition, record, isOversized ? 0 : bytes);
       if (id !== undefined && isOversized) writer.addOmitted(id, record, bytes + tokenBytes);
-      else if (id !== undefined) writer.add(id, record, headers);
+      else if (id !== undefined) {
+        writer.add(id, record, headers);
+        let readBytes = Math.max(0, record.keyLength) + Math.max(0, record.valueLength);
+        for (const { key, value } of headers) readBytes += key.length + (value?.length ?? 0);
+        this.#client.caller.connection?.addRead(partition.topic, readBytes);
+      }
       const { openBytes } = partition;
       partition.advance(record);
       this.#openBytes -= openBytes - partition.openBytes;
