@@ -50,7 +50,7 @@ export function withMemoryDefaults(
 const heapShares = [
   ['job.ids.max.bytes', 1 / 4],
   ['producer.ids.max.bytes', 1 / 6],
-  ['record.streams.max.bytes', 3 / 4],
+  ['record.streams.max.bytes', 1 / 4],
 ] as const;
 
 function withHeapShares(config: BrokerConfig, heapBytes: number): BrokerConfig {
