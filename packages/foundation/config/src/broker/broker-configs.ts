@@ -392,7 +392,7 @@ const networkSpecs = {
     own: true,
     doc: 'The maximum total size of fetched data that waits to be sent, for all connections. When it is reached, further fetches wait. The default is lower if the node has little memory.',
   }),
-  'record.streams.max.bytes': long(1024 * MIB, {
+  'record.streams.max.bytes': long(512 * MIB, {
     min: 0,
     unit: 'bytes',
     own: true,
