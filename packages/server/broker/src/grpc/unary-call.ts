@@ -81,6 +81,8 @@ export function unaryCallHandler<Context extends ProcessContext, Request, Respon
     const respond = async (): Promise<void> => {
       try {
         const { request } = call;
+        // grpc-js keeps a call until its stream has closed, and no limit covers the request of a refused one.
+        Object.assign(call, { request: undefined });
         if (request instanceof UndecodableRequest) throw request.error;
         const response = await runRequest(context, definition, request, info, onDenied);
         const startedMs = clock.monotonicMs();

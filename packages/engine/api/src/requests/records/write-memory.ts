@@ -9,7 +9,7 @@ import { maxPackedBytes } from './new-records.ts';
 
 /** Estimates for the objects of a request, and for those of a record or header. */
 const REQUEST_BYTES = 4 * 1024;
-const ITEM_BYTES = 256;
+const ITEM_BYTES = 512;
 /** Smaller requests stay where they are while they are throttled, because a move would cost more than they do. */
 const MIN_MOVED_BYTES = 32 * 1024;
 
