@@ -13,6 +13,8 @@ import { SimListener, type ConnectionIdentity, type RequestObserver } from './si
 const KEEPALIVE_MS = 3_000;
 const POLL_INTERVAL_MS = 50;
 
+const gatewayName = (address: string): string => `gateway of ${address}`;
+
 export class ClientNetwork {
   readonly #world: SimWorld;
   readonly #prng: SimPrng;
@@ -22,6 +24,8 @@ export class ClientNetwork {
   readonly #cuts = new Map<string, number>();
   /** Add them before the first client connects. */
   readonly observers: RequestObserver[] = [];
+  /** The distance between applications and brokers. Half of it is added to the delay of each message. */
+  roundTripMs = 0;
 
   constructor(world: SimWorld, prng: SimPrng) {
     this.#world = world;
@@ -41,13 +45,17 @@ export class ClientNetwork {
 
   #transport(client: string, clock: NodeSimClock, identity: ConnectionIdentity | undefined): Transport {
     return (address) => {
+      const roundTripMs = (): number => {
+        if (identity?.gate !== 'forwarded') return this.roundTripMs;
+        return client === gatewayName(address) ? 0 : this.#world.network.roundTripMs;
+      };
       const connection = new ClientConnection({
         client,
         address,
         identity,
         clock,
         nowMs: () => this.#world.clock.monotonicMs(),
-        delayMs: () => 0.1 + this.#prng.below(1_000) / 500,
+        delayMs: () => 0.1 + this.#prng.below(1_000) / 500 + roundTripMs() / 2,
         isCut: () => this.#cuts.has(`${client} ${address}`),
         listener: () => this.#listenerAt(address),
       });
@@ -88,7 +96,7 @@ export class ClientNetwork {
     if (listener === undefined) {
       listener = new SimListener(serving, this.observers, (caller) => ({
         brokers: [address],
-        transport: this.#transport(`gateway of ${address}`, serving.env.clock, { gate: 'forwarded', caller }),
+        transport: this.#transport(gatewayName(address), serving.env.clock, { gate: 'forwarded', caller }),
         random: () => this.#prng.below(2 ** 30) / 2 ** 30,
       }));
       this.#listeners.set(serving, listener);

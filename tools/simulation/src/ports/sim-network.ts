@@ -74,6 +74,8 @@ interface Link {
 
 export class SimNetwork {
   faults: NetworkFaults = noNetworkFaults;
+  /** The distance between any two nodes. Half of it is added to the delay of each message. */
+  roundTripMs = 0;
   readonly #options: SimNetworkOptions;
   readonly #delay: { readonly min: number; readonly max: number };
   readonly #limitBytes: number;
@@ -171,7 +173,8 @@ export class SimNetwork {
     }
     const nowMs = clock.monotonicMs();
     link.busyUntilMs = Math.max(link.busyUntilMs, nowMs) + copy.length / bytesPerMs;
-    const delay = this.#draw() * delayFactor + link.busyUntilMs - nowMs;
+    const distanceMs = from === to ? 0 : this.roundTripMs / 2;
+    const delay = this.#draw() * delayFactor + link.busyUntilMs - nowMs + distanceMs;
     if (prng.chance(faults.duplicateOneIn)) this.#deliver(link, copy, delay + this.#late());
     if (prng.chance(faults.reorderOneIn)) this.#deliver(link, copy, delay + this.#late());
     else {

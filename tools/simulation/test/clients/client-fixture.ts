@@ -120,6 +120,12 @@ export class ClientFixture {
     this.#world.network.setLink(from.id, to.id, { delayFactor });
   }
 
+  /** Adds these round-trip times between applications and brokers, and between the brokers. */
+  setRoundTrips({ clientMs = 0, nodesMs = 0 }): void {
+    this.network.roundTripMs = clientMs;
+    this.#world.network.roundTripMs = nodesMs;
+  }
+
   /** Kills all brokers at once, and starts them again. */
   async restartBrokers(): Promise<void> {
     for (const host of this.#world.hosts) host.end('kill');
