@@ -13,6 +13,7 @@ export {
 export { FrameAssembler, LENGTH_PREFIX_BYTES, LengthPrefix } from './frame-assembler.ts';
 export { identifyPeer } from './peer/identify-peer.ts';
 export { TcpNetwork, type PeerQueueStats, type TcpNetworkOptions } from './peer/tcp-network.ts';
+export { MIN_WINDOW_BYTES, type ReceiveWindow, type ReceiveWindows } from './receive-windows.ts';
 export { ReceiveMemory, type ReceiveAllocation } from './receive-memory.ts';
 export { secureConnection, type TlsConnectionOptions } from './security/tls-connection.ts';
 export { type ChunkReceiver, readSocket } from './socket-reader.ts';

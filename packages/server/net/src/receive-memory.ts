@@ -4,6 +4,7 @@
 // incomplete messages cannot block each other.
 
 import { BufferPool } from '@tidemark/core';
+import { ReceiveWindows } from './receive-windows.ts';
 
 /** The memory of one call. `abandon` ends the call, which must call `end` immediately or later. */
 export interface ReceiveAllocation {
@@ -40,6 +41,8 @@ const ALL = (): boolean => true;
 export class ReceiveMemory {
   /** Where the messages are assembled. gRPC responses are framed there too. */
   readonly buffers: BufferPool;
+  /** The flow control windows of gRPC connections, which share a quarter of the limit. */
+  readonly windows: ReceiveWindows;
   readonly #limitBytes: number;
   readonly #addresses = new Holder<string>();
   readonly #connections = new Holder<object>();
@@ -50,6 +53,7 @@ export class ReceiveMemory {
 
   constructor(limitBytes: number, buffers = new BufferPool()) {
     this.buffers = buffers;
+    this.windows = new ReceiveWindows(limitBytes / 4);
     this.#limitBytes = limitBytes;
   }
 

@@ -1,22 +1,8 @@
 // The internal members of grpc-js's server calls that Tidemark uses. See README.md.
 
-import { constants } from 'node:http2';
+import { constants, type ServerHttp2Stream } from 'node:http2';
 import type { ServerInterceptingCall, ServerInterceptor } from '@grpc/grpc-js';
 import { invariant } from '@tidemark/core';
-
-/** The part of an HTTP/2 server stream that is used. */
-interface CallStream {
-  readonly session?: {
-    readonly socket?: { readonly remoteAddress?: string };
-    destroy(error: undefined, code: number): void;
-  };
-  readonly closed: boolean;
-  readonly destroyed: boolean;
-  once(event: 'close', listener: () => void): unknown;
-  pause(): unknown;
-  resume(): unknown;
-  close(code: number): void;
-}
 
 export type CallStatus = Parameters<ServerInterceptingCall['sendStatus']>[0];
 
@@ -65,7 +51,7 @@ export interface BaseCall extends DirectCall {
   /** Returns the frame that `sendMessage` writes. */
   serializeMessage(message: unknown): Buffer;
   sendStatus(status: CallStatus): void;
-  readonly stream: CallStream;
+  readonly stream: ServerHttp2Stream;
 }
 
 type Intercepted = Parameters<ServerInterceptor>[1];
@@ -92,7 +78,7 @@ export function withoutWrapper(intercepted: Intercepted): ServerInterceptingCall
 
 interface WrappedCall {
   readonly nextCall?: WrappedCall;
-  readonly stream?: CallStream;
+  readonly stream?: ServerHttp2Stream;
 }
 
 /** `call` is the grpc-js call object of a handler. */

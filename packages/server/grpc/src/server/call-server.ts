@@ -9,7 +9,7 @@ import {
   type ServiceDefinition,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import type { PeerConnection, ReceiveMemory } from '@tidemark/net';
+import type { PeerConnection, ReceiveMemory, ReceiveWindow } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import { dropDistantDeadlines } from '../grpc-internals/distant-deadlines.ts';
 import { peerName } from '../grpc-internals/server-call.ts';
@@ -18,6 +18,7 @@ import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
 import { messageDeadlineInterceptor } from './message-deadline.ts';
 import { pooledResponseInterceptor } from './pooled-responses.ts';
 import { requestReaderInterceptor } from './request-reader.ts';
+import { openSessionWindow } from './session-window.ts';
 
 export interface CallLimits extends KeepaliveLimits {
   /**
@@ -48,6 +49,7 @@ export class CallServer {
   /** `received` is the memory for incoming requests, which servers can share. */
   constructor(limits: CallLimits, received: ReceiveMemory, services: readonly ServiceRegistration[]) {
     this.#limits = limits;
+    const windows = new WeakMap<object, ReceiveWindow>();
     this.#server = new Server({
       'grpc.max_receive_message_length': limits.maxRequestBytes,
       // The fetch limits bound the size of responses. The first batch is sent regardless of its size.
@@ -58,7 +60,7 @@ export class CallServer {
       'grpc.enable_channelz': 0,
       // The first two interceptors need the call object of grpc-js itself.
       interceptors: [
-        requestReaderInterceptor(received, limits.maxRequestBytes),
+        requestReaderInterceptor(received, windows, limits.maxRequestBytes),
         pooledResponseInterceptor(received.buffers),
         messageDeadlineInterceptor(limits.beginTimeoutMs),
       ],
@@ -66,6 +68,9 @@ export class CallServer {
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
     onServerSession(this.#server, dropDistantDeadlines);
+    onServerSession(this.#server, (session) =>
+      windows.set(session, openSessionWindow(received.windows, session)),
+    );
     onServerSession(this.#server, (session) => keepAlive(nodeClock, limits, session, session.socket));
   }
 

@@ -5,7 +5,7 @@
 import { constants } from 'node:http2';
 import { status, type ServerInterceptor } from '@grpc/grpc-js';
 import { BufferPool, releaseBytes, TidemarkError, unpoolBytes } from '@tidemark/core';
-import type { ReceiveAllocation, ReceiveMemory } from '@tidemark/net';
+import type { ReceiveAllocation, ReceiveMemory, ReceiveWindow } from '@tidemark/net';
 import { logService, queueService, recordService } from '../definitions.ts';
 import {
   baseCallOf,
@@ -17,6 +17,7 @@ import {
 import { errorStatus } from './grpc-status.ts';
 import { inflateMessage } from './inflate-message.ts';
 import { MessageAssembler, type AssembledMessage } from './message-assembler.ts';
+import { UnreadData } from './unread-data.ts';
 
 /**
  * Decoded requests take much more memory than their encoded form, and keep it until the call ends: a long poll with 10,000 partitions takes
@@ -33,12 +34,18 @@ const LOWER_FACTORS = new Map([
   [queueService.AddFlow.path, 1],
 ]);
 
-export function requestReaderInterceptor(memory: ReceiveMemory, maxRequestBytes: number): ServerInterceptor {
+/** `windows` has the window of each HTTP/2 session. */
+export function requestReaderInterceptor(
+  memory: ReceiveMemory,
+  windows: WeakMap<object, ReceiveWindow>,
+  maxRequestBytes: number,
+): ServerInterceptor {
   const unpooled = new BufferPool({ maxIdleBytes: 0 });
   return (method, intercepted) => {
     const call = baseCallOf(intercepted);
     call.requests = new RequestReader(call, {
       memory,
+      windows,
       unpooled,
       maxBytes: maxRequestBytes,
       decode: method.requestDeserialize,
@@ -51,6 +58,7 @@ export function requestReaderInterceptor(memory: ReceiveMemory, maxRequestBytes:
 
 interface RequestReaderOptions {
   readonly memory: ReceiveMemory;
+  readonly windows: WeakMap<object, ReceiveWindow>;
   /** Never reuses a buffer, so that messages stay valid unless their handler borrows them. */
   readonly unpooled: BufferPool;
   readonly maxBytes: number;
@@ -67,6 +75,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   readonly #call: BaseCall;
   readonly #options: RequestReaderOptions;
   readonly #assembler: MessageAssembler;
+  readonly #unread: UnreadData;
   /** Complete messages that were not passed on yet, in order. */
   readonly #queue: AssembledMessage[] = [];
   #onMessage: (message: unknown) => void = () => undefined;
@@ -98,6 +107,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#call = call;
     this.#options = options;
     this.#assembler = new MessageAssembler(options.unpooled, options.maxBytes);
+    this.#unread = new UnreadData(call.stream, options.windows.get(this.connection), () => this.#count());
     call.handleDataFrame = (data) => this.#onData(data);
     call.handleEndEvent = () => {
       this.#isHalfClosePending = true;
@@ -170,6 +180,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
 
   #onData(data: Buffer): void {
     if (this.#isDone) return;
+    this.#unread.read(data);
     try {
       for (const message of this.#assembler.write(data)) {
         this.#queue.push(message);
@@ -247,6 +258,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   #count(): void {
     if (this.#isDone) return;
     const bytes =
+      this.#unread.bytes +
       this.#assembler.occupiedBytes +
       this.#queuedBytes +
       this.#keptBytes +
@@ -255,8 +267,8 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   }
 
   #setStreamPaused(isPaused: boolean): void {
-    // grpc-js discards the rest of a call that has ended, and needs the stream to flow for that.
-    if (isPaused === this.#isStreamPaused || this.#call.checkCancelled()) return;
+    // The rest of a call that has ended is discarded, and the stream must flow for that.
+    if (isPaused === this.#isStreamPaused || this.#isDone || this.#call.checkCancelled()) return;
     this.#isStreamPaused = isPaused;
     if (isPaused) this.#call.stream.pause();
     else this.#call.stream.resume();
@@ -271,6 +283,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     if (this.#isDone) return;
     this.#isDone = true;
     this.#options.memory.end(this);
+    this.#unread.discard();
     this.#assembler.drop();
     this.#stopInflating?.();
     for (const { bytes } of this.#queue.splice(0)) {

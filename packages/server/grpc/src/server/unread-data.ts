@@ -1,0 +1,55 @@
+// Measures the data that waits in a paused HTTP/2 stream. Node accepts a whole flow control window for each such
+// stream, and neither reports that nor counts it as memory of the session.
+
+import type { Readable } from 'node:stream';
+import type { ReceiveWindow } from '@tidemark/net';
+
+/** The objects of a buffered DATA frame, which may have a single byte. */
+const CHUNK_OVERHEAD_BYTES = 400;
+
+export class UnreadData {
+  readonly #stream: Readable;
+  readonly #window: ReceiveWindow | undefined;
+  #chunks = 0;
+  #bytes = 0;
+
+  /** `window` is undefined if the connection is already closed. */
+  constructor(stream: Readable, window: ReceiveWindow | undefined, onGrown: () => void) {
+    this.#stream = stream;
+    this.#window = window;
+    const push = stream.push.bind(stream);
+    stream.push = (chunk: Buffer | null) => {
+      if (chunk === null || !stream.isPaused()) return push(chunk);
+      // The chunk is a view, which would keep everything alive that was read from the socket with it.
+      const wantsMore = push(new Uint8Array(chunk));
+      this.#setChunks(this.#chunks + 1);
+      onGrown();
+      return wantsMore;
+    };
+  }
+
+  /** The memory of the waiting data. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Call this for each chunk that the stream emits. */
+  read(chunk: Buffer): void {
+    if (this.#chunks > 0)
+      this.#setChunks(this.#stream.readableLength === 0 ? 0 : Math.max(1, this.#chunks - 1));
+    this.#window?.read(chunk.length, performance.now());
+  }
+
+  /** Drops the waiting data and all that follows. The stream must not be paused again. */
+  discard(): void {
+    this.#setChunks(0);
+    this.#stream.resume();
+  }
+
+  #setChunks(chunks: number): void {
+    const bytes = chunks === 0 ? 0 : this.#stream.readableLength + chunks * CHUNK_OVERHEAD_BYTES;
+    this.#window?.addUnread(bytes - this.#bytes);
+    this.#chunks = chunks;
+    this.#bytes = bytes;
+  }
+}
