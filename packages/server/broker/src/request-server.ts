@@ -52,7 +52,7 @@ export type ServingProcess = Pick<
 };
 
 /** How the gateway reaches the nodes of the cluster, and serves the gateways of the others. */
-export type GatewayPeers = Pick<PeerCalls, 'access' | 'defer' | 'serve'>;
+export type GatewayPeers = Pick<PeerCalls, 'access' | 'defer' | 'serve'> & Pick<LocalNode, 'observeCall'>;
 
 export class RequestServer {
   readonly context: ServerContext;
@@ -102,6 +102,7 @@ export class RequestServer {
       methods: servedMethods(),
       onDenied: this.security.deniedLog(),
       defer: this.#peerCalls.defer,
+      observeCall: this.#peerCalls.observeCall,
     };
     return { ...access, transport: callerTransport(this.#localNode, caller, access.transport) };
   }

@@ -68,6 +68,10 @@ export class SimListener implements ClientFacingServer {
       access,
       defer: (work) => void clock.after(0, work),
       serve: (services) => this.#register('forwarded', services),
+      observeCall: (path, request) => {
+        const onResponse = this.#arrived(path, request);
+        return (response) => onResponse.forEach((observe) => observe(response));
+      },
     };
     this.#server = new RequestServer(node, { config, clock, tracing, log, metrics, onFatal, peerCalls });
     const listeners: ServiceListeners = {
@@ -108,6 +112,10 @@ export class SimListener implements ClientFacingServer {
     });
   }
 
+  #arrived(path: string, request: unknown): readonly ((response: unknown) => void)[] {
+    return this.#observers.flatMap((each) => each.arrived(this.#broker, path, request) ?? []);
+  }
+
   #register(gate: Gate, services: readonly ServiceRegistration[]): void {
     for (const [definition, implementation] of services) {
       for (const [name, method] of Object.entries(definition)) {
@@ -125,9 +133,7 @@ export class SimListener implements ClientFacingServer {
     if (found === undefined) throw new RangeError(`no broker serves ${path}`);
     const { method, handler } = found;
     let onResponse: readonly ((response: unknown) => void)[] = [];
-    const arrived = (at: string, request: unknown): readonly ((response: unknown) => void)[] =>
-      this.#observers.flatMap((each) => each.arrived(this.#broker, at, request) ?? []);
-    const streamed = StreamedRequests.of(path, arrived);
+    const streamed = StreamedRequests.of(path, (at, request) => this.#arrived(at, request));
     if (streamed !== undefined) onResponse = [(response) => streamed.sent(response)];
     const call = new ServerCall({
       ...accepted,
@@ -153,7 +159,7 @@ export class SimListener implements ClientFacingServer {
     call.once('data', (request: unknown) => {
       call.request = request;
       if (!method.responseStream) {
-        onResponse = arrived(path, request);
+        onResponse = this.#arrived(path, request);
       }
       if (method.responseStream) handler(call);
       else {

@@ -31,6 +31,26 @@ describe('ConsumeRecords', () => {
 
   describe('@extended', () => {
     it(
+      'shows the checkers every leave, also that of a member on the broker of its coordinator',
+      withTopic(1, async (s) => {
+        let leaveCount = 0;
+        s.fixture.network.observers.push({
+          arrived: (_broker, path, request): undefined => {
+            if (path.endsWith('Heartbeat') && (request as { memberEpoch?: number }).memberEpoch === -1)
+              leaveCount++;
+          },
+        });
+        for (const address of s.brokers) {
+          const consumer = s.consume({}, address);
+          await s.until(() => consumer.told('caughtUp').length);
+          consumer.leave();
+          await s.until(() => consumer.end);
+        }
+        expect(leaveCount).to.equal(3);
+      }),
+    );
+
+    it(
       'accepts acknowledgements of earlier deliveries that the join has not named',
       withTopic(1, async (s) => {
         await s.send(numbers(30));

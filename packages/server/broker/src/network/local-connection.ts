@@ -26,6 +26,8 @@ export interface LocalNode {
   readonly methods: ReadonlyMap<string, ServedMethod>;
   readonly onDenied: OnDenied;
   readonly defer: (work: () => void) => void;
+  /** Shows unary calls to the simulator's checkers, which see all others on its network. */
+  readonly observeCall?: ((path: string, request: unknown) => (response: unknown) => void) | undefined;
 }
 
 export class LocalConnection implements Connection {
@@ -47,7 +49,7 @@ export class LocalConnection implements Connection {
     request: Request,
     { timeoutMs = DEFAULT_TIMEOUT_MS, signal }: CallOptions = {},
   ): Promise<Response> {
-    const { context, methods, onDenied, defer } = this.#node;
+    const { context, methods, onDenied, defer, observeCall } = this.#node;
     const served = methods.get(method.path);
     invariant(served?.request !== undefined, 'a local call has a handler', { path: method.path });
     const definition = served.request;
@@ -76,9 +78,13 @@ export class LocalConnection implements Connection {
         const received = route.toHandler(request);
         await new Promise<void>((start) => defer(start));
         if (!this.#calls.has(call)) return;
+        const observeResponse = observeCall?.(method.path, received);
         const response = await runRequest(context, definition, received, call, onDenied);
         // The end of the call has released the bytes of the response.
-        if (!call.isClosed) resolve(route.toClient(response));
+        if (call.isClosed) return;
+        const decoded = route.toClient(response);
+        observeResponse?.(decoded);
+        resolve(decoded);
         call.end();
       };
       respond().catch((thrown: unknown) => fail(route.toClientError(thrown)));
