@@ -16,6 +16,7 @@ const maxUnacknowledged = 1000
 func consume(ctx context.Context, service pb.RecordServiceClient, group, topic string, process func(*pb.ReceivedRecord) error) error {
 	type request = pb.ConsumeRecordsRequest
 	var token []byte
+	var number int32
 	processed := map[string][]byte{} // The broker has not confirmed these acknowledgements yet.
 	forget := func(ids [][]byte) {
 		for _, id := range ids {
@@ -30,10 +31,11 @@ func consume(ctx context.Context, service pb.RecordServiceClient, group, topic s
 		if err != nil {
 			return err
 		}
+		number++
 		requests := make(chan *request, maxUnacknowledged)
 		requests <- &request{Kind: &pb.ConsumeRecordsRequest_Join{Join: &pb.ConsumeJoin{
 			Group: group, Topics: []string{topic}, MaxUnacknowledged: maxUnacknowledged, Liveness: liveness,
-			ResumeToken: token, ProcessedDeliveryIds: slices.Collect(maps.Values(processed)),
+			ResumeToken: token, StreamNumber: number, ProcessedDeliveryIds: slices.Collect(maps.Values(processed)),
 		}}}
 		go sendAll(stream, requests, &request{Kind: &pb.ConsumeRecordsRequest_Heartbeat{}})
 

@@ -9,6 +9,7 @@ public class Consume {
   /** The broker has not confirmed the acknowledgements of these records yet. */
   private final Set<ByteString> processed = new HashSet<>();
   private ByteString token = ByteString.EMPTY;
+  private int streamNumber;
   private volatile boolean isStopping;
 
   void run(Connection connection, String group, String topic) throws Exception {
@@ -17,7 +18,7 @@ public class Consume {
 
   private Void attempt(Channel channel, String group, String topic) throws InterruptedException {
     var join = ConsumeJoin.newBuilder().setGroup(group).addTopics(topic).setLiveness(Stream.LIVENESS)
-        .setResumeToken(token).addAllProcessedDeliveryIds(processed);
+        .setResumeToken(token).setStreamNumber(++streamNumber).addAllProcessedDeliveryIds(processed);
     try (var stream = new Stream<>(channel, RecordServiceGrpc.getConsumeRecordsMethod(),
         ConsumeRecordsRequest.newBuilder().setJoin(join).build(),
         ConsumeRecordsRequest.newBuilder().setHeartbeat(Heartbeat.getDefaultInstance()).build())) {

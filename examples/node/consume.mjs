@@ -5,10 +5,12 @@ import { connect, liveness, retry, withStream } from './connection.mjs';
 async function consume(service, group, topic, handle, signal) {
   const processed = new Map(); // The broker has not confirmed these acknowledgements yet.
   let resumeToken;
+  let streamNumber = 0;
 
   async function attempt(send, receive) {
     const processedDeliveryIds = [...processed.values()];
-    send({ join: { group, topics: [topic], resumeToken, processedDeliveryIds, liveness } });
+    streamNumber++;
+    send({ join: { group, topics: [topic], resumeToken, streamNumber, processedDeliveryIds, liveness } });
     while (!signal.aborted) {
       const response = await receive();
       const { kind, joined, records, acknowledged, lost } = response;

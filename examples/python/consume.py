@@ -10,13 +10,14 @@ from tidemark.v1.records_pb2 import ConsumeRecordsRequest as Request
 
 
 def consume(service, group, topic, process, stop):
-    token = b""
+    token, number = b"", 0
     processed = set()  # The broker has not confirmed the acknowledgements of these records yet.
 
     def attempt():
-        nonlocal token
+        nonlocal token, number
+        number += 1
         join = {"group": group, "topics": [topic], "liveness": LIVENESS}
-        join.update(resume_token=token, processed_delivery_ids=list(processed))
+        join.update(resume_token=token, stream_number=number, processed_delivery_ids=list(processed))
         with Stream(service.ConsumeRecords, Request(join=join)) as stream:
             while not stop.is_set():
                 response = stream.receive()

@@ -11,7 +11,7 @@ from tidemark.v1.records_pb2 import CommitTransactionRequest, ConsumeRecordsRequ
 
 
 def transform(service, group, source, target, convert, stop):
-    token = b""
+    token, number = b"", 0
 
     def commit(records):
         request = CommitTransactionRequest(
@@ -27,8 +27,10 @@ def transform(service, group, source, target, convert, stop):
             raise
 
     def attempt():
-        nonlocal token
-        join = {"group": group, "topics": [source], "resume_token": token, "liveness": LIVENESS}
+        nonlocal token, number
+        number += 1
+        join = {"group": group, "topics": [source], "liveness": LIVENESS}
+        join.update(resume_token=token, stream_number=number)
         join.update(max_unacknowledged_bytes=1024 * 1024)  # The results must fit in a request of 4 MiB.
         with Stream(service.ConsumeRecords, ConsumeRecordsRequest(join=join)) as stream:
             while not stop.is_set():

@@ -23,6 +23,7 @@ const RESTART_EPOCH = -2;
 
 /** For a static member that a broker runs for a remote client, which can move to another broker at any time. */
 export interface HostedMember {
+  readonly memberId: string;
   readonly sessionTimeoutMs: number;
   /** The client may still have records of the member that this one replaces. */
   readonly resumes: boolean;
@@ -67,7 +68,7 @@ export class ConsumerMembership implements GroupMembership {
     this.#options = options;
     this.#subscription = options.subscription;
     this.#subscription.watch();
-    this.#memberId = newMemberId(options.random);
+    this.#memberId = options.hosted?.memberId ?? newMemberId(options.random);
     this.#loops = Promise.all([this.#sendHeartbeats(), this.#reconcile()]);
   }
 

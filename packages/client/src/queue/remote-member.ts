@@ -5,7 +5,7 @@ import type { JobDemand } from './share-fetcher.ts';
 import type { ShareRecord } from './share-record.ts';
 
 export interface RemoteMember<K, V> {
-  /** The consumer keeps this ID from `formatWorkerMember`, even if the group removes it. */
+  /** The consumer keeps this ID from `formatStreamMember`, even if the group removes it. */
   readonly memberId: string;
   /** Call `demandChanged` when it may have risen. */
   readonly demand: JobDemand;

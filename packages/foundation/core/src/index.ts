@@ -33,8 +33,9 @@ export * from './trace-parent.ts';
 export * from './utf8.ts';
 export { VERSION } from './version.ts';
 export {
-  formatWorkerMember,
+  formatStreamMember,
+  isLaterStream,
   MAX_WORKER_DELIVERIES,
-  parseWorkerMember,
-  type WorkerMember,
-} from './worker-member.ts';
+  parseStreamMember,
+  type StreamMember,
+} from './stream-member.ts';

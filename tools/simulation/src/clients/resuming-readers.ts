@@ -124,6 +124,7 @@ export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, Cons
     const join = {
       ...this.#join,
       resumeToken: this.token,
+      streamNumber: this.ends.length,
       heldDeliveryIds,
       processedDeliveryIds,
       ...changes,

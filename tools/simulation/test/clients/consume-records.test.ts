@@ -31,6 +31,26 @@ describe('ConsumeRecords', () => {
 
   describe('@extended', () => {
     it(
+      'does not let a delayed resume replace a later one',
+      withTopic(1, async (s) => {
+        await s.send(['a']);
+        const consumer = await s.holding(1);
+        s.fixture.network.cut(consumer.process.name, s.brokers[1]);
+        consumer.open(s.brokers[1]).open(s.brokers[2]);
+        await s.until(() => consumer.told('assigned').length === 2);
+        s.fixture.network.heal();
+        await s.until(() => consumer.ends[1] ?? consumer.end);
+        expect(consumer.ends[1]).to.include({ error: 'FENCED_INSTANCE_ID' });
+        consumer.acknowledge();
+        await s.until(() => consumer.processed.length === 0);
+        expect([consumer.end, await s.committed()]).to.deep.equal([undefined, 1]);
+        consumer.open(s.brokers[0], { streamNumber: 2 });
+        await s.until(() => consumer.end);
+        expect(consumer.end).to.include({ error: 'INVALID_REQUEST' });
+      }),
+    );
+
+    it(
       'shows the checkers every leave, also that of a member on the broker of its coordinator',
       withTopic(1, async (s) => {
         let leaveCount = 0;

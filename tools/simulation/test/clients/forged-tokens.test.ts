@@ -9,7 +9,7 @@ import {
   watcherToken,
   workerToken,
 } from '@tidemark/api';
-import { encodeUtf8, parseWorkerMember } from '@tidemark/core';
+import { encodeUtf8, parseStreamMember } from '@tidemark/core';
 import { queueService, recordService } from '@tidemark/grpc';
 import { ProducerSession } from '../../../../packages/engine/api/src/requests/records/producer-session.ts';
 import { readerToken } from '../../../../packages/server/gateway/src/records/read-plan.ts';
@@ -152,9 +152,9 @@ describe('a forged token @extended', () => {
         const { responses } = ann.open(queueService.ProcessJobs, { start: { queue } });
         await fixture.until(() => responses[1]);
         const { resumeToken } = responses[0]!.started!;
-        const { workerId } = parseWorkerMember(workerToken.decode(scope, '', resumeToken).memberId)!;
-        const job = jobDeliveryId.decode(workerId, '', responses[1]!.job!.deliveryId);
-        const deliveryId = jobDeliveryId.encode(workerId, { ...job, ...change });
+        const { ownerId } = parseStreamMember(workerToken.decode(scope, '', resumeToken).memberId)!;
+        const job = jobDeliveryId.decode(ownerId, '', responses[1]!.job!.deliveryId);
+        const deliveryId = jobDeliveryId.encode(ownerId, { ...job, ...change });
         const resume = { resumeToken, streamNumber: INT32, deliveryIds: [deliveryId] };
         const update = { reports: [{ deliveryId, progress: data }], results: [{ deliveryId, ...outcome }] };
         ann.open(queueService.ProcessJobs, { start: { queue, slots: 0, resume } }, { update });

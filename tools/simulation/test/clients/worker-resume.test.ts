@@ -125,9 +125,9 @@ describe('a worker that resumes', () => {
     ClientFixture.run(async (fixture) => {
       const { worker, other, jobs, state } = await prepare(fixture);
       const resume = worker.nextStart().resume!;
-      const workerId = /worker:(.{22})/.exec(decodeUtf8(resume.resumeToken as Uint8Array))![1]!;
-      const deliveryId = jobDeliveryId.encode(workerId, {
-        ...jobDeliveryId.decode(workerId, '', jobs[0]!.deliveryId),
+      const ownerId = /stream:(.{22})/.exec(decodeUtf8(resume.resumeToken as Uint8Array))![1]!;
+      const deliveryId = jobDeliveryId.encode(ownerId, {
+        ...jobDeliveryId.decode(ownerId, '', jobs[0]!.deliveryId),
         timestamp: '1',
       });
       const { stream } = worker.connect(other.address, {

@@ -6,10 +6,11 @@
 import {
   failure,
   isFailure,
-  parseWorkerMember,
+  isLaterStream,
+  parseStreamMember,
   RecentMap,
   type Failure,
-  type WorkerMember,
+  type StreamMember,
 } from '@tidemark/core';
 import type { Acknowledgement } from '@tidemark/queue';
 import { ALL_RECORDS } from '../scan/job-selection.ts';
@@ -60,16 +61,16 @@ export class LockTransfers {
 
   /** Returns FENCED_INSTANCE_ID if another member has taken over from this one. */
   check(member: string): Failure | undefined {
-    const worker = this.#current.size === 0 ? undefined : parseWorkerMember(member);
-    const current = worker && this.#current.get(worker.workerId)?.member;
+    const worker = this.#current.size === 0 ? undefined : parseStreamMember(member);
+    const current = worker && this.#current.get(worker.ownerId)?.member;
     if (current === undefined || current === member) return undefined;
-    return parseWorkerMember(current)!.streamNumber >= worker!.streamNumber ? FENCED : undefined;
+    return parseStreamMember(current)!.streamNumber >= worker!.streamNumber ? FENCED : undefined;
   }
 
   /** Resolves when the new locks are stored. */
   async transfer(member: string, listed: readonly KeptRecord[]): Promise<TransferredLocks | Failure> {
     const { state } = this.#options;
-    const worker = parseWorkerMember(member);
+    const worker = parseStreamMember(member);
     if (worker === undefined) return NO_WORKER;
     const kept = (await state.check()) ?? (await this.#verify(listed));
     if (isFailure(kept)) return kept;
@@ -113,15 +114,15 @@ export class LockTransfers {
     return open.filter(({ offset, timestampMs }) => timestamps.get(offset) === timestampMs);
   }
 
-  #move(worker: WorkerMember, member: string, kept: readonly KeptRecord[]): TransferredLocks | Failure {
+  #move(worker: StreamMember, member: string, kept: readonly KeptRecord[]): TransferredLocks | Failure {
     const { state, activeSlots, closeMember, notices, id } = this.#options;
     const { time } = state;
     const records = state.records!;
     const others = this.#otherMembers(worker, member);
     // 1. The worker opens stream 1, which is delayed. 2. It gives up, resumes with stream 2, and gets more jobs.
     // 3. Stream 1 arrives here. It does not list those jobs, and would release them while they run.
-    if (others.some((other) => parseWorkerMember(other)!.streamNumber > worker.streamNumber)) return FENCED;
-    this.#current.set(worker.workerId, { member, sinceMs: time.nowMs });
+    if (others.some((other) => isLaterStream(other, member))) return FENCED;
+    this.#current.set(worker.ownerId, { member, sinceMs: time.nowMs });
     state.usedAtMs = time.nowMs;
     state.applySettings();
     for (const { offset, deliveryCount } of kept) records.transfer(others, member, offset, deliveryCount);
@@ -143,11 +144,11 @@ export class LockTransfers {
   }
 
   /** Returns the worker's other members that hold locks, fetch here, or have resumed here. */
-  #otherMembers({ workerId }: WorkerMember, member: string): readonly string[] {
+  #otherMembers({ ownerId }: StreamMember, member: string): readonly string[] {
     const { records, members } = this.#options.state;
     const isOther = (each: string): boolean =>
-      each !== member && parseWorkerMember(each)?.workerId === workerId;
-    const known = [...members, this.#current.get(workerId)?.member ?? member].filter(isOther);
+      each !== member && parseStreamMember(each)?.ownerId === ownerId;
+    const known = [...members, this.#current.get(ownerId)?.member ?? member].filter(isOther);
     return [...new Set([...known, ...records!.lockHolders(isOther)])];
   }
 }

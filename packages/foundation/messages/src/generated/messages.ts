@@ -6340,6 +6340,7 @@ export interface ConsumeJoin {
   'minUnacknowledged'?: (number);
   'resumeTimeoutMs'?: (number);
   'omitOversized'?: (boolean);
+  'streamNumber'?: (number);
 }
 
 export interface ConsumeJoinOutput {
@@ -6358,6 +6359,7 @@ export interface ConsumeJoinOutput {
   'minUnacknowledged': (number);
   'resumeTimeoutMs': (number);
   'omitOversized': (boolean);
+  'streamNumber': (number);
 }
 
 export interface ConsumeRecordsRequest {

@@ -5,12 +5,12 @@
 import { invalidTokenError, jobDeliveryId, workerToken } from '@tidemark/api';
 import type { ResumableJob } from '@tidemark/client/internal';
 import {
-  formatWorkerMember,
+  formatStreamMember,
   MAX_WORKER_DELIVERIES,
-  parseWorkerMember,
+  parseStreamMember,
   TidemarkError,
   topicIdFromBytes,
-  type WorkerMember,
+  type StreamMember,
 } from '@tidemark/core';
 import type { WorkerResumeOutput, WorkerStartOutput } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
@@ -33,7 +33,7 @@ const TOKEN_FIELD = 'resume.resume_token, with this queue,';
 export class WorkerIdentity {
   readonly memberId: string;
   readonly resumption: Resumption | undefined;
-  readonly #member: WorkerMember;
+  readonly #member: StreamMember;
   readonly #tokenScope: string;
   #sequence = 0;
 
@@ -41,13 +41,13 @@ export class WorkerIdentity {
   constructor(clusterId: string, { queue, resume }: WorkerStartOutput, random: () => number) {
     const randomId = topicIdFromBytes(Uint8Array.from({ length: 16 }, () => Math.floor(random() * 256)));
     this.#tokenScope = `${clusterId} ${queue}`;
-    if (resume === null) this.#member = { workerId: randomId, streamNumber: 0 };
+    if (resume === null) this.#member = { ownerId: randomId, streamNumber: 0 };
     else {
       const { queueId, memberId } = workerToken.decode(this.#tokenScope, TOKEN_FIELD, resume.resumeToken);
       this.#member = nextMember(memberId, resume);
       this.resumption = { queueId, formerMemberId: memberId, deliveries: this.#decodeAll(resume) };
     }
-    this.memberId = formatWorkerMember(this.#member, randomId.slice(0, 6));
+    this.memberId = formatStreamMember(this.#member, randomId.slice(0, 6));
   }
 
   token(queueId: string): Uint8Array {
@@ -55,8 +55,8 @@ export class WorkerIdentity {
   }
 
   nextDeliveryId(job: ResumableJob): Uint8Array {
-    const { workerId, streamNumber } = this.#member;
-    return jobDeliveryId.encode(workerId, {
+    const { ownerId, streamNumber } = this.#member;
+    return jobDeliveryId.encode(ownerId, {
       streamNumber,
       sequence: ++this.#sequence,
       timestamp: `${job.timestampMs}`,
@@ -67,7 +67,7 @@ export class WorkerIdentity {
   /** Throws INVALID_REQUEST unless a stream of this worker has issued the ID. */
   decodeDeliveryId(field: string, id: Uint8Array): ReturnType<typeof jobDeliveryId.decode> {
     try {
-      return jobDeliveryId.decode(this.#member.workerId, field, id);
+      return jobDeliveryId.decode(this.#member.ownerId, field, id);
     } catch (thrown) {
       if (!(thrown instanceof TidemarkError)) throw thrown;
       throw invalidRequest(
@@ -97,10 +97,10 @@ export class WorkerIdentity {
   }
 }
 
-function nextMember(formerMemberId: string, { streamNumber }: WorkerResumeOutput): WorkerMember {
-  const former = parseWorkerMember(formerMemberId);
+function nextMember(formerMemberId: string, { streamNumber }: WorkerResumeOutput): StreamMember {
+  const former = parseStreamMember(formerMemberId);
   if (former === undefined) throw invalidTokenError('worker', TOKEN_FIELD);
-  if (streamNumber > former.streamNumber) return { workerId: former.workerId, streamNumber };
+  if (streamNumber > former.streamNumber) return { ownerId: former.ownerId, streamNumber };
   throw invalidRequest(
     `resume.stream_number is ${streamNumber}, but must be above ${former.streamNumber}; add 1 for each stream that the worker opens`,
   );

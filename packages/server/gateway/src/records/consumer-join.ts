@@ -1,19 +1,31 @@
 // Checks the first request of a consumer.
 
-import { consumerToken, decodeRecordDelivery, fieldInRange, type RecordDelivery } from '@tidemark/api';
-import { TidemarkError } from '@tidemark/core';
+import {
+  consumerToken,
+  decodeRecordDelivery,
+  fieldInRange,
+  invalidTokenError,
+  type RecordDelivery,
+} from '@tidemark/api';
+import { parseStreamMember, TidemarkError } from '@tidemark/core';
 import type { ConsumeJoinOutput } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
 import type { WindowLimits } from './delivery-window.ts';
 import { parseMessageLimit, type MessageLimit } from './message-limit.ts';
 import { parseStart, type Start } from './start-position.ts';
 
-export interface ConsumerJoin extends MessageLimit, WindowLimits {
+interface ConsumerIdentity {
+  /** This is undefined for a new consumer without a name. */
+  readonly instanceId: string | undefined;
+  /** This and `streamNumber` make up a `StreamMember`. It is undefined for a new consumer. */
+  readonly ownerId: string | undefined;
+  readonly streamNumber: number;
+}
+
+export interface ConsumerJoin extends ConsumerIdentity, MessageLimit, WindowLimits {
   readonly groupId: string;
   readonly topics: readonly string[];
   readonly start: Start;
-  /** This is undefined for a new consumer without a name. */
-  readonly instanceId: string | undefined;
   readonly resumes: boolean;
   readonly resumeTimeoutMs: number;
 }
@@ -45,7 +57,7 @@ export function parseJoin(clusterId: string, join: ConsumeJoinOutput): ConsumerJ
     groupId: join.group,
     topics,
     start: parseStart(join.start, topics),
-    instanceId: parseInstanceId(clusterId, join),
+    ...parseIdentity(clusterId, join),
     resumes: join.resumeToken.length > 0,
     resumeTimeoutMs: fieldInRange('join.resume_timeout_ms', join.resumeTimeoutMs, 2_000, 45_000) ?? 5_000,
     maxRecords,
@@ -59,17 +71,26 @@ export function parseJoin(clusterId: string, join: ConsumeJoinOutput): ConsumerJ
   };
 }
 
-function parseInstanceId(clusterId: string, join: ConsumeJoinOutput): string | undefined {
+function parseIdentity(clusterId: string, join: ConsumeJoinOutput): ConsumerIdentity {
   const { group, member, resumeToken } = join;
+  const counted = fieldInRange('join.stream_number', join.streamNumber, 1, 2 ** 31 - 1);
   if (member.length > MAX_MEMBER_LENGTH)
     throw invalidRequest(`join.member has ${member.length} characters; use at most ${MAX_MEMBER_LENGTH}`);
   if (resumeToken.length === 0) {
-    if (join.processedDeliveryIds.length + join.heldDeliveryIds.length === 0) return member || undefined;
+    if (join.processedDeliveryIds.length + join.heldDeliveryIds.length === 0)
+      return { instanceId: member || undefined, ownerId: undefined, streamNumber: counted ?? 0 };
     throw invalidRequest('join has delivery IDs, but no resume_token; set the token of the last `joined`');
   }
-  const { groupId, instanceId } = consumerToken.decode(clusterId, 'join.resume_token', resumeToken);
-  if (groupId === group && (member === '' || member === instanceId)) return instanceId;
+  const { groupId, instanceId, memberId } = consumerToken.decode(clusterId, 'join.resume_token', resumeToken);
+  if (groupId !== group || (member !== '' && member !== instanceId))
+    throw invalidRequest(
+      `join.resume_token belongs to member ${instanceId} of group ${groupId}; repeat its group and member, or join without it`,
+    );
+  const former = parseStreamMember(memberId);
+  if (former === undefined) throw invalidTokenError('consumer', 'join.resume_token');
+  const streamNumber = counted ?? former.streamNumber + 1;
+  if (streamNumber > former.streamNumber) return { instanceId, ownerId: former.ownerId, streamNumber };
   throw invalidRequest(
-    `join.resume_token belongs to member ${instanceId} of group ${groupId}; repeat its group and member, or join without it`,
+    `join.stream_number is ${streamNumber}, but must be above ${former.streamNumber}; add 1 for each stream that the consumer opens`,
   );
 }

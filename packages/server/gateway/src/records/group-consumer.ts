@@ -12,7 +12,7 @@ import {
   Subscription,
   transportOf,
 } from '@tidemark/client/internal';
-import { DeadlineTimer, TidemarkError } from '@tidemark/core';
+import { DeadlineTimer, formatStreamMember, TidemarkError } from '@tidemark/core';
 import type { RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
 import type { ConsumerJoin } from './consumer-join.ts';
@@ -273,6 +273,8 @@ export class GroupConsumer implements RecordSink {
       instanceId: this.#instanceId,
       clientId: client.caller.clientId,
     };
+    const randomId = newMemberId(random);
+    const { ownerId = randomId, streamNumber } = join;
     return new ConsumerMembership({
       settings: { ...READ_SETTINGS.group!, ...identity, maxPollIntervalMs: REBALANCE_TIMEOUT_MS },
       clock,
@@ -288,6 +290,7 @@ export class GroupConsumer implements RecordSink {
         onChange: () => undefined,
       }),
       hosted: {
+        memberId: formatStreamMember({ ownerId, streamNumber }, randomId.slice(0, 6)),
         sessionTimeoutMs: join.resumeTimeoutMs,
         resumes: join.resumes,
         onHeartbeat: (assignment) => {

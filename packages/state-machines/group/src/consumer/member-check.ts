@@ -1,6 +1,6 @@
 // Decides whether a request of a member is accepted: membership, epochs and instance IDs. Follows Kafka's `GroupMetadataManager`.
 
-import { failure, type Failure } from '@tidemark/core';
+import { failure, isLaterStream, type Failure } from '@tidemark/core';
 import { NO_MEMBER_ID, type InstanceId, type MemberId, type GroupId } from '../group-ids.ts';
 import type { CommitOffsetsRequest } from '../group-request.ts';
 import { STATIC_LEFT_EPOCH } from './consumer-group.ts';
@@ -37,7 +37,9 @@ function checkStatic(
   const holder = staticMembers.get(instanceId);
   if (holder === undefined) return checkMember(live, { ...request, instanceId: undefined }, maxSize);
   if (holder === memberId) return checkEpoch(live, request) ?? ACCEPTED;
-  if (memberEpoch !== JOIN_EPOCH) {
+  // 1. The join of a consumer's stream is delayed. 2. The consumer gives up, and resumes with another stream.
+  // 3. The first join arrives. It must not replace the stream that the consumer uses.
+  if (memberEpoch !== JOIN_EPOCH || isLaterStream(holder, memberId)) {
     const message = `Instance ${instanceId} of group ${groupId} now has the member ID ${holder}.`;
     return failure('FENCED_INSTANCE_ID', message);
   }
