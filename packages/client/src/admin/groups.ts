@@ -399,7 +399,11 @@ export class GroupCalls {
   async #alterBindings(change: AlterBindingsRequest & { readonly groupId: string }): Promise<boolean> {
     const request = { ...change, requestId: newMemberId(this.#context.wiring.random) };
     const response = await callCoordinator(this.#context, change.groupId, (calls, options) =>
-      calls.call(groupService.AlterBindings, () => request, options),
+      // The coordinator has caught up with the controller before it reports an unknown topic.
+      calls.call(groupService.AlterBindings, () => request, {
+        ...options,
+        finalError: 'UNKNOWN_TOPIC_OR_PARTITION',
+      }),
     );
     throwFromDetail(response.error);
     return response.isChanged;

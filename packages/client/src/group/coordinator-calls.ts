@@ -73,6 +73,8 @@ export interface CoordinatorCallOptions {
   /** Deadline in monotonic time. Default: none. */
   readonly deadlineMs?: number;
   readonly signal?: AbortSignal | undefined;
+  /** A response with this error is returned, although other requests would retry it. */
+  readonly finalError?: ErrorName;
 }
 
 interface GroupResponse {
@@ -129,7 +131,7 @@ export class CoordinatorCalls {
       try {
         const response = await send(coordinator.address, attempt);
         const error = errorFromDetail(response.error);
-        if (error?.retriable !== true) return response;
+        if (error?.retriable !== true || error.error === options.finalError) return response;
         throw error;
       } catch (error) {
         if (error instanceof TidemarkError && ELSEWHERE.has(error.error)) this.#leave(coordinator);

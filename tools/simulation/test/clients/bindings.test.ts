@@ -239,3 +239,15 @@ describe('stored bindings @extended', () => {
     }),
   );
 });
+
+describe('a binding to an unknown topic', () => {
+  it('fails at once', () =>
+    ClientFixture.run(async ({ admin, main: { clock } }) => {
+      const startMs = clock.monotonicMs();
+      for (const change of ['bind', 'unbind'] as const) {
+        const error = await admin.groups[change](groupId, topic, '#').catch((thrown: unknown) => thrown);
+        expect(error).to.include({ error: 'UNKNOWN_TOPIC_OR_PARTITION' });
+      }
+      expect(clock.monotonicMs() - startMs).to.be.below(1_000);
+    }));
+});
