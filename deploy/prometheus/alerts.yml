@@ -171,7 +171,7 @@ groups:
           summary: '{{ $labels.instance }} has its fetch memory full'
           description: 'Consumers that read too slowly hold it.'
       - alert: TidemarkCallersRefused
-        expr: increase(tidemark_stream_memory_refusals[5m]) > 0
+        expr: increase(tidemark_stream_memory_rejections[5m]) > 0
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} refuses gRPC calls for lack of memory'

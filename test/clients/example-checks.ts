@@ -84,7 +84,7 @@ const everywhere: Checks = {
     proxy.lose('responses');
     producer.write(withKey(orders(1, 2000)));
     await stored(2);
-    proxy.refusals.push(404, 500, 400);
+    proxy.errorStatuses.push(404, 500, 400);
     proxy.cut();
     producer.write(withKey(orders(2000, 3000)));
     await stored(3000);
@@ -113,7 +113,7 @@ const everywhere: Checks = {
     proxy.lose('requests');
     await cli('produce consumed', orders(1, 2000));
     await consumer.until(() => consumer.lines.length >= 2);
-    proxy.refusals.push(404);
+    proxy.errorStatuses.push(404);
     proxy.cut();
     await consumer.until(() => consumer.lines.length >= 2000);
     // The JVM reports the signal even after a clean end.

@@ -16,7 +16,7 @@ type Direction = 'requests' | 'responses';
 
 export class FaultyProxy {
   /** The HTTP statuses with which the next calls are refused. */
-  readonly refusals: number[] = [];
+  readonly errorStatuses: number[] = [];
   /** When the broker next answers this method, the connections are cut instead. */
   cutsAtResponse: string | undefined;
   readonly #server: Http2SecureServer;
@@ -28,7 +28,7 @@ export class FaultyProxy {
     this.#server.on('secureConnection', (socket: Socket) => this.#sockets.add(socket));
     this.#server.on('stream', (client, headers) => {
       client.on('error', () => client.destroy());
-      const status = this.refusals.shift();
+      const status = this.errorStatuses.shift();
       if (status === undefined) this.#forward(client, headers, target, readFileSync(caFile));
       else client.resume().respond({ ':status': status }, { endStream: true });
     });

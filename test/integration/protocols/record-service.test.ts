@@ -138,7 +138,7 @@ describe('RecordService', () => {
       resourceName: resourceType === 'topic' ? topic : group,
     });
     const join = { group, topics: [topic] };
-    const refusals = async (): Promise<readonly string[]> => {
+    const errorNames = async (): Promise<readonly string[]> => {
       const rejected = new Member(ann.client, { join });
       await rejected.end();
       return rejected.errors;
@@ -147,9 +147,9 @@ describe('RecordService', () => {
     const read = (): Promise<unknown> =>
       ann.client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, { topic }).toArray();
     expect(await read().catch(String)).to.contain('PERMISSION_DENIED');
-    expect(await refusals()).to.deep.equal(['TOPIC_AUTHORIZATION_FAILED']);
+    expect(await errorNames()).to.deep.equal(['TOPIC_AUTHORIZATION_FAILED']);
     await broker.allow(binding('topic', 'read'));
-    expect(await refusals()).to.deep.equal(['GROUP_AUTHORIZATION_FAILED']);
+    expect(await errorNames()).to.deep.equal(['GROUP_AUTHORIZATION_FAILED']);
     const consume = recordService.ConsumeRecords;
     const joining = ann.client.makeBidiStreamRequest(
       consume.path,

@@ -75,7 +75,7 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
       undefined,
     );
 
-    expect(await readMetric('tidemark_stream_memory_refusals{part="streams"}')).to.be.above(0);
+    expect(await readMetric('tidemark_stream_memory_rejections{part="streams"}')).to.be.above(0);
     expect((await admin.cluster.health()).reasons.map(({ what }) => what)).to.include('refused-callers');
     for (const { stream } of workers) stream.end();
     await until(async () => (await openWorker()).error === undefined);

@@ -10,7 +10,7 @@ export { ownerPolicy } from './access/owner-policy.ts';
 export type { ClientConnection } from './connections/client-connection.ts';
 export { ClientConnections } from './connections/client-connections.ts';
 export type { ReleaseMemory } from './memory/memory-part.ts';
-export { serveMemoryRefusals } from './memory/refusing-brokers.ts';
+export { serveMemoryRejections } from './memory/refusing-brokers.ts';
 export { STREAM_BYTES, STREAM_MEMORY_SHARES, StreamMemory, type MemoryUse } from './memory/stream-memory.ts';
 export {
   defineStream,

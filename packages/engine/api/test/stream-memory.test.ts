@@ -34,7 +34,7 @@ describe('the memory of public streams', () => {
     expect(() => memory.reserve(ann, 1, 'read')).to.throw(/data for readers/);
     memory.admit(ann, 88, 'write');
     memory.reserve(ann, 100, 'write');
-    expect(memory.usage.map(({ refusals }) => refusals)).to.deep.equal([1, 1, 0]);
+    expect(memory.usage.map(({ rejections }) => rejections)).to.deep.equal([1, 1, 0]);
     expect(memory.hasRefusedRecently).to.equal(true);
     nowMs += 60_000;
     expect(memory.hasRefusedRecently).to.equal(false);

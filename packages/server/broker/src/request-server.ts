@@ -12,7 +12,7 @@ import {
   isBrokerContext,
   maxThrottledBytes,
   ownerPolicy,
-  serveMemoryRefusals,
+  serveMemoryRejections,
   StreamMemory,
   PublicCalls,
   RecordWriters,
@@ -71,7 +71,7 @@ export class RequestServer {
     };
     this.context = contextOf(node, process, gateway, this.#closing.signal);
     node.metadata.serveForwarded(forwardedRequests(this.context));
-    if (process.peerCalls !== undefined) serveMemoryRefusals(this.context);
+    if (process.peerCalls !== undefined) serveMemoryRejections(this.context);
     this.security = new NodeSecurity(this.context, verifyToken);
   }
 

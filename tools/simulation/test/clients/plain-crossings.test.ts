@@ -140,7 +140,7 @@ describe('CommitTransaction with other features @extended', () => {
       const request = { sequence, writes: [write('out', 'a')] };
       await ann.call(ProduceRecords, write('out', 'a'), 500);
       expect(await ann.call(CommitTransaction, request, 70_000)).to.equal('THROTTLING_QUOTA_EXCEEDED');
-      expect(memory.usage.find(({ part }) => part === 'write')!.refusals).to.equal(2);
+      expect(memory.usage.find(({ part }) => part === 'write')!.rejections).to.equal(2);
       const waiting = ann.call(CommitTransaction, request);
       await fixture.pause(200);
       release();

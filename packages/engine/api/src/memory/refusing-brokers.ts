@@ -9,13 +9,13 @@ import type { QuorumContext } from '../requests/quorum/quorum-context.ts';
 
 const responseCodec = struct<{ readonly hasRefused: boolean }>({ hasRefused: flag });
 const CALL = {
-  kind: requestKinds.memoryRefusals,
+  kind: requestKinds.memoryRejections,
   timeoutMs: 1_000,
   request: struct<object>({}),
   response: () => responseCodec,
 };
 
-export function serveMemoryRefusals({ self, clock, metadata, streamMemory }: NodeContext): void {
+export function serveMemoryRejections({ self, clock, metadata, streamMemory }: NodeContext): void {
   brokerCalls(
     { self, clock, requests: metadata.peerRequests, image: () => metadata.image },
     { ...CALL, handle: () => Promise.resolve({ hasRefused: streamMemory.hasRefusedRecently }) },
@@ -32,6 +32,6 @@ export async function findRefusingBrokers({ metadata, streamMemory }: QuorumCont
     return !isFailure(response) && response.hasRefused;
   };
   const ids = image.brokers().flatMap(({ id, fenced }) => (fenced ? [] : [id]));
-  const refusals = await Promise.all(ids.map(hasRefused));
-  return ids.filter((_, index) => refusals[index]);
+  const rejections = await Promise.all(ids.map(hasRefused));
+  return ids.filter((_, index) => rejections[index]);
 }

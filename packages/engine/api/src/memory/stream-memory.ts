@@ -20,7 +20,7 @@ export const STREAM_MEMORY_SHARES = { streams: 7 / 8, read: 1 / 16, write: 1 / 1
 const READER_SHARE = 15 / 16;
 /** Streams get this much even if other parts of the node have filled the heap. */
 const MIN_HEAP_BYTES = 4 * 1024 * 1024;
-/** How long the health check reports a refusal. */
+/** How long the health check reports a rejection. */
 const RECENT_MS = 60_000;
 
 const PURPOSES = { streams: 'open streams', read: 'data for readers', write: 'data from writers' } as const;
@@ -31,7 +31,7 @@ export interface MemoryUsage {
   readonly maxBytes: number;
   readonly waiterCount: number;
   /** Counted since the start of the node. */
-  readonly refusals: number;
+  readonly rejections: number;
 }
 
 export class StreamMemory {
@@ -40,10 +40,10 @@ export class StreamMemory {
   readonly #findNamespace: (caller: Caller) => string | undefined;
   readonly #parts: Readonly<Record<MemoryPartName, MemoryPart>>;
   readonly #stalled: StalledReaders;
-  readonly #refusals = { streams: 0, read: 0, write: 0 };
+  readonly #rejections = { streams: 0, read: 0, write: 0 };
   /** What the heap has room for, which can be less than the part for streams. */
   #heapBytes = Infinity;
-  #lastRefusalMs = -Infinity;
+  #lastRejectionMs = -Infinity;
   /** Ends admissions that are only kept in case they are needed again. The first one is the oldest. */
   readonly #reclaimable = new Set<() => void>();
 
@@ -59,13 +59,13 @@ export class StreamMemory {
   get usage(): readonly MemoryUsage[] {
     return (['streams', 'read', 'write'] as const).map((part) => {
       const { usedBytes, maxBytes, waiterCount } = this.#parts[part];
-      return { part, usedBytes, maxBytes, waiterCount, refusals: this.#refusals[part] };
+      return { part, usedBytes, maxBytes, waiterCount, rejections: this.#rejections[part] };
     });
   }
 
   /** True if a caller was refused within the last minute. */
   get hasRefusedRecently(): boolean {
-    return this.#clock.monotonicMs() - this.#lastRefusalMs < RECENT_MS;
+    return this.#clock.monotonicMs() - this.#lastRejectionMs < RECENT_MS;
   }
 
   /** Reserves the fixed cost of a stream, a client or a long wait. Throws THROTTLING_QUOTA_EXCEEDED. */
@@ -141,8 +141,8 @@ export class StreamMemory {
 
   #refuse(caller: Caller, bytes: number, part: MemoryPartName, maxBytes: number): TidemarkError {
     const namespace = this.#findNamespace(caller);
-    this.#refusals[part] += 1;
-    this.#lastRefusalMs = this.#clock.monotonicMs();
+    this.#rejections[part] += 1;
+    this.#lastRejectionMs = this.#clock.monotonicMs();
     const subject =
       namespace === undefined ? 'this broker has used up' : `namespace ${namespace} has used up its share of`;
     const isHeap = part === 'streams' && this.#heapBytes < this.#parts.streams.maxBytes;

@@ -65,7 +65,7 @@ export const requestKinds = {
   backupStates: 80,
   backupUploads: 81,
   restoredStates: 82,
-  memoryRefusals: 87,
+  memoryRejections: 87,
   jobEvents: 95,
   jobEventCheckpoints: 96,
   flowChildren: 97,

@@ -8,8 +8,8 @@ const GAUGES = [
   ['tidemark_stream_memory_limit_bytes', 'maxBytes', 'Size of each part of record.streams.max.bytes.'],
   ['tidemark_stream_memory_waiters', 'waiterCount', 'Number of streams that wait for memory for data.'],
   [
-    'tidemark_stream_memory_refusals',
-    'refusals',
+    'tidemark_stream_memory_rejections',
+    'rejections',
     'Number of calls and streams refused since the start because record.streams.max.bytes was reached.',
   ],
 ] as const;

@@ -17,21 +17,23 @@ export interface HeaderAuthenticatorOptions {
 
 type Outcome = TokenSession | FailedLogin;
 
-const refusal = (message: string): FailedLogin => ({
+const loginFailure = (message: string): FailedLogin => ({
   error: errorDetail('SASL_AUTHENTICATION_FAILED', message),
 });
 
-const missing = refusal(
+const missing = loginFailure(
   'authentication required: send the header "authorization" with "Basic " and the base64 of user:password, or with "Bearer " and a token',
 );
-const unencrypted = refusal(
+const unencrypted = loginFailure(
   'a password is accepted only over TLS: use a SASL_SSL listener. If a proxy terminates TLS, add its address to trusted.proxies, and let it send "x-forwarded-proto: https"',
 );
-const malformed = refusal(
+const malformed = loginFailure(
   `the header "authorization" is malformed: send "Basic " and the base64 of user:password, which may have ${MAX_LOGIN_BYTES} bytes`,
 );
-const unknownToken = refusal('the token has expired or was not issued by this broker: authenticate again');
-const noJwts = refusal(
+const unknownToken = loginFailure(
+  'the token has expired or was not issued by this broker: authenticate again',
+);
+const noJwts = loginFailure(
   'this broker accepts no JWTs: add OAUTHBEARER to sasl.enabled.mechanisms, or use a password',
 );
 

@@ -28,7 +28,7 @@ const NOTIFY_TIMEOUT_MS = 1_000;
 const NEXT_STEP = 'This call stored nothing. Drop the records that you have, and resume the stream.';
 
 /** The client gets these errors as ABORTED. */
-const REFUSALS: ReadonlySet<ErrorName> = new Set<ErrorName>([
+const ABORTING_ERRORS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'FENCED_INSTANCE_ID',
   'FENCED_MEMBER_EPOCH',
   'INVALID_RECORD_STATE',
@@ -60,7 +60,7 @@ export async function resolveConsumed(
   const checkRead = topicPermission(context, caller, 'read');
   const withTopic = (range: ConsumedRange): NamedRange => {
     const topic = findTopic(range);
-    if (topic === undefined) throw refusal('INVALID_RECORD_STATE', 'The consumed topic was deleted.');
+    if (topic === undefined) throw abortedError('INVALID_RECORD_STATE', 'The consumed topic was deleted.');
     const denied = checkRead({ topic: '', topicId: range.first.topicId });
     if (denied !== undefined) throw TidemarkError.from(denied);
     return { ...range, topic };
@@ -108,7 +108,7 @@ export class ConsumedIdentity implements TransactionIdentity {
       await this.#commitOffsets(producer, limits);
       return false;
     } catch (error) {
-      if (error instanceof TidemarkError && REFUSALS.has(error.error)) return true;
+      if (error instanceof TidemarkError && ABORTING_ERRORS.has(error.error)) return true;
       throw error;
     }
   }
@@ -153,10 +153,10 @@ export class ConsumedIdentity implements TransactionIdentity {
     let waitEndMs: number | undefined;
     const isRetriable = (error: unknown): boolean => {
       if (!(error instanceof TidemarkError)) return false;
-      if (REFUSALS.has(error.error)) throw refusal(error.error, error.detail);
+      if (ABORTING_ERRORS.has(error.error)) throw abortedError(error.error, error.detail);
       if (error.error !== 'OFFSET_NOT_AVAILABLE') return error.retriable;
       waitEndMs ??= clock.monotonicMs() + EARLIER_RECORDS_WAIT_MS;
-      if (clock.monotonicMs() >= waitEndMs) throw refusal('INVALID_RECORD_STATE', error.detail);
+      if (clock.monotonicMs() >= waitEndMs) throw abortedError('INVALID_RECORD_STATE', error.detail);
       return true;
     };
     const coordinator = this.#calls.coordinator(OFFSETS_TOPIC, groupId);
@@ -184,7 +184,7 @@ export class ConsumedIdentity implements TransactionIdentity {
       );
       const { endOffset } = results[0]!;
       if (endOffset >= 0 && offset >= endOffset)
-        throw refusal(
+        throw abortedError(
           'INVALID_RECORD_STATE',
           `${partitionName(topic, partition)} has lost the record at offset ${offset}.`,
         );
@@ -192,5 +192,5 @@ export class ConsumedIdentity implements TransactionIdentity {
   }
 }
 
-const refusal = (error: ErrorName, cause: string): TidemarkError =>
+const abortedError = (error: ErrorName, cause: string): TidemarkError =>
   new TidemarkError(error, `${cause} ${NEXT_STEP}`);
