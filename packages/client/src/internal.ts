@@ -34,6 +34,7 @@ export { MEMBER_REMOVED_ERRORS, newMemberId } from './group/member-identity.ts';
 export { Subscription } from './group/subscription.ts';
 export { LeaderCalls } from './metadata/leader-calls.ts';
 export { lookUpOffsets, type LookupSpec } from './metadata/offset-lookup.ts';
+export { whileLeader } from './metadata/while-leader.ts';
 export { createWiring, type Wiring } from './settings/client-settings.ts';
 export { consumerSettings, type ConsumerSettings } from './settings/consumer-settings.ts';
 export { exchangeOf } from './request/request-headers.ts';

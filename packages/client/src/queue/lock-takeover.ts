@@ -4,11 +4,12 @@
 // Contract: each partition is retried on its own, so one without a leader delays no other. A partition must not be
 // fetched before it `isDone`, or else a running job whose lock has expired could be delivered a second time.
 import { setMaxListeners } from 'node:events';
-import { Backoff, sleep } from '@tidemark/async';
+import { Backoff, sleep, unlessAborted } from '@tidemark/async';
 import { partitionName, TidemarkError } from '@tidemark/core';
 import { throwFromDetail } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
+import { whileLeader } from '../metadata/while-leader.ts';
 import type { AcknowledgerOptions } from './acknowledger.ts';
 import { lockedRecords, type LockedRecords } from './locked-records.ts';
 
@@ -103,18 +104,6 @@ export class LockTakeover {
     return true;
   }
 
-  /** The broker that the worker has lost may be the leader. If its host is dead, the request outlasts the locks. */
-  #whileLedBy<T>(leaderId: number, { topic, partition }: TopicPartition, requested: Promise<T>): Promise<T> {
-    const { metadata } = this.#options;
-    return new Promise((resolve, reject) => {
-      const stop = metadata.onChange(() => {
-        if (metadata.leader(topic, partition)?.id !== leaderId)
-          reject(new TidemarkError('NOT_LEADER_OR_FOLLOWER', `broker ${leaderId} is no longer the leader`));
-      });
-      requested.finally(stop).then(resolve, reject);
-    });
-  }
-
   async #transfer({ topic, topicId, partition }: Target, records: readonly ResumedRecord[]): Promise<void> {
     const { calls, clock, memberId, metadata, settings, onKept, onEnded } = this.#options;
     metadata.use(topic);
@@ -128,7 +117,12 @@ export class LockTakeover {
       { groupId: settings.groupId, memberId, partitions },
       settings.requestTimeoutMs,
     );
-    const response = await this.#whileLedBy(leader.id, { topic, partition }, requested);
+    const findLeader = () => metadata.leader(topic, partition)?.id;
+    // The broker that the worker has lost may be the leader. If its host is dead, the request outlasts the locks.
+    const response = await whileLeader(
+      { topic, partition, findLeader, onChange: (listener) => metadata.onChange(listener) },
+      (replaced) => unlessAborted(requested, replaced),
+    );
     throwFromDetail(response.error ?? response.results[0]!.error);
     if (this.#closing.signal.aborted) return;
     const { keptOffsets, cancelledOffsets } = response.results[0]!;

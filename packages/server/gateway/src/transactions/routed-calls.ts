@@ -3,6 +3,7 @@
 
 import { peerAddress, type Caller, type RecordsContext } from '@tidemark/api';
 import { retryOnThrow } from '@tidemark/async';
+import { whileLeader } from '@tidemark/client/internal';
 import { coordinatorPartitionFor, partitionName, TidemarkError, type BrokerId } from '@tidemark/core';
 import { throwFromDetail, type CallDefinition } from '@tidemark/grpc';
 import type { ErrorDetailOutput } from '@tidemark/messages';
@@ -66,21 +67,16 @@ export class RoutedCalls {
   ): Promise<Response> {
     const { clock, metadata } = this.#context;
     const findLeader = () => metadata.image.topicByName(route.topic)?.partitions[route.partition]?.leader;
+    const onChange = (listener: () => void) => metadata.onImage(listener);
     return retryOnThrow(clock, { ...BACKOFF, ...limits, isRetriable }, async () => {
       const name = partitionName(route.topic, route.partition);
       const leader = findLeader();
       if (leader === undefined || leader < 0)
         throw new TidemarkError('LEADER_NOT_AVAILABLE', `${name} has no leader`);
-      // A frozen leader never responds, so the request ends as soon as another one is elected.
-      const replaced = new AbortController();
-      const stopWatching = metadata.onImage(() => {
-        if (findLeader() !== leader)
-          replaced.abort(new TidemarkError('NOT_LEADER_OR_FOLLOWER', `the leader of ${name} has changed`));
+      const response = await whileLeader({ ...route, findLeader, onChange }, (replaced) => {
+        const signal = limits.signal ? AbortSignal.any([replaced, limits.signal]) : replaced;
+        return this.callBroker(leader, method, request, { ...limits, signal });
       });
-      const signal = limits.signal ? AbortSignal.any([replaced.signal, limits.signal]) : replaced.signal;
-      const response = await this.callBroker(leader, method, request, { ...limits, signal }).finally(
-        stopWatching,
-      );
       for (const { error } of [response, ...(response.results ?? [])]) throwFromDetail(error);
       return response;
     });
