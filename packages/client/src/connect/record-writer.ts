@@ -120,8 +120,7 @@ export class RecordWriter {
       ...shared,
       acks,
       // Without sequence numbers, a second request could overtake one that is retried. With acks=0, none is retried.
-      // The one batch is as large as the five that are otherwise in flight.
-      ...(acks === 1 && { 'max.in.flight.requests.per.connection': 1, 'batch.size': 80 * 1024 }),
+      ...(acks === 1 && { 'max.in.flight.requests.per.connection': 1 }),
       'buffer.memory': ISOLATING_BUFFER_BYTES,
       'delivery.timeout.ms': timeoutMs,
       'linger.ms': 0,

@@ -43,6 +43,8 @@ export class PartitionQueue {
   rejectedBy: TidemarkError | undefined;
   /** The part of `buffer.memory` that the partition's batches occupy. */
   heldBytes = 0;
+  /** Batches do not grow beyond this size, because a broker has refused one of twice the size. */
+  maxBatchBytes = Infinity;
   /** Delays the next attempt after an error. */
   readonly backoff = new LeaderBackoff();
   #closed: ProducerBatch[] = [];
@@ -76,6 +78,11 @@ export class PartitionQueue {
 
   get inFlight(): number {
     return this.#inFlight.length;
+  }
+
+  /** The incomplete batches before the open one. */
+  get batchesAhead(): number {
+    return this.#inFlight.length + this.#returned.length + this.#closed.length;
   }
 
   get isIdle(): boolean {

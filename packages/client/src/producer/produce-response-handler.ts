@@ -253,6 +253,7 @@ export class ProduceResponseHandler {
     }
     if (verdict === 'split') {
       metrics.batchesSplit += 1;
+      queue.maxBatchBytes = Math.min(queue.maxBatchBytes, batch.builder.sizeBytes / 2);
       const parts = this.#options.split(batch);
       if (identity?.isTransactional === true) shareSequence(batch, parts);
       queue.replace(batch, parts);

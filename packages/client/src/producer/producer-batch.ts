@@ -35,10 +35,11 @@ export interface BatchPosition {
   readonly deadlineMs: number;
 }
 
+export type CancellableCallback = DeliveryCallback & { readonly signal?: AbortSignal };
+
 /** Whether the caller of `Producer.sendUntil` no longer wants the record with this callback to be stored. */
-export const isCancelled = (
-  callback: (DeliveryCallback & { readonly signal?: AbortSignal }) | undefined,
-): boolean => callback?.signal?.aborted === true;
+export const isCancelled = (callback: CancellableCallback | undefined): boolean =>
+  callback?.signal?.aborted === true;
 
 export class ProducerBatch implements BatchPosition {
   readonly topic: string;
@@ -47,7 +48,7 @@ export class ProducerBatch implements BatchPosition {
   readonly span: number;
   readonly builder: BatchBuilder;
   /** Share of `buffer.memory` that the batch occupies. */
-  readonly reservedBytes: number;
+  reservedBytes: number;
   readonly createdAtMs: number;
   readonly deadlineMs: number;
   /** Number of requests that still reference the batch's memory. */

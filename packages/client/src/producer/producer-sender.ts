@@ -181,7 +181,7 @@ export class ProducerSender {
         if (broker === undefined) continue;
         const stream = broker.streams.choose(queue, requests);
         if (stream === undefined) stuck(broker, now);
-        if (stream === undefined || queue.inFlight >= settings.maxInFlight) continue;
+        if (stream === undefined || queue.inFlight >= settings.maxBatchesInFlight) continue;
         if (id !== undefined && queue.rejects(id.producerId)) {
           identity?.replace(id);
           this.wake();
@@ -313,7 +313,7 @@ export class ProducerSender {
       bytes += batch.bytes.length;
       const { next } = queue;
       if (next === undefined || batch.attempts > 1 || next.attempts > 0 || settings.retries === 0) break;
-      if (queue.inFlight >= settings.maxInFlight || bytes + next.builder.sizeBytes > freeBytes) break;
+      if (queue.inFlight >= settings.maxBatchesInFlight || bytes + next.builder.sizeBytes > freeBytes) break;
     }
     return taken;
   }

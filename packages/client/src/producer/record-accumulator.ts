@@ -10,6 +10,7 @@ import { errorMessageOf } from '../handler-outcome.ts';
 import { type TopicInfo, checkPartitionNumber } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
+import { batchLimitBytes, expiresWithOpenBatch } from './batch-growth.ts';
 import { FlushGenerations } from './flush-generations.ts';
 import { isRecreatedWithOtherPartitions } from './outdated-batches.ts';
 import { PartitionQueue, type RetiredEpochs } from './partition-queue.ts';
@@ -64,8 +65,6 @@ interface TopicState {
 const NO_HEADERS: readonly RecordHeader[] = [];
 /** Upper limit for the lengths, attributes, deltas and header count of a record. */
 const RECORD_OVERHEAD_BYTES = 36;
-/** The records of a batch fail together, so a record with a deadline of its own can fail this much earlier, in ms. */
-const DEADLINE_SLACK_MS = 20;
 const TIME_RAN_OUT = 'its timeout passed while it waited behind earlier records';
 
 export class RecordAccumulator {
@@ -184,7 +183,7 @@ export class RecordAccumulator {
     if (topic.info !== undefined && this.#line.length === 0 && !isMissing(topic.info, partition)) {
       try {
         queue = this.#queueFor(topic, topic.info, partition, key, value, bytes);
-        if (!this.#heldBack.has(queue) && this.#makeRoom(topic, queue, bytes, deadlineMs)) {
+        if (!this.#heldBack.has(queue) && this.#makeRoom(topic, queue, bytes, deadlineMs, callback)) {
           queue.open!.append(timestampMs, key, value, headers, callback);
           this.#appended(queue);
           return true;
@@ -372,7 +371,7 @@ export class RecordAccumulator {
     let partition = wanted ?? this.#choose(topic, info, key, value);
     if (partition < 0) {
       partition = topic.sticky.current(info);
-      if (!this.#fits(topic.queues[partition]!, bytes)) {
+      if (!this.#staysSticky(topic.queues[partition]!, bytes)) {
         if (topic.stickyUsed) partition = topic.sticky.next(info);
         topic.stickyUsed = true;
       }
@@ -381,16 +380,26 @@ export class RecordAccumulator {
   }
 
   /** Opens a new batch unless the open one takes the record. Returns false without any change if there is not enough memory. */
-  #makeRoom(topic: TopicState, queue: PartitionQueue, bytes: number, deadlineMs: number): boolean {
+  #makeRoom(
+    topic: TopicState,
+    queue: PartitionQueue,
+    bytes: number,
+    deadlineMs: number,
+    callback: DeliveryCallback | undefined,
+  ): boolean {
     return (
-      (this.#fits(queue, bytes) && expiresWith(queue.open!, deadlineMs)) ||
+      (queue.open !== undefined &&
+        expiresWithOpenBatch(queue, this.#options.settings, deadlineMs, callback) &&
+        this.#extendOpen(topic, queue, bytes)) ||
       this.#openBatch(topic, queue, bytes, deadlineMs)
     );
   }
 
   #appended(queue: PartitionQueue): void {
-    if (queue.open!.builder.sizeBytes >= this.#batchSize) this.#close(queue);
-    else if (this.#eager > 0 && !queue.isDue) this.#hasLingered(queue);
+    const { sizeBytes } = queue.open!.builder;
+    if (sizeBytes >= this.#batchSize && sizeBytes >= batchLimitBytes(queue, this.#options.settings))
+      this.#close(queue);
+    else if (!queue.isDue && (this.#eager > 0 || sizeBytes >= this.#batchSize)) this.#hasLingered(queue);
   }
 
   /** Returns -1 for the sticky partition. */
@@ -405,17 +414,37 @@ export class RecordAccumulator {
     return key === null ? -1 : partitionForKey(key, partitionCount);
   }
 
-  #fits(queue: PartitionQueue, bytes: number): boolean {
-    return queue.open !== undefined && queue.open.builder.sizeBytes + bytes <= this.#batchSize;
+  /** Records without a key move on after each `batch.size`, so that a growing batch does not attract them. */
+  #staysSticky({ open }: PartitionQueue, bytes: number): boolean {
+    return open !== undefined && (open.builder.sizeBytes % this.#batchSize) + bytes <= this.#batchSize;
+  }
+
+  /** Returns whether the open batch has room for the record, and reserves more memory if it grows for that. */
+  #extendOpen(topic: TopicState, queue: PartitionQueue, bytes: number): boolean {
+    const batch = queue.open!;
+    const sizeBytes = batch.builder.sizeBytes + bytes;
+    if (sizeBytes <= this.#batchSize) return true;
+    if (sizeBytes > batchLimitBytes(queue, this.#options.settings)) return false;
+    if (sizeBytes <= batch.reservedBytes) return true;
+    // The builder doubles its buffer.
+    const addedBytes = Math.max(batch.reservedBytes, sizeBytes - batch.reservedBytes);
+    if (!this.#hasMemory(topic, queue, addedBytes)) return false;
+    batch.reservedBytes += addedBytes;
+    this.#hold(batch, addedBytes);
+    return true;
+  }
+
+  #hasMemory(topic: TopicState, queue: PartitionQueue, bytes: number): boolean {
+    const { settings, isolatesTopics } = this.#options;
+    const freeBytes = settings.bufferMemoryBytes - this.#usedBytes;
+    return bytes <= freeBytes && (!isolatesTopics || isWithinShare(topic, queue, freeBytes));
   }
 
   /** Closes the open batch and opens another. Returns false without any change if there is not enough memory. */
   #openBatch(state: TopicState, queue: PartitionQueue, bytes: number, ownDeadlineMs: number): boolean {
-    const { settings, isolatesTopics } = this.#options;
+    const { settings } = this.#options;
     const capacityBytes = Math.max(this.#batchSize, BATCH_HEADER_BYTES + bytes);
-    const freeBytes = settings.bufferMemoryBytes - this.#usedBytes;
-    if (capacityBytes > freeBytes || (isolatesTopics && !isWithinShare(state, queue, freeBytes)))
-      return false;
+    if (!this.#hasMemory(state, queue, capacityBytes)) return false;
     if (queue.open !== undefined) this.#close(queue);
     const recycled = capacityBytes === this.#batchSize ? this.#free.pop() : undefined;
     const { topic, partition } = queue;
@@ -441,15 +470,16 @@ export class RecordAccumulator {
     this.#options.onReady(queue);
   }
 
-  /** Sends the open batch now. If other batches are waiting before it, it accepts records until its turn. */
+  /** Sends the open batch as soon as possible. If it or a further one has to wait, it accepts records until then. */
   #hasLingered(queue: PartitionQueue): void {
-    if (queue.waiting === 0) {
+    if (queue.waiting === 0 && queue.batchesAhead + 1 < this.#options.settings.maxBatchesInFlight) {
       this.#close(queue);
       return;
     }
     queue.isDue = true;
     this.#open.delete(queue);
     this.#due.add(queue);
+    this.#options.onReady(queue);
   }
 
   #closeAll(): void {
@@ -568,7 +598,7 @@ export class RecordAccumulator {
       this.#abandon(record, notSentError(queue, TIME_RAN_OUT));
       return true;
     }
-    if (!this.#makeRoom(this.#topics.get(queue.topic)!, queue, bytes, deadlineMs)) return false;
+    if (!this.#makeRoom(this.#topics.get(queue.topic)!, queue, bytes, deadlineMs, callback)) return false;
     queue.open!.append(timestampMs, key, value, headers, callback);
     this.#appended(queue);
     this.#left(record);
@@ -597,12 +627,6 @@ export class RecordAccumulator {
     if (!(error instanceof TidemarkError)) throw error;
     this.#options.onRefused(callback, error);
   }
-}
-
-/** Whether a record with this deadline may join the batch. It must not be sent after its deadline, nor fail long before. */
-function expiresWith(batch: ProducerBatch, deadlineMs: number): boolean {
-  const earlierMs = deadlineMs - batch.deadlineMs;
-  return deadlineMs === Infinity || (earlierMs >= 0 && earlierMs <= DEADLINE_SLACK_MS);
 }
 
 /** Has the name of the error with which the leader refuses the partition's records, if it does. */

@@ -11,12 +11,16 @@ export interface ProducerSettings {
   readonly idempotence: boolean;
   readonly lingerMs: number;
   readonly batchSizeBytes: number;
+  /** The size up to which a batch grows if a further one would have to wait; see batch-growth.ts. */
+  readonly maxBatchBytes: number;
   readonly bufferMemoryBytes: number;
   /** See `ClientOptions`. */
   readonly freesBuffers?: boolean | undefined;
   readonly maxBlockMs: number;
   readonly unknownTopicTimeoutMs: number;
   readonly maxInFlight: number;
+  /** For each partition. A leader recognizes only the last five batches of an idempotent producer as duplicates. */
+  readonly maxBatchesInFlight: number;
   readonly retries: number;
   readonly deliveryTimeoutMs: number;
   /** Infinity if only `deliveryTimeoutMs` applies. */
@@ -36,20 +40,30 @@ export interface ProducerSettings {
   readonly transactionTimeoutMs: number;
 }
 
+/** Half of the default of `max.message.bytes`. */
+const GROWN_BATCH_BYTES = 512 * 1024;
 const ACKS = { all: -1, '-1': -1, '1': 1, '0': 0 } as const;
 
 /** Throws INVALID_CONFIG if a setting is unknown or invalid. */
 export function producerSettings(options: ProducerConfigOptions | undefined): ProducerSettings {
   const config = resolveClientConfig(producerConfigs, options);
+  const idempotence = config.getBoolean('enable.idempotence');
+  const batchSizeBytes = config.getInt('batch.size');
+  const maxInFlight = config.getInt('max.in.flight.requests.per.connection');
   return {
     acks: ACKS[config.get('acks')],
-    idempotence: config.getBoolean('enable.idempotence'),
+    idempotence,
     lingerMs: config.getInt('linger.ms'),
-    batchSizeBytes: config.getInt('batch.size'),
+    batchSizeBytes,
+    maxBatchBytes:
+      idempotence && !config.isSet('batch.size')
+        ? Math.min(GROWN_BATCH_BYTES, config.getInt('max.request.size'))
+        : batchSizeBytes,
     bufferMemoryBytes: config.getInt('buffer.memory'),
     maxBlockMs: config.getInt('max.block.ms'),
     unknownTopicTimeoutMs: config.getInt('unknown.topic.timeout.ms'),
-    maxInFlight: config.getInt('max.in.flight.requests.per.connection'),
+    maxInFlight,
+    maxBatchesInFlight: idempotence ? maxInFlight : Infinity,
     retries: config.getInt('retries'),
     deliveryTimeoutMs: config.getInt('delivery.timeout.ms'),
     notEnoughReplicasTimeoutMs: config.getInt('not.enough.replicas.timeout.ms'),

@@ -84,8 +84,33 @@ describe('Producer', () => {
     fixture.cluster.releaseResponses();
     await Promise.all(sent);
     expect(values()).to.deep.equal(['first', ...numbered(50), ...numbered(50, 'later')]);
-    // The first batch, the 50 records sent together, a waiting batch, and the remaining records.
-    expect(producer.metrics.batchesSent).to.equal(4);
+    // The first batch, the 50 records sent together, and the remaining records.
+    expect(producer.metrics.batchesSent).to.equal(3);
+  });
+
+  for (const [title, config, batches] of [
+    ['grows the last batch that can be in flight', {}, 5],
+    ['keeps to a batch.size that is set', { 'batch.size': 16_384 }, 19],
+  ] as const) {
+    it(title, async () => {
+      const producer = fixture.producer({ config });
+      await producer.partitionsFor('orders');
+      const sent = numbered(300, 'x'.repeat(990));
+      for (const value of sent) producer.sendOneWay({ topic: 'orders', value });
+      expect(producer.metrics.bufferedBytes).to.be.above(300_000);
+      await producer.flush();
+      expect(values()).to.deep.equal(sent);
+      expect(producer.metrics).to.include({ batchesSent: batches, bufferedBytes: 0 });
+    });
+  }
+
+  it('grows no batch beyond buffer.memory', async () => {
+    const producer = fixture.producer({ config: { 'buffer.memory': 200_000 } });
+    await producer.partitionsFor('orders');
+    for (const value of numbered(300, 'x'.repeat(990))) producer.sendOneWay({ topic: 'orders', value });
+    expect(producer.metrics.bufferedBytes).to.be.within(150_000, 200_000);
+    await producer.flush();
+    expect(values()).to.have.length(300);
   });
 
   it('sends a full batch without waiting for linger.ms', async () => {
