@@ -74,6 +74,7 @@ export class RecordWriter {
     const { topic } = write.record;
     // The setup can fail before it is this write's turn.
     setUp.catch(() => undefined);
+    if (!this.#isClosed) this.#producer(write.acks ?? 'all').prepare(topic);
     const { receipt } = await this.#lanes.run(topic, writeBytes(write), async () => {
       if (!this.#finishedSetUps.has(setUp) || deadline.leftMs === 0)
         await deadline.waitForSetUp(topic, setUp);
@@ -89,9 +90,7 @@ export class RecordWriter {
   async #send(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
     const { record, onStored, acks = 'all' } = write;
     if (this.#isClosed) throw new TidemarkError('INVALID_REQUEST', 'the client is closed');
-    let producer = this.#producers.get(acks);
-    if (producer === undefined)
-      this.#producers.set(acks, (producer = this.#newProducer(this.#maxTimeoutMs, acks)));
+    const producer = this.#producer(acks);
     let pending = this.#pending.get(record.topic);
     if (pending === undefined) this.#pending.set(record.topic, (pending = { acks, count: 0 }));
     pending.count += 1;
@@ -112,6 +111,13 @@ export class RecordWriter {
         pending.completed?.resolve();
       }
     }
+  }
+
+  #producer(acks: Acks): Producer {
+    let producer = this.#producers.get(acks);
+    if (producer === undefined)
+      this.#producers.set(acks, (producer = this.#newProducer(this.#maxTimeoutMs, acks)));
+    return producer;
   }
 
   #newProducer(timeoutMs: number, acks: Acks): Producer {

@@ -11,6 +11,9 @@ import type { Connection, Transport } from './transport.ts';
  */
 export const SLOW_RESPONSE_MS = 1_500;
 
+/** In a larger cluster, most further connections would not be used. */
+const MAX_PRECONNECTED = 4;
+
 export interface ConnectionsOptions {
   readonly transport: Transport;
   readonly clock: Clock;
@@ -27,6 +30,7 @@ export class Connections {
   readonly #options: ConnectionsOptions;
   readonly #transport: Transport;
   readonly #connections = new Map<string, Connection>();
+  readonly #responded = new Set<string>();
   #closed = false;
 
   constructor(options: ConnectionsOptions) {
@@ -57,6 +61,11 @@ export class Connections {
     return this.#connections.get(address)?.isMonitored === true;
   }
 
+  /** Whether the address has ever responded to `ask`. */
+  hasResponded(address: string): boolean {
+    return this.#responded.has(address);
+  }
+
   /** `address` is `host:port`. */
   channel(address: string): Connection {
     if (this.#closed) throw new TidemarkError('NETWORK_EXCEPTION', 'the client is closed');
@@ -66,6 +75,17 @@ export class Connections {
       this.#connections.set(address, connection);
     }
     return connection;
+  }
+
+  /**
+   * Returns the first bootstrap address, and connects to the next ones. A leader is probably among them, and its
+   * handshakes then overlap with the request for metadata.
+   */
+  preconnect(): string {
+    const [first, ...others] = this.#options.bootstrap;
+    if (!this.#closed)
+      for (const address of others.slice(0, MAX_PRECONNECTED)) this.channel(address).preconnect?.();
+    return first!;
   }
 
   /**
@@ -79,12 +99,13 @@ export class Connections {
     options: CallOptions = {},
   ): Promise<Response> {
     const connection = this.channel(address);
-    if (this.firstContact.isMade || connection.probe === undefined) {
-      return connection.unary(method, request, options);
-    }
     const call = (signal: AbortSignal): Promise<Response> =>
       connection.unary(method, request, { ...options, signal });
-    return this.firstContact.attempt(address, call, options.signal);
+    const response = await (this.firstContact.isMade || connection.probe === undefined
+      ? connection.unary(method, request, options)
+      : this.firstContact.attempt(address, call, options.signal));
+    this.#responded.add(address);
+    return response;
   }
 
   close(): void {

@@ -45,6 +45,8 @@ export interface Connection {
   stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response>;
   /** Checks what listens at the address. Never rejects. Without a probe, first contact is limited only by the timeouts of the calls. */
   probe?(): Promise<AddressFinding>;
+  /** Begins to connect, so that a later call need not wait for that. Failures are not reported. */
+  preconnect?(): void;
   /** Cancels every call. Idempotent. */
   close(): void;
 }

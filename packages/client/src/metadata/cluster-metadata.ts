@@ -194,6 +194,23 @@ export class ClusterMetadata {
   }
 
   /**
+   * Asks one broker for a topic that will be used soon. The topic may not be created yet, so a failure leaves no
+   * trace and causes no backoff. Never rejects.
+   */
+  async prefetch(address: string, name: string): Promise<void> {
+    const { connections, requestTimeoutMs: timeoutMs, maxAgeMs } = this.#options;
+    const request = { topics: [{ name }], skipTopicCreation: true };
+    const response = await connections
+      .ask(address, clusterService.GetMetadata, request, { timeoutMs })
+      .catch(() => undefined);
+    const isFirst = !this.#closed && this.brokers.length === 0;
+    if (!isFirst || response?.topics[0]?.error !== null) return;
+    this.track([name]);
+    this.#received(response, false);
+    if (!this.#refreshing) this.#refreshIn(maxAgeMs);
+  }
+
+  /**
    * Watches for changes of the tracked topics, or of all topics, instead of waiting for the next refresh. Returns a function that ends
    * the watch.
    */
@@ -386,6 +403,7 @@ export class ClusterMetadata {
   /** One refresh: queries each address once until one responds. Never rejects. */
   async #refresh(): Promise<void> {
     const { clock, maxAgeMs, retryBackoff, random, skipTopicCreation = false } = this.#options;
+    if (this.#refreshedMs === -Infinity) this.#options.connections.preconnect();
     this.#refreshing = true;
     this.#wanted = false;
     this.#timer?.cancel();

@@ -76,6 +76,7 @@ export function namespaceTransport(transport: Transport, namespace: string): Tra
       unary: (method, request, options) => connection.unary(scoped(method), request, options),
       stream: (method) => connection.stream(scoped(method)),
       ...(connection.probe && { probe: connection.probe.bind(connection) }),
+      preconnect: () => connection.preconnect?.(),
       close: () => connection.close(),
     };
   };

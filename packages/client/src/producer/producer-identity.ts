@@ -3,7 +3,7 @@
 import { backoffMs, type BackoffRange } from '@tidemark/async';
 import { TidemarkError, type Clock, type ErrorName, type Timer } from '@tidemark/core';
 import { errorFromDetail, logService } from '@tidemark/grpc';
-import type { Connections } from '../connection/connections.ts';
+import { SLOW_RESPONSE_MS, type Connections } from '../connection/connections.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 
 export interface ProducerId {
@@ -38,7 +38,7 @@ export interface ProducerIdentityOptions {
   readonly random: () => number;
   readonly requestTimeoutMs: number;
   readonly retryBackoff: BackoffRange;
-  /** A producer id is available. */
+  /** A producer id is available, or `current` can now request one. */
   readonly onReady: () => void;
   /** The brokers reject the request for an id, e.g. because the client is not authorized. Records must not wait for one. */
   readonly onRefused: (error: TidemarkError) => void;
@@ -58,6 +58,8 @@ export class ProducerIdentity implements ProducerIdSource {
   #current: ProducerId | undefined;
   #lastError: TidemarkError | undefined;
   #pending = false;
+  /** Set while the request of `prefetch` is pending. */
+  #prefetchAddress: string | undefined;
   #failures = 0;
   #timer: Timer | undefined;
   #closed = false;
@@ -72,9 +74,20 @@ export class ProducerIdentity implements ProducerIdSource {
 
   /** Returns the id, or requests one and returns undefined. `onReady` or `onRefused` is called later. */
   current(): ProducerId | undefined {
-    if (this.#current === undefined && !this.#pending && this.#timer === undefined)
+    if (this.#current !== undefined || this.#pending || this.#timer !== undefined) return this.#current;
+    // A bootstrap address may belong to a dead broker, whose response is not worth waiting for.
+    const address = this.#prefetchAddress;
+    if (address === undefined || !this.#options.connections.hasResponded(address))
       void this.#requestProducerId();
-    return this.#current;
+    return undefined;
+  }
+
+  /** Requests the id before the brokers are known. After an error, `current` makes a request of its own. */
+  async prefetch(address: string): Promise<void> {
+    this.#prefetchAddress = address;
+    await this.#requestFrom(address, SLOW_RESPONSE_MS).catch(() => undefined);
+    this.#prefetchAddress = undefined;
+    if (!this.#closed) this.#options.onReady();
   }
 
   replace(rejected: ProducerId): void {
@@ -86,20 +99,24 @@ export class ProducerIdentity implements ProducerIdSource {
     this.#timer?.cancel();
   }
 
+  async #requestFrom(address: string, timeoutMs: number): Promise<void> {
+    const response = await this.#options.connections
+      .channel(address)
+      .unary(logService.InitProducerId, {}, { timeoutMs });
+    const error = errorFromDetail(response.error);
+    if (error !== undefined) throw error;
+    this.#current ??= { producerId: response.producerId, producerEpoch: response.producerEpoch };
+    this.#failures = 0;
+    this.#lastError = undefined;
+  }
+
   /** Never rejects. */
   async #requestProducerId(): Promise<void> {
-    const { connections, metadata, clock, random, requestTimeoutMs, retryBackoff, onReady, onRefused } =
-      this.#options;
+    const { metadata, clock, random, requestTimeoutMs, retryBackoff, onReady, onRefused } = this.#options;
     this.#pending = true;
     let rejection: TidemarkError | undefined;
     try {
-      const channel = connections.channel(metadata.anyAddress());
-      const response = await channel.unary(logService.InitProducerId, {}, { timeoutMs: requestTimeoutMs });
-      const error = errorFromDetail(response.error);
-      if (error !== undefined) throw error;
-      this.#current = { producerId: response.producerId, producerEpoch: response.producerEpoch };
-      this.#failures = 0;
-      this.#lastError = undefined;
+      await this.#requestFrom(metadata.anyAddress(), requestTimeoutMs);
     } catch (error) {
       const failed = TidemarkError.wrap(error);
       this.#lastError = failed;

@@ -108,6 +108,7 @@ export class Producer<K = Bytes, V = Bytes> {
   #rejectionReason: (() => TidemarkError | undefined) | undefined;
   /** `close` has failed all records that were left. */
   #hasEnded = false;
+  #isPrepared = false;
 
   /** Throws INVALID_CONFIG for an invalid address or setting. */
   constructor(options: ProducerOptions<K, V>) {
@@ -138,6 +139,7 @@ export class Producer<K = Bytes, V = Bytes> {
       partitioner: options.partitioner,
       isUnavailable: (brokerId) => this.#sender.isUnavailable(brokerId),
       isolatesTopics,
+      onNewTopic: () => this.prepare(),
       onBatch: (batch) => this.#undelivered.watch(batch),
       onReady: (queue) => this.#sender.markReady(queue),
       onNothingWaits: () => this.#checkSpace(),
@@ -251,6 +253,19 @@ export class Producer<K = Bytes, V = Bytes> {
         error === undefined ? resolve(receipt!) : reject(error);
       this.#take(record, signal === undefined ? callback : Object.assign(callback, { signal }), deadlineMs);
     });
+  }
+
+  /**
+   * Requests everything at once that the first record would wait for in turn: connections, a producer ID, and the
+   * metadata of `topic`. Only the first call has an effect. @internal
+   */
+  prepare(topic?: string): void {
+    if (this.#isPrepared) return;
+    this.#isPrepared = true;
+    const { connections, metadata } = this.#wiring;
+    const address = connections.preconnect();
+    if (this.#identity instanceof ProducerIdentity) void this.#identity.prefetch(address);
+    if (topic !== undefined) void metadata.prefetch(address, topic);
   }
 
   /** Fails the waiting batches that have only records of `sendUntil` whose signals are aborted. @internal */

@@ -40,6 +40,8 @@ export interface AccumulatorOptions {
   readonly isolatesTopics: boolean;
   /** Whether the broker has accepted nothing for partitioner.availability.timeout.ms. */
   readonly isUnavailable: (brokerId: number) => boolean;
+  /** A record is the first one for its topic. */
+  readonly onNewTopic: () => void;
   /** A batch was opened or split off. */
   readonly onBatch: (batch: ProducerBatch) => void;
   /** The queue has a batch to send. */
@@ -335,6 +337,7 @@ export class RecordAccumulator {
       heldBytes: 0,
     };
     this.#topics.set(name, topic);
+    this.#options.onNewTopic();
     const info = metadata.topic(name);
     if (info !== undefined) this.#learn(topic, info);
     return topic;

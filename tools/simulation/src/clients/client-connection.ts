@@ -12,6 +12,8 @@ import type { ConnectionIdentity, SimListener } from './sim-listener.ts';
 
 const DEFAULT_TIMEOUT_MS = 2_000;
 const RETRY_CUT_MS = 10;
+/** grpc-js sends its first call after the TCP handshake and the server's SETTINGS. */
+const HANDSHAKE_TRIPS = 2;
 
 export interface ClientConnectionOptions {
   readonly client: string;
@@ -21,6 +23,8 @@ export interface ClientConnectionOptions {
   readonly clock: NodeSimClock;
   readonly nowMs: () => number;
   readonly delayMs: () => number;
+  /** The time of each round trip that a new connection needs before its first call. */
+  readonly handshakeTripMs: () => number;
   readonly isCut: () => boolean;
   /** Undefined if nothing listens at the address. */
   readonly listener: () => SimListener | undefined;
@@ -31,10 +35,12 @@ class Pipe {
   readonly #to: SimTime;
   readonly #options: ClientConnectionOptions;
   readonly #waiting: { atMs: number; readonly deliver: () => void }[] = [];
+  readonly #opensAtMs: number;
   #isBusy = false;
   #isBroken = false;
 
-  constructor(to: SimTime, options: ClientConnectionOptions) {
+  constructor(to: SimTime, options: ClientConnectionOptions, opensAtMs = 0) {
+    this.#opensAtMs = opensAtMs;
     this.#to = to;
     this.#options = options;
   }
@@ -42,7 +48,7 @@ class Pipe {
   send(deliver: () => void): void {
     if (this.#isBroken) return;
     const { nowMs, delayMs } = this.#options;
-    const atMs = Math.max(nowMs() + delayMs(), this.#waiting.at(-1)?.atMs ?? 0);
+    const atMs = Math.max(Math.max(nowMs(), this.#opensAtMs) + delayMs(), this.#waiting.at(-1)?.atMs ?? 0);
     this.#waiting.push({ atMs, deliver });
     if (!this.#isBusy) this.#next();
   }
@@ -152,6 +158,7 @@ export class ClientConnection implements Connection {
   readonly address: string;
   readonly #options: ClientConnectionOptions;
   #session: Session | undefined;
+  #preconnectedAtMs = Infinity;
   #isClosed = false;
 
   constructor(options: ClientConnectionOptions) {
@@ -241,6 +248,14 @@ export class ClientConnection implements Connection {
     };
   }
 
+  /** Like `Channel`, it first spends a round trip on a trial. */
+  preconnect(): void {
+    this.#preconnectedAtMs = Math.min(
+      this.#preconnectedAtMs,
+      this.#options.nowMs() + this.#options.handshakeTripMs(),
+    );
+  }
+
   close(): void {
     if (this.#isClosed) return;
     for (const call of [...(this.#session?.calls ?? [])]) call.cancel();
@@ -252,6 +267,7 @@ export class ClientConnection implements Connection {
     const session = this.#session;
     if (session === undefined) return;
     this.#session = undefined;
+    this.#preconnectedAtMs = Infinity;
     session.up.break();
     session.down.break();
     const calls = [...session.calls];
@@ -262,14 +278,15 @@ export class ClientConnection implements Connection {
   }
 
   #call(path: string, responses: Responses): ClientCall {
-    const { client, clock } = this.#options;
+    const { client, clock, nowMs, handshakeTripMs } = this.#options;
     if (this.isPeerDead) this.break('the connection was closed by the broker');
     const listener = this.#options.listener();
     if (listener === undefined && this.#session === undefined) return this.#onConnectionRefused(responses);
+    const opensAtMs = Math.min(nowMs(), this.#preconnectedAtMs) + HANDSHAKE_TRIPS * handshakeTripMs();
     const session = (this.#session ??= {
       listener: listener!,
       identity: this.#options.identity,
-      up: new Pipe(listener!.clock, this.#options),
+      up: new Pipe(listener!.clock, this.#options, opensAtMs),
       down: new Pipe(clock, this.#options),
       calls: new Set(),
     });

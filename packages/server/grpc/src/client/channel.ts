@@ -3,11 +3,13 @@
 // CONNECTING forever (grpc-node#2785; keepalive does not help). If the peer refused a connection before that, it stays in
 // TRANSIENT_FAILURE, fails all calls at once, and does not look up the name again.
 import { lookup } from 'node:dns/promises';
+import { connect, type Socket } from 'node:net';
 import {
   Client,
   Metadata,
   connectivityState,
   credentials,
+  experimental,
   type ChannelCredentials,
   type ClientDuplexStream,
   type ClientUnaryCall,
@@ -57,6 +59,7 @@ export interface CallOptions {
 export type CallHeaders = Readonly<Record<string, string>>;
 
 const MIB = 1024 * 1024;
+const MAX_PORT = 65_535;
 const MAX_RECONNECT_BACKOFF_MS = 1000;
 /** Time without traffic until a ping is sent while a call is open, in ms. */
 const KEEPALIVE_MS = 10_000;
@@ -109,6 +112,8 @@ export class Channel {
   /** When `#client` was created, on the monotonic clock. */
   #clientSinceMs = 0;
   #watchdog: Timer | undefined;
+  /** See `preconnect`. */
+  #trialSocket: Socket | undefined;
   #closed = false;
   #recreated = 0;
 
@@ -205,6 +210,22 @@ export class Channel {
     return call;
   }
 
+  /**
+   * Connects for calls that may follow. grpc-js cannot cancel a TCP handshake, so one with a dead host would keep the
+   * process alive for minutes after `close`. Therefore it connects only after the host has accepted another socket.
+   */
+  preconnect(): void {
+    const { host = '', port = 0 } = experimental.splitHostPort(this.address) ?? {};
+    const isUnused = this.#trialSocket === undefined && this.#state() === connectivityState.IDLE;
+    if (!isUnused || port > MAX_PORT) return;
+    const socket = connect({ host, port }, () => {
+      socket.destroy();
+      this.#client.getChannel().getConnectivityState(true);
+    });
+    // A call that needs this address reports the error.
+    this.#trialSocket = socket.on('error', () => undefined);
+  }
+
   /** Determines what is listening at the address, over a separate connection with the channel's credentials. Never rejects. */
   probe(): Promise<AddressFinding> {
     return probeAddress(this.address, { credentials: this.#options.credentials, clock: this.#clock });
@@ -214,6 +235,7 @@ export class Channel {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#trialSocket?.destroy();
     this.#watchdog?.cancel();
     this.#drop();
   }
