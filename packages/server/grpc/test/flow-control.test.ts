@@ -33,6 +33,12 @@ describe('flow control of uploads', () => {
       .request({ ':method': 'POST', ':path': method.path, 'content-type': 'application/grpc' })
       .on('error', () => undefined);
 
+  /** A session must not be destroyed from within one of its own events. */
+  const disconnect = async (): Promise<void> => {
+    await new Promise(setImmediate);
+    session.destroy();
+  };
+
   beforeEach(async () => {
     [memory, calls, received] = [new ReceiveMemory(2_000_000), [], 0];
     listener = new GrpcListener(defaultGrpcLimits, undefined, memory);
@@ -49,7 +55,7 @@ describe('flow control of uploads', () => {
   });
 
   afterEach(async () => {
-    session.destroy();
+    await disconnect();
     await listener.close(0);
   });
 
@@ -76,7 +82,7 @@ describe('flow control of uploads', () => {
       Record<string, string>,
     ];
     expect(Number(headers['grpc-status'])).to.equal(status.RESOURCE_EXHAUSTED);
-    session.destroy();
+    await disconnect();
     await until(() => memory.usedBytes === 0);
   });
 

@@ -107,7 +107,9 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#call = call;
     this.#options = options;
     this.#assembler = new MessageAssembler(options.unpooled, options.maxBytes);
-    this.#unread = new UnreadData(call.stream, options.windows.get(this.connection), () => this.#count());
+    this.#unread = new UnreadData(call.stream, options.memory, options.windows.get(this.connection), () =>
+      this.#count(),
+    );
     call.handleDataFrame = (data) => this.#onData(data);
     call.handleEndEvent = () => {
       this.#isHalfClosePending = true;

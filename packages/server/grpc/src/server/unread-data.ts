@@ -2,10 +2,17 @@
 // stream, and neither reports that nor counts it as memory of the session.
 
 import type { Readable } from 'node:stream';
-import type { ReceiveWindow } from '@tidemark/net';
+import type { ReceiveMemory, ReceiveWindow } from '@tidemark/net';
 
 /** The objects of a buffered DATA frame, which may have a single byte. */
 const CHUNK_OVERHEAD_BYTES = 400;
+
+/**
+ * A chunk keeps everything alive that was read from the socket with it, which is not counted. Large chunks are
+ * spared the copy while little memory is in use. So they hide at most three eighths of the limit.
+ */
+const mayStayView = (chunk: Buffer, { usedBytes, limitBytes }: ReceiveMemory): boolean =>
+  4 * chunk.length >= chunk.buffer.byteLength && 8 * usedBytes < limitBytes;
 
 export class UnreadData {
   readonly #stream: Readable;
@@ -14,14 +21,18 @@ export class UnreadData {
   #bytes = 0;
 
   /** `window` is undefined if the connection is already closed. */
-  constructor(stream: Readable, window: ReceiveWindow | undefined, onGrown: () => void) {
+  constructor(
+    stream: Readable,
+    memory: ReceiveMemory,
+    window: ReceiveWindow | undefined,
+    onGrown: () => void,
+  ) {
     this.#stream = stream;
     this.#window = window;
     const push = stream.push.bind(stream);
     stream.push = (chunk: Buffer | null) => {
       if (chunk === null || !stream.isPaused()) return push(chunk);
-      // The chunk is a view, which would keep everything alive that was read from the socket with it.
-      const wantsMore = push(new Uint8Array(chunk));
+      const wantsMore = push(mayStayView(chunk, memory) ? chunk : new Uint8Array(chunk));
       this.#setChunks(this.#chunks + 1);
       onGrown();
       return wantsMore;
