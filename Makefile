@@ -105,7 +105,6 @@ chaos: build ## Inject faults into real servers: MINUTES=3 SEED=1, or NAME=failo
 
 bench: build ## Compare streams with Kafka and queues with BullMQ, or run one benchmark: NAME=queues
 	node tools/bench/dist/main.js $(or $(NAME),streams) $(ARGS)
-	$(if $(NAME)$(ARGS),,node tools/bench/dist/main.js grpc)
 	$(if $(NAME)$(ARGS),,node tools/bench/dist/main.js queues)
 
 DEMO_failover = examples/demo/demo.js

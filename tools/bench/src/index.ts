@@ -15,4 +15,5 @@ export type { Figures, Results } from './streams/results.ts';
 export { systemPlans } from './streams/systems.ts';
 export { renderStreams } from './streams/table.ts';
 export { takeTurn, type LoadTarget } from './streams/turn.ts';
+export { isWarm } from './streams/warm-up.ts';
 export { parseLoad, renderTransactions } from './transactions/figures.ts';

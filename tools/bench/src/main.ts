@@ -6,7 +6,6 @@ await runProgram({
   kind: 'benchmarks',
   scenarios: {
     streams: () => import('./streams/scenario.ts'),
-    grpc: () => import('./grpc/scenario.ts'),
     queues: () => import('./queues/scenario.ts'),
     routing: () => import('./routing/scenario.ts'),
     client: () => import('./client/scenario.ts'),

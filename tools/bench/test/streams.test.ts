@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect } from 'chai';
 import {
+  isWarm,
   renderStreams,
   resolveStreamOptions,
   STREAM_OPTIONS,
@@ -45,6 +46,15 @@ describe('options of the stream benchmark', () => {
     expect(systemPlans(options).map(({ brokersPerHost }) => brokersPerHost)).to.deep.equal([1, 2]);
   });
 
+  it('give each system its clients, and measure only Tidemark and the Go clients with TLS', () => {
+    const clients = (...args: string[]) =>
+      systemPlans(parseStreamOptions(args)).map((plan) => plan.clients.join());
+    expect(clients()).to.deep.equal(['franz-go,grpc,node', 'franz-go,kafkajs']);
+    expect(clients('--loads', 'handlers-ids')).to.deep.equal(['grpc']);
+    expect(clients('--identities')).to.deep.equal(['franz-go,grpc']);
+    expect(() => clients('--tls', '--clients', 'node')).to.throw('only franz-go and grpc');
+  });
+
   it('run replay directly after bulk, and reject it without bulk', () => {
     expect(parseStreamOptions(['--loads', 'replay,lz4,bulk']).loads).to.deep.equal(['bulk', 'replay', 'lz4']);
     expect(() => parseStreamOptions(['--loads', 'replay'])).to.throw('replay needs bulk');
@@ -53,7 +63,7 @@ describe('options of the stream benchmark', () => {
 
 describe('a turn of the stream benchmark', () => {
   /** The calls are named after their action and the number of their topic. */
-  async function turnWith(failing: RegExp) {
+  async function turnWith(failing: RegExp, loads: Results['loads'] = ['bulk', 'replay', 'lz4']) {
     const topics: string[] = [];
     const calls: string[] = [];
     const call = (action: string, topic: string): Promise<void> => {
@@ -68,7 +78,7 @@ describe('a turn of the stream benchmark', () => {
       measure: (topic, load) => call(load, topic).then(() => ({ figures: figuresOf(1) })),
     };
     const problems = [];
-    for await (const { problem } of takeTurn(target, ['bulk', 'replay', 'lz4'], 1, () => undefined))
+    for await (const { problem } of takeTurn(target, loads, 1, false, () => undefined))
       problems.push(problem);
     return { calls: calls.join(', '), problems };
   }
@@ -78,6 +88,11 @@ describe('a turn of the stream benchmark', () => {
     expect(calls).to.equal(
       'create 0, delete 0, create 1, bulk 1, replay 1, delete 1, create 2, lz4 2, delete 2',
     );
+  });
+
+  it('keeps the topic of bulk for the second replay, also if the first one fails', async () => {
+    const { calls } = await turnWith(/replay 0/, ['bulk', 'replay', 'replay-group']);
+    expect(calls).to.equal('create 0, bulk 0, replay 0, replay-group 0, delete 0');
   });
 
   it('continues after a failed load', async () => {
@@ -114,25 +129,75 @@ describe('a process family', () => {
   });
 });
 
+describe('warm-up of the stream benchmark', () => {
+  const pairing = { system: 'A', client: 'franz-go' } as const;
+  const level = [10, 50, 100, 103, 98, 101, 130, 99];
+  const passes = (load: 'bulk' | 'lz4', rates: number[]) =>
+    rates.map((rate) => ({ ...pairing, load, round: 0, figures: figuresOf(rate) }));
+  const after = (lz4: number[]): Results => ({
+    setup: '',
+    pairings: [pairing],
+    warmSeconds: { A: 90 },
+    loads: ['bulk', 'lz4', 'handlers-ids', 'steady'],
+    measurements: [...passes('bulk', level), ...passes('lz4', lz4)],
+  });
+
+  it('ends when no rate rises any more, and shows the series', () => {
+    expect(isWarm(after(level), 'A')).to.equal(true);
+    expect(renderStreams(after(level)))
+      .to.include('A, 90 s: no rate rose')
+      .and.include(`${level.join(' ')} | 1.0 %`);
+  });
+
+  it('continues while one rate rises or has too few passes, and reports that', () => {
+    const rising = after([100, 103, 106, 109, 112, 108]);
+    expect(isWarm(rising, 'A')).to.equal(false);
+    expect(isWarm(after([100, 100, 100, 100, 100]), 'A')).to.equal(false);
+    expect(renderStreams(rising)).to.include('may still have been rising');
+  });
+});
+
 describe('report of the stream benchmark', () => {
   const rounds = [figuresOf(1, 300), figuresOf(5_000), figuresOf(1_000), figuresOf(2_000)];
+  const [a, b] = [
+    { system: 'A', client: 'franz-go' },
+    { system: 'B', client: 'franz-go' },
+  ] as const;
   const results: Results = {
     setup: '2 cores.',
-    systems: ['A', 'B'],
+    pairings: [a, b],
+    warmSeconds: {},
     loads: ['bulk'],
     measurements: [
-      ...rounds.map((figures, round) => ({ system: 'A', load: 'bulk' as const, round, figures })),
-      { system: 'B', load: 'bulk', round: 1, problem: 'timed out' },
+      ...rounds.map((figures, round) => ({ ...a, load: 'bulk' as const, round, figures })),
+      { ...b, load: 'bulk', round: 1, problem: 'timed out' },
     ],
   };
 
   it('counts the warm-up only for memory, and lists failed loads', () => {
     const text = renderStreams(results).replace(/ +/g, ' ');
     expect(text).to.include(
-      '| bulk | A | 2,000 (1,000-5,000) | 12.3 (12.3-12.3) | 1.50 (1.50-1.50) | - | - |',
+      '| bulk | A | Kafka client (franz-go) | 2,000 (1,000-5,000) | 12.3 (12.3-12.3) | 1.50 (1.50-1.50) | - | - |',
     );
     expect(text).to.include('A: 300 MiB');
-    expect(text).to.include('- B, round 1: bulk failed: timed out');
+    expect(text).to.include('- B, franz-go, round 1: bulk failed: timed out');
+  });
+
+  it('compares a variant with the base load of franz-go, on the same server and on Kafka', () => {
+    const measurements = [
+      { ...a, load: 'fanout', round: 1, figures: { ...figuresOf(500), p50Ms: 20 } },
+      { ...a, client: 'grpc', load: 'fanout-group', round: 1, figures: { ...figuresOf(500), p50Ms: 10 } },
+      { ...a, system: 'Apache Kafka', load: 'fanout', round: 1, figures: { ...figuresOf(500), p50Ms: 40 } },
+    ] as const;
+    const text = renderStreams({
+      ...results,
+      pairings: measurements,
+      loads: ['fanout', 'fanout-group'],
+      measurements,
+    });
+    expect(text.replace(/ +/g, ' ')).to.include(
+      '| fanout-group | A | plain gRPC (Go stubs) | 500 | 12.3 | 1.50 | 10.0 | - | 0.50 | 0.25 |',
+    );
   });
 
   it('plots the median and the range, and no bar without a result', () => {

@@ -11,18 +11,18 @@ import (
 )
 
 const (
-	checkInterval = 200 * time.Millisecond
+	checkInterval = 50 * time.Millisecond
 	patience      = 10 * time.Second
 )
 
-// Returns when the new topic has been healthy for the time in -stable.
+// Returns when the new topic is healthy.
 func createTopic(client *kgo.Client) {
 	admin := kadm.NewClient(client)
 	// A topic that is created while a broker is fenced stays unbalanced.
-	await(0, func() error { return checkBrokers(client) })
+	await(*stable, func() error { return checkBrokers(client) })
 	_, err := admin.CreateTopic(background, int32(*partitions), int16(*replicas), nil, *topic)
 	must(err)
-	await(*stable, func() error {
+	await(0, func() error {
 		if err := checkBrokers(client, kmsg.MetadataRequestTopic{Topic: topic}); err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import {
 } from '@tidemark/harness';
 import { count } from '../report.ts';
 import { Application } from '../side-by-side/application.ts';
-import { compareSideBySide, takeTurnsByLoad, TURN_OPTIONS, type Contender } from '../side-by-side/turns.ts';
+import { compareSideBySide, TURN_OPTIONS, type Contender } from '../side-by-side/turns.ts';
 import type { LoadRequest } from './application-process.ts';
 import { untilIdle } from './idle.ts';
 import { BULLMQ_VERSION, installBullMq } from './libraries.ts';
@@ -123,6 +123,5 @@ async function run(given: Options, context: RunContext): Promise<void> {
     { setup: `${servers}, ${timing}`, peer: PEER, loads },
     options,
     context,
-    takeTurnsByLoad,
   );
 }

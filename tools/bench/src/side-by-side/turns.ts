@@ -70,7 +70,6 @@ export async function compareSideBySide(
   { setup, peer, loads }: Pick<Results, 'loads' | 'peer' | 'setup'>,
   { rounds, seconds, fsync, json }: OptionValues<typeof TURN_OPTIONS>,
   { signal, defer }: RunContext,
-  turns = takeTurns,
 ): Promise<void> {
   const machine = `${availableParallelism()} cores, Node ${process.versions.node}`;
   const measurements: Measurement[] = [];
@@ -82,7 +81,7 @@ export async function compareSideBySide(
     measurements,
   };
   defer(() => process.stdout.write(renderResults(results)));
-  for await (const measurement of turns(contenders, rounds, seconds)) {
+  for await (const measurement of takeTurnsByLoad(contenders, rounds, seconds)) {
     if (signal.aborted) return;
     const { system, load, round, figures, problem } = measurement;
     const summary =

@@ -3,16 +3,19 @@ import { availableParallelism } from 'node:os';
 import { descendantsOf, familyOf, messageOf, signalOwn } from '@tidemark/harness';
 import { count, significant } from '../report.ts';
 import type { MeasuredSystem } from '../system.ts';
-import { loadTarget } from './load-program.ts';
+import { CLIENTS, type Client } from './clients.ts';
+import { loadTarget } from './load-target.ts';
 import type { StreamOptions } from './options.ts';
 import type { Measurement, Outcome, Results } from './results.ts';
 import { systemPlans } from './systems.ts';
 import { takeTurn, type LoadTarget } from './turn.ts';
+import { isWarm } from './warm-up.ts';
 
 interface Running {
   readonly name: string;
   readonly system: MeasuredSystem;
-  readonly target: LoadTarget;
+  readonly maxWarmSeconds: number;
+  readonly targets: ReadonlyMap<Client, LoadTarget>;
 }
 
 const send = ({ pids }: MeasuredSystem, signal: NodeJS.Signals): void =>
@@ -21,14 +24,18 @@ const send = ({ pids }: MeasuredSystem, signal: NodeJS.Signals): void =>
 /** A frozen process handles no other signal. */
 const killAll = (): void => signalOwn(descendantsOf(process.pid), 'SIGKILL');
 
-function setupOf({ brokers, replicas, fsync, settings, warmSeconds, seconds }: StreamOptions): string {
+function setupOf(options: StreamOptions): string {
+  const { brokers, replicas, fsync, tls, identities, sticky, settings, seconds } = options;
   const cluster = [
     brokers === 1 ? '1 server' : `${brokers} servers`,
     `replication factor ${replicas}`,
     fsync ? 'fsync' : 'no fsync',
+    ...(tls ? ['TLS'] : []),
+    ...(identities ? ['an identity for each client'] : []),
+    ...(sticky ? ['sticky partitions'] : []),
     ...settings,
   ];
-  return `${availableParallelism()} cores, ${cluster.join(', ')}, ${warmSeconds} s of warm-up, ${seconds} s per load.`;
+  return `${availableParallelism()} cores, ${cluster.join(', ')}, ${seconds} s per load.`;
 }
 
 function summaryOf({ figures, problem }: Outcome): string {
@@ -41,44 +48,72 @@ function summaryOf({ figures, problem }: Outcome): string {
 
 /** Yields all results so far after every load. Ends early if `signal` is aborted. A system that does not start is skipped. */
 export async function* compare(options: StreamOptions, signal: AbortSignal): AsyncGenerator<Results> {
-  const { loads, replicas, rounds, seconds, warmSeconds } = options;
+  const { loads, rounds, seconds } = options;
   const progress = (text: string): void => {
     if (!signal.aborted) process.stderr.write(`[${count(process.uptime())} s] ${text}\n`);
   };
   const running: Running[] = [];
   const measurements: Measurement[] = [];
+  const warmSeconds: Record<string, number> = {};
+  const results = (): Results => ({
+    setup: setupOf(options),
+    pairings: running.flatMap(({ name, targets }) =>
+      [...targets.keys()].map((client) => ({ system: name, client })),
+    ),
+    loads,
+    warmSeconds,
+    measurements,
+  });
+  let active: string | undefined;
+
+  /** Runs all loads with all clients of one system. */
+  async function* pass({ name, targets }: Running, round: number): AsyncGenerator<Results> {
+    for (const each of running) send(each.system, each.name === name ? 'SIGCONT' : 'SIGSTOP');
+    for (const [client, target] of targets) {
+      progress(
+        `${round === 0 ? 'warm-up' : `round ${round} of ${rounds}`}: ${name}, ${CLIENTS[client].label}`,
+      );
+      const wasFrozen = active !== undefined && active !== name;
+      active = name;
+      const ownLoads = loads.filter((load) => CLIENTS[client].loads.includes(load));
+      for await (const outcome of takeTurn(target, ownLoads, seconds, wasFrozen, progress)) {
+        if (signal.aborted) return;
+        progress(`  ${outcome.load}: ${summaryOf(outcome)}`);
+        measurements.push({ system: name, client, round, ...outcome });
+        yield results();
+      }
+    }
+  }
+
+  async function* warmUp(system: Running): AsyncGenerator<Results> {
+    const { name, maxWarmSeconds } = system;
+    const startSeconds = process.uptime();
+    warmSeconds[name] = 0;
+    while (!signal.aborted && warmSeconds[name] < maxWarmSeconds && !isWarm(results(), name)) {
+      yield* pass(system, 0);
+      warmSeconds[name] = process.uptime() - startSeconds;
+    }
+  }
+
   try {
     for (const plan of systemPlans(options)) {
       if (signal.aborted) return;
-      const { name, brokersPerHost } = plan;
+      const { name, clients, maxWarmSeconds } = plan;
       progress(`starting ${name}`);
       try {
         const system = await plan.start();
-        running.push({ name, system, target: loadTarget(system, { brokersPerHost, replicas }, signal) });
+        const targets = new Map(
+          clients.map((client) => [client, loadTarget(plan, system, client, options, signal)]),
+        );
+        running.push({ name, system, maxWarmSeconds, targets });
       } catch (error) {
         process.stdout.write(`skipped ${name}: ${messageOf(error)}\n`);
       }
     }
-    const header = { setup: setupOf(options), systems: running.map(({ name }) => name), loads };
-    const warmLoadSeconds = Math.ceil(warmSeconds / loads.filter((load) => load !== 'replay').length);
-    for (let round = warmSeconds === 0 ? 1 : 0; round <= rounds; round++) {
-      // The order is always the same, so that every system was frozen before each of its rounds.
-      for (const { name, target } of running) {
-        progress(`${round === 0 ? 'warm-up' : `round ${round} of ${rounds}`}: ${name}`);
-        for (const each of running) send(each.system, each.name === name ? 'SIGCONT' : 'SIGSTOP');
-        for await (const outcome of takeTurn(
-          target,
-          loads,
-          round === 0 ? warmLoadSeconds : seconds,
-          progress,
-        )) {
-          if (signal.aborted) return;
-          progress(`  ${outcome.load}: ${summaryOf(outcome)}`);
-          measurements.push({ system: name, round, ...outcome });
-          yield { ...header, measurements };
-        }
-      }
-    }
+    for (const system of running) yield* warmUp(system);
+    // The order is always the same, so that every system was frozen before each of its rounds.
+    for (let round = 1; round <= rounds && !signal.aborted; round++)
+      for (const system of running) yield* pass(system, round);
   } finally {
     killAll();
     await Promise.all(running.map(({ system }) => system.stop()));

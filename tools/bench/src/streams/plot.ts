@@ -2,40 +2,72 @@
 // lines are ranges.
 import { significant } from '../report.ts';
 import { median } from '../rounds.ts';
-import { highestRssMebibytes, valuesOf, type Figures, type Results } from './results.ts';
+import { baseLoad, CLIENTS } from './clients.ts';
+import {
+  highestRssMebibytes,
+  isKafka,
+  mainFigure,
+  pairingsWith,
+  systemNames,
+  valuesOf,
+  type Results,
+} from './results.ts';
+
+interface Bar {
+  readonly label: string;
+  readonly color: string;
+  readonly values: readonly number[];
+}
 
 interface Panel {
   readonly title: string;
-  /** The values of each system. */
-  readonly values: readonly (readonly number[])[];
+  readonly bars: readonly Bar[];
 }
 
+const TITLES = {
+  recordsPerSecond: 'records per second (higher is better)',
+  p50Ms: 'p50 latency, ms (lower is better)',
+  p99Ms: 'p99 latency, ms (lower is better)',
+  brokerCpuUs: 'broker CPU per record, µs (lower is better)',
+};
 const KAFKA_COLOR = '#a6a6a6';
 const COLORS = ['#3d8fc6', '#8ecbf0', '#e69f00', '#3cb491', '#cc79a7'];
 
+const barColor = (system: string, at: number): string =>
+  isKafka(system) ? KAFKA_COLOR : COLORS[at % COLORS.length]!;
+
+/** A variant shares the panels of its base load. */
 function panelsOf(results: Results): readonly Panel[] {
-  const { loads, systems } = results;
-  const ofLoads = loads.flatMap((load) => {
-    const panel = (figure: keyof Figures, title: string): Panel => ({
-      title: `${load}: ${title}`,
-      values: systems.map((system) => valuesOf(results, system, load, figure)),
-    });
-    return [
-      load === 'steady' || load === 'fanout'
-        ? panel('p99Ms', 'p99 latency, ms (lower is better)')
-        : panel('recordsPerSecond', 'records per second (higher is better)'),
-      panel('brokerCpuUs', 'broker CPU per record, µs (lower is better)'),
-    ];
+  const { loads, pairings } = results;
+  const ofLoads = [...new Set(loads.map(baseLoad))].flatMap((base) =>
+    [mainFigure(base), 'brokerCpuUs' as const].map((figure) => ({
+      title: `${base}: ${TITLES[figure]}`,
+      bars: pairings.flatMap((pairing, at) =>
+        loads
+          .filter((load) => baseLoad(load) === base && pairingsWith(results, load).includes(pairing))
+          .map((load) => ({
+            label: [`${pairing.system}: ${CLIENTS[pairing.client].label}`, ...load.split('-').slice(1)].join(
+              ', ',
+            ),
+            color: barColor(pairing.system, at),
+            values: valuesOf(results, pairing, load, figure),
+          })),
+      ),
+    })),
+  );
+  const memory = systemNames(results).map((system, at) => {
+    const value = highestRssMebibytes(results, system);
+    return { label: system, color: barColor(system, at), values: value === undefined ? [] : [value] };
   });
-  const memory = systems.map((system) => highestRssMebibytes(results, system));
-  const values = memory.map((value) => (value === undefined ? [] : [value]));
-  return [...ofLoads, { title: 'highest RSS of a broker, MiB (lower is better)', values }];
+  return [
+    ...ofLoads.filter(({ bars }) => bars.length > 0),
+    { title: 'highest RSS of a broker, MiB (lower is better)', bars: memory },
+  ];
 }
 
-function bar(system: string, at: number, values: readonly number[]): readonly string[] {
+function drawBar({ color, values }: Bar, at: number): readonly string[] {
   if (values.length === 0) return [`set label "no result" at 0,${at} offset 0.5,0`];
   const [low, middle, high] = [Math.min(...values), median(values), Math.max(...values)];
-  const color = system.startsWith('Kafka') ? KAFKA_COLOR : COLORS[at % COLORS.length];
   return [
     `set object rectangle from 0,${at - 0.38} to ${middle},${at + 0.38} fillcolor "${color}" fillstyle solid noborder`,
     `set arrow from ${low},${at} to ${high},${at} nohead front`,
@@ -45,24 +77,26 @@ function bar(system: string, at: number, values: readonly number[]): readonly st
 
 /** A gnuplot script that writes one SVG file. */
 export function streamsPlotScript(results: Results, path: string): string {
-  const { systems } = results;
   const panels = panelsOf(results);
   const rows = Math.ceil(panels.length / 2);
-  const margin = Math.max(...systems.map(({ length }) => length));
+  const maxBars = Math.max(...panels.map(({ bars }) => bars.length));
+  const longestLabel = Math.max(...panels.flatMap(({ bars }) => bars.map(({ label }) => label.length)));
+  // An average letter is narrower than gnuplot's unit.
+  const margin = Math.ceil(0.8 * longestLabel);
   return [
     'set encoding utf8',
-    `set terminal svg size 960,${rows * (45 + 22 * systems.length)} font "sans-serif,12" noenhanced background "white"`,
+    `set terminal svg size 1200,${rows * (45 + 22 * maxBars)} font "sans-serif,12" noenhanced background "white"`,
     `set output ${JSON.stringify(path)}`,
     `set multiplot layout ${rows},2`,
     `set margins ${margin},1,0.5,2`,
     'set border 2; unset key; unset xtics',
-    `set ytics scale 0 (${systems.map((system, at) => `${JSON.stringify(system)} ${at}`).join(', ')})`,
-    ...panels.flatMap(({ title, values }) => [
+    ...panels.flatMap(({ title, bars }) => [
+      `set ytics scale 0 (${bars.map(({ label }, at) => `${JSON.stringify(label)} ${at}`).join(', ')})`,
       'unset object; unset arrow; unset label',
       `set label "${title}" at graph 0,1 offset ${1 - margin},0.7 font "sans-serif Bold,12"`,
-      ...systems.flatMap((system, at) => bar(system, at, values[at]!)),
+      ...bars.flatMap(drawBar),
       // A panel needs a curve. This one is outside the range.
-      `plot [0:${1.3 * Math.max(1, ...values.flat())}] [${systems.length - 0.5}:-0.5] -1`,
+      `plot [0:${1.3 * Math.max(1, ...bars.flatMap(({ values }) => values))}] [${maxBars - 0.5}:-0.5] -1`,
     ]),
     'unset multiplot',
     '',

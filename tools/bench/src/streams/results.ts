@@ -1,8 +1,5 @@
 // The results of the stream benchmark, as `--json` stores them.
-
-/** In the order in which they run. `load/streams/main.go` implements them. */
-export const LOADS = ['bulk', 'replay', 'lz4', 'services', 'steady', 'fanout'] as const;
-export type Load = (typeof LOADS)[number];
+import { baseLoad, CLIENTS, type Client, type Load } from './clients.ts';
 
 export interface Figures {
   readonly recordsPerSecond: number;
@@ -24,30 +21,59 @@ export interface Outcome {
   readonly problem?: string | undefined;
 }
 
-export interface Measurement extends Outcome {
+/** A system with one of its clients. */
+export interface Pairing {
   readonly system: string;
+  readonly client: Client;
+}
+
+export interface Measurement extends Pairing, Outcome {
   readonly load: Load;
-  /** 0 is the warm-up, which counts only for memory. */
+  /** 0 for all passes of the warm-up, which do not count for the medians. */
   readonly round: number;
 }
 
 export interface Results {
   /** Describes the machine and the options. */
   readonly setup: string;
-  readonly systems: readonly string[];
+  readonly pairings: readonly Pairing[];
+  /** How long the warm-up of each system took. */
+  readonly warmSeconds: Readonly<Record<string, number>>;
   readonly loads: readonly Load[];
   readonly measurements: readonly Measurement[];
 }
 
+export const isKafka = (system: string): boolean => system.startsWith('Apache Kafka');
+
+export const systemNames = ({ pairings }: Results): readonly string[] => [
+  ...new Set(pairings.map(({ system }) => system)),
+];
+
+export const pairingsWith = ({ pairings }: Results, load: Load): readonly Pairing[] =>
+  pairings.filter(({ client }) => CLIENTS[client].loads.includes(load));
+
+/** The figure by which the results of a load are compared. */
+export function mainFigure(load: Load): 'p50Ms' | 'p99Ms' | 'recordsPerSecond' {
+  if (load === 'steady') return 'p99Ms';
+  return baseLoad(load) === 'fanout' ? 'p50Ms' : 'recordsPerSecond';
+}
+
+export const measurementsFor = (
+  { measurements }: Results,
+  { system, client }: Pairing,
+  load: Load,
+): readonly Measurement[] =>
+  measurements.filter((each) => each.system === system && each.client === client && each.load === load);
+
 /** One value for each round in which the load succeeded. */
 export const valuesOf = (
-  { measurements }: Results,
-  system: string,
+  results: Results,
+  pairing: Pairing,
   load: Load,
   figure: keyof Figures,
 ): readonly number[] =>
-  measurements
-    .filter((each) => each.system === system && each.load === load && each.round > 0)
+  measurementsFor(results, pairing, load)
+    .filter(({ round }) => round > 0)
     .flatMap(({ figures }) => figures?.[figure] ?? []);
 
 /** The highest RSS of a broker after any load. Undefined if no load succeeded. */

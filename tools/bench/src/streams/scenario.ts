@@ -1,4 +1,5 @@
-// Compares Tidemark with a warmed-up Kafka, with the same client and loads. Failed loads are reported, and do not change the exit code.
+// Compares Tidemark with a warmed-up Kafka, over Kafka's protocol, plain gRPC and the Node client. Failed
+// loads are reported, and do not change the exit code.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { defineScenario, drawPlot, type RunContext } from '@tidemark/harness';
 import { compare } from './comparison.ts';
@@ -7,6 +8,7 @@ import { resolveStreamOptions, STREAM_OPTIONS, type StreamOptions } from './opti
 import { streamsPlotScript } from './plot.ts';
 import type { Results } from './results.ts';
 import { renderStreams } from './table.ts';
+import { createCertificate } from './tls.ts';
 
 export const scenario = defineScenario({
   summary: 'Streams, next to a warmed-up Kafka (needs Linux and Go; Java and Maven for Kafka)',
@@ -25,6 +27,7 @@ async function run(options: StreamOptions, { signal, defer }: RunContext): Promi
   });
   if (from !== undefined) return;
   await requireLoadProgram();
+  if (options.tls) await createCertificate();
   for await (results of compare(options, signal)) {
     if (json !== undefined) writeFileSync(json, `${JSON.stringify(results, null, 2)}\n`);
   }

@@ -1,15 +1,20 @@
-// One turn of a system: runs each load on a new, healthy topic. A failure becomes the outcome of its load, and the turn continues.
+// One turn of a client: runs each load on a new, healthy topic. A failure becomes the outcome of its load, and the turn continues.
 import { randomUUID } from 'node:crypto';
 import { messageOf } from '@tidemark/harness';
-import type { Load, Outcome } from './results.ts';
+import { isReplay, type Load } from './clients.ts';
+import type { Outcome } from './results.ts';
 
 /** A thawed cluster looks healthy until it notices its expired timers. This exceeds the heartbeat interval and Kafka's quorum timeout of 2 s. */
 const THAWED_STABLE_MS = 3_000;
-const STABLE_MS = 400;
+/**
+ * The brokers delete the files of a topic after this time, for which the next load waits. With 0, an idle Kafka
+ * broker would look for such files every millisecond.
+ */
+export const DELETE_DELAY_MS = 100;
 const CREATE_ATTEMPTS = 3;
 
 export interface LoadTarget {
-  /** Resolves when all brokers were available, the leaders spread evenly and all replicas in sync for `stableMs`. */
+  /** Resolves when all brokers were available for `stableMs`, the leaders are spread evenly and all replicas are in sync. */
   createTopic(topic: string, stableMs: number): Promise<void>;
   measure(topic: string, load: Load, seconds: number): Promise<Outcome>;
   deleteTopic(topic: string): Promise<void>;
@@ -37,34 +42,24 @@ async function healthyTopic(target: LoadTarget, stableMs: number, progress: Prog
   }
 }
 
-/** Runs `work` on a new, healthy topic, and deletes it afterwards. */
-export async function withHealthyTopic<T>(
-  target: LoadTarget,
-  wasFrozen: boolean,
-  progress: Progress,
-  work: (topic: string) => Promise<T>,
-): Promise<T> {
-  const topic = await healthyTopic(target, wasFrozen ? THAWED_STABLE_MS : STABLE_MS, progress);
-  try {
-    return await work(topic);
-  } finally {
-    await discard(target, topic, progress);
-  }
-}
-
-/** `replay` must follow `bulk`, whose topic it reads. */
+/** The replays must follow `bulk`, whose topic they read. */
 export async function* takeTurn(
   target: LoadTarget,
   loads: readonly Load[],
   seconds: number,
+  wasFrozen: boolean,
   progress: Progress,
 ): AsyncGenerator<Outcome & { readonly load: Load }> {
   let topic: string | undefined;
   for (const [at, load] of loads.entries()) {
     let outcome: Outcome;
     try {
-      if (load !== 'replay')
-        topic = await healthyTopic(target, at === 0 ? THAWED_STABLE_MS : STABLE_MS, progress);
+      if (!isReplay(load))
+        topic = await healthyTopic(
+          target,
+          at === 0 && wasFrozen ? THAWED_STABLE_MS : DELETE_DELAY_MS,
+          progress,
+        );
       outcome =
         topic === undefined
           ? { problem: 'bulk did not complete' }
@@ -73,7 +68,7 @@ export async function* takeTurn(
       outcome = { problem: messageOf(error) };
     }
     yield { load, ...outcome };
-    if (loads[at + 1] === 'replay' && outcome.figures !== undefined) continue;
+    if (isReplay(loads[at + 1]) && (isReplay(load) || outcome.figures !== undefined)) continue;
     if (topic !== undefined) await discard(target, topic, progress);
     topic = undefined;
   }

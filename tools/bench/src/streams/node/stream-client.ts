@@ -1,13 +1,10 @@
-// What the loads of the gRPC benchmark need from a client library. The loads choose the partitions, so that all libraries write the same.
+// What the Node loads need from a client library. The loads choose the partitions, so that all libraries write the same.
 
 export const PARTITIONS = 6;
-
-export type Acks = '1' | 'all';
 
 export interface Target {
   readonly addresses: readonly string[];
   readonly topic: string;
-  readonly acks: Acks;
 }
 
 export interface BenchRecord {
@@ -29,6 +26,7 @@ export interface StreamClient {
   /** With this many unacknowledged calls of `send`, an application does better to collect records for the next call. */
   readonly maxPendingSends: number;
   openWriter(): Promise<Writer>;
-  /** Reads the topic from its start, as the only member of a new group. */
+  countRecords(): Promise<number>;
+  /** Reads the whole topic from its start, and commits no offsets. */
   openReader(onValue: (value: Uint8Array) => void): Promise<Closable>;
 }

@@ -1,9 +1,10 @@
-// kafkajs, with the settings of a team that cares about speed. With acks=all, the producer is idempotent like Tidemark's.
+// kafkajs, with the settings of a team that cares about speed. The producer is idempotent like Tidemark's.
+import { randomUUID } from 'node:crypto';
 import { connect } from 'node:net';
 import kafkajs from 'kafkajs';
 import { PARTITIONS, type StreamClient, type Target } from './stream-client.ts';
 
-export function kafkaJsClient({ addresses, topic, acks }: Target): StreamClient {
+export function kafkaJsClient({ addresses, topic }: Target): StreamClient {
   const kafka = new kafkajs.Kafka({
     brokers: [...addresses],
     logLevel: kafkajs.logLevel.NOTHING,
@@ -15,20 +16,27 @@ export function kafkaJsClient({ addresses, topic, acks }: Target): StreamClient 
     maxPendingSends: 2,
     openWriter: async () => {
       const createPartitioner = kafkajs.Partitioners.DefaultPartitioner;
-      const producer = kafka.producer({ idempotent: acks === 'all', createPartitioner });
+      const producer = kafka.producer({ idempotent: true, createPartitioner });
       await producer.connect();
       return {
         send: (records) =>
           producer.sendBatch({
-            acks: acks === 'all' ? -1 : 1,
+            acks: -1,
             topicMessages: [{ topic, messages: [...records] }],
           }),
         close: () => producer.disconnect(),
       };
     },
+    countRecords: async () => {
+      const admin = kafka.admin();
+      await admin.connect();
+      const ends = await admin.fetchTopicOffsets(topic);
+      await admin.disconnect();
+      return ends.reduce((sum, { high }) => sum + Number(high), 0);
+    },
     openReader: async (onValue) => {
-      // Closing waits for the last fetch.
-      const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 100 });
+      // kafkajs cannot read without a group. Closing waits for the last fetch.
+      const consumer = kafka.consumer({ groupId: randomUUID(), maxWaitTimeInMs: 100 });
       await consumer.connect();
       await consumer.subscribe({ topic, fromBeginning: true });
       await consumer.run({

@@ -1,0 +1,43 @@
+// The loads of the stream benchmark, and the clients that run them.
+
+/** In the order in which they run. A name with a dash is a variant, which only plain gRPC runs. */
+export const LOADS = [
+  'bulk',
+  'replay',
+  'replay-group',
+  'lz4',
+  'handlers',
+  'handlers-ids',
+  'services',
+  'steady',
+  'fanout',
+  'fanout-group',
+] as const;
+export type Load = (typeof LOADS)[number];
+
+/** The load with which a variant is compared. */
+export const baseLoad = (load: Load): Load => load.split('-')[0] as Load;
+
+/** These loads read the topic of `bulk`. */
+export const isReplay = (load: Load | undefined): boolean =>
+  load !== undefined && baseLoad(load) === 'replay';
+
+const BASE_LOADS = LOADS.filter((load) => baseLoad(load) === load);
+const withoutLz4 = (loads: readonly Load[]): readonly Load[] => loads.filter((load) => load !== 'lz4');
+
+export const CLIENT_NAMES = ['franz-go', 'grpc', 'node', 'kafkajs'] as const;
+export type Client = (typeof CLIENT_NAMES)[number];
+
+interface ClientDescription {
+  readonly label: string;
+  /** The Go clients are in `load/streams`, and the others in `node/`. */
+  readonly isGo: boolean;
+  readonly loads: readonly Load[];
+}
+
+export const CLIENTS: Readonly<Record<Client, ClientDescription>> = {
+  'franz-go': { label: 'Kafka client (franz-go)', isGo: true, loads: BASE_LOADS },
+  grpc: { label: 'plain gRPC (Go stubs)', isGo: true, loads: withoutLz4(LOADS) },
+  node: { label: 'Node client', isGo: false, loads: withoutLz4(BASE_LOADS) },
+  kafkajs: { label: 'Kafka client (kafkajs)', isGo: false, loads: withoutLz4(BASE_LOADS) },
+};

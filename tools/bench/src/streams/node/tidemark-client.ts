@@ -1,0 +1,37 @@
+// `Producer` and `Consumer` of `@tidemark/client`. The producer is idempotent and uses acks=all by default.
+import type { ClientLibrary } from '../../client-library.ts';
+import { PARTITIONS, type StreamClient, type Target } from './stream-client.ts';
+
+/** Holds a partition's share of one call in `bulk`, which kafkajs also sends as one batch. */
+const BATCH_BYTES = 128 * 1_024;
+
+export function tidemarkClient(
+  { Producer, Consumer }: ClientLibrary,
+  { addresses, topic }: Target,
+): StreamClient {
+  const brokers = [...addresses];
+  const partitions = Array.from({ length: PARTITIONS }, (_, partition) => ({ topic, partition }));
+  return {
+    maxPendingSends: Infinity,
+    openWriter: () => {
+      const producer = new Producer({ brokers, config: { 'linger.ms': 0, 'batch.size': BATCH_BYTES } });
+      return Promise.resolve({
+        send: (records) =>
+          Promise.all(records.map(({ partition, value }) => producer.send({ topic, partition, value }))),
+        close: () => producer.close(),
+      });
+    },
+    countRecords: async () => {
+      const consumer = new Consumer({ brokers });
+      const ends = await consumer.endOffsets(partitions);
+      await consumer.close();
+      return ends.reduce((sum, { offset }) => sum + offset, 0);
+    },
+    openReader: (onValue) => {
+      const consumer = new Consumer({ brokers, config: { 'auto.offset.reset': 'earliest' } });
+      consumer.assign(partitions);
+      const running = consumer.run({ eachMessage: ({ value }) => onValue(value!) });
+      return Promise.resolve({ close: () => Promise.all([consumer.close(), running]) });
+    },
+  };
+}

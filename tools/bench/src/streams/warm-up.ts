@@ -1,0 +1,41 @@
+// Decides whether a system is warm. A warm-up consists of passes over all loads, and ends when no rate rises
+// any more. Single passes differ by more than the tolerance, so medians of several are compared.
+import { median } from '../rounds.ts';
+import { CLIENTS, type Load } from './clients.ts';
+import { mainFigure, measurementsFor, type Pairing, type Results } from './results.ts';
+
+export const COMPARED_PASSES = 3;
+export const TOLERATED_RISE = 0.05;
+
+export interface WarmUpSeries {
+  readonly pairing: Pairing;
+  readonly load: Load;
+  /** Records per second in each pass that succeeded. */
+  readonly rates: readonly number[];
+  /** Of the last passes over those before them; 0.1 means 10 %. Undefined if there are too few passes. */
+  readonly rise: number | undefined;
+}
+
+function lastRise(rates: readonly number[]): number | undefined {
+  if (rates.length < 2 * COMPARED_PASSES) return undefined;
+  return (
+    median(rates.slice(-COMPARED_PASSES)) / median(rates.slice(-2 * COMPARED_PASSES, -COMPARED_PASSES)) - 1
+  );
+}
+
+/** One series for each load that the system's first client runs at full speed. */
+export function warmUpSeries(results: Results, system: string): readonly WarmUpSeries[] {
+  const pairing = results.pairings.find((each) => each.system === system)!;
+  return results.loads
+    .filter((load) => mainFigure(load) === 'recordsPerSecond' && CLIENTS[pairing.client].loads.includes(load))
+    .map((load) => {
+      const passes = measurementsFor(results, pairing, load).filter(({ round }) => round === 0);
+      const rates = passes.flatMap(({ figures }) => figures?.recordsPerSecond ?? []);
+      return { pairing, load, rates, rise: lastRise(rates) };
+    });
+}
+
+export function isWarm(results: Results, system: string): boolean {
+  const series = warmUpSeries(results, system);
+  return series.length > 0 && series.every(({ rise }) => rise !== undefined && rise <= TOLERATED_RISE);
+}
