@@ -11,6 +11,7 @@ import {
 import {
   directCallOf,
   resetCall,
+  takeRequest,
   UndecodableRequest,
   type DirectCall,
   type RequestSource,
@@ -22,7 +23,8 @@ import { serveStream } from './serve-stream.ts';
 import { errorToGrpcStatus } from './unary-call.ts';
 
 type Duplex = ServerDuplexStream<unknown, unknown>;
-export type StreamCall = Duplex | ServerWritableStream<unknown, unknown>;
+type SingleRequestCall = ServerWritableStream<unknown, unknown>;
+export type StreamCall = Duplex | SingleRequestCall;
 
 /** A call with a single request has it from the start. */
 const hasRequestStream = (call: StreamCall): call is Duplex =>
@@ -65,16 +67,17 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
   }
 
   onMessage(listener: (message: Received) => void): void {
-    const receive = (message: unknown): void => {
+    const call = this.#call;
+    const receive = (message?: unknown): void => {
       try {
         if (message instanceof UndecodableRequest) throw message.error;
-        listener(message as Received);
+        listener((message ?? takeRequest(call as SingleRequestCall)) as Received);
       } catch (thrown) {
         this.fail(thrown);
       }
     };
-    if (hasRequestStream(this.#call)) this.#direct.requests.onMessage(receive, this.#borrows);
-    else receive(this.#call.request);
+    if (this.#requests === undefined) receive();
+    else this.#requests.onMessage(receive, this.#borrows);
   }
 
   onHalfClose(listener: () => void): void {

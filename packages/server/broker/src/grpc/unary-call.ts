@@ -11,7 +11,7 @@ import {
   type RequestDefinition,
 } from '@tidemark/api';
 import { TidemarkError, type Clock } from '@tidemark/core';
-import { errorStatus, grpcStatus, resetCall, UndecodableRequest } from '@tidemark/grpc';
+import { errorStatus, grpcStatus, resetCall, takeRequest } from '@tidemark/grpc';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';
@@ -80,11 +80,7 @@ export function unaryCallHandler<Context extends ProcessContext, Request, Respon
     const info = new UnaryCall(call, clock);
     const respond = async (): Promise<void> => {
       try {
-        const { request } = call;
-        // grpc-js keeps a call until its stream has closed, and no limit covers the request of a refused one.
-        Object.assign(call, { request: undefined });
-        if (request instanceof UndecodableRequest) throw request.error;
-        const response = await runRequest(context, definition, request, info, onDenied);
+        const response = await runRequest(context, definition, takeRequest(call), info, onDenied);
         const startedMs = clock.monotonicMs();
         callback(null, response);
         // Encoding large responses takes a substantial part of the time.

@@ -9,11 +9,15 @@ import {
   type sendUnaryData,
   type ServiceDefinition,
   type UntypedServiceImplementation,
+  type StatusObject,
 } from '@grpc/grpc-js';
+import { TidemarkError } from '@tidemark/core';
 import { healthService } from '../definitions.ts';
 import type { HealthCheckRequestOutput } from '../generated/grpc/health/v1/HealthCheckRequest.ts';
 import type { HealthCheckResponse } from '../generated/grpc/health/v1/HealthCheckResponse.ts';
-import { withDecodeLimits, UndecodableRequest } from './decode-limits.ts';
+import { withDecodeLimits } from './decode-limits.ts';
+import { errorStatus } from './grpc-status.ts';
+import { takeRequest } from './single-request.ts';
 
 /** Unknown names are truncated to this length in error messages. Names of real services are shorter. */
 const MAX_SHOWN_NAME = 64;
@@ -59,34 +63,41 @@ export class HealthRegistry {
   }
 }
 
+/** Calls `fail` and returns undefined if the request is malformed. */
+function requestedService(
+  call: { request: HealthCheckRequestOutput },
+  fail: (failed: StatusObject) => unknown,
+): string | undefined {
+  try {
+    return takeRequest(call).service;
+  } catch (thrown) {
+    fail(errorStatus(TidemarkError.wrap(thrown)));
+    return undefined;
+  }
+}
+
 export function healthHandlers(
   registry: HealthRegistry,
 ): readonly [ServiceDefinition, UntypedServiceImplementation] {
   const check = (
-    call: ServerUnaryCall<HealthCheckRequestOutput | UndecodableRequest, HealthCheckResponse>,
+    call: ServerUnaryCall<HealthCheckRequestOutput, HealthCheckResponse>,
     callback: sendUnaryData<HealthCheckResponse>,
   ): void => {
-    if (call.request instanceof UndecodableRequest) {
-      callback({ code: status.INVALID_ARGUMENT, details: call.request.reason });
-      return;
-    }
-    const found = registry.get(call.request.service);
+    const service = requestedService(call, callback);
+    if (service === undefined) return;
+    const found = registry.get(service);
     if (found === undefined) {
       // The status message is sent as a header, and a long header would end the connection.
-      const shown = JSON.stringify(call.request.service.slice(0, MAX_SHOWN_NAME));
+      const shown = JSON.stringify(service.slice(0, MAX_SHOWN_NAME));
       callback({ code: status.NOT_FOUND, details: `unknown service ${shown}` });
     } else callback(null, { status: found });
   };
-  const watch = (
-    call: ServerWritableStream<HealthCheckRequestOutput | UndecodableRequest, HealthCheckResponse>,
-  ): void => {
-    if (call.request instanceof UndecodableRequest) {
-      call.emit('error', { code: status.INVALID_ARGUMENT, details: call.request.reason });
-      return;
-    }
+  const watch = (call: ServerWritableStream<HealthCheckRequestOutput, HealthCheckResponse>): void => {
+    const service = requestedService(call, (failed) => call.emit('error', failed));
+    if (service === undefined) return;
     // At most one write is in flight. A slow client therefore skips intermediate statuses and receives the latest one.
     let writing = false;
-    let latest: HealthStatus | undefined = registry.get(call.request.service);
+    let latest: HealthStatus | undefined = registry.get(service);
     let shown: HealthStatus | 'SERVICE_UNKNOWN' | undefined;
     const show = (): void => {
       const wanted = latest ?? 'SERVICE_UNKNOWN';
@@ -98,7 +109,7 @@ export function healthHandlers(
         show();
       });
     };
-    const stop = registry.listen(call.request.service, (value) => {
+    const stop = registry.listen(service, (value) => {
       if (value === 'closed') call.end();
       else {
         latest = value;

@@ -22,6 +22,7 @@ export {
   type DirectCall,
   type RequestSource,
 } from '../grpc-internals/server-call.ts';
+export { takeRequest } from './single-request.ts';
 export * from './share-fetch-codec.ts';
 export {
   receivedRecordBytes,

@@ -17,6 +17,7 @@ import {
 import { errorStatus } from './grpc-status.ts';
 import { inflateMessage } from './inflate-message.ts';
 import { MessageAssembler, type AssembledMessage } from './message-assembler.ts';
+import { EncodedRequest } from './single-request.ts';
 import { UnreadData } from './unread-data.ts';
 
 /**
@@ -230,7 +231,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#wanted -= 1;
     let message: unknown;
     try {
-      message = decode(bytes);
+      message = isSingle ? new EncodedRequest(bytes, decode) : decode(bytes);
     } catch {
       this.#fail({ code: status.INTERNAL, details: 'Error deserializing request' });
     }
