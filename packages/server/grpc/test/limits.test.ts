@@ -10,6 +10,7 @@ import {
   HealthRegistry,
   healthHandlers,
   healthService,
+  OpenCalls,
   reflectionHandlers,
   type GrpcLimits,
 } from '@tidemark/grpc';
@@ -137,6 +138,28 @@ describe('listener limits', () => {
     expect(Number(headers['grpc-status'])).to.equal(status.DEADLINE_EXCEEDED);
     expect(session.destroyed).to.equal(false);
     session.destroy();
+  });
+
+  it('close the connection with the most open calls at their limit, and serve the others', async () => {
+    const openCalls = new OpenCalls(10);
+    await start({ openCalls });
+    const request = (session: ClientHttp2Session): ClientHttp2Stream =>
+      session
+        .request({ ':method': 'POST', ':path': healthService.Check.path, 'content-type': 'application/grpc' })
+        .on('error', () => undefined);
+    const greedy = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => undefined);
+    const closed = new Promise((resolve) => greedy.once('close', resolve));
+    for (let count = 0; count < 10; count++) request(greedy);
+    while (openCalls.count < 10) await new Promise(setImmediate);
+
+    const modest = connectHttp2(`http://127.0.0.1:${port}`);
+    const check = request(modest).resume().end(Buffer.alloc(5));
+    expect((await once(check, 'trailers'))[0]).to.include({ 'grpc-status': '0' });
+    await closed;
+    while (openCalls.count > 0) await new Promise(setImmediate);
+    expect(openCalls.abandonedCount).to.equal(1);
+    await new Promise(setImmediate);
+    modest.destroy();
   });
 
   it('end the call that uses the most receive memory when it runs out', async () => {

@@ -4,6 +4,7 @@
 import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import type { Logger } from 'pino';
+import { STREAM_BYTES, STREAM_MEMORY_SHARES } from '@tidemark/api';
 import {
   advertisedListeners,
   brokerAdvertisedListeners,
@@ -15,7 +16,13 @@ import {
   listenerConfig,
 } from '@tidemark/config';
 import { BufferPool, type Clock } from '@tidemark/core';
-import { defaultGrpcLimits, GrpcListener, type GrpcLimits, type ServiceRegistration } from '@tidemark/grpc';
+import {
+  defaultGrpcLimits,
+  GrpcListener,
+  OpenCalls,
+  type GrpcLimits,
+  type ServiceRegistration,
+} from '@tidemark/grpc';
 import { FetchSessionCache, KafkaListener, type KafkaService } from '@tidemark/kafka';
 import {
   type ConnectionAcceptorOptions,
@@ -30,6 +37,7 @@ import { StartupError } from '@tidemark/node';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
 import { largestPeerMessageBytes } from '../network/peer-limits.ts';
 import { maxClientDescriptor, processLimits } from '../process/file-descriptors.ts';
+import { oldSpaceLimitBytes } from '../process/heap-watch.ts';
 import { openListenerTls } from '../security/listener-tls.ts';
 import { RejectionLog } from '../security/rejection-log.ts';
 import type { ReloadingTls } from '../security/reloading-tls.ts';
@@ -37,6 +45,9 @@ import { HttpListener, type HttpListenerOptions } from './http-listener.ts';
 import { SocketListener } from './socket-listener.ts';
 
 const NOT_ACCEPTED = 'a connection could not be accepted; check the limits for open files and memory';
+
+/** Calls other than public streams can always use about 5 % of the heap. */
+const HEAP_BYTES_PER_CALL = 128 * 1024;
 
 /** A browser opens up to six. */
 const MAX_CONSOLE_CONNECTIONS = { total: 512, perIp: 128 };
@@ -60,7 +71,9 @@ export interface ListenersOptions {
 }
 
 /** Memory for requests that are being received. CLIENT includes the Kafka protocol. Peers have a separate budget, so that client traffic cannot block traffic between nodes. */
-export type ListenerMemoryPools = Readonly<Record<'CLIENT' | 'PEER', ReceiveMemory>>;
+export type ListenerMemoryPools = Readonly<
+  Record<'CLIENT' | 'PEER', ReceiveMemory> & { openCalls: OpenCalls }
+>;
 
 /** Returns the connection on which a call arrived; see `GrpcListener.connectionOf`. */
 export type ConnectionLookup = (peer: string) => PeerConnection | undefined;
@@ -84,12 +97,23 @@ function clientLimits(config: BrokerConfig): GrpcLimits {
   };
 }
 
+/** Public streams reach their own limit first, which gives their clients a status. */
+function maxOpenCalls(config: BrokerConfig): number {
+  const publicStreams =
+    (config.get('record.streams.max.bytes') * STREAM_MEMORY_SHARES.streams) / STREAM_BYTES;
+  return Math.floor(publicStreams + oldSpaceLimitBytes() / HEAP_BYTES_PER_CALL);
+}
+
 /** The memory for PEER listeners holds at least one message of the maximum size. */
 export function createListenerMemoryPools(config: BrokerConfig): ListenerMemoryPools {
   const limitBytes = config.get('queued.max.request.bytes');
   const peerBytes = Math.max(limitBytes, largestPeerMessageBytes(config));
   const buffers = new BufferPool();
-  return { CLIENT: new ReceiveMemory(limitBytes, buffers), PEER: new ReceiveMemory(peerBytes, buffers) };
+  return {
+    CLIENT: new ReceiveMemory(limitBytes, buffers),
+    PEER: new ReceiveMemory(peerBytes, buffers),
+    openCalls: new OpenCalls(maxOpenCalls(config)),
+  };
 }
 
 function bindFailure(listener: Listener, cause: unknown): StartupError {
@@ -327,7 +351,14 @@ function protocolOf(
   if (kind === 'KAFKA') {
     return { kafka: new KafkaListener({ ...accepting, limits, fetchSessions, received: received.CLIENT }) };
   }
-  return { grpc: new GrpcListener(limits, accepting.tls, received.CLIENT, accepting.onNotAccepted) };
+  return {
+    grpc: new GrpcListener(
+      { ...limits, openCalls: received.openCalls },
+      accepting.tls,
+      received.CLIENT,
+      accepting.onNotAccepted,
+    ),
+  };
 }
 
 function tlsOptions(

@@ -61,6 +61,12 @@ export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
       { labels: { of: 'nodes' }, value: received.PEER.abandonedCount },
     ],
   );
+  add(
+    'tidemark_connections_abandoned',
+    'Number of connections closed since the start because clients had more open gRPC calls than the heap allows.',
+    [],
+    () => [{ labels: {}, value: received.openCalls.abandonedCount }],
+  );
   addStreamMemoryGauges(add, context.streamMemory);
   addDiskGauges(add, disk, folder);
   if (context.replicas !== undefined) addReplicaGauges(add, context.replicas, context);

@@ -29,7 +29,7 @@ function oldObjectBytes(): number {
     .reduce((sum, space) => sum + space.space_used_size, 0);
 }
 
-function oldSpaceLimitBytes(): number {
+export function oldSpaceLimitBytes(): number {
   const options = [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ');
   const configuredMib = [...options.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
   return configuredMib === undefined

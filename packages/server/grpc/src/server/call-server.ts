@@ -16,6 +16,7 @@ import { peerName } from '../grpc-internals/server-call.ts';
 import { onServerSession } from '../grpc-internals/server-sessions.ts';
 import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
 import { messageDeadlineInterceptor } from './message-deadline.ts';
+import type { OpenCalls } from './open-calls.ts';
 import { pooledResponseInterceptor } from './pooled-responses.ts';
 import { requestReaderInterceptor } from './request-reader.ts';
 import { openSessionWindow } from './session-window.ts';
@@ -32,6 +33,8 @@ export interface CallLimits extends KeepaliveLimits {
   readonly maxStreamsPerConnection: number;
   /** Maximum memory of one HTTP/2 session in MB, as measured by Node. Above it, new streams are rejected. */
   readonly maxSessionMemoryMb: number;
+  /** Counts the open calls of all connections, and can be shared by servers. Without it, they have no limit. */
+  readonly openCalls?: OpenCalls;
 }
 
 /** Length of the HTTP/2 client preface: `PRI * HTTP/2.0`, empty lines and `SM`. */
@@ -68,6 +71,7 @@ export class CallServer {
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
     onServerSession(this.#server, dropDistantDeadlines);
+    onServerSession(this.#server, (session) => limits.openCalls?.watch(session));
     onServerSession(this.#server, (session) =>
       windows.set(session, openSessionWindow(received.windows, session)),
     );

@@ -2,7 +2,6 @@
 // each of them. Contract: a request is passed on in the event that completes it. Whatever remains after an event counts against the
 // listener's memory. RESOURCE_EXHAUSTED tells a client to repeat its call, so it is returned only if that is safe and can help.
 
-import { constants } from 'node:http2';
 import { status, type ServerInterceptor } from '@grpc/grpc-js';
 import { BufferPool, releaseBytes, TidemarkError, unpoolBytes } from '@tidemark/core';
 import type { ReceiveAllocation, ReceiveMemory, ReceiveWindow } from '@tidemark/net';
@@ -14,6 +13,7 @@ import {
   type CallStatus,
   type RequestSource,
 } from '../grpc-internals/server-call.ts';
+import { abortSession } from './abort-session.ts';
 import { errorStatus } from './grpc-status.ts';
 import { inflateMessage } from './inflate-message.ts';
 import { MessageAssembler, type AssembledMessage } from './message-assembler.ts';
@@ -195,7 +195,8 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     if (this.#assembler.isFragmented) {
       // Close the whole connection: the client would continue, and each frame costs CPU time even after the call has ended.
       this.#end();
-      this.#call.stream.session?.destroy(undefined, constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      const { session } = this.#call.stream;
+      if (session !== undefined) abortSession(session);
     }
     this.#deliver();
   }
