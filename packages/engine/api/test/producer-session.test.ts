@@ -32,7 +32,7 @@ describe('ProducerSession', () => {
 describe('ProducerPool', () => {
   it('never lends a sequence that an abandoned batch may have used', () => {
     const pool = new ProducerPool();
-    pool.giveBack('orders/0', { producerId: 7, producerEpoch: 0, nextSequence: 5 }, true);
+    pool.release('orders/0', { producerId: 7, producerEpoch: 0, nextSequence: 5 }, true);
     expect(pool.borrow('orders/0')).to.deep.equal({ producerId: 7, producerEpoch: 1, nextSequence: 0 });
     expect(pool.borrow('orders/0')).to.equal(undefined);
   });

@@ -263,7 +263,7 @@ export class PartitionWriter {
 
   #returnProducer(): void {
     if (this.#producer === undefined || this.#options.producer !== undefined) return;
-    this.#context.recordWriters.producers.giveBack(this.#poolKey, this.#producer, this.#doubtCount > 0);
+    this.#context.recordWriters.producers.release(this.#poolKey, this.#producer, this.#doubtCount > 0);
     this.#producer = undefined;
     this.#doubtCount = 0;
   }

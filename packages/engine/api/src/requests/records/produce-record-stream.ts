@@ -134,7 +134,7 @@ class ProduceRecordStream implements StreamHandler {
     const producer = this.#producer;
     if (producer !== undefined && !stream.isClosed) this.#sendResults(producer);
     if (stream.isClosed) return;
-    this.#error = producer?.refusal ?? this.#error;
+    this.#error = producer?.recordError ?? this.#error;
     if (this.#held?.memory.isWaiting === false && !this.#isPreparing) this.#attempt(() => this.#acceptHeld());
 
     const isBusy = this.#isPreparing || this.#held !== undefined;

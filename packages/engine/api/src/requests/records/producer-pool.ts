@@ -26,7 +26,7 @@ export class ProducerPool {
    * `isInDoubt` means that a batch with the next sequence may be stored, now or later. The leader would take the
    * next borrower's records for a retry of that batch, so the producer continues in a new epoch.
    */
-  giveBack(partitionKey: string, producer: PartitionProducer, isInDoubt: boolean): void {
+  release(partitionKey: string, producer: PartitionProducer, isInDoubt: boolean): void {
     const { producerId, producerEpoch } = producer;
     if (isInDoubt && producerEpoch >= MAX_EPOCH) return;
     const idle = this.#idle.get(partitionKey) ?? [];

@@ -31,7 +31,7 @@ export class ProducerSession {
   notBeforeMs = 0;
   /** The number of writes with a result. It wraps around like a sequence. */
   #writeCount = 0;
-  #hasRefusal = false;
+  #hasRejectedRecord = false;
 
   constructor(producerId: number, topics: readonly TopicImage[]) {
     this.producerId = producerId;
@@ -63,8 +63,8 @@ export class ProducerSession {
     }
   }
 
-  get hasRefusal(): boolean {
-    return this.#hasRefusal;
+  get hasRejectedRecord(): boolean {
+    return this.#hasRejectedRecord;
   }
 
   encode(): Uint8Array {
@@ -121,6 +121,6 @@ export class ProducerSession {
 
   #setSequence(topic: SessionTopic, partition: number, sequence: number): void {
     topic.sequences.set(partition, sequence);
-    this.#hasRefusal ||= sequence === REFUSED;
+    this.#hasRejectedRecord ||= sequence === REFUSED;
   }
 }

@@ -41,7 +41,7 @@ export class StreamProducer {
   /** The writers are dropped whenever all writes have a result, because the session then has their state. */
   readonly #writers = new Map<string, PartitionWriter>();
   #resendsLeft: number;
-  #firstRefusal: TidemarkError | undefined;
+  #firstRecordError: TidemarkError | undefined;
   #hasNewPartitions = false;
 
   constructor(context: RecordsContext, call: ApiCall, started: StartedProducer, onSettled: () => void) {
@@ -65,10 +65,10 @@ export class StreamProducer {
    * The error with which the stream ends after a refused record. The resent writes get their results first, because
    * an earlier stream may have stored their records for other partitions.
    */
-  get refusal(): TidemarkError | undefined {
-    if (!this.#started.session.hasRefusal || this.#resendsLeft > 0) return undefined;
+  get recordError(): TidemarkError | undefined {
+    if (!this.#started.session.hasRejectedRecord || this.#resendsLeft > 0) return undefined;
     return (
-      this.#firstRefusal ??
+      this.#firstRecordError ??
       new TidemarkError('OPERATION_NOT_ATTEMPTED', `an earlier record was refused; ${START_ANEW}`)
     );
   }
@@ -128,9 +128,9 @@ export class StreamProducer {
     this.#started.session.notBeforeMs = write.options.notBeforeMs!;
     this.#started.session.advance(topic, groups, (index) => receipts[index]!.error == null);
     topic.partitionCount = Math.max(topic.partitionCount, partitionCount);
-    if (write.errorCount > 0 && this.#firstRefusal === undefined) {
+    if (write.errorCount > 0 && this.#firstRecordError === undefined) {
       const { code, message } = receipts.find(({ error }) => error != null)!.error!;
-      this.#firstRefusal = new TidemarkError(
+      this.#firstRecordError = new TidemarkError(
         errorName(code!),
         `a record was refused (${message}); ${START_ANEW}`,
       );
