@@ -23,7 +23,7 @@ import {
 } from '@tidemark/api';
 import { invariant, VERSION } from '@tidemark/core';
 import { QueueGateway, type ClusterAccess, type GatewayContext } from '@tidemark/gateway';
-import { logService, type HealthRegistry } from '@tidemark/grpc';
+import { forwardProduceMethod, type HealthRegistry } from '@tidemark/grpc';
 import type { BrokerServices, OpenNode } from '@tidemark/node';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
 import { clientServices, servedMethods } from './grpc/services.ts';
@@ -160,7 +160,7 @@ function contextOf(
   const context = { ...shared, ...broker, activity, codecs, fetchReaders: new FetchReaders(clock) };
   // Each forwarded batch names its own caller.
   const recordWriters = new RecordWriters(context, (address) =>
-    gateway.connect(ANONYMOUS_CALLER).transport(address).stream(logService.ForwardProduce),
+    gateway.connect(ANONYMOUS_CALLER).transport(address).stream(forwardProduceMethod),
   );
   closing.addEventListener('abort', () => recordWriters.router.close());
   const complete: ProcessContext & RecordsContext = { ...context, recordWriters };

@@ -1,6 +1,7 @@
 export * from './call-server.ts';
 export * from './grpc-status.ts';
 export * from './fetch-codec.ts';
+export * from './forward-codec.ts';
 export * from './grpc-listener.ts';
 export * from './health.ts';
 export * from './log-service.ts';

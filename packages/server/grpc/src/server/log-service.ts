@@ -4,30 +4,18 @@
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import { logService } from '../definitions.ts';
 import { asSerializer } from '../grpc-internals/copied-message.ts';
-import { MessageReader } from '../protobuf-wire.ts';
 import { withDecodeLimits } from './decode-limits.ts';
 import { encodeFetchResponse, encodeFetchStreamResponse } from './fetch-codec.ts';
+import { forwardProduceMethod } from './forward-codec.ts';
 import {
-  chargeItemBudget,
   decodeProduceRequest,
   decodeProduceStreamRequest,
   encodeProduceResponse,
   encodeProduceStreamResponse,
-  newItemBudget,
 } from './produce-codec.ts';
 import { encodeShareFetchResponse, encodeShareStreamResponse } from './share-fetch-codec.ts';
 
 type AnyMethod = MethodDefinition<unknown, unknown>;
-
-/** Counts the batches first, because an empty one takes a hundred times more memory than it takes on the wire. */
-function decodeForwardProduceRequest(bytes: Buffer): unknown {
-  const allowance = newItemBudget();
-  for (const reader = new MessageReader(bytes); reader.next();) {
-    chargeItemBudget(allowance);
-    reader.skip();
-  }
-  return logService.ForwardProduce.requestDeserialize(bytes);
-}
 
 export function serverLogService(): ServiceDefinition {
   const override = (method: object, codec: object): AnyMethod => ({ ...method, ...codec }) as AnyMethod;
@@ -41,7 +29,7 @@ export function serverLogService(): ServiceDefinition {
       requestDeserialize: decodeProduceStreamRequest,
       responseSerialize: asSerializer(encodeProduceStreamResponse),
     }),
-    ForwardProduce: override(logService.ForwardProduce, { requestDeserialize: decodeForwardProduceRequest }),
+    ForwardProduce: override(logService.ForwardProduce, forwardProduceMethod),
     Fetch: override(logService.Fetch, { responseSerialize: asSerializer(encodeFetchResponse) }),
     ShareFetch: override(logService.ShareFetch, {
       responseSerialize: asSerializer(encodeShareFetchResponse),

@@ -42,7 +42,8 @@ export function chargeItemBudget(allowance: ItemBudget): void {
   }
 }
 
-const ACKS: readonly AcksOutput[] = ['ACKS_UNSPECIFIED', 'ACKS_NONE', 'ACKS_LEADER', 'ACKS_ALL'];
+/** The index of a name is its number on the wire. */
+export const ACKS: readonly AcksOutput[] = ['ACKS_UNSPECIFIED', 'ACKS_NONE', 'ACKS_LEADER', 'ACKS_ALL'];
 
 /** An unknown value stays a number, which the handler rejects. */
 export function readAcks(reader: MessageReader): AcksOutput {

@@ -15,6 +15,7 @@ import { recordService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
 import { MAX_CONTROL_REQUEST_BYTES, withDecodeLimits } from './decode-limits.ts';
 import { newItemBudget, readAcks, readHeader, chargeItemBudget, type ItemBudget } from './produce-codec.ts';
+import { encodeProduceRecordsResponse, encodeProduceRecordStreamResponse } from './receipts-codec.ts';
 import { withEncodedResponses } from './received-records-codec.ts';
 
 /** The size limit of a transaction. Other requests with records are limited by the listener. */
@@ -157,6 +158,11 @@ const decoders = {
 export function serverRecordService(): ServiceDefinition {
   const service: Record<string, object> = {
     ...recordService,
+    ProduceRecords: { ...recordService.ProduceRecords, responseSerialize: encodeProduceRecordsResponse },
+    ProduceRecordStream: {
+      ...recordService.ProduceRecordStream,
+      responseSerialize: encodeProduceRecordStreamResponse,
+    },
     ReadRecords: withEncodedResponses(recordService.ReadRecords),
     ConsumeRecords: withEncodedResponses(recordService.ConsumeRecords),
   };

@@ -95,13 +95,9 @@ export async function appendForwarded(
   const rpc = metrics.rpc('ForwardProduce');
   rpc.requestBytes += bytes;
   rpc.observe(clock.monotonicMs() - receivedMs, result.error !== undefined);
-  return {
-    correlationId,
-    error: result.error ?? null,
-    baseOffset: result.baseOffset,
-    duplicate: result.duplicate,
-    droppedRecords: [...(result.duplicateJobs ?? [])],
-    storedRecords: result.storedRecords ?? 0,
-    acceptableRecords: result.fittingRecords ?? result.invalidRecords?.[0] ?? -1,
-  };
+  const { error, baseOffset, duplicate, duplicateJobs = [], storedRecords = 0 } = result;
+  if (error === undefined)
+    return { correlationId, baseOffset, duplicate, droppedRecords: [...duplicateJobs] };
+  const acceptableRecords = result.fittingRecords ?? result.invalidRecords?.[0] ?? -1;
+  return { correlationId, error, storedRecords, acceptableRecords };
 }

@@ -5,7 +5,7 @@ import {
   failureDetail,
   type ForwardedBatchOutput,
   type ForwardedResult,
-  type ForwardProduceRequest,
+  type ForwardProduceRequestOutput,
   type ForwardProduceResponse,
 } from '@tidemark/messages';
 
@@ -14,7 +14,7 @@ export interface ForwardStream {
   on(event: 'data', listener: (response: ForwardProduceResponse) => void): unknown;
   on(event: 'error', listener: (cause: unknown) => void): unknown;
   on(event: 'end', listener: () => void): unknown;
-  write(request: ForwardProduceRequest): unknown;
+  write(request: ForwardProduceRequestOutput): unknown;
   cancel(): void;
 }
 

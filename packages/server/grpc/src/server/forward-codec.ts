@@ -1,0 +1,122 @@
+// Hand-written codec of LogService.ForwardProduce, which carries most plain records of a cluster. A batch is copied
+// only into its frame, and is a view of the received message.
+
+import type {
+  ForwardedBatchOutput,
+  ForwardedResult,
+  ForwardProduceRequestOutput,
+  ForwardProduceResponse,
+  ResponseError,
+} from '@tidemark/messages';
+import { logService } from '../definitions.ts';
+import { asSerializer } from '../grpc-internals/copied-message.ts';
+import { MessageReader, MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
+import { ACKS, chargeItemBudget, newItemBudget, readAcks, writeError } from './produce-codec.ts';
+
+const EMPTY = Buffer.alloc(0);
+
+function encodeRequest({ batches }: ForwardProduceRequestOutput): GatheredMessage {
+  const writer = new MessageWriter();
+  for (const batch of batches) {
+    writer.begin(1);
+    writer.int(1, batch.correlationId);
+    writer.string(2, batch.principal);
+    writer.string(3, batch.host);
+    writer.string(4, batch.clientId);
+    writer.string(5, batch.traceparent);
+    writer.int(6, ACKS.indexOf(batch.acks));
+    writer.string(7, batch.topicId);
+    writer.int(8, batch.partition);
+    writer.int(9, batch.leaderEpoch);
+    writer.presentBytes(10, batch.batch);
+    if (batch.resendAgeMs !== undefined) writer.presentInt(11, batch.resendAgeMs);
+    writer.string(12, batch.transactionalId);
+    writer.end();
+  }
+  return writer.finish();
+}
+
+function readBatch(reader: MessageReader): ForwardedBatchOutput {
+  const batch: ForwardedBatchOutput = {
+    correlationId: 0,
+    principal: '',
+    host: '',
+    clientId: '',
+    traceparent: '',
+    acks: 'ACKS_UNSPECIFIED',
+    topicId: '',
+    partition: 0,
+    leaderEpoch: 0,
+    batch: EMPTY,
+    transactionalId: '',
+  };
+  while (reader.next()) {
+    if (reader.field === 1) batch.correlationId = reader.int();
+    else if (reader.field === 2) batch.principal = reader.string();
+    else if (reader.field === 3) batch.host = reader.string();
+    else if (reader.field === 4) batch.clientId = reader.string();
+    else if (reader.field === 5) batch.traceparent = reader.string();
+    else if (reader.field === 6) batch.acks = readAcks(reader);
+    else if (reader.field === 7) batch.topicId = reader.string();
+    else if (reader.field === 8) batch.partition = reader.int32();
+    else if (reader.field === 9) batch.leaderEpoch = reader.int32();
+    else if (reader.field === 10) batch.batch = reader.bytes();
+    else if (reader.field === 11) batch.resendAgeMs = reader.int();
+    else if (reader.field === 12) batch.transactionalId = reader.string();
+    else reader.skip();
+  }
+  return batch;
+}
+
+function decodeRequest(bytes: Buffer): ForwardProduceRequestOutput {
+  const allowance = newItemBudget();
+  const batches: ForwardedBatchOutput[] = [];
+  for (const reader = new MessageReader(bytes); reader.next();) {
+    chargeItemBudget(allowance);
+    if (reader.field === 1) batches.push(readBatch(reader.nested()));
+    else reader.skip();
+  }
+  return { batches };
+}
+
+function encodeResponse({ results = [] }: ForwardProduceResponse): Buffer {
+  const writer = new MessageWriter();
+  for (const result of results) {
+    writer.begin(1);
+    writer.int(1, result.correlationId ?? 0);
+    writer.int(2, result.throttleMs ?? 0);
+    if (result.error != null) writeError(writer, 3, result.error as ResponseError);
+    writer.int(4, result.baseOffset ?? 0);
+    writer.bool(5, result.duplicate ?? false);
+    writer.packedInts(6, result.droppedRecords ?? []);
+    writer.int(7, result.storedRecords ?? 0);
+    writer.int(8, result.acceptableRecords ?? 0);
+    writer.end();
+  }
+  return writer.finish().toBuffer();
+}
+
+/** Reads the usual results, which have only an offset. A message with any other field is left to protobufjs. */
+function decodeResponse(bytes: Buffer): ForwardProduceResponse {
+  const results: ForwardedResult[] = [];
+  for (const list = new MessageReader(bytes); list.next();) {
+    if (list.field !== 1) return logService.ForwardProduce.responseDeserialize(bytes);
+    const result = { correlationId: 0, baseOffset: 0 };
+    for (const reader = list.nested(); reader.next();) {
+      if (reader.field === 1) result.correlationId = reader.int();
+      else if (reader.field === 4) result.baseOffset = reader.int();
+      else return logService.ForwardProduce.responseDeserialize(bytes);
+    }
+    results.push(result);
+  }
+  return { results };
+}
+
+/** The definition for both ends of the stream. A sent batch must not change until its result has arrived. */
+export const forwardProduceMethod = {
+  ...logService.ForwardProduce,
+  requestSerialize: asSerializer(encodeRequest),
+  requestDeserialize: decodeRequest,
+  responseSerialize: encodeResponse,
+  responseDeserialize: decodeResponse,
+};
