@@ -13,7 +13,7 @@ export interface MessageStream<Received, Sent> {
   readonly isBehind: boolean;
   /** True if the client sends only the request with which it has opened the stream. */
   readonly hasSingleRequest?: boolean;
-  /** Calls `listener` for each message, in order. Must be set when the stream is opened. A thrown error fails the stream. Produced records are borrowed. */
+  /** Calls `listener` for each message, in order. Must be set when the stream is opened. A thrown error fails the stream. */
   onMessage(listener: (message: Received) => void): void;
   /** Calls `listener` when the client sends no more messages. Everything it sent has been received. */
   onHalfClose(listener: () => void): void;
@@ -43,6 +43,8 @@ export interface StreamHandler {
 
 export interface StreamDefinition<Context, Received, Sent> {
   readonly name: string;
+  /** The bytes of a received message are pooled, so the handler must retain those that it keeps. */
+  readonly borrowsBytes?: boolean | undefined;
   /** `onDenied`: see `runRequest`. For streams whose messages are requests of their own. */
   open(context: Context, stream: MessageStream<Received, Sent>, onDenied?: OnDenied): StreamHandler;
 }

@@ -7,6 +7,7 @@ import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import {
   failure,
   type BrokerId,
+  type BufferPool,
   type Failure,
   isFailure,
   type Offset,
@@ -99,6 +100,8 @@ export class ReplicaManager implements TransactionPartitions {
   #isClosed = false;
   /** Reserved by the network layer when it reads produce requests, before passing them to `produce`. */
   readonly requestBudget: ByteBudget;
+  /** The pool for batches on their way to the log. */
+  readonly buffers: BufferPool;
   /** Reserved by fetches. The code that sends the response releases the bytes. */
   readonly responseBudget: ByteBudget;
   readonly unroutable: UnroutableRecords;
@@ -186,6 +189,7 @@ export class ReplicaManager implements TransactionPartitions {
     const find = (address: PartitionAddress): Partition | Failure => this.#hosted.find(address);
     this.floors = new RetentionFloors({ clock, find, image: () => this.image });
     const { maxRequestBytes } = limits;
+    this.buffers = options.logManager.buffers;
     this.requestBudget = new ByteBudget(maxRequestBytes, limits.maxQueuedForMemory, maxRequestBytes);
     this.responseBudget = new ByteBudget(limits.maxResponseBytes, limits.maxQueuedForMemory);
     this.#purgatory = new FetchPurgatory(clock, limits.maxWaitingFetches);

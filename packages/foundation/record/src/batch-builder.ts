@@ -3,6 +3,7 @@
 // batch has been sent. Appending after `build` is allowed.
 
 import {
+  type BufferPool,
   invariant,
   type LeaderEpoch,
   type Offset,
@@ -32,6 +33,8 @@ const NO_HEADERS: readonly RecordHeader[] = [];
 export interface BatchBuilderOptions {
   /** Initial buffer size in bytes, including the header. The buffer grows as needed, up to 2^31 - 1 bytes. */
   readonly capacityBytes: number;
+  /** Provides the buffer, which then must not have to grow. The caller releases the uncompressed result of `build`. */
+  readonly buffers?: BufferPool | undefined;
 }
 
 export interface BuildOptions {
@@ -61,7 +64,8 @@ export class BatchBuilder {
   #maxTimestamp = -1;
 
   constructor(options: BatchBuilderOptions) {
-    this.#bytes = new Uint8Array(Math.max(options.capacityBytes, BATCH_HEADER_BYTES));
+    const capacityBytes = Math.max(options.capacityBytes, BATCH_HEADER_BYTES);
+    this.#bytes = options.buffers?.acquire(capacityBytes) ?? new Uint8Array(capacityBytes);
   }
 
   /** Size of the batch so far in bytes, including the header, before compression. */

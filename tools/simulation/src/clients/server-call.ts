@@ -3,7 +3,9 @@
 
 import { EventEmitter } from 'node:events';
 import { Metadata, status } from '@grpc/grpc-js';
+import { releaseBytes, type BufferPool } from '@tidemark/core';
 import type { DirectCall } from '@tidemark/grpc';
+import { simulatedBufferPool } from '../cluster/nodes/sim-buffers.ts';
 
 export interface CallStatus {
   readonly code: number;
@@ -44,7 +46,10 @@ export class ServerCall extends EventEmitter {
   /** Used by `directCallOf` and `resetCall`. */
   readonly call: DirectCall & { readonly stream: object } = {
     requests: {
-      onMessage: (listener) => void this.on('data', listener),
+      onMessage: (listener, borrows) => {
+        if (borrows) this.#buffers = simulatedBufferPool();
+        this.on('data', listener);
+      },
       onHalfClose: (listener) => void this.on('end', listener),
       setWaiting: () => undefined,
       pause: () => {
@@ -56,7 +61,9 @@ export class ServerCall extends EventEmitter {
     stream: { close: () => this.#finish({ code: status.RESOURCE_EXHAUSTED, details: 'the call was reset' }) },
   };
   readonly #options: ServerCallOptions;
-  readonly #received: unknown[] = [];
+  readonly #received: Buffer[] = [];
+  /** Overwrites a borrowed message when it is released. */
+  #buffers: BufferPool | undefined;
   #hasEnded = false;
   #isPaused = false;
   #isFlowing = false;
@@ -88,7 +95,7 @@ export class ServerCall extends EventEmitter {
 
   receive(bytes: Buffer): void {
     if (this.#isClosed) return;
-    this.#received.push(this.#options.decode(bytes));
+    this.#received.push(bytes);
     this.#flow();
   }
 
@@ -128,7 +135,10 @@ export class ServerCall extends EventEmitter {
     if (this.#isFlowing) return;
     this.#isFlowing = true;
     while (!this.#isPaused && !this.#isClosed && this.#received.length > 0) {
-      this.emit('data', this.#received.shift());
+      const received = this.#received.shift()!;
+      const bytes = this.#buffers?.copy(received) ?? received;
+      this.emit('data', this.#options.decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)));
+      releaseBytes(bytes);
     }
     this.#isFlowing = false;
     if (!this.#hasEnded || this.#isPaused || this.#isClosed || this.#received.length > 0) return;

@@ -38,6 +38,7 @@ export function definePublicStream<
 >(definition: PublicStreamDefinition<Context, Received, Sent>): StreamDefinition<Context, Received, Sent> {
   return {
     name: definition.name,
+    borrowsBytes: definition.borrowsBytes,
     open(context, transport, onDenied) {
       const error = context.publicCalls.check();
       if (error !== undefined) {

@@ -1,13 +1,7 @@
 // Serves a stream of the API over gRPC.
 
 import type { ServerDuplexStream, ServerWritableStream } from '@grpc/grpc-js';
-import {
-  ANONYMOUS_CALLER,
-  streams,
-  type MessageStream,
-  type OnDenied,
-  type StreamDefinition,
-} from '@tidemark/api';
+import { ANONYMOUS_CALLER, type MessageStream, type OnDenied, type StreamDefinition } from '@tidemark/api';
 import {
   directCallOf,
   resetCall,
@@ -135,9 +129,8 @@ export function streamCallHandler<Context extends ProcessContext, Received, Sent
   onDenied?: OnDenied,
 ): (call: StreamCall) => void {
   const metrics = context.metrics.rpc(definition.name);
-  const borrows = definition.name === streams.produceStream.name;
   return (call) => {
-    const stream = new GrpcStream<Received, Sent>(context, call, borrows);
+    const stream = new GrpcStream<Received, Sent>(context, call, definition.borrowsBytes);
     const close = serveStream(context, definition, stream, onDenied);
     const finish = (): void => {
       stream.ended();

@@ -109,7 +109,8 @@ function decodeProduceRecordStreamRequest(bytes: Buffer): ProduceRecordStreamReq
   }
   if (write !== undefined) return { kind: 'write', write };
   checkSize(bytes, MAX_CONTROL_REQUEST_BYTES);
-  return recordService.ProduceRecordStream.requestDeserialize(bytes);
+  // The message is borrowed, and only records are retained.
+  return recordService.ProduceRecordStream.requestDeserialize(Buffer.from(bytes));
 }
 
 /** The bytes are copied, so that they do not keep a padded message in memory. */

@@ -39,6 +39,7 @@ type Stream = MessageStream<ProduceStreamRequestOutput, ProduceStreamResponseDat
 
 export const produceStream = defineStream({
   name: 'ProduceStream',
+  borrowsBytes: true,
   open: (context: BrokerContext, stream: Stream): StreamHandler => new ProduceStream(context, stream),
 });
 

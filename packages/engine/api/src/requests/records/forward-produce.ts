@@ -3,7 +3,7 @@
 // Contract: all clients of that broker share the stream, so it never pauses. A batch that would have to wait for a
 // quota or for memory is not appended, and its result says when to send it again.
 
-import { isSparseView, TidemarkError } from '@tidemark/core';
+import { isSparseView, releaseBytes, retainBytes, TidemarkError } from '@tidemark/core';
 import type {
   ForwardedBatchOutput,
   ForwardedResult,
@@ -23,6 +23,7 @@ type Stream = MessageStream<ForwardProduceRequestOutput, ForwardProduceResponse>
 
 export const forwardProduce = defineStream({
   name: 'ForwardProduce',
+  borrowsBytes: true,
   open(context: BrokerContext, stream: Stream): StreamHandler {
     // Each batch names its own principal, so a client could act as any user.
     if (context.listenerKind !== 'PEER') {
@@ -39,8 +40,6 @@ export const forwardProduce = defineStream({
     };
     stream.onMessage(({ batches }) => {
       for (const batch of batches) {
-        // The log keeps recent batches in memory, and a small one must not keep its whole message there.
-        if (isSparseView(batch.batch)) batch.batch = new Uint8Array(batch.batch);
         appendForwarded(context, batch).then(respond, (thrown: unknown) => stream.fail(thrown));
       }
     });
@@ -49,13 +48,13 @@ export const forwardProduce = defineStream({
   },
 });
 
-/** Appends a batch with the permissions and quotas of its client, and resolves when its `acks` are satisfied. */
+/** Appends a borrowed batch with the permissions and quotas of its client, and resolves when its `acks` are satisfied. */
 export async function appendForwarded(
   context: BrokerContext,
   forwarded: ForwardedBatchOutput,
 ): Promise<ForwardedResult> {
   const { clock, metrics, replicas } = context;
-  const { correlationId, principal, host, clientId, batch } = forwarded;
+  const { correlationId, principal, host, clientId } = forwarded;
   const caller = { principal, host, clientId };
   const quota = context.quotas.of(caller);
   for (const name of ['producer_byte_rate', 'request_percentage'] as const) {
@@ -64,8 +63,13 @@ export async function appendForwarded(
     metrics.security.throttled(name);
     return { correlationId, throttleMs };
   }
-  const bytes = batch.length;
+  const bytes = forwarded.batch.length;
   if (!replicas.requestBudget.tryAcquire(bytes)) return { correlationId, throttleMs: MEMORY_BACKOFF_MS };
+
+  // A small batch must not keep its whole message in memory.
+  const isSparse = isSparseView(forwarded.batch);
+  const batch = isSparse ? replicas.buffers.copy(forwarded.batch) : forwarded.batch;
+  if (!isSparse) retainBytes(batch);
 
   const { acks, topicId, partition, leaderEpoch, transactionalId, resendAgeMs } = forwarded;
   const partitions = [
@@ -87,7 +91,10 @@ export async function appendForwarded(
     { bytes, receivedMs, traceParent, traffic: context.traffic.of(caller), quota, resendAgeMs },
     producePermission(context, caller),
   );
-  void released.then(() => replicas.requestBudget.release(bytes));
+  void released.then(() => {
+    releaseBytes(batch);
+    replicas.requestBudget.release(bytes);
+  });
   quota.use('producer_byte_rate', bytes);
   quota.use('request_percentage', clock.monotonicMs() - receivedMs);
 

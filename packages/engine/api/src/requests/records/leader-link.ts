@@ -1,6 +1,14 @@
 // The stream on which this broker forwards the batches of all its clients to one other broker.
 
-import { failure, type Clock, type Failure, type Timer } from '@tidemark/core';
+import {
+  failure,
+  releaseBytes,
+  retainBytes,
+  unpoolBytes,
+  type Clock,
+  type Failure,
+  type Timer,
+} from '@tidemark/core';
 import {
   failureDetail,
   type ForwardedBatchOutput,
@@ -75,9 +83,10 @@ export class LeaderLink {
     return this.#isClosed;
   }
 
-  /** The batch is sent by the next `flush` at the latest. */
+  /** The batch is borrowed. It is sent by the next `flush` at the latest. */
   add(batch: ForwardedBatchOutput, onResult: OnResult): void {
     const bytes = forwardedBytes(batch);
+    retainBytes(batch.batch);
     this.#pending.set(batch.correlationId, { batch, onResult });
     if (this.#unsentBytes + bytes > this.#messageBytes) this.flush();
     this.#unsent.push(batch);
@@ -97,7 +106,10 @@ export class LeaderLink {
   abandon(check: (batch: ForwardedBatchOutput) => Failure | undefined): void {
     for (const [correlationId, { batch }] of this.#pending) {
       const failed = check(batch);
-      if (failed !== undefined) this.#settle(correlationId, { error: failureDetail(failed) });
+      if (failed === undefined) continue;
+      // The stream may not have copied the batch yet, so its buffer must not be reused.
+      unpoolBytes(batch.batch);
+      this.#settle(correlationId, { error: failureDetail(failed) });
     }
   }
 
@@ -111,8 +123,10 @@ export class LeaderLink {
 
   #settle(correlationId: number, result: ForwardedResult): void {
     const pending = this.#pending.get(correlationId);
+    if (pending === undefined) return;
     this.#pending.delete(correlationId);
-    pending?.onResult(result);
+    releaseBytes(pending.batch.batch);
+    pending.onResult(result);
   }
 
   #watch(): void {

@@ -1,7 +1,7 @@
 // Validates the plain records of a request, assigns them to partitions and packs them into batches.
 // These functions are pure, so every broker assigns a resent record to the same partition.
 
-import { encodeUtf8, failure, TidemarkError, type Failure } from '@tidemark/core';
+import { encodeUtf8, failure, TidemarkError, type BufferPool, type Failure } from '@tidemark/core';
 import type { NewRecordOutput, TopicRecordsOutput } from '@tidemark/messages';
 import {
   BATCH_HEADER_BYTES,
@@ -82,14 +82,18 @@ export function maxPackedBytes({ key, value, headers, id, deliverAtMs, delayMs }
   return deliverAtMs === undefined && delayMs === undefined ? bytes : bytes + FIELD_HEADER_BYTES;
 }
 
-/** Encodes at least one record as one uncompressed batch. The timestamps must have been checked. */
+/**
+ * Encodes at least one record as one uncompressed batch. The timestamps must have been checked. With `buffers`, the
+ * caller must release the batch.
+ */
 export function packRecords(
   records: readonly UnpackedRecord[],
   nowMs: number,
   options?: BuildOptions,
+  buffers?: BufferPool,
 ): Uint8Array {
   const capacityBytes = records.reduce((sum, record) => sum + maxPackedBytes(record), BATCH_HEADER_BYTES);
-  const builder = new BatchBuilder({ capacityBytes });
+  const builder = new BatchBuilder({ capacityBytes, buffers });
   for (const record of records) {
     builder.append(
       record.timestampMs ?? nowMs,

@@ -6,7 +6,7 @@
 
 import { Backoff } from '@tidemark/async';
 import type { TopicImage } from '@tidemark/controller';
-import { failure, isFailure, type Failure } from '@tidemark/core';
+import { failure, isFailure, occupiedBytesOf, releaseBytes, type Failure } from '@tidemark/core';
 import { addSequence } from '@tidemark/replica';
 import type { AcksOutput } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
@@ -140,16 +140,12 @@ export class PartitionWriter {
     const maxCount = isResend ? Math.min(this.#doubtCount, this.#maxRecords) : this.#maxRecords;
     const records = this.#queue.peek(maxCount, Math.min(MAX_BATCH_BYTES, replicas.maxBatchBytes(topic.name)));
     const isTransactional = transactionalId !== '';
-    const batch = packRecords(records, clock.wallMs(), {
-      producerId,
-      producerEpoch,
-      baseSequence: nextSequence,
-      isTransactional,
-    });
+    const header = { producerId, producerEpoch, baseSequence: nextSequence, isTransactional };
+    const batch = packRecords(records, clock.wallMs(), header, replicas.buffers);
     const { principal, host, clientId } = caller;
     const traceparent = this.#queue.firstWrite!.options.traceParent ?? '';
     const recordCount = records.length;
-    const release = streamMemory.charge(caller, batch.length, 'write');
+    const release = streamMemory.charge(caller, occupiedBytesOf(batch), 'write');
     const finish = (verdict: BatchVerdict): void => {
       release();
       this.#flightCount = 0;
@@ -171,6 +167,7 @@ export class PartitionWriter {
       },
       (result) => finish(judgeBatch({ recordCount, isResend, isShared }, result)),
     );
+    releaseBytes(batch);
     if (unsent !== undefined) finish(judgeUnsentBatch(recordCount, unsent));
   }
 

@@ -28,6 +28,7 @@ const WINDOW_BYTES = 4 * 1024 * 1024;
 
 export const produceRecordStream = definePublicStream({
   name: 'ProduceRecordStream',
+  borrowsBytes: true,
   open: (context: RecordsContext, stream: Stream): StreamHandler => new ProduceRecordStream(context, stream),
   liveness: (first) => first.start?.liveness,
 });

@@ -1,6 +1,6 @@
 // The memory of the records of one request, from their arrival until each of them has an outcome.
 
-import { occupiedBytesOf } from '@tidemark/core';
+import { BufferLease, occupiedBytesOf } from '@tidemark/core';
 import type { NewRecordOutput } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
 import type { ReleaseMemory } from '../../memory/memory-part.ts';
@@ -15,15 +15,23 @@ const MIN_MOVED_BYTES = 32 * 1024;
 
 type Context = Pick<NodeContext, 'quotas' | 'streamMemory'>;
 
+/** Returns any bytes of the records. All of them are views of the same message. */
+function findMessageView(records: readonly NewRecordOutput[]): Uint8Array | undefined {
+  for (const { key, value, headers } of records) {
+    const view = value ?? key ?? headers.find((header) => header.value !== undefined)?.value;
+    if (view !== undefined) return view;
+  }
+  return undefined;
+}
+
 /** Keys and values are views, which keep the whole message in memory even if it is mostly padding. */
 export function writeMemoryBytes(records: readonly NewRecordOutput[]): number {
   let contentBytes = 0;
   let items = records.length;
-  let view: Uint8Array | undefined;
+  const view = findMessageView(records);
   for (const record of records) {
     contentBytes += maxPackedBytes(record);
     items += record.headers.length;
-    view ??= record.value ?? record.key ?? record.headers.find(({ value }) => value !== undefined)?.value;
   }
   return REQUEST_BYTES + items * ITEM_BYTES + Math.max(contentBytes, view ? occupiedBytesOf(view) : 0);
 }
@@ -31,6 +39,8 @@ export function writeMemoryBytes(records: readonly NewRecordOutput[]): number {
 export class WriteMemory {
   readonly bytes: number;
   readonly #context: Context;
+  /** Keeps a borrowed message valid. */
+  readonly #lease = new BufferLease();
   #release: ReleaseMemory | undefined;
   #state: 'waiting' | 'granted' | 'throttled' | 'released' = 'waiting';
 
@@ -40,22 +50,10 @@ export class WriteMemory {
     this.#context = context;
     this.bytes = writeMemoryBytes(records);
     this.#release = streamMemory.tryReserve(caller, this.bytes, 'write');
-    if (this.#release !== undefined) {
-      this.#state = 'granted';
-      return;
-    }
-    // A waiting request is already in memory, so it counts like an open stream of its size.
-    const leave = streamMemory.admit(caller, this.bytes, 'write');
-    const cancel = streamMemory.wait(caller, this.bytes, 'write', (release) => {
-      leave();
-      this.#release = release;
-      this.#state = 'granted';
-      onGranted();
-    });
-    this.#release = () => {
-      cancel();
-      leave();
-    };
+    if (this.#release === undefined) this.#wait(caller, onGranted);
+    else this.#state = 'granted';
+    const view = findMessageView(records);
+    if (view !== undefined) this.#lease.retain(view);
   }
 
   get isWaiting(): boolean {
@@ -72,9 +70,27 @@ export class WriteMemory {
     this.#state = 'throttled';
   }
 
+  /** The keys and values of the records must not be read afterwards. */
   release(): void {
+    this.#lease.release();
     this.#release?.();
     this.#release = undefined;
     this.#state = 'released';
+  }
+
+  #wait(caller: Caller, onGranted: () => void): void {
+    const { streamMemory } = this.#context;
+    // A waiting request is already in memory, so it counts like an open stream of its size.
+    const leave = streamMemory.admit(caller, this.bytes, 'write');
+    const cancel = streamMemory.wait(caller, this.bytes, 'write', (release) => {
+      leave();
+      this.#release = release;
+      this.#state = 'granted';
+      onGranted();
+    });
+    this.#release = () => {
+      cancel();
+      leave();
+    };
   }
 }
