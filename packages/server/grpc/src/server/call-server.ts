@@ -15,7 +15,6 @@ import { dropDistantDeadlines } from '../grpc-internals/distant-deadlines.ts';
 import { peerName } from '../grpc-internals/server-call.ts';
 import { onServerSession } from '../grpc-internals/server-sessions.ts';
 import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
-import { messageDeadlineInterceptor } from './message-deadline.ts';
 import type { OpenCalls } from './open-calls.ts';
 import { pooledResponseInterceptor } from './pooled-responses.ts';
 import { requestReaderInterceptor } from './request-reader.ts';
@@ -61,11 +60,10 @@ export class CallServer {
       'grpc-node.max_session_memory': limits.maxSessionMemoryMb,
       'grpc.max_connection_idle_ms': limits.maxIdleMs,
       'grpc.enable_channelz': 0,
-      // The first two interceptors need the call object of grpc-js itself.
+      // The interceptors need the call object of grpc-js itself.
       interceptors: [
-        requestReaderInterceptor(received, windows, limits.maxRequestBytes),
+        requestReaderInterceptor(received, windows, limits),
         pooledResponseInterceptor(received.buffers),
-        messageDeadlineInterceptor(limits.beginTimeoutMs),
       ],
     });
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);

@@ -39,7 +39,7 @@ const LOWER_FACTORS = new Map([
 export function requestReaderInterceptor(
   memory: ReceiveMemory,
   windows: WeakMap<object, ReceiveWindow>,
-  maxRequestBytes: number,
+  { maxRequestBytes, beginTimeoutMs }: { readonly maxRequestBytes: number; readonly beginTimeoutMs: number },
 ): ServerInterceptor {
   const unpooled = new BufferPool({ maxIdleBytes: 0 });
   return (method, intercepted) => {
@@ -50,6 +50,7 @@ export function requestReaderInterceptor(
       unpooled,
       maxBytes: maxRequestBytes,
       decode: method.requestDeserialize,
+      timeoutMs: beginTimeoutMs,
       isSingle: !method.requestStream,
       keptFactor: method.requestStream ? 0 : (LOWER_FACTORS.get(method.path) ?? OBJECTS_FACTOR),
     });
@@ -66,6 +67,8 @@ interface RequestReaderOptions {
   readonly decode: (bytes: Buffer) => unknown;
   /** The call has a single request message, which the handler receives only after the end of the request stream. */
   readonly isSingle: boolean;
+  /** The time for a single request and the end of its stream, for which grpc-js would wait without a limit. */
+  readonly timeoutMs: number;
   /** The message counts with this multiple of its size until the call ends. */
   readonly keptFactor: number;
 }
@@ -76,6 +79,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   readonly #call: BaseCall;
   readonly #options: RequestReaderOptions;
   readonly #assembler: MessageAssembler;
+  readonly #deadline: NodeJS.Timeout | undefined;
   readonly #unread: UnreadData;
   /** Complete messages that were not passed on yet, in order. */
   readonly #queue: AssembledMessage[] = [];
@@ -111,6 +115,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#unread = new UnreadData(call.stream, options.memory, options.windows.get(this.connection), () =>
       this.#count(),
     );
+    this.#deadline = options.isSingle ? setTimeout(() => this.#onTimeout(), options.timeoutMs) : undefined;
     call.handleDataFrame = (data) => this.#onData(data);
     call.handleEndEvent = () => {
       this.#isHalfClosePending = true;
@@ -135,7 +140,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
         },
       });
     };
-    call.stream.once('close', () => this.#end());
+    call.stream.on('close', () => this.#end());
   }
 
   onMessage(listener: (message: unknown) => void, borrows: boolean): void {
@@ -220,6 +225,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     if (!isHalfClosed) return;
     this.#isHalfClosePending = false;
     this.#mayHaveBegun = true;
+    clearTimeout(this.#deadline);
     this.#onHalfClose();
   }
 
@@ -278,6 +284,11 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     else this.#call.stream.resume();
   }
 
+  #onTimeout(): void {
+    const details = `the request did not arrive within ${this.#options.timeoutMs} ms`;
+    this.#fail({ code: status.DEADLINE_EXCEEDED, details });
+  }
+
   #fail(failed: CallStatus): void {
     this.#end();
     this.#call.sendStatus(failed);
@@ -286,6 +297,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   #end(): void {
     if (this.#isDone) return;
     this.#isDone = true;
+    clearTimeout(this.#deadline);
     this.#options.memory.end(this);
     this.#unread.discard();
     this.#assembler.drop();
