@@ -231,6 +231,22 @@ describe('CommitTransaction with consumed records', () => {
   );
 
   it(
+    'refuses a delivery ID beyond the end of the log, whatever its leader epoch is',
+    scenario(async (fixture) => {
+      const step = await Step.receive(fixture, 4);
+      const { consumed } = step.copy('a');
+      const real = decodeRecordDelivery('id', consumed.deliveryIds[0]!);
+      for (const [broker, leaderEpoch] of [real.leaderEpoch, -1, 99].entries()) {
+        const deliveryIds = [encodeRecordDelivery({ ...real, leaderEpoch, offset: 5 })];
+        expect(await commit(fixture, broker, { consumed: { ...consumed, deliveryIds } })).to.include(
+          'ends at 5',
+        );
+      }
+      expect(await commit(fixture, 1, step.copy('a'))).to.equal('committed');
+    }),
+  );
+
+  it(
     'continues after records that retention has deleted @extended',
     scenario(async (fixture) => {
       const first = await Step.receive(fixture, 4);

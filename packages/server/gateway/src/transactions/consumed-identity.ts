@@ -9,7 +9,15 @@ import {
   type Caller,
   type ConsumerToken,
 } from '@tidemark/api';
-import { OFFSETS_TOPIC, partitionName, TidemarkError, type ErrorName } from '@tidemark/core';
+import {
+  isFailure,
+  OFFSETS_TOPIC,
+  partitionName,
+  TidemarkError,
+  type ErrorName,
+  type PartitionIndex,
+  type TopicId,
+} from '@tidemark/core';
 import { logService, transactionService } from '@tidemark/grpc';
 import type { ConsumedRecordsOutput } from '@tidemark/messages';
 import { digest, lookUpConsumed, type HistoryLookup } from './commit-history.ts';
@@ -25,6 +33,8 @@ import type { TransactionIdentity, TransactionProducer } from './transaction-ide
 /** Acknowledgements of earlier records may still be on their way through the consumer's stream. */
 const EARLIER_RECORDS_WAIT_MS = 1_000;
 const NOTIFY_TIMEOUT_MS = 1_000;
+/** The timestamp for which ListOffsets returns the high watermark. */
+const LATEST_TIMESTAMP = -1;
 const NEXT_STEP = 'This call stored nothing. Drop the records that you have, and resume the stream.';
 
 /** The client gets these errors as ABORTED. */
@@ -114,7 +124,10 @@ export class ConsumedIdentity implements TransactionIdentity {
   }
 
   async addOffsets(producer: TransactionProducer, limits: CallLimits): Promise<void> {
-    const checks = this.#ranges.map((range) => this.#requireInLog(range, limits));
+    const checks = this.#ranges.map(async (range) => {
+      await this.#requireInLog(range, limits);
+      await this.#requireBeforeEnd(range, limits);
+    });
     await Promise.all([this.#commitOffsets(producer, limits), ...checks]);
   }
 
@@ -167,6 +180,32 @@ export class ConsumedIdentity implements TransactionIdentity {
       limits,
       isRetriable,
     );
+  }
+
+  /** A client can make up a delivery ID, with which the group would skip future records. A local replica saves the request. */
+  async #requireBeforeEnd(
+    { topic, last: { topicId, partition, offset } }: NamedRange,
+    limits: CallLimits,
+  ): Promise<void> {
+    const local = this.#context.replicas.findPartition({
+      topic: undefined,
+      topicId: topicId as TopicId,
+      partition: partition as PartitionIndex,
+    });
+    if (!isFailure(local) && offset < local.log.logEndOffset) return;
+    const request = { partitions: [{ topic, topicId, partition, timestampMs: LATEST_TIMESTAMP }] };
+    const { results } = await this.#calls.callLeader(
+      { topic, partition },
+      logService.ListOffsets,
+      request,
+      limits,
+    );
+    const endOffset = results[0]!.offset;
+    if (offset >= endOffset)
+      throw abortedError(
+        'INVALID_RECORD_STATE',
+        `A delivery ID names offset ${offset}, but ${partitionName(topic, partition)} ends at ${endOffset}.`,
+      );
   }
 
   /** After a restore or an unclean election, the same offsets can hold other records, which must not be skipped. */
