@@ -1,6 +1,7 @@
 // The transactions of one `__transaction_state` partition: what `TransactionShard` cannot do alone, because it needs producer IDs from the
 // controller or other brokers.
 
+import { deferred, settledWithin, type Deferred } from '@tidemark/async';
 import { isFailure, failure, invariant, type Failure, type ProducerId } from '@tidemark/core';
 import {
   isDecided,
@@ -36,9 +37,14 @@ const CONCURRENT = failure('CONCURRENT_TRANSACTIONS', 'the transaction is being 
 /** Memory of a partition in a waiting request, without its name. */
 const PARTITION_BYTES = 64;
 
+/** How long InitProducerId waits for the markers of the previous transaction before its client has to retry. */
+const MARKER_WAIT_MS = 250;
+
 export class CoordinatedTransactions extends CoordinatedPartition<TransactionShardTypes> {
   readonly #shard: TransactionShard;
   readonly #parts: CoordinatedTransactionsOptions;
+  /** The IDs whose markers are being written. A request removes the entry that it waits for, so only one waits. */
+  readonly #completing = new Map<TransactionalId, Deferred>();
 
   constructor(options: CoordinatedPartitionOptions, parts: CoordinatedTransactionsOptions) {
     const shard = new TransactionShard(parts.settings, {
@@ -56,6 +62,24 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
   }
 
   override send(request: WithoutRequestId<TransactionRequest>): PendingResponse<Response> {
+    const completing =
+      request.type === 'initProducerId' ? this.#completing.get(request.transactionalId) : undefined;
+    if (completing === undefined) return this.#sendNow(request);
+    // CommitTransaction begins each transaction with this request, and would otherwise poll for the end of the last one.
+    this.#completing.delete(request.transactionalId);
+    let isCancelled = false;
+    let pending: PendingResponse<Response> | undefined;
+    const response = settledWithin(this.options.clock, [completing.promise], MARKER_WAIT_MS).then(() =>
+      isCancelled ? CONCURRENT : (pending = this.#sendNow(request)).response,
+    );
+    const cancel = (): void => {
+      isCancelled = true;
+      pending?.cancel();
+    };
+    return { response, cancel };
+  }
+
+  #sendNow(request: WithoutRequestId<TransactionRequest>): PendingResponse<Response> {
     const pending = super.send(request, payloadBytes(request));
     const response = pending.response.then((response) =>
       response === NEEDS_PRODUCER_ID ? this.#sendWithProducerId(request) : response,
@@ -128,10 +152,18 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
       committed: state === 'PrepareCommit',
     };
     const partitions = listPartitions(transaction.partitions);
-    if (
-      !(await this.#parts.markers.writeAll(partitions, marker, transaction.updateTimestampMs, this.sleeper))
-    )
-      return;
+    const completing = deferred();
+    this.#completing.set(transactionalId, completing);
+    const isWritten = await this.#parts.markers.writeAll(
+      partitions,
+      marker,
+      transaction.updateTimestampMs,
+      this.sleeper,
+    );
+    this.#completing.delete(transactionalId);
+    // The waiting request continues in a later microtask, so it follows `markersWritten`.
+    completing.resolve();
+    if (!isWritten) return;
     while (!this.sleeper.isClosed) {
       const request = { type: 'markersWritten', transactionalId, producerId, producerEpoch } as const;
       if (this.rejection() === undefined && (await this.submit(request).response).ok) return;
