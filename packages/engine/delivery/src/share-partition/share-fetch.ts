@@ -156,11 +156,14 @@ export class ShareFetchPath {
       if (acquireOptions.reportsStarts !== true && result.acquired[0]?.start === 'alone') break;
       maxRecords -= countRecords(result.acquired);
     }
+    // Storing the locks takes round trips to other brokers. Other fetches need the unused memory meanwhile.
+    const unusedBytes = Math.max(0, leftBytes);
+    this.#responses.release(unusedBytes);
     const response = (await Promise.all(results)).map((result, at) =>
       isFailure(result) ? result : partitions[at]!.deliveries.send(member, result, acquireOptions),
     );
     // The first batch may be larger than the reserved size. The budget is then overdrawn.
-    this.#responses.release(taken - shareFetchSizeBytes(response));
+    this.#responses.release(taken - unusedBytes - shareFetchSizeBytes(response));
     return response;
   }
 

@@ -145,6 +145,8 @@ function configOf(
     `broker.unreachable.timeout.ms=${unreachableMs}`,
     'authorizer.class.name=StandardAuthorizer',
     'allow.everyone.if.no.acl.found=true',
+    // A share fetch reserves this much, so it has to be less than `maxResponseBytes`.
+    `fetch.max.bytes=${768 * 1024}`,
     'offsets.topic.num.partitions=2',
     'transaction.state.log.num.partitions=2',
     'share.coordinator.state.topic.num.partitions=2',
