@@ -4,6 +4,17 @@ import { expect } from 'chai';
 import { CallLanes } from '../src/connect/call-lanes.ts';
 
 describe('lanes of calls', () => {
+  it('never fail a call whose work the running one has claimed', async () => {
+    const lanes = new CallLanes<number>(40);
+    const unblocked = deferred();
+    const calls = [0, 1, 2, 3].map((item) => lanes.run('a', 10, () => unblocked.promise, item));
+    expect(lanes.claim('a', () => true)).to.deep.equal([1, 2, 3]);
+    expect(await lanes.run('b', 10, () => Promise.resolve()).catch(String)).to.include('was not sent');
+    unblocked.resolve();
+    await Promise.all(calls);
+    expect(lanes.isIdle('a')).to.equal(true);
+  });
+
   it('run in order, and fail the newest calls of the longest lane at the limit', async () => {
     const lanes = new CallLanes(50);
     const unblocked = deferred();

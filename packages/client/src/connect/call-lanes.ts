@@ -4,24 +4,36 @@
 // progress cannot keep the others out.
 import { TidemarkError } from '@tidemark/core';
 
-interface WaitingCall {
+interface WaitingCall<Item> {
+  readonly item: Item | undefined;
   readonly bytes: number;
   readonly start: () => void;
   readonly fail: (error: TidemarkError) => void;
 }
 
 /** Exists while one of its calls runs. */
-interface Lane {
+interface Lane<Item> {
+  /** The calls that `claim` has returned, the oldest first. They are not part of `waitingBytes`. */
+  readonly claimed: WaitingCall<Item>[];
   /** The next calls, the oldest last. */
-  next: WaitingCall[];
+  next: WaitingCall<Item>[];
   /** The calls after those, the oldest first. */
-  later: WaitingCall[];
+  later: WaitingCall<Item>[];
   waitingBytes: number;
 }
 
-export class CallLanes {
+const oldest = <Item>({ next, later }: Lane<Item>): WaitingCall<Item> | undefined => next.at(-1) ?? later[0];
+
+function takeOldest<Item>(lane: Lane<Item>): WaitingCall<Item> | undefined {
+  if (lane.next.length === 0) [lane.next, lane.later] = [lane.later.reverse(), []];
+  const call = lane.next.pop();
+  lane.waitingBytes -= call?.bytes ?? 0;
+  return call;
+}
+
+export class CallLanes<Item = never> {
   readonly #limitBytes: number;
-  readonly #lanes = new Map<string, Lane>();
+  readonly #lanes = new Map<string, Lane<Item>>();
   #heldBytes = 0;
 
   constructor(limitBytes: number) {
@@ -33,15 +45,15 @@ export class CallLanes {
   }
 
   /** In an idle lane, `work` starts synchronously. Rejects with THROTTLING_QUOTA_EXCEEDED, without calling `work`, if there is no space. */
-  async run<T>(name: string, bytes: number, work: () => Promise<T>): Promise<T> {
+  async run<T>(name: string, bytes: number, work: () => Promise<T>, item?: Item): Promise<T> {
     this.#makeRoom(name, bytes);
     this.#heldBytes += bytes;
     const busy = this.#lanes.get(name);
-    const lane = busy ?? { next: [], later: [], waitingBytes: 0 };
+    const lane = busy ?? { claimed: [], next: [], later: [], waitingBytes: 0 };
     if (busy === undefined) this.#lanes.set(name, lane);
     else {
       lane.waitingBytes += bytes;
-      await new Promise<void>((start, fail) => lane.later.push({ bytes, start, fail }));
+      await new Promise<void>((start, fail) => lane.later.push({ item, bytes, start, fail }));
     }
     try {
       return await work();
@@ -51,14 +63,24 @@ export class CallLanes {
     }
   }
 
-  #startNext(name: string, lane: Lane): void {
-    if (lane.next.length === 0) [lane.next, lane.later] = [lane.later.reverse(), []];
-    const call = lane.next.pop();
-    if (call === undefined) this.#lanes.delete(name);
-    else {
-      lane.waitingBytes -= call.bytes;
-      call.start();
+  /**
+   * Lets the running call of a lane do the work of those behind it. Returns their items, up to the first call that
+   * has none or is not accepted. These calls still run in their turn, but no longer fail for lack of space.
+   */
+  claim(name: string, accepts: (item: Item) => boolean): Item[] {
+    const lane = this.#lanes.get(name)!;
+    const items: Item[] = [];
+    for (let item = oldest(lane)?.item; item !== undefined && accepts(item); item = oldest(lane)?.item) {
+      items.push(item);
+      lane.claimed.push(takeOldest(lane)!);
     }
+    return items;
+  }
+
+  #startNext(name: string, lane: Lane<Item>): void {
+    const call = lane.claimed.shift() ?? takeOldest(lane);
+    if (call === undefined) this.#lanes.delete(name);
+    else call.start();
   }
 
   #makeRoom(name: string, bytes: number): void {

@@ -114,7 +114,8 @@ export class Tidemark {
   /**
    * Stores all jobs and records that `work` adds with the option `transaction`, or none of them. Resolves with its result after the commit. If it
    * rejects with `TransactionOutcomeUnknown`, the transaction may have been committed. Transactions with the same queues and topics are committed
-   * one after the other. `sendTimeout` begins when `work` has returned. Rejects with the error of `work` or of a record, and with
+   * in order, and concurrent ones can share a commit. A refused record fails only its own transaction.
+   * `sendTimeout` begins when `work` has returned. Rejects with the error of `work` or of a record, and with
    * RECORD_LIST_TOO_LARGE above 32 MiB.
    */
   transaction<T>(work: (transaction: TransactionBuffer) => T): Promise<Awaited<T>> {

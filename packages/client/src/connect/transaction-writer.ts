@@ -1,9 +1,10 @@
 // Commits buffered transactions. Its transactional IDs are random: the group's generation fences the offsets of a process that has lost its
 // partitions (KIP-447), and the open transaction of a crashed process ends with its timeout.
 //
-// Transactions with the same topics are committed in order. Others run at the same time, each with a producer of its own. An open transaction
-// stops the readers of all its partitions, so one that a full queue refuses is aborted and repeated instead of waiting.
-import { retryOnThrow, Semaphore } from '@tidemark/async';
+// Transactions with the same topics are committed in order, and those that wait for their turn share a commit.
+// Others run at the same time, each with a producer of its own. An open transaction stops the readers of all its
+// partitions, so one that a full queue refuses is aborted and repeated instead of waiting.
+import { retryOnThrow, Semaphore, sleep } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER } from '@tidemark/record';
 import { newMemberId } from '../group/member-identity.ts';
@@ -22,6 +23,7 @@ import {
 } from '../transaction/transaction-errors.ts';
 import type { Transaction } from '../transaction/transaction.ts';
 import { CallLanes } from './call-lanes.ts';
+import { CommitGroup } from './commit-group.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { MAX_RECORD_BYTES } from './provisioner.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
@@ -44,6 +46,15 @@ export interface CompletingJob {
   acceptIn(producer: TransactionalProducer): Promise<void>;
 }
 
+/** A transaction that can share its commit with its neighbors in a lane. */
+interface GroupMember {
+  readonly writes: readonly BufferedWrite[];
+  readonly bytes: number;
+  readonly deadline: SendDeadline;
+  /** Resolves with undefined if the group was certainly not committed. Each member then tries alone. */
+  outcome?: Promise<StoredChecks | undefined>;
+}
+
 /** A transaction with the state of its attempts. */
 interface Commit {
   readonly writes: readonly BufferedWrite[];
@@ -51,7 +62,7 @@ interface Commit {
   /** The `transaction.timeout.ms` of its next attempt. */
   timeoutMs: number;
   /** Aborted at the deadline, and when the client is closed. */
-  readonly stop: AbortSignal;
+  readonly stop: AbortController;
   /** The topics that have refused a record. Further attempts write to them first, and to the others only if that succeeds. */
   readonly rejections: Map<string, TidemarkError>;
   /** Those of the last attempt. */
@@ -60,7 +71,21 @@ interface Commit {
   producer: Producer | undefined;
   /** The running attempt has stored all records, so it may be committed. */
   isEnding: boolean;
+  /** This or an earlier attempt has got that far. */
+  hasRequestedCommit: boolean;
 }
+
+const newCommit = (writes: Commit['writes'], consumed: Commit['consumed'], timeoutMs: number): Commit => ({
+  writes,
+  consumed,
+  timeoutMs,
+  stop: new AbortController(),
+  rejections: new Map(),
+  receipts: new Map(),
+  producer: undefined,
+  isEnding: false,
+  hasRequestedCommit: false,
+});
 
 type StoredChecks = ReadonlyMap<NonNullable<BufferedWrite['onStored']>, Promise<Receipt>>;
 
@@ -91,6 +116,9 @@ const hasOffsets = (consumed: Commit['consumed']): consumed is ConsumedOffsets =
   consumed !== undefined && 'offsets' in consumed;
 
 const isInFlow = ({ flow }: BufferedWrite): boolean => flow !== undefined;
+
+const setUpAll = (writes: readonly BufferedWrite[]): Promise<unknown> =>
+  Promise.all([...new Set(writes.map(({ setUp }) => setUp))].map((setUp) => setUp()));
 
 const hasJobId = ({ record }: BufferedWrite): boolean =>
   record.headers.some(({ key }) => key === JOB_ID_HEADER);
@@ -123,7 +151,7 @@ export class TransactionWriter {
   readonly #idPrefix: string;
   readonly #stalled: WriteStallDetector;
   readonly #timeoutMs: number;
-  readonly #lanes = new CallLanes(MAX_WAITING_BYTES);
+  readonly #lanes = new CallLanes<GroupMember>(MAX_WAITING_BYTES);
   readonly #attempts = new Semaphore(MAX_PRODUCERS);
   readonly #producers = new Set<Producer>();
   /** By their transaction timeout. */
@@ -162,15 +190,19 @@ export class TransactionWriter {
     // Jobs that run at the same time have no order, and neither have flows.
     const isUnordered = isJob(consumed) || (consumed === undefined && writes.every(isInFlow));
     const turns = isUnordered ? `${lane} (job ${++this.#completionCount})` : lane;
+    const canShare = consumed === undefined && deadline.signal === undefined && !writes.some(isInFlow);
+    const member: GroupMember | undefined = canShare ? { writes, bytes, deadline } : undefined;
+    const commitInTurn = async (): Promise<StoredChecks> => {
+      const shared = member && (await (member.outcome ?? this.#startGroup(lane, member)));
+      if (shared !== undefined) return shared;
+      await deadline.waitForSetUp(lane, setUpAll(writes));
+      return this.#commitUntil(deadline, newCommit(writes, consumed, timeoutMs), canRepeat);
+    };
     // A transaction's turn comes by its deadline, because those before it have earlier ones.
-    const checks = await this.#lanes.run(turns, bytes, async () => {
-      await deadline.waitForSetUp(
-        lane,
-        Promise.all([...new Set(writes.map(({ setUp }) => setUp))].map((setUp) => setUp())),
-      );
-      return this.#commitUntil(deadline, writes, consumed, timeoutMs);
-    });
+    const checks = await this.#lanes.run(turns, bytes, commitInTurn, member);
+    const ownChecks = new Set(writes.map(({ onStored }) => onStored));
     for (const [onStored, receipt] of checks) {
+      if (!ownChecks.has(onStored)) continue;
       const checking = onStored((await receipt).topicId);
       if (checking !== undefined) await deadline.isMetBy(checking);
     }
@@ -189,26 +221,49 @@ export class TransactionWriter {
     );
   }
 
+  /** Commits `first` together with the transactions behind it. Resolves with undefined if it has to try alone. */
+  async #startGroup(lane: string, first: GroupMember): Promise<StoredChecks | undefined> {
+    // The callers of the previous group have just been answered, and may begin their next transactions in this turn.
+    await sleep(clockOf(this.#options), 0);
+    const group = new CommitGroup();
+    const joins = ({ writes, bytes, deadline }: GroupMember): boolean =>
+      deadline.atMs >= first.deadline.atMs && group.add(writes, bytes);
+    // The group ends at the deadline of `first`. If that is near, the others would risk an unknown outcome.
+    const hasTime = 2 * first.deadline.leftMs > first.deadline.timeoutMs;
+    const others = hasTime && joins(first) ? this.#lanes.claim(lane, joins) : [];
+    if (others.length === 0) return undefined;
+    const outcome = this.#commitGroup(lane, group, first.deadline);
+    for (const other of others) other.outcome = outcome;
+    return outcome;
+  }
+
+  /** Makes only one attempt, because a record that is refused must fail or delay no transaction before its own. */
+  async #commitGroup(
+    lane: string,
+    { writes }: CommitGroup,
+    deadline: SendDeadline,
+  ): Promise<StoredChecks | undefined> {
+    const commit = newCommit(writes, undefined, TRANSACTION_TIMEOUT_MS);
+    try {
+      await deadline.waitForSetUp(lane, setUpAll(writes));
+      return await this.#commitUntil(deadline, commit, () => false);
+    } catch (error) {
+      const mayBeCommitted = error instanceof TransactionOutcomeUnknown || error instanceof ProducerFenced;
+      if (commit.hasRequestedCommit && (mayBeCommitted || !(hasTimedOut(error) || canRepeat(commit, error))))
+        throw error;
+      return undefined;
+    }
+  }
+
   async #commitUntil(
     deadline: SendDeadline,
-    writes: readonly BufferedWrite[],
-    consumed: Commit['consumed'],
-    timeoutMs: number,
+    commit: Commit,
+    repeats: typeof canRepeat,
   ): Promise<StoredChecks> {
-    const stop = new AbortController();
-    const commit: Commit = {
-      writes,
-      consumed,
-      timeoutMs,
-      stop: stop.signal,
-      rejections: new Map(),
-      receipts: new Map(),
-      producer: undefined,
-      isEnding: false,
-    };
+    const { stop } = commit;
     const { random = Math.random } = this.#options;
     const isRetriable = (error: unknown): boolean =>
-      !(error instanceof TransactionOutcomeUnknown) && canRepeat(commit, error);
+      !(error instanceof TransactionOutcomeUnknown) && repeats(commit, error);
     const policy = { ...REPEAT_BACKOFF, random, isRetriable, signal: stop.signal };
     this.#running.add(stop);
     const committed = retryOnThrow(clockOf(this.#options), policy, () =>
@@ -230,7 +285,7 @@ export class TransactionWriter {
 
   async #attempt(commit: Commit): Promise<StoredChecks> {
     if (this.#isClosed) throw closedError();
-    commit.stop.throwIfAborted();
+    commit.stop.signal.throwIfAborted();
     const idle = this.#idle.get(commit.timeoutMs) ?? [];
     this.#idle.set(commit.timeoutMs, idle);
     const producer = idle.pop() ?? this.#newProducer(commit.timeoutMs);
@@ -254,7 +309,7 @@ export class TransactionWriter {
       throw error;
     } finally {
       commit.producer = undefined;
-      if (isUsable && !commit.stop.aborted) idle.push(producer);
+      if (isUsable && !commit.stop.signal.aborted) idle.push(producer);
       for (const topic of topics) this.#stalled.ended(topic);
     }
   }
@@ -310,7 +365,7 @@ async function storeAll(
   const flows = [...new Set(writes.flatMap(({ flow }) => flow ?? []))];
   const plain = flows.length === 0 ? writes : writes.filter((write) => !isInFlow(write));
   const refused = new Set(rejections.keys());
-  stop.throwIfAborted();
+  stop.signal.throwIfAborted();
   if (refused.size > 0) await store(plain.filter(({ record }) => refused.has(record.topic)));
   await Promise.all([
     store(plain.filter(({ record }) => !refused.has(record.topic))),
@@ -320,8 +375,9 @@ async function storeAll(
   if (flows.length > 0) await Promise.all(flows.map((flow) => producer.writeInTransaction(flow.addParents)));
   // Last, so that a transaction that waits for a full queue does not hold its job.
   if (isJob(consumed)) await producer.writeInTransaction((own) => consumed.acceptIn(own));
-  stop.throwIfAborted();
+  stop.signal.throwIfAborted();
   commit.isEnding = true;
+  commit.hasRequestedCommit = true;
   return checks;
 }
 
