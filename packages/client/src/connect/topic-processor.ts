@@ -14,6 +14,7 @@ import { buildDeadLetter } from './dead-letter.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { UnrecoverableError } from './retries.ts';
 import { withRetryMetadata, parseRetryMetadata, type RetryMetadata } from './retry-metadata.ts';
+import { BASE_ROUND_RECORDS, RoundSize } from './round-size.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
 import { TopicEvent } from './topic-event.ts';
@@ -52,7 +53,6 @@ interface Round {
 
 const newRound = (): Round => ({ records: [], writes: [], notes: [], sizeBytes: 0 });
 
-const MAX_ROUND_RECORDS = 500;
 /** Limits the delay of results and rebalances. */
 const MAX_ROUND_MS = 1_000;
 /** How long a poll waits for records. This is also the interval at which the position is committed while no record matches the group's bindings. */
@@ -90,6 +90,7 @@ export class TopicProcessor<T> implements WorkerLoop {
    * first round in the partition.
    */
   readonly #suspectsTo = new Map<number, number>();
+  readonly #roundSize = new RoundSize();
   #round: Promise<void> = Promise.resolve();
   #running: TopicEvent<T> | undefined;
   #isSubscribed = false;
@@ -147,7 +148,7 @@ export class TopicProcessor<T> implements WorkerLoop {
     this.#isSubscribed = true;
     try {
       return await this.#consumer.poll({
-        maxRecords: MAX_ROUND_RECORDS,
+        maxRecords: this.#roundSize.records,
         timeoutMs: this.#resumeDue(),
         signal,
       });
@@ -182,7 +183,8 @@ export class TopicProcessor<T> implements WorkerLoop {
     let round = newRound();
     try {
       const stopped = await this.#takeOver(records);
-      const endMs = clock.monotonicMs() + MAX_ROUND_MS;
+      const startMs = clock.monotonicMs();
+      const endMs = startMs + MAX_ROUND_MS;
       for (const record of records) {
         if (stopped.has(record.partition)) continue;
         const mustStop =
@@ -201,9 +203,12 @@ export class TopicProcessor<T> implements WorkerLoop {
         await this.#commit(round);
         round = newRound();
       }
+      const handledMs = clock.monotonicMs();
       await this.#commit(round);
+      this.#roundSize.committed(round.records.length, handledMs - startMs, clock.monotonicMs() - handledMs);
       if (!closing.aborted) await this.#commitFiltered();
     } catch (error) {
+      this.#roundSize.failed();
       this.#consumer.seekToCommitted();
       if (error instanceof TidemarkError && RECORD_ERRORS.has(error.error)) this.#rejected(round, error);
       else if (!(error instanceof CommitFailed && REBALANCE_ERRORS.has(error.error))) throw error;
@@ -212,11 +217,15 @@ export class TopicProcessor<T> implements WorkerLoop {
 
   /** Before the first round in a partition: reads the note of the previous owner, or leaves one. Returns the partitions that wait for a retry. */
   async #takeOver(records: readonly SourceRecord[]): Promise<Set<number>> {
-    const ranges = new Map<number, { readonly first: SourceRecord; readonly lastOffset: number }>();
+    const ranges = new Map<
+      number,
+      { readonly first: SourceRecord; readonly lastOffset: number; readonly count: number }
+    >();
     for (const record of records) {
       const { partition, offset } = record;
       if (this.#suspectsTo.has(partition)) continue;
-      ranges.set(partition, { first: ranges.get(partition)?.first ?? record, lastOffset: offset });
+      const { first = record, count = 0 } = ranges.get(partition) ?? {};
+      if (count < BASE_ROUND_RECORDS) ranges.set(partition, { first, lastOffset: offset, count: count + 1 });
     }
     const waiting = new Set<number>();
     if (ranges.size === 0) return waiting;
@@ -341,6 +350,8 @@ export class TopicProcessor<T> implements WorkerLoop {
 
   /** A broker has rejected one of the round's writes. Throws if that is a dead letter: its record must not be skipped. */
   #rejected({ records }: Round, cause: TidemarkError): void {
+    // Smaller rounds narrow the search first.
+    if (records.length > BASE_ROUND_RECORDS) return;
     if (records.length > 1) {
       for (const { partition, offset } of records) this.#suspectsTo.set(partition, offset);
       return;
