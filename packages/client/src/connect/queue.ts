@@ -22,7 +22,7 @@ import {
 } from '../admin/queue-options.ts';
 import type { Binding } from '../binding.ts';
 import { partitionForKey } from '../producer/partitioner.ts';
-import { MAX_PREFETCH_WAIT_MS } from '../queue/job-prefetch-window.ts';
+import { NEAR_PREFETCH_WAIT_MS } from '../queue/job-prefetch-window.ts';
 import {
   createPropertyCheck,
   requireKnownProperties,
@@ -421,8 +421,8 @@ export class Queue<T = unknown, R = unknown> {
   pause(): Promise<void> {
     return this.#clients.call(async () => {
       await this.#alter({ paused: true });
-      // Workers start or release the jobs that they have fetched ahead, or that are on their way.
-      await sleep(this.#clients.clock, 2 * MAX_PREFETCH_WAIT_MS);
+      // Jobs may still be on their way to workers, followed by the notice to release those that have not started.
+      await sleep(this.#clients.clock, 2 * NEAR_PREFETCH_WAIT_MS);
     });
   }
 

@@ -43,8 +43,6 @@ export interface RemoteWorker extends JobDemand {
 
 export interface RemoteOptions {
   readonly worker: RemoteWorker;
-  /** How much data each broker may send ahead, in bytes. */
-  readonly fetchBytes: number;
   /** See `RemoteMember` for this field and the next two. */
   readonly memberId: string;
   readonly onFenced: () => void;

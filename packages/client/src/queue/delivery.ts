@@ -38,6 +38,7 @@ export class ShareDelivery<K, V> {
   /** Offset of the next record to read. Infinity after the last one. */
   #next: number;
   #recordCount = 0;
+  #inflatedBytes = 0;
   #cursor: RecordCursor | undefined;
 
   constructor(options: ShareDeliveryOptions<K, V>) {
@@ -55,6 +56,11 @@ export class ShareDelivery<K, V> {
     return this.#recordCount;
   }
 
+  /** The batches, and the decompressed copy of the one that is being read. */
+  get heldBytes(): number {
+    return this.sizeBytes + this.#inflatedBytes;
+  }
+
   get staleAtMs(): number {
     return this.#options.staleAtMs;
   }
@@ -70,10 +76,10 @@ export class ShareDelivery<K, V> {
       if (offset < this.#next) continue;
       const { deliveryCount } = acquired[this.#at]!;
       this.#advanceTo(offset + 1);
-      return {
-        record: new ConsumerRecord(locked.topic, locked.partition, cursor, deserializers),
-        locked: lockedRecords(locked, offset, offset, deliveryCount),
-      };
+      const record = new ConsumerRecord(locked.topic, locked.partition, cursor, deserializers);
+      const buffer = record.valueBytes?.buffer;
+      if (buffer !== undefined) this.#inflatedBytes = buffer === batches.buffer ? 0 : buffer.byteLength;
+      return { record, locked: lockedRecords(locked, offset, offset, deliveryCount) };
     }
     const { failure } = cursor;
     for (const records of this.takeRest()) {

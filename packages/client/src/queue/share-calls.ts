@@ -72,6 +72,7 @@ export class ShareCalls {
   readonly #streams = new Map<string, OpenStream>();
   readonly #onCancelled: ((records: CancelledRecordsOutput) => void) | undefined;
   readonly #onFenced: (() => void) | undefined;
+  readonly #onPaused: (() => void) | undefined;
   #lastId = 0;
 
   constructor({
@@ -79,12 +80,15 @@ export class ShareCalls {
     clock,
     onCancelled,
     onFenced,
+    onPaused,
   }: {
     readonly connections: Pick<Connections, 'channel'>;
     readonly clock: Clock;
     readonly onCancelled?: (records: CancelledRecordsOutput) => void;
     readonly onFenced?: (() => void) | undefined;
+    readonly onPaused?: () => void;
   }) {
+    this.#onPaused = onPaused;
     this.#onFenced = onFenced;
     this.#onCancelled = onCancelled;
     this.#connections = connections;
@@ -159,10 +163,12 @@ export class ShareCalls {
     const stream: Stream = this.#connections.channel(address).stream(logService.ShareStream);
     const open: OpenStream = { address, stream, pending: new Map(), hasResponded: false, next: undefined };
     this.#streams.set(address, open);
-    stream.on('data', ({ results, cancelled, fenced }) => {
+    stream.on('data', ({ results, cancelled, fenced, paused }) => {
       if (this.#onFenced !== undefined && (fenced || results.some(isFenced))) this.#onFenced();
       open.hasResponded = true;
       if (cancelled !== null) this.#onCancelled?.(cancelled);
+      // The records of an earlier message of this turn have not reached the consumer yet.
+      if (paused && this.#onPaused !== undefined) this.#clock.setTimer(0, this.#onPaused);
       for (const result of results) {
         const pending = open.pending.get(result.correlationId);
         open.pending.delete(result.correlationId);

@@ -50,7 +50,8 @@ export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
   readonly onError?: ((error: unknown, job?: ShareRecord<K, V>) => void) | undefined;
   /**
    * For `share.acquire.mode=record_limit`, with `max.poll.records` as the number of concurrent jobs. While jobs take less than 50 ms, fetches 5 ms of work
-   * beyond that limit. Records that have not started after 50 ms are released. Default: false.
+   * beyond that limit. Records that have not started after 50 ms are released. If fetches take 15 ms or more, both times
+   * grow with them, up to 600 ms and 1 s. Default: false.
    */
   readonly prefetchesShortJobs?: boolean | undefined;
   /** The jobs run in another process. @internal */
@@ -130,6 +131,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       ...this.#wiring,
       connections: this.#wiring.recordConnections,
       onCancelled: (records) => this.#cancelled.reported(records),
+      onPaused: () => this.#fetcher.releasePrefetched(),
       onFenced: options.remote?.onFenced,
     });
     this.#replies = new ReplySender(options, new LeaderCalls({ ...this.#wiring, ...this.#settings }));
@@ -139,8 +141,11 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     this.#acknowledger = new Acknowledger(acknowledging);
     const { remote } = options;
     this.#takeover = remote?.resume && this.#createTakeover(acknowledging, remote.memberId, remote.resume);
+    const slots = (): number => remote?.demand.slots ?? this.#settings.maxRecords;
     const prefetch =
-      options.prefetchesShortJobs === true ? new JobPrefetchWindow(this.#settings.maxRecords) : undefined;
+      options.prefetchesShortJobs === true
+        ? new JobPrefetchWindow({ slots, isRemote: remote !== undefined })
+        : undefined;
     this.#fetcher = new ShareFetcher<K, V>({
       ...parts,
       acknowledger: this.#acknowledger,

@@ -1,6 +1,6 @@
 // Fetches records of a share group ahead of the application, with one long poll to each broker that leads assigned partitions.
 //
-// Contract: records that the application does not take within half of their lock time, or with a `JobPrefetchWindow` within moments, are returned to
+// Contract: records that the application does not take within half of their lock time, or with a `JobPrefetchWindow` within its limits, are returned to
 // the group. Nothing is fetched then until the application requests more.
 import { Backoff, settledWithin, sleep } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
@@ -14,17 +14,23 @@ import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 import type { Acknowledger } from './acknowledger.ts';
 import { ShareDelivery, type DeliveredRecord } from './delivery.ts';
-import { MAX_PREFETCH_WAIT_MS, type JobPrefetchWindow } from './job-prefetch-window.ts';
+import { MAX_PREFETCH_BYTES, type JobPrefetchWindow } from './job-prefetch-window.ts';
 import { isSuspect, JobStartReporter } from './job-start-reporter.ts';
 import type { RecordLock } from './locked-records.ts';
 import type { ShareCalls } from './share-calls.ts';
 
 /** Replaces `max.poll.records` of an exact limit, for an application whose capacity changes. */
 export interface JobDemand {
+  /** How many jobs the application can run at the same time. */
+  readonly slots: number;
   /** How many more jobs the application can start now. */
   readonly freeSlots: number;
   /** The application has no memory for another job at the moment, so fetched records have to wait. */
   readonly isBehind: boolean;
+  /** The memory that is available for fetched records. With 0, fetches are small, and only for free slots. */
+  readonly spareBytes: number;
+  /** Reports the memory of all records that are fetched, but not taken. */
+  onBuffered(bytes: number): void;
 }
 
 export interface ShareFetcherOptions<K, V> {
@@ -70,6 +76,9 @@ interface LongPoll {
  */
 const RETRIABLE_FOR_FETCH: ReadonlySet<string> = new Set(['FENCED_STATE_EPOCH', 'RESOURCE_NOT_FOUND']);
 
+/** Replaces `fetch.max.bytes` while the application has no spare memory. */
+const SCARCE_FETCH_BYTES = 32 * 1024;
+
 export class ShareFetcher<K, V> {
   readonly #options: ShareFetcherOptions<K, V>;
   readonly #deliveries = new Set<ShareDelivery<K, V>>();
@@ -90,6 +99,8 @@ export class ShareFetcher<K, V> {
   /** The application does not request records. */
   #isPaused = false;
   #leaderCount = 0;
+  /** All prefetched records are released unless the application takes one before this time. */
+  #stalledAtMs = Infinity;
   readonly #backoff: Backoff;
 
   constructor(options: ShareFetcherOptions<K, V>) {
@@ -104,6 +115,7 @@ export class ShareFetcher<K, V> {
   assign(memberId: string, partitions: readonly AssignedPartition[]): void {
     if (memberId !== this.#memberId) {
       this.#deliveries.clear();
+      this.#reportMemory();
       this.#starts.flush();
     }
     this.#memberId = memberId;
@@ -118,6 +130,7 @@ export class ShareFetcher<K, V> {
     const wasPaused = this.#isPaused;
     this.#isPaused = false;
     const taken = this.#starts.takeConfirmed() ?? (this.#starts.isConfirming ? undefined : this.#next());
+    this.#reportMemory();
     // With an exact limit, the record that was taken needs its place until the job has ended.
     if (taken !== undefined && this.#options.settings.isExact) return taken;
     if (wasPaused || (this.#polls.size < this.#leaderCount && this.#isLow())) this.#poll();
@@ -132,9 +145,34 @@ export class ShareFetcher<K, V> {
       if (this.#starts.isBlocked(delivery.start)) continue;
       const next = delivery.next();
       if (delivery.recordCount === 0) this.#deliveries.delete(delivery);
-      if (next !== undefined) return this.#starts.begin(next, delivery.start);
+      if (next === undefined) continue;
+      this.#expectProgress(nowMs);
+      return this.#starts.begin(next, delivery.start);
     }
     return undefined;
+  }
+
+  /** The group was paused, so the jobs that wait for a slot must not start. */
+  releasePrefetched(): void {
+    if (this.#options.prefetch === undefined) return;
+    for (const delivery of this.#deliveries) this.#releaseStale(delivery);
+    this.#poll();
+  }
+
+  #expectProgress(nowMs: number): void {
+    this.#stalledAtMs = nowMs + (this.#options.prefetch?.stallMs ?? Infinity);
+  }
+
+  #releaseAtMs({ staleAtMs, start }: ShareDelivery<K, V>): number {
+    return isSuspect(start) ? staleAtMs : Math.min(staleAtMs, this.#stalledAtMs);
+  }
+
+  #reportMemory(): void {
+    const { demand } = this.#options;
+    if (demand === undefined) return;
+    let bytes = 0;
+    for (const { heldBytes } of this.#deliveries) bytes += heldBytes;
+    demand.onBuffered(bytes);
   }
 
   /** A job is acknowledged or lost. With an exact limit, there may be capacity for another record. */
@@ -185,6 +223,7 @@ export class ShareFetcher<K, V> {
 
   #release(delivery: ShareDelivery<K, V>): void {
     this.#deliveries.delete(delivery);
+    this.#reportMemory();
     for (const records of delivery.takeRest()) void this.#options.acknowledger.send(records, 'release');
   }
 
@@ -234,35 +273,42 @@ export class ShareFetcher<K, V> {
     return [...leaders.values()];
   }
 
-  /**
-   * Undefined if more than half of the broker's share is already here. An exact limit is not divided, so that it can be used if only one broker has
-   * records, and includes those in progress.
-   */
+  /** Undefined if more than half of the broker's share is already here. */
   #wanted(
     { id }: Leader,
     leaderCount: number,
   ): { readonly maxRecords: number; readonly maxBytes: number } | undefined {
-    const { settings, prefetch } = this.#options;
-    const { maxRecords, isExact } = settings;
-    const ahead = Math.ceil((prefetch?.size ?? 0) / leaderCount);
-    const mostRecords = isExact ? this.#freeSlots + ahead : Math.ceil(maxRecords / leaderCount);
-    const mostBytes = Math.ceil(settings.maxBytes / leaderCount);
-    let records = isExact ? this.#recordCount : 0;
-    let bytes = 0;
+    const { settings, prefetch, demand } = this.#options;
+    let [records, bytes] = [0, 0];
     for (const delivery of this.#deliveries) {
       if (delivery.brokerId !== id) continue;
-      if (!isExact && !this.#starts.waitsForJob(delivery.start)) records += delivery.recordCount;
+      if (!this.#starts.waitsForJob(delivery.start)) records += delivery.recordCount;
       bytes += delivery.sizeBytes;
     }
-    if (records >= mostRecords || records * 2 > mostRecords || bytes * 2 > mostBytes) return undefined;
-    return { maxRecords: mostRecords - records, maxBytes: mostBytes - bytes };
+    const spareBytes = demand?.spareBytes ?? Infinity;
+    const ahead = spareBytes === 0 ? 0 : (prefetch?.size ?? 0);
+    const limitBytes = Math.min(spareBytes || SCARCE_FETCH_BYTES, ahead > 0 ? MAX_PREFETCH_BYTES : Infinity);
+    const maxBytes = refill(bytes, Math.ceil(Math.min(settings.maxBytes, limitBytes) / leaderCount));
+    const maxRecords = settings.isExact
+      ? this.#wantedJobs(ahead, leaderCount)
+      : refill(records, Math.ceil(settings.maxRecords / leaderCount));
+    return maxRecords > 0 && maxBytes > 0 ? { maxRecords, maxBytes } : undefined;
+  }
+
+  /** The brokers share the window. Each is asked for all free slots, because it may be the only one with jobs. */
+  #wantedJobs(ahead: number, leaderCount: number): number {
+    const [held, limit] = [this.#recordCount, this.#freeSlots + ahead];
+    // A distant worker would run out of jobs if it waited until half of them are gone.
+    const missing = ahead > 0 && this.#options.prefetch!.isDistant ? limit - held : refill(held, limit);
+    const missingAhead = Math.min(missing, ahead);
+    return missing - missingAhead + Math.ceil(missingAhead / leaderCount);
   }
 
   async #fetch(
     { id, address, partitions }: LeaderWithPartitions,
     wanted: { readonly maxRecords: number; readonly maxBytes: number },
   ): Promise<void> {
-    const { settings, calls, clock, metadata } = this.#options;
+    const { settings, calls, clock, metadata, prefetch } = this.#options;
     const { groupId, maxWaitMs, isExact: exact, requestTimeoutMs } = settings;
     const memberId = this.#memberId;
     const named = partitions.map(({ topic, topicId, partition }) => {
@@ -288,6 +334,8 @@ export class ShareFetcher<K, V> {
       this.#starts.isUrgent = response.rateLimited;
       const { lockDurationMs: lockMs, waitedMs, deliveryLimit } = response;
       const lock = { memberId, deliveryLimit, lockMs, lockedUntilMs: sentMs + waitedMs + lockMs };
+      if (response.results.some(({ acquired }) => acquired.length > 0))
+        prefetch?.fetched(clock.monotonicMs() - sentMs - waitedMs, response.activeLimited);
       for (const result of response.results) this.#received(id, result, lock);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
@@ -335,8 +383,10 @@ export class ShareFetcher<K, V> {
     for (const delivery of deliveries) {
       if (this.#isSurplus(delivery)) this.#release(delivery);
       else {
+        if (this.#recordCount === 0) this.#expectProgress(this.#options.clock.monotonicMs());
         this.#deliveries.add(delivery);
-        this.#timer.setAt(delivery.staleAtMs);
+        this.#reportMemory();
+        this.#timer.setAt(this.#releaseAtMs(delivery));
         onUpdate();
       }
     }
@@ -363,7 +413,8 @@ export class ShareFetcher<K, V> {
     const { prefetch, clock } = this.#options;
     const halfMs = lockedUntilMs - lockMs / 2;
     if (prefetch === undefined || start !== 'SHARE_START_RULE_REPORT') return halfMs;
-    return Math.min(halfMs, clock.monotonicMs() + MAX_PREFETCH_WAIT_MS);
+    const nowMs = clock.monotonicMs();
+    return Math.min(halfMs, nowMs + prefetch.maxWaitMs(nowMs - (lockedUntilMs - lockMs)));
   }
 
   /** Another broker was faster. Other consumers should get these records at once, unless this one finishes them within moments. */
@@ -378,7 +429,8 @@ export class ShareFetcher<K, V> {
   #tick(): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const delivery of [...this.#deliveries]) {
-      if (delivery.staleAtMs > nowMs) this.#timer.setAt(delivery.staleAtMs);
+      const releaseAtMs = this.#releaseAtMs(delivery);
+      if (releaseAtMs > nowMs) this.#timer.setAt(releaseAtMs);
       else {
         // Others may have time for these records. The application may well be waiting for a job if they are blocked.
         this.#isPaused ||= !this.#starts.isBlocked(delivery.start);
@@ -402,6 +454,9 @@ export class ShareFetcher<K, V> {
     onError(new TidemarkError(error.error, `${name}: ${error.detail}`, { cause: error }));
   }
 }
+
+/** Returns what is missing to the limit once at least half of it is, so that fetches are not tiny. */
+const refill = (held: number, limit: number): number => (2 * held > limit ? 0 : limit - held);
 
 const areSame = (one: readonly AssignedPartition[], other: readonly AssignedPartition[]): boolean =>
   one.length === other.length &&

@@ -19,9 +19,10 @@ class Fixture {
   readonly returned: number[] = [];
   readonly errors: string[] = [];
   inProgress = 0;
+  maxBytes = 0;
   readonly fetcher: ShareFetcher<Uint8Array, Uint8Array>;
 
-  constructor(maxRecords: number) {
+  constructor(maxRecords: number, more: Partial<Options> = {}) {
     const config = { 'max.poll.records': maxRecords, 'share.acquire.mode': 'record_limit' } as const;
     const metadata = {
       leader: (_topic: string, partition: number) => ({ id: partition, address: `broker-${partition}` }),
@@ -30,9 +31,13 @@ class Fixture {
     };
     const calls = {
       endWaits: (address: string) => this.endedWaits.push(address),
-      fetch: (_address: string, { partitions = [], maxRecords: wanted = 0 }: ShareFetchRequest) =>
+      fetch: (
+        _address: string,
+        { partitions = [], maxRecords: wanted = 0, maxBytes = 0 }: ShareFetchRequest,
+      ) =>
         new Promise((resolve) => {
           const { partition = 0 } = partitions[0]!;
+          this.maxBytes = maxBytes;
           this.polls.set(partition, wanted);
           this.#responses.set(partition, resolve);
         }),
@@ -57,6 +62,7 @@ class Fixture {
       onError: ({ error }) => this.errors.push(error),
       inProgress: () => this.inProgress,
       offsetsInProgress: () => [],
+      ...more,
     });
     this.fetcher.assign(
       'me',
@@ -105,6 +111,17 @@ describe('the fetches of a share consumer with an exact limit', () => {
     expect(fixture.errors).to.deep.equal(['TOPIC_AUTHORIZATION_FAILED']);
     await quiet();
     expect([...fixture.polls.keys()]).to.include(1);
+  });
+
+  it('limit the bytes of prefetched jobs, and ask only for free slots while memory is short', () => {
+    const prefetch = { size: 300 } as Options['prefetch'];
+    const ahead = new Fixture(10, { prefetch });
+    expect(ahead.polls.get(1)).to.equal(110);
+    expect(3 * ahead.maxBytes).to.be.closeTo(8 * 1024 * 1024, 3);
+    const demand = { slots: 10, freeSlots: 4, isBehind: false, spareBytes: 0, onBuffered: () => undefined };
+    const short = new Fixture(10, { prefetch, demand });
+    expect(short.polls.get(1)).to.equal(4);
+    expect(3 * short.maxBytes).to.be.closeTo(32 * 1024, 3);
   });
 
   it('use the whole limit if only one broker has records', async () => {

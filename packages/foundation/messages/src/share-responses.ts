@@ -47,11 +47,13 @@ export interface ShareFetchResponseData {
   readonly lockDurationMs?: number;
   readonly waitedMs?: number;
   readonly rateLimited?: boolean;
+  readonly activeLimited?: boolean;
   readonly deliveryLimit?: number;
 }
 
 export interface ShareStreamResponseData {
   readonly results: readonly ShareCallResultData[];
+  readonly paused?: boolean;
   readonly fenced?: boolean;
   readonly cancelled?: {
     readonly topicId: string;

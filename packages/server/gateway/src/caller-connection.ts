@@ -5,9 +5,6 @@ import type { Clock } from '@tidemark/core';
 import { clientBytes, type ClientRole } from './client-memory.ts';
 import type { ClusterAccess, GatewayContext } from './context.ts';
 
-/** What all brokers together may send ahead to one worker. Each can exceed its part by one batch. */
-const FETCH_BYTES = 256 * 1024;
-
 export interface CallerConnection {
   readonly connection: ClusterAccess & { readonly clock: Clock };
   /** Must be called once, when the client in this process is closed. */
@@ -20,7 +17,3 @@ export function connectCaller(context: GatewayContext, caller: Caller, role: Cli
   const release = streamMemory.admit(caller, clientBytes(context, role), role === 'admin' ? 'write' : 'read');
   return { connection: { ...gateway.connect(caller), clock }, release };
 }
-
-/** How much data each broker may send ahead to one stream, in bytes. */
-export const fetchBytesPerBroker = ({ gateway }: GatewayContext): number =>
-  Math.ceil(FETCH_BYTES / Math.max(1, gateway.brokerCount()));

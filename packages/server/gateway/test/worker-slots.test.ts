@@ -35,7 +35,12 @@ function connectWorker() {
   const slots = new WorkerSlots({
     stream,
     outbox: new WorkerOutbox(stream),
-    memory: { charge: () => () => undefined, chargeUnsent: () => () => undefined, hasWaiters: () => false },
+    memory: {
+      charge: () => () => undefined,
+      chargeUnsent: () => () => undefined,
+      hasWaiters: () => false,
+      tryReserve: () => undefined,
+    },
     tidemark: undefined as never,
     onChange: () => undefined,
   });

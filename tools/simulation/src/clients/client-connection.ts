@@ -25,6 +25,7 @@ export interface ClientConnectionOptions {
   readonly delayMs: () => number;
   /** The time of each round trip that a new connection needs before its first call. */
   readonly handshakeTripMs: () => number;
+  readonly roundTripMs: () => number;
   readonly isCut: () => boolean;
   /** Undefined if nothing listens at the address. */
   readonly listener: () => SimListener | undefined;
@@ -43,6 +44,11 @@ class Pipe {
     this.#opensAtMs = opensAtMs;
     this.#to = to;
     this.#options = options;
+  }
+
+  /** A long link takes a message before the previous one has arrived, as the window of a real connection does. */
+  get takesAtOnce(): boolean {
+    return this.#options.roundTripMs() > 0 && !this.#options.isCut();
   }
 
   send(deliver: () => void): void {
@@ -109,9 +115,11 @@ class ClientCall {
         {
           peer,
           send: (bytes, taken) => {
+            const { takesAtOnce } = down;
+            if (takesAtOnce) listener.clock.after(0, taken);
             down.send(() => {
               if (!this.#isClosed) responses.onMessage(bytes);
-              listener.clock.after(0, taken);
+              if (!takesAtOnce) listener.clock.after(0, taken);
             });
           },
           finish: (callStatus) => down.send(() => this.finish(callStatus)),

@@ -58,6 +58,7 @@ export class ClientNetwork {
         delayMs: () => 0.1 + this.#prng.below(1_000) / 500 + roundTripMs() / 2,
         // The gateways of a broker share its open connections to the others.
         handshakeTripMs: () => (identity?.gate === 'forwarded' ? 0 : this.roundTripMs),
+        roundTripMs,
         isCut: () => this.#cuts.has(`${client} ${address}`),
         listener: () => this.#listenerAt(address),
       });

@@ -1,6 +1,7 @@
-// Tells members that records which they hold were cancelled, or that they are fenced. A member with a stream to this broker listens here.
+// Tells members that records which they hold were cancelled, that their group is paused, or that they are fenced.
+// A member with a stream to this broker listens here.
 //
-// Contract: a notice can be lost or repeated. The leader of a partition sends it again when the member renews the lock, or opens another stream.
+// Contract: a notice can be lost or repeated. The leader of a partition sends a cancellation again when the member renews the lock, or opens another stream.
 
 import type { PartitionIndex, TopicId } from '@tidemark/core';
 
@@ -11,28 +12,33 @@ export interface CancelledRecords {
 }
 
 export type CancellationListener = (
-  notice: { readonly cancelled: CancelledRecords } | { readonly fenced: true },
+  notice: { readonly cancelled: CancelledRecords } | { readonly fenced: true } | { readonly paused: true },
 ) => void;
 
-const memberKey = (groupId: string, member: string): string => JSON.stringify([groupId, member]);
-
 export class CancellationNotices {
-  readonly #listeners = new Map<string, CancellationListener>();
+  /** By group, and then by member. */
+  readonly #listeners = new Map<string, Map<string, CancellationListener>>();
 
   /** Replaces the member's previous listener. Returns a function that removes this one. */
   listen(groupId: string, member: string, listener: CancellationListener): () => void {
-    const key = memberKey(groupId, member);
-    this.#listeners.set(key, listener);
+    const members = this.#listeners.get(groupId) ?? new Map<string, CancellationListener>();
+    this.#listeners.set(groupId, members.set(member, listener));
     return () => {
-      if (this.#listeners.get(key) === listener) this.#listeners.delete(key);
+      if (members.get(member) !== listener) return;
+      members.delete(member);
+      if (members.size === 0) this.#listeners.delete(groupId);
     };
   }
 
   send(groupId: string, member: string, records: CancelledRecords): void {
-    if (records.offsets.length > 0) this.#listeners.get(memberKey(groupId, member))?.({ cancelled: records });
+    if (records.offsets.length > 0) this.#listeners.get(groupId)?.get(member)?.({ cancelled: records });
+  }
+
+  pause(groupId: string): void {
+    for (const listener of this.#listeners.get(groupId)?.values() ?? []) listener({ paused: true });
   }
 
   fence(groupId: string, member: string): void {
-    this.#listeners.get(memberKey(groupId, member))?.({ fenced: true });
+    this.#listeners.get(groupId)?.get(member)?.({ fenced: true });
   }
 }

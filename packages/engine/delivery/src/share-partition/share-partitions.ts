@@ -410,9 +410,16 @@ export class SharePartitions implements LeadershipListener {
     );
   }
 
+  hasActiveLimit(groupId: string): boolean {
+    return this.#options.settings(groupId).maxActive !== undefined;
+  }
+
   /** Call this when the settings of these groups may have changed. Default: of all groups. */
   settingsChanged(groupIds: Iterable<string> = this.#byGroup.keys()): void {
-    for (const groupId of groupIds) for (const leader of this.#leadersOf(groupId)) leader.settingsChanged();
+    for (const groupId of groupIds) {
+      for (const leader of this.#leadersOf(groupId)) leader.settingsChanged();
+      if (this.#options.settings(groupId).isPaused === true) this.#notices.pause(groupId);
+    }
   }
 
   /** Waiting fetches respond, so that the next ones are authorized again. */

@@ -5276,6 +5276,7 @@ export interface ShareFetchResponse {
   'waitedMs'?: (number);
   'rateLimited'?: (boolean);
   'deliveryLimit'?: (number);
+  'activeLimited'?: (boolean);
 }
 
 export interface ShareFetchResponseOutput {
@@ -5286,6 +5287,7 @@ export interface ShareFetchResponseOutput {
   'waitedMs': (number);
   'rateLimited': (boolean);
   'deliveryLimit': (number);
+  'activeLimited': (boolean);
 }
 
 export interface ShareFetchResult {
@@ -5578,12 +5580,14 @@ export interface ShareStreamResponse {
   'results'?: (ShareCallResult)[];
   'cancelled'?: (CancelledRecords | null);
   'fenced'?: (boolean);
+  'paused'?: (boolean);
 }
 
 export interface ShareStreamResponseOutput {
   'results': (ShareCallResultOutput)[];
   'cancelled': (CancelledRecordsOutput | null);
   'fenced': (boolean);
+  'paused': (boolean);
 }
 
 export interface ShareTransaction {

@@ -13,7 +13,6 @@ import {
 } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import type { WorkerStartOutput, WorkerUpdateOutput } from '@tidemark/messages';
-import { fetchBytesPerBroker } from '../caller-connection.ts';
 import { openQueueClient, type QueueClient } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 import { WorkerIdentity } from './worker-identity.ts';
@@ -156,7 +155,6 @@ export class ConnectedWorker {
           ),
         concurrency: MAX_SLOTS,
         maxProcessingTime: this.#maxProcessingMs,
-        fetchBytes: fetchBytesPerBroker(context),
       },
     );
   }

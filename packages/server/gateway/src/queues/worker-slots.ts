@@ -35,11 +35,15 @@ import {
 export const MAX_SLOTS = 1_000;
 /** This limits both the jobs on their way and the results that are not stored. One job or request can exceed it. */
 export const MAX_HELD_BYTES = 256 * 1024;
+/** What all brokers together may send ahead to one worker. Each can exceed its part by one batch. */
+const FETCH_BYTES = { min: 96 * 1024, max: 2 * 1024 * 1024 };
+/** Within these limits, there is room for this many jobs for each slot. */
+const FETCHED_PER_SLOT = 8;
 
 export interface WorkerSlotsOptions {
   readonly stream: JobStream;
   readonly outbox: WorkerOutbox;
-  readonly memory: Pick<StreamMemory, 'charge' | 'chargeUnsent' | 'hasWaiters'>;
+  readonly memory: Pick<StreamMemory, 'charge' | 'chargeUnsent' | 'hasWaiters' | 'tryReserve'>;
   readonly tidemark: Tidemark;
   /** The worker may be able to take more jobs. */
   readonly onChange: () => void;
@@ -50,6 +54,7 @@ interface Delivery {
   readonly key: string;
   /** A delivery is `finished` when the worker has sent its result, and `withdrawn` when the broker releases it. */
   state: 'unsent' | 'running' | 'finished' | 'withdrawn';
+  sentBytes?: number;
   outcome?: JobOutcome;
   readonly decided: Deferred;
   /** A resumed job has no attempt until its lock is taken over. Its reports wait meanwhile. */
@@ -72,6 +77,10 @@ export class WorkerSlots implements RemoteWorker {
   readonly #handled = new Map<RemoteAttempt['record'] | ResumableJob, Delivery>();
   readonly #unsent = new RetainedMemory();
   #heldBytes = 0;
+  #buffered: { readonly bytes: number; readonly release?: () => void } = { bytes: 0 };
+  #isClosed = false;
+  /** The size of the last job for which the worker has sent a result. */
+  #lastJobBytes = 0;
   #size = 1;
   /** The number of deliveries that are unsent or running. */
   #usedCount = 0;
@@ -82,6 +91,10 @@ export class WorkerSlots implements RemoteWorker {
     this.#options = options;
   }
 
+  get slots(): number {
+    return this.#isStopped ? 0 : this.#size;
+  }
+
   get freeSlots(): number {
     const free = Math.min(this.#size - this.#usedCount, MAX_WORKER_DELIVERIES - this.#deliveries.size);
     return this.#isStopped ? 0 : Math.max(0, free);
@@ -90,6 +103,25 @@ export class WorkerSlots implements RemoteWorker {
   get isBehind(): boolean {
     const { bytes } = this.#unsent;
     return bytes >= MAX_HELD_BYTES || (bytes > 0 && this.#options.memory.hasWaiters('read'));
+  }
+
+  /** A fetch reserves nothing, because it can wait for jobs for a long time. */
+  get spareBytes(): number {
+    const { memory, stream } = this.#options;
+    const neededBytes = FETCHED_PER_SLOT * this.#size * this.#lastJobBytes;
+    const bytes = Math.max(FETCH_BYTES.min, Math.min(neededBytes, FETCH_BYTES.max));
+    const release = memory.tryReserve(stream.caller, bytes, 'read');
+    release?.();
+    return release === undefined ? 0 : bytes;
+  }
+
+  onBuffered(bytes: number): void {
+    const { memory, stream } = this.#options;
+    const former = this.#buffered;
+    if (bytes === former.bytes || this.#isClosed) return;
+    this.#buffered =
+      bytes === 0 ? { bytes } : { bytes, release: memory.charge(stream.caller, bytes, 'read') };
+    former.release?.();
   }
 
   get hasRunningJobs(): boolean {
@@ -148,6 +180,7 @@ export class WorkerSlots implements RemoteWorker {
         'this stream expects no result with this delivery_id; send one result for each job, and list the jobs of earlier streams in resume.delivery_ids',
       );
     checkOutcome(result);
+    this.#lastJobBytes = delivery.sentBytes ?? 0;
     const bytes = outcomeBytes(result);
     if (bytes > 0) delivery.releaseResult = this.#hold(bytes);
     this.#decide(delivery, 'finished', result);
@@ -178,6 +211,8 @@ export class WorkerSlots implements RemoteWorker {
 
   /** Releases the memory of what was never stored. */
   close(): void {
+    this.onBuffered(0);
+    this.#isClosed = true;
     for (const delivery of this.#deliveries.values()) {
       this.#takeEarlyReports(delivery);
       delivery.releaseResult?.();
@@ -219,6 +254,7 @@ export class WorkerSlots implements RemoteWorker {
     await outbox.send(() => {
       if (delivery.state !== 'unsent') return undefined;
       delivery.state = 'running';
+      delivery.sentBytes = bytes;
       stream.caller.connection?.addRead(record.topic, bytes);
       return { job: deliveredJobMessage(delivery.id, job) };
     });

@@ -23,6 +23,7 @@ export function encodeShareStreamResponse({
   results,
   cancelled,
   fenced,
+  paused,
 }: ShareStreamResponseData): GatheredMessage {
   const writer = new MessageWriter();
   for (const result of results) {
@@ -42,6 +43,7 @@ export function encodeShareStreamResponse({
     writer.end();
   }
   if (fenced === true) writer.int(3, 1);
+  if (paused === true) writer.int(4, 1);
   return writer.finish();
 }
 
@@ -53,6 +55,7 @@ function writeFetchResponse(writer: MessageWriter, response: ShareFetchResponseD
   writer.int(5, response.waitedMs ?? 0);
   writer.int(6, response.rateLimited === true ? 1 : 0);
   writer.int(7, response.deliveryLimit ?? 0);
+  writer.int(8, response.activeLimited === true ? 1 : 0);
 }
 
 function writeAcknowledgeResponse(writer: MessageWriter, response: ShareAcknowledgeResponseData): void {

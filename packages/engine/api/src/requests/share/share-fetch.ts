@@ -91,7 +91,8 @@ export const shareFetch = defineRequest({
     const waitedMs = lockedAtMs === Infinity ? 0 : Math.floor(lockedAtMs - startedMs);
     const throttleMs = quota.sent(sizeBytes);
     const deliveryLimit = context.sharePartitions.deliveryLimit(groupId);
-    return { results, throttleMs, lockDurationMs, waitedMs, rateLimited, deliveryLimit };
+    const activeLimited = context.sharePartitions.hasActiveLimit(groupId);
+    return { results, throttleMs, lockDurationMs, waitedMs, rateLimited, activeLimited, deliveryLimit };
   },
 });
 
