@@ -149,6 +149,14 @@ describe('warm-up of the stream benchmark', () => {
       .and.include(`${level.join(' ')} | 1.0 %`);
   });
 
+  it('shows a rise after its end', () => {
+    const warm = after(level);
+    const round = { ...pairing, load: 'bulk', round: 1, figures: figuresOf(202) } as const;
+    expect(renderStreams({ ...warm, measurements: [...warm.measurements, round] })).to.match(
+      /202 +\| 100\.0 %/,
+    );
+  });
+
   it('continues while one rate rises or has too few passes, and reports that', () => {
     const rising = after([100, 103, 106, 109, 112, 108]);
     expect(isWarm(rising, 'A')).to.equal(false);

@@ -27,6 +27,8 @@ const FIGURES = Object.keys(TITLES) as (keyof typeof TITLES)[];
 const names = ({ system, client }: Pairing): readonly string[] => [system, CLIENTS[client].label];
 const loadTitle = (load: Load): string => `${load}, ${TITLES[mainFigure(load)]}`;
 const cell = (value: number): string => (Number.isNaN(value) ? '-' : significant(value));
+const percent = (share: number | undefined): string =>
+  share === undefined ? '-' : `${(100 * share).toFixed(1)} %`;
 
 /** NaN if there is no result. */
 function mainMedian(results: Results, pairing: Pairing, load: Load): number {
@@ -71,16 +73,20 @@ function warmUp(results: Results, system: string): readonly string[] {
   const verdict = isWarm(results, system)
     ? `no rate rose by more than ${100 * TOLERATED_RISE} % any more`
     : 'it reached its time limit, so the rates may still have been rising';
-  const rows = series.map(({ pairing, load, rates, rise }) => [
+  const rows = series.map(({ pairing, load, rates, rise, laterRise }) => [
     load,
     rates.map(count).join(' '),
-    rise === undefined ? '-' : `${(100 * rise).toFixed(1)} %`,
+    percent(rise),
     valuesOf(results, pairing, load, 'recordsPerSecond').map(count).join(' '),
+    percent(laterRise),
   ]);
   const rise = `last ${COMPARED_PASSES} over the ${COMPARED_PASSES} before`;
   return [
     `Warm-up of ${system}, ${count(results.warmSeconds[system])} s: ${verdict}.\n`,
-    markdownTable([['Load', 'records/s in each pass', rise, 'in each round afterwards'], ...rows]),
+    markdownTable([
+      ['Load', 'records/s in each pass', rise, 'in each round', 'rounds over the last passes'],
+      ...rows,
+    ]),
   ];
 }
 

@@ -2,7 +2,7 @@
 // any more. Single passes differ by more than the tolerance, so medians of several are compared.
 import { median } from '../rounds.ts';
 import { CLIENTS, type Load } from './clients.ts';
-import { mainFigure, measurementsFor, type Pairing, type Results } from './results.ts';
+import { mainFigure, measurementsFor, valuesOf, type Pairing, type Results } from './results.ts';
 
 export const COMPARED_PASSES = 3;
 export const TOLERATED_RISE = 0.05;
@@ -14,6 +14,8 @@ export interface WarmUpSeries {
   readonly rates: readonly number[];
   /** Of the last passes over those before them; 0.1 means 10 %. Undefined if there are too few passes. */
   readonly rise: number | undefined;
+  /** Of the rounds over the last passes. It reveals a warm-up that ended early because a few passes were slow. */
+  readonly laterRise: number | undefined;
 }
 
 function lastRise(rates: readonly number[]): number | undefined {
@@ -31,7 +33,12 @@ export function warmUpSeries(results: Results, system: string): readonly WarmUpS
     .map((load) => {
       const passes = measurementsFor(results, pairing, load).filter(({ round }) => round === 0);
       const rates = passes.flatMap(({ figures }) => figures?.recordsPerSecond ?? []);
-      return { pairing, load, rates, rise: lastRise(rates) };
+      const later = valuesOf(results, pairing, load, 'recordsPerSecond');
+      const laterRise =
+        rates.length === 0 || later.length === 0
+          ? undefined
+          : median(later) / median(rates.slice(-COMPARED_PASSES)) - 1;
+      return { pairing, load, rates, rise: lastRise(rates), laterRise };
     });
 }
 
