@@ -32,7 +32,10 @@ describe('transactions that wait for each other', () => {
       async (fixture) => {
         let isArmed = false;
         fixture.network.observers.push({
-          arrived: (_broker, path) => void (isArmed && path.endsWith('/EndTxn') && fixture.isolate('writer')),
+          arrived: (_broker, path) => {
+            if (isArmed && path.endsWith('/EndTxn')) fixture.isolate('writer');
+            return undefined;
+          },
         });
         const commit = await writer(fixture);
         await commit(1);

@@ -16,7 +16,6 @@ import {
   TidemarkError,
   type ErrorName,
   type PartitionIndex,
-  type TopicId,
 } from '@tidemark/core';
 import { logService, transactionService } from '@tidemark/grpc';
 import type { ConsumedRecordsOutput } from '@tidemark/messages';
@@ -189,7 +188,7 @@ export class ConsumedIdentity implements TransactionIdentity {
   ): Promise<void> {
     const local = this.#context.replicas.findPartition({
       topic: undefined,
-      topicId: topicId as TopicId,
+      topicId,
       partition: partition as PartitionIndex,
     });
     if (!isFailure(local) && offset < local.log.logEndOffset) return;
