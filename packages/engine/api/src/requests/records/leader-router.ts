@@ -3,7 +3,7 @@
 
 import { hostAndPort } from '@tidemark/config';
 import type { MetadataImage, PartitionImage } from '@tidemark/controller';
-import { failure, isFailure, type BrokerId, type Failure, type TopicId } from '@tidemark/core';
+import { failure, isFailure, type BrokerId, type Failure, type Timer, type TopicId } from '@tidemark/core';
 import type { ForwardedBatchOutput } from '@tidemark/messages';
 import type { BrokerContext } from '../../node-context.ts';
 import { clientEndpoint } from '../cluster/metadata-responses.ts';
@@ -15,6 +15,10 @@ export type OpenForwardStream = (address: string) => ForwardStream;
 
 export type RoutedBatch = Omit<ForwardedBatchOutput, 'correlationId' | 'leaderEpoch'>;
 
+/** While this many writes wait for their leaders, batches are sent at most once in the interval. */
+const BUSY_WRITES = 8;
+const BUSY_INTERVAL_MS = 5;
+
 export class LeaderRouter {
   readonly #context: BrokerContext;
   readonly #open: OpenForwardStream;
@@ -23,6 +27,9 @@ export class LeaderRouter {
   #senders: (() => void)[] = [];
   #nextCorrelationId = 0;
   #turn = 0;
+  #flushedMs = 0;
+  #linger: Timer | undefined;
+  #writesInFlight = 0;
   #isClosed = false;
 
   constructor(context: BrokerContext, open: OpenForwardStream) {
@@ -41,9 +48,25 @@ export class LeaderRouter {
     return this.#isClosed;
   }
 
-  /** Calls `sender` at the end of this turn, when all requests that have arrived together are queued. */
+  /**
+   * Calls `sender` at the end of this turn, when all requests that have arrived together are queued. A busy broker
+   * collects them for a little longer, because a message and a write cost as much as dozens of records.
+   */
   schedule(sender: () => void): void {
-    if (this.#senders.push(sender) === 1) this.#context.clock.setTimer(0, () => this.#flush());
+    if (this.#senders.push(sender) > 1) return;
+    const { clock } = this.#context;
+    const leftMs = this.#flushedMs + BUSY_INTERVAL_MS - clock.monotonicMs();
+    if (this.#writesInFlight >= BUSY_WRITES && leftMs > 0) this.#linger = clock.setTimer(leftMs, this.#flush);
+    else clock.setTimer(0, this.#flush);
+  }
+
+  /** Writers report how many writes of clients wait for a batch when they send it, and the negative at its result. */
+  addWritesInFlight(count: number): void {
+    this.#writesInFlight += count;
+    if (this.#writesInFlight > 0 || this.#linger === undefined) return;
+    this.#linger.cancel();
+    this.#linger = undefined;
+    this.#context.clock.setTimer(0, this.#flush);
   }
 
   /** Only a scheduled sender may call this. Returns an error if nothing was sent, and otherwise calls `onResult` later. */
@@ -54,11 +77,10 @@ export class LeaderRouter {
     if (partition === undefined || partition.leader < 0) {
       return failure('LEADER_NOT_AVAILABLE', `partition ${batch.partition} has no leader; try again later`);
     }
-    const forwarded = {
+    const forwarded = Object.assign(batch, {
       correlationId: this.#nextCorrelationId++,
       leaderEpoch: partition.leaderEpoch,
-      ...batch,
-    };
+    });
     // A larger message would end the stream that all clients share. The result must not depend on the leader.
     const bytes = forwardedBytes(forwarded);
     if (bytes > this.#maxRequestBytes) {
@@ -80,13 +102,15 @@ export class LeaderRouter {
     for (const link of this.#links.values()) link.close('this broker is shutting down');
   }
 
-  #flush(): void {
+  readonly #flush = (): void => {
+    this.#linger = undefined;
     const senders = this.#senders;
     this.#senders = [];
     this.#turn += 1;
+    this.#flushedMs = this.#context.clock.monotonicMs();
     for (const sender of senders) sender();
     for (const link of this.#links.values()) link.flush();
-  }
+  };
 
   #link(leader: BrokerId): LeaderLink | Failure {
     let link = this.#links.get(leader);

@@ -146,7 +146,10 @@ export class PartitionWriter {
     const traceparent = this.#queue.firstWrite!.options.traceParent ?? '';
     const recordCount = records.length;
     const release = streamMemory.charge(caller, occupiedBytesOf(batch), 'write');
+    const { writeCount } = this.#queue;
+    recordWriters.router.addWritesInFlight(writeCount);
     const finish = (verdict: BatchVerdict): void => {
+      recordWriters.router.addWritesInFlight(-writeCount);
       release();
       this.#flightCount = 0;
       this.#apply(verdict, recordCount);
@@ -162,8 +165,8 @@ export class PartitionWriter {
         topicId: topic.id,
         partition,
         batch,
-        ...(isResend && { resendAgeMs: Math.ceil(clock.monotonicMs() - this.#doubtSinceMs) }),
         transactionalId,
+        ...(isResend && { resendAgeMs: Math.ceil(clock.monotonicMs() - this.#doubtSinceMs) }),
       },
       (result) => finish(judgeBatch({ recordCount, isResend, isShared }, result)),
     );

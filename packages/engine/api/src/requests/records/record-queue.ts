@@ -40,6 +40,10 @@ export class RecordQueue {
     return this.#entries[0]?.write;
   }
 
+  get writeCount(): number {
+    return this.#entries.length;
+  }
+
   get writes(): readonly PendingWrite[] {
     return this.#entries.map(({ write }) => write);
   }
