@@ -4,7 +4,7 @@
 import { crc32c as nativeCrc32c } from '@node-rs/crc32';
 
 /** Up to this length, such as that of most keys, a table is faster than the call of native code. */
-const SHORT_BYTES = 40;
+const SHORT_BYTES = 64;
 const POLYNOMIAL = 0x82f63b78;
 const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte;
@@ -12,17 +12,23 @@ const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
+function continueWithTable(previous: number, bytes: Uint8Array, start: number, end: number): number {
+  let crc = ~previous;
+  for (let at = start; at < end; at++) crc = (crc >>> 8) ^ TABLE[(crc ^ bytes[at]!) & 0xff]!;
+  return ~crc >>> 0;
+}
+
 /** CRC32C of `bytes` from `start` to `end`, as an unsigned number. */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number {
-  if (end - start <= SHORT_BYTES && end <= bytes.length) {
-    let crc = -1;
-    for (let at = start; at < end; at++) crc = (crc >>> 8) ^ TABLE[(crc ^ bytes[at]!) & 0xff]!;
-    return ~crc >>> 0;
-  }
+  if (end - start <= SHORT_BYTES && end <= bytes.length) return continueWithTable(0, bytes, start, end);
   return nativeCrc32c(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end));
 }
 
 /** CRC32C of the concatenated parts. */
 export function crc32cOfParts(parts: readonly Uint8Array[]): number {
-  return parts.reduce((crc, part) => nativeCrc32c(part, crc), 0);
+  return parts.reduce(
+    (crc, part) =>
+      part.length <= SHORT_BYTES ? continueWithTable(crc, part, 0, part.length) : nativeCrc32c(part, crc),
+    0,
+  );
 }

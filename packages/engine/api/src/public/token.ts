@@ -3,7 +3,7 @@
 // Contract: a token is not a secret, and a client can build one. The envelope only detects mistakes, so handlers
 // must authorize everything that a payload names, and check its sizes.
 
-import { encodeUtf8, TidemarkError } from '@tidemark/core';
+import { encodeUtf8, readInt32, TidemarkError, writeInt32 } from '@tidemark/core';
 import { crc32cOfParts } from '@tidemark/record';
 
 /** The first byte of each token. A kind whose payload changes gets a new number. */
@@ -13,12 +13,12 @@ const HEADER_BYTES = 5;
 export type TokenKind = keyof typeof FORMATS;
 
 const checksum = (clusterId: string, payload: Uint8Array): number =>
-  crc32cOfParts([encodeUtf8(clusterId), payload]) >>> 0;
+  crc32cOfParts([encodeUtf8(clusterId), payload]) | 0;
 
 export function sealToken(kind: TokenKind, clusterId: string, payload: Uint8Array): Uint8Array {
   const token = new Uint8Array(HEADER_BYTES + payload.length);
   token[0] = FORMATS[kind];
-  new DataView(token.buffer).setUint32(1, checksum(clusterId, payload));
+  writeInt32(token, 1, checksum(clusterId, payload));
   token.set(payload, HEADER_BYTES);
   return token;
 }
@@ -29,7 +29,7 @@ export function openToken(kind: TokenKind, clusterId: string, field: string, tok
   const isValid =
     token.length >= HEADER_BYTES &&
     token[0] === FORMATS[kind] &&
-    new DataView(token.buffer, token.byteOffset).getUint32(1) === checksum(clusterId, payload);
+    readInt32(token, 1) === checksum(clusterId, payload);
   if (!isValid) throw invalidTokenError(kind, field);
   return payload;
 }
