@@ -2,7 +2,7 @@
 // when the first client connects, so that runs without clients are not affected.
 
 import type { handleUnaryCall, MethodDefinition } from '@grpc/grpc-js';
-import type { Caller, StreamMemory } from '@tidemark/api';
+import type { Caller, RecordsContext, StreamMemory } from '@tidemark/api';
 import {
   callerHeaders,
   clientServices,
@@ -90,6 +90,11 @@ export class SimListener implements ClientFacingServer {
     );
     this.#register('named', named);
     broker.clients = this;
+  }
+
+  /** The node must be a broker. */
+  get recordWriters(): RecordsContext['recordWriters'] {
+    return (this.#server.context as unknown as RecordsContext).recordWriters;
   }
 
   get streamMemory(): StreamMemory {

@@ -11,6 +11,7 @@ import type {
   TopicRecords,
 } from '@tidemark/messages';
 import { ResumingProducer } from '../../src/clients/resuming-producer.ts';
+import type { SimListener } from '../../src/clients/sim-listener.ts';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 import { BackedUpCluster } from './lost-cluster.ts';
 
@@ -319,6 +320,28 @@ describe('ProduceRecords', () => {
       expect(described!.producers).to.have.length(1);
     },
   );
+
+  scenario('sends at once for a few callers, and every 5 ms for many', async (cluster, fixture) => {
+    await cluster.call(write(0, 'first'));
+    fixture.setRoundTrips({ clientMs: 0, nodesMs: 30 });
+    const { router } = (fixture.hosts[2]!.node!.serving!.clients as SimListener).recordWriters;
+    const turnsFor = async (callers: number): Promise<number> => {
+      const first = router.turn;
+      const calls = [];
+      for (const user of numbers(callers)) {
+        calls.push(cluster.call(write(0, user), undefined, `gateway-${user}`));
+        await fixture.pause(1);
+      }
+      await fixture.pause(10);
+      const turns = router.turn - first;
+      await Promise.all(calls);
+      return turns;
+    };
+    // The first calls create the producer IDs.
+    await turnsFor(40);
+    expect(await turnsFor(7)).to.be.within(5, 7);
+    expect(await turnsFor(38)).to.be.within(12, 16);
+  });
 
   scenario('has a status only if no record is stored, and schedules records', async (cluster, fixture) => {
     expect(await failureOf(cluster.call(write(0, LARGE, 'x')))).to.match(/MESSAGE_TOO_LARGE/);
