@@ -5,6 +5,7 @@ import type { CallStream, Connection } from '@tidemark/client/internal';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { clusterService, groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
 import type { ClusterAccess } from '../context.ts';
+import { SplitConnection } from '../split-connection.ts';
 
 const LOCAL_PATHS: ReadonlySet<string> = new Set([
   clusterService.GetMetadata.path,
@@ -32,7 +33,8 @@ export class BrokerLinks {
   connect(address: string): Connection {
     const link = this.#links.get(address) ?? new BrokerLink(this, address);
     this.#links.set(address, link);
-    return link;
+    const own = this.access.brokers[0]!;
+    return address === own ? link : new SplitConnection(link, this.connect(own), LOCAL_PATHS);
   }
 
   /** Fails the calls that wait for a broker, which may be frozen, so that they go to its successors. */
@@ -65,8 +67,6 @@ class BrokerLink implements Connection {
     request: Request,
     options?: CallOptions,
   ): Promise<Response> {
-    const local = this.#localLink(method.path);
-    if (local !== undefined) return local.unary(method, request, options);
     return new Promise((resolve, reject) => {
       this.#calls.add(reject);
       this.#connection.unary(method, request, options).then(
@@ -84,8 +84,6 @@ class BrokerLink implements Connection {
   }
 
   stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
-    const local = this.#localLink(method.path);
-    if (local !== undefined) return local.stream(method);
     const stream = this.#connection.stream(method);
     let isCancelled = false;
     stream.on('data', () => (this.#outage = undefined));
@@ -111,11 +109,6 @@ class BrokerLink implements Connection {
 
   close(): void {
     this.#connection.close();
-  }
-
-  #localLink(path: string): Connection | undefined {
-    const own = this.#links.access.brokers[0]!;
-    return own !== this.address && LOCAL_PATHS.has(path) ? this.#links.connect(own) : undefined;
   }
 
   #onFailure(): void {
