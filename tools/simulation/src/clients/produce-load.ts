@@ -110,16 +110,20 @@ export class ProduceLoad extends ApplicationLoad {
   async #call(process: ClientProcess, hasIds: boolean, confirmed: Confirmed): Promise<void> {
     for (let number = 0; number === 0 || !this.faultsStopped; number++) {
       const value = `${hasIds ? 'repeated' : 'single'} ${number}`;
-      const request = { topic: CALLED, records: [{ ...this.#record(value), id: hasIds ? value : '' }] };
+      // Without a key, only the ID takes a repeated record to the partition of the first one.
+      const record = hasIds && number % 2 === 0 ? { value: encodeUtf8(value) } : this.#record(value);
+      const request = { topic: CALLED, records: [{ ...record, id: hasIds ? value : '' }] };
       const attempt = async (): Promise<void> => {
         const connection = process.options.transport!(this.prng.pick(this.network.addresses));
         const timeoutMs = this.prng.chance(5) ? 1 + this.prng.below(30) : 2_000;
         const { receipts } = await connection
           .unary(recordService.ProduceRecords, request, { timeoutMs })
           .finally(() => connection.close());
-        confirmed.set(value, receipts[0]!);
+        if (!confirmed.has(value)) confirmed.set(value, receipts[0]!);
       };
       await (hasIds ? this.until(process, attempt) : attempt().catch((error: unknown) => this.note(error)));
+      // Faults rarely lose only the response, so the caller sometimes acts as if they had.
+      if (hasIds && number % 3 === 0) await this.until(process, attempt);
       await process.pause(this.prng.below(2 * this.options.pauseMs));
     }
   }
