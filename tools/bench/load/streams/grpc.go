@@ -16,6 +16,8 @@ import (
 	pb "tidemark/stream-load/dist/tidemark/v1"
 )
 
+var acksLevels = map[string]pb.Acks{"all": pb.Acks_ACKS_ALL, "1": pb.Acks_ACKS_LEADER}
+
 const maxRecordsPerWrite = 200
 
 type grpcProtocol struct {
@@ -68,7 +70,7 @@ func countStored(receipts []*pb.RecordReceipt) int {
 func (g *grpcProtocol) openStream() grpcProducer {
 	stream, err := g.dial().ProduceRecordStream(background)
 	must(err)
-	start := &pb.ProduceRecordStreamRequest_Start{Start: &pb.ProducerStart{Topics: []string{*topic}}}
+	start := &pb.ProduceRecordStreamRequest_Start{Start: &pb.ProducerStart{Topics: []string{*topic}, Acks: acksLevels[*acks]}}
 	mustSend(stream.Send(&pb.ProduceRecordStreamRequest{Kind: start}))
 	receive(stream.Recv, (*pb.ProduceRecordStreamResponse).GetStarted)
 	p := grpcProducer{stream}
@@ -98,7 +100,7 @@ func (g *grpcProtocol) openHandler() writeAndWait {
 		if g.withIds {
 			record.Id = rand.Text()
 		}
-		request := &pb.ProduceRecordsRequest{Topic: *topic, Partition: partition, Records: []*pb.NewRecord{record}}
+		request := &pb.ProduceRecordsRequest{Topic: *topic, Partition: partition, Records: []*pb.NewRecord{record}, Acks: acksLevels[*acks]}
 		response, err := service.ProduceRecords(background, request)
 		must(err)
 		countStored(response.Receipts)

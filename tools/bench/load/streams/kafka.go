@@ -43,6 +43,9 @@ func (s stickyPartitioner) Partition(record *kgo.Record, count int) int {
 }
 
 func connectToLeaders(options ...kgo.Opt) *kgo.Client {
+	if *acks == "1" {
+		options = append(options, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(5))
+	}
 	if *sticky {
 		options = append(options, kgo.RecordPartitioner(stickyPartitioner{}))
 	}

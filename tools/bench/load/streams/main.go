@@ -21,6 +21,7 @@ var (
 	pids        = flag.String("pids", "", "processes of the brokers, separated by spaces")
 	authority   = flag.String("tls", "", "PEM file with the brokers' self-signed certificate and its key")
 	identities  = flag.Bool("identities", false, "each client has its own certificate, and so its own principal")
+	acks        = flag.String("acks", "all", "all or 1")
 	sticky      = flag.Bool("sticky", false, "franz-go changes the partition with each batch, not with each record")
 	seconds     = flag.Int("seconds", 10, "duration")
 	partitions  = flag.Int("partitions", 6, "partitions of the topic")

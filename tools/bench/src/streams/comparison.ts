@@ -29,6 +29,7 @@ function setupOf(options: StreamOptions): string {
   const cluster = [
     brokers === 1 ? '1 server' : `${brokers} servers`,
     `replication factor ${replicas}`,
+    `acks=${options.acks}`,
     fsync ? 'fsync' : 'no fsync',
     ...(tls ? ['TLS'] : []),
     ...(identities ? ['an identity for each client'] : []),

@@ -21,11 +21,12 @@ type RunLoad = (topic: string, load: Load, seconds: number) => Promise<Omit<Figu
 function nodeLoads(
   { servers, kafkaServers, pids }: MeasuredSystem,
   library: LoadRequest['library'],
+  acks: LoadRequest['acks'],
 ): RunLoad {
   const application = new Application<LoadRequest>(new URL('node/application-process.js', import.meta.url));
   const addresses = (servers ?? kafkaServers!).split(',');
   return async (topic, load, seconds) => {
-    const request = { library, addresses, pids, topic, load, seconds };
+    const request = { library, acks, addresses, pids, topic, load, seconds };
     const { perSecond, serverCpuUs, clientCpuUs, p50Ms, p99Ms } = await application.measure(request);
     return { recordsPerSecond: perSecond, brokerCpuUs: serverCpuUs, clientCpuUs, p50Ms, p99Ms };
   };
@@ -44,6 +45,7 @@ export function loadTarget(
     `-brokers=${kafkaServers}`,
     `-broker-count=${pids.length * brokersPerHost}`,
     `-replicas=${options.replicas}`,
+    `-acks=${options.acks}`,
     `-sticky=${options.sticky}`,
     ...(client === 'grpc' ? [`-grpc=${servers}`] : []),
     ...loadProgramTlsFlags(options),
@@ -58,7 +60,7 @@ export function loadTarget(
   };
   const runLoad = CLIENTS[client].isGo
     ? goLoads
-    : nodeLoads(system, client === 'kafkajs' ? client : { checkout });
+    : nodeLoads(system, client === 'kafkajs' ? client : { checkout }, options.acks);
   return {
     createTopic: async (topic, stableMs) => {
       await call(topic, ['-create', `-stable=${stableMs}ms`]);

@@ -12,6 +12,7 @@ export const STREAM_OPTIONS = {
   clients: option.choice(CLIENT_NAMES, 'only these clients').list(),
   loads: option.choice(LOADS, 'only these loads').list(),
   brokers: option.positive('servers of each system, and the replication factor up to 3 (default: 3)'),
+  acks: option.choice(['all', '1'] as const, 'the acks of all producers').default('all'),
   fsync: option.flag('both systems call fsync before they acknowledge'),
   sticky: option.flag('franz-go changes the partition with each batch, as plain gRPC does'),
   tls: option.flag('the clients use TLS; only with Tidemark and the Go clients'),

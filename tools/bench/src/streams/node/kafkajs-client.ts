@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import kafkajs from 'kafkajs';
 import { PARTITIONS, type StreamClient, type Target } from './stream-client.ts';
 
-export function kafkaJsClient({ addresses, topic }: Target): StreamClient {
+export function kafkaJsClient({ addresses, topic, acks }: Target): StreamClient {
   const kafka = new kafkajs.Kafka({
     brokers: [...addresses],
     logLevel: kafkajs.logLevel.NOTHING,
@@ -16,12 +16,12 @@ export function kafkaJsClient({ addresses, topic }: Target): StreamClient {
     maxPendingSends: 2,
     openWriter: async () => {
       const createPartitioner = kafkajs.Partitioners.DefaultPartitioner;
-      const producer = kafka.producer({ idempotent: true, createPartitioner });
+      const producer = kafka.producer({ idempotent: acks === 'all', createPartitioner });
       await producer.connect();
       return {
         send: (records) =>
           producer.sendBatch({
-            acks: -1,
+            acks: acks === 'all' ? -1 : 1,
             topicMessages: [{ topic, messages: [...records] }],
           }),
         close: () => producer.disconnect(),

@@ -3,6 +3,7 @@
 export const PARTITIONS = 6;
 
 export interface Target {
+  readonly acks: 'all' | '1';
   readonly addresses: readonly string[];
   readonly topic: string;
 }

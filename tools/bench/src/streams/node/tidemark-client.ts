@@ -1,4 +1,4 @@
-// `Producer` and `Consumer` of `@tidemark/client`. The producer is idempotent and uses acks=all by default.
+// `Producer` and `Consumer` of `@tidemark/client`. The producer is idempotent with acks=all.
 import type { ClientLibrary } from '../../client-library.ts';
 import { PARTITIONS, type StreamClient, type Target } from './stream-client.ts';
 
@@ -7,14 +7,14 @@ const BATCH_BYTES = 128 * 1_024;
 
 export function tidemarkClient(
   { Producer, Consumer }: ClientLibrary,
-  { addresses, topic }: Target,
+  { addresses, topic, acks }: Target,
 ): StreamClient {
   const brokers = [...addresses];
   const partitions = Array.from({ length: PARTITIONS }, (_, partition) => ({ topic, partition }));
   return {
     maxPendingSends: Infinity,
     openWriter: () => {
-      const producer = new Producer({ brokers, config: { 'linger.ms': 0, 'batch.size': BATCH_BYTES } });
+      const producer = new Producer({ brokers, config: { acks, 'linger.ms': 0, 'batch.size': BATCH_BYTES } });
       return Promise.resolve({
         send: (records) =>
           Promise.all(records.map(({ partition, value }) => producer.send({ topic, partition, value }))),
