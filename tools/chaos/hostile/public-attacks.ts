@@ -80,6 +80,33 @@ const flood =
     return repeat(target, untilMs, ProduceRecords.path, () => message, { parallel });
   };
 
+/**
+ * Earns a large window on each connection, and then fills it in streams that the broker has stopped reading. They
+ * have failed, but their status waits behind a response that this client does not accept.
+ */
+const pausedUploads =
+  (streamsPerConnection: number): Timed =>
+  async (target, untilMs) => {
+    const first = { start: { topics: ['small'] } };
+    const requests = () => [first, { write: { topic: 'small', records: [tiny] } }, first];
+    const upload = serialized(ProduceRecords, { topic: '?', records: [{ value: Buffer.alloc(4 * MIB) }] });
+    const connections: Sessions[] = [];
+    while (running(untilMs)) {
+      const sessions = new Sessions(target);
+      connections.push(sessions);
+      await Promise.race([closed(call(sessions.current, ProduceRecords.path).end(upload)), pause(500)]);
+      sessions.current.settings({ initialWindowSize: 0 });
+      const streams = Array.from({ length: streamsPerConnection }, (_, at) =>
+        start(sessions, ProduceRecordStream, requests, at),
+      );
+      await pause(STEP_MS);
+      const filling = upload.subarray(0, Math.max(MIB / 8, upload.length / streamsPerConnection));
+      for (const stream of streams) stream.write(filling);
+      await pause(streamsPerConnection);
+    }
+    for (const sessions of connections) sessions.close();
+  };
+
 export const publicAttacks: Readonly<Record<string, Timed>> = {
   'unstarted-streams': hold(100_000, ConsumeRecords, () => []),
   'idle-consumers': hold(10_000, ConsumeRecords, join('quiet')),
@@ -88,6 +115,8 @@ export const publicAttacks: Readonly<Record<string, Timed>> = {
   'stalled-consumers': hold(2_000, ConsumeRecords, join('backlog')),
   'stalled-readers': hold(2_000, ReadRecords, () => [{ topic: 'backlog', start: earliest }]),
   'stalled-workers': stalledWorkers,
+  'paused-connections': pausedUploads(1),
+  'paused-uploads': pausedUploads(50),
   'short-streams': churn(ProduceRecordStream, () => [
     { start: { topics: ['small'] } },
     { write: { topic: 'small', records: [tiny] } },
