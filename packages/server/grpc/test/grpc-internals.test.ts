@@ -26,7 +26,6 @@ import {
   baseCallOf,
   peerName,
   resetCall,
-  withoutWrapper,
   type BaseCall,
 } from '../src/grpc-internals/server-call.ts';
 import { onServerSession } from '../src/grpc-internals/server-sessions.ts';
@@ -89,7 +88,7 @@ describe('grpc-js internals', () => {
         call.handleEndEvent = () => listener.onReceiveHalfClose();
         start(listener);
       };
-      return withoutWrapper(intercepted);
+      return new ServerInterceptingCall(intercepted);
     };
     const stream = await exchange(
       (call) => call.on('data', (bytes: Buffer) => call.write(bytes)).on('end', () => call.end()),
@@ -120,7 +119,7 @@ describe('grpc-js internals', () => {
   it('server-call.ts: the HTTP/2 stream of a call can be reset, with or without interceptors', async () => {
     for (const interceptors of [
       [],
-      [(_: unknown, call: Parameters<ServerInterceptor>[1]) => withoutWrapper(call)],
+      [(_: unknown, call: Parameters<ServerInterceptor>[1]) => new ServerInterceptingCall(call)],
     ]) {
       const stream = await exchange((call) => resetCall(call), interceptors);
       stream.resume();
@@ -154,7 +153,7 @@ describe('grpc-js internals', () => {
     frame.writeUInt32BE(300_000, 1);
     const interceptor: ServerInterceptor = (_method, intercepted) => {
       baseCallOf(intercepted).serializeMessage = (message) => frame.fill(message as Buffer, 5);
-      return withoutWrapper(intercepted);
+      return new ServerInterceptingCall(intercepted);
     };
     const stream = await exchange(
       (call) => {

@@ -30,7 +30,7 @@ export interface RequestSource {
  * covers, and writes one response per turn of the event loop. A handler uses one or the other for its messages, and ends the call as usual.
  */
 export interface DirectCall {
-  /** Set by `requestReaderInterceptor`. */
+  /** Set by `CallServer`. */
   requests: RequestSource;
   /** Serializes the message at once. `written` follows the callback of the HTTP/2 write, in order, unless that reports an error. */
   sendMessage(message: unknown, written: () => void): void;
@@ -66,14 +66,6 @@ export function baseCallOf(intercepted: Intercepted): BaseCall {
   requireInternal(typeof call.stream?.once === 'function', 'BaseServerInterceptingCall.stream');
   requireInternal(typeof call.serializeMessage === 'function', 'BaseServerInterceptingCall.serializeMessage');
   return call as BaseCall;
-}
-
-/**
- * Lets an interceptor return the call without a wrapper, because messages on streams are performance-critical. grpc-js declares a class as
- * the return type, but only uses the methods of the interface.
- */
-export function withoutWrapper(intercepted: Intercepted): ServerInterceptingCall {
-  return intercepted as unknown as ServerInterceptingCall;
 }
 
 interface WrappedCall {

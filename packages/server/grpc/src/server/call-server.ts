@@ -5,19 +5,21 @@ import type { Socket } from 'node:net';
 import {
   Server,
   ServerCredentials,
+  ServerInterceptingCall,
   type ConnectionInjector,
+  type ServerInterceptor,
   type ServiceDefinition,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import type { PeerConnection, ReceiveMemory, ReceiveWindow } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import { dropDistantDeadlines } from '../grpc-internals/distant-deadlines.ts';
-import { peerName } from '../grpc-internals/server-call.ts';
+import { baseCallOf, peerName } from '../grpc-internals/server-call.ts';
 import { onServerSession } from '../grpc-internals/server-sessions.ts';
 import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
 import type { OpenCalls } from './open-calls.ts';
-import { pooledResponseInterceptor } from './pooled-responses.ts';
-import { requestReaderInterceptor } from './request-reader.ts';
+import { poolResponses } from './pooled-responses.ts';
+import { requestReaders } from './request-reader.ts';
 import { openSessionWindow } from './session-window.ts';
 
 export interface CallLimits extends KeepaliveLimits {
@@ -52,6 +54,13 @@ export class CallServer {
   constructor(limits: CallLimits, received: ReceiveMemory, services: readonly ServiceRegistration[]) {
     this.#limits = limits;
     const windows = new WeakMap<object, ReceiveWindow>();
+    const readRequests = requestReaders(received, windows, limits);
+    const interceptor: ServerInterceptor = (method, intercepted) => {
+      const call = baseCallOf(intercepted);
+      call.requests = readRequests(method, call);
+      poolResponses(call, method.responseSerialize, received.buffers);
+      return new ServerInterceptingCall(intercepted);
+    };
     this.#server = new Server({
       'grpc.max_receive_message_length': limits.maxRequestBytes,
       // The fetch limits bound the size of responses. The first batch is sent regardless of its size.
@@ -60,11 +69,7 @@ export class CallServer {
       'grpc-node.max_session_memory': limits.maxSessionMemoryMb,
       'grpc.max_connection_idle_ms': limits.maxIdleMs,
       'grpc.enable_channelz': 0,
-      // The interceptors need the call object of grpc-js itself.
-      interceptors: [
-        requestReaderInterceptor(received, windows, limits),
-        pooledResponseInterceptor(received.buffers),
-      ],
+      interceptors: [interceptor],
     });
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());

@@ -2,17 +2,11 @@
 // each of them. Contract: a request is passed on in the event that completes it. Whatever remains after an event counts against the
 // listener's memory. RESOURCE_EXHAUSTED tells a client to repeat its call, so it is returned only if that is safe and can help.
 
-import { status, type ServerInterceptor } from '@grpc/grpc-js';
+import { status, type ServerMethodDefinition } from '@grpc/grpc-js';
 import { BufferPool, releaseBytes, TidemarkError, unpoolBytes } from '@tidemark/core';
 import type { ReceiveAllocation, ReceiveMemory, ReceiveWindow } from '@tidemark/net';
 import { logService, queueService, recordService } from '../definitions.ts';
-import {
-  baseCallOf,
-  withoutWrapper,
-  type BaseCall,
-  type CallStatus,
-  type RequestSource,
-} from '../grpc-internals/server-call.ts';
+import type { BaseCall, CallStatus, RequestSource } from '../grpc-internals/server-call.ts';
 import { abortSession } from './abort-session.ts';
 import { errorStatus } from './grpc-status.ts';
 import { inflateMessage } from './inflate-message.ts';
@@ -35,16 +29,15 @@ const LOWER_FACTORS = new Map([
   [queueService.AddFlow.path, 1],
 ]);
 
-/** `windows` has the window of each HTTP/2 session. */
-export function requestReaderInterceptor(
+/** Returns a function that takes over the reading of a call. `windows` has the window of each HTTP/2 session. */
+export function requestReaders(
   memory: ReceiveMemory,
   windows: WeakMap<object, ReceiveWindow>,
   { maxRequestBytes, beginTimeoutMs }: { readonly maxRequestBytes: number; readonly beginTimeoutMs: number },
-): ServerInterceptor {
+): (method: ServerMethodDefinition<unknown, unknown>, call: BaseCall) => RequestSource {
   const unpooled = new BufferPool({ maxIdleBytes: 0 });
-  return (method, intercepted) => {
-    const call = baseCallOf(intercepted);
-    call.requests = new RequestReader(call, {
+  return (method, call) =>
+    new RequestReader(call, {
       memory,
       windows,
       unpooled,
@@ -54,8 +47,6 @@ export function requestReaderInterceptor(
       isSingle: !method.requestStream,
       keptFactor: method.requestStream ? 0 : (LOWER_FACTORS.get(method.path) ?? OBJECTS_FACTOR),
     });
-    return withoutWrapper(intercepted);
-  };
 }
 
 interface RequestReaderOptions {
