@@ -129,7 +129,7 @@ export interface ProducerConfigOptions extends ClientConfigOptions {
   readonly 'not.enough.replicas.timeout.ms'?: ConfigNumber | undefined;
   /** How long to wait for more records before a batch is sent. A higher value makes larger batches but adds latency. _long, ms · default `5` · at least 0_ */
   readonly 'linger.ms'?: ConfigNumber | undefined;
-  /** The size at which a batch is sent immediately. A larger record is sent in a batch of its own. Unless you set it, the batches of an idempotent producer grow up to 512 KiB when their partition has no room for more batches in flight. _int, bytes · default `16384` · at least 0_ */
+  /** The size at which a batch is sent immediately. A larger record is sent in a batch of its own. Unless you set it, the batches of an idempotent producer grow up to 512 KiB or 512 records when their partition has no room for more batches in flight. _int, bytes · default `16384` · at least 0_ */
   readonly 'batch.size'?: ConfigNumber | undefined;
   /** The maximum total size of records that are not yet acknowledged. When it is reached, send() blocks for up to max.block.ms. _long, bytes · default `33554432` · at least 1_ */
   readonly 'buffer.memory'?: ConfigNumber | undefined;

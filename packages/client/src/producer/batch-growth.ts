@@ -6,7 +6,7 @@ import type { PartitionQueue } from './partition-queue.ts';
 import type { CancellableCallback } from './producer-batch.ts';
 
 /** A leader walks through a batch each time that a worker takes some of its jobs. */
-const MAX_GROWN_RECORDS = 2_000;
+const MAX_GROWN_RECORDS = 512;
 /** The records of a batch fail together, so a record with a deadline of its own can fail this much earlier, in ms. */
 const DEADLINE_SLACK_MS = 20;
 /**

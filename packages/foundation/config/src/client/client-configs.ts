@@ -108,7 +108,7 @@ const producerSpecs = {
   'batch.size': int(16_384, {
     scope,
     unit: 'bytes',
-    doc: 'The size at which a batch is sent immediately. A larger record is sent in a batch of its own. Unless you set it, the batches of an idempotent producer grow up to 512 KiB when their partition has no room for more batches in flight.',
+    doc: 'The size at which a batch is sent immediately. A larger record is sent in a batch of its own. Unless you set it, the batches of an idempotent producer grow up to 512 KiB or 512 records when their partition has no room for more batches in flight.',
   }),
   'buffer.memory': long(32 * MIB, {
     scope,
