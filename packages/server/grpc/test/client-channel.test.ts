@@ -121,6 +121,13 @@ describe('Channel', () => {
     expect(response.clusterId).to.equal('c');
   });
 
+  it('connects before its first call, after a trial with another socket', async () => {
+    const mute = await startMute();
+    closing.push(mute.stop);
+    channelTo(mute.address).preconnect();
+    await until(() => mute.sockets.length === 2);
+  });
+
   it('distinguishes a message that is too large from a busy server', async () => {
     const topics = Array.from({ length: 100 }, (_, n) => ({ name: `a-topic-with-a-long-name-${n}` }));
     const tooLarge = channelTo(await startServer()).unary(clusterService.GetMetadata, { topics });
