@@ -98,7 +98,7 @@ describe('grpc-js internals', () => {
     const [response] = (await once(stream, 'data')) as [Buffer];
     expect(response.toString()).to.equal('abc');
     expect(seen).to.deep.equal(['identity 8 false']);
-    expect(base?.stream.session?.socket?.remoteAddress).to.equal('127.0.0.1');
+    expect(base?.stream.session?.socket.remoteAddress).to.equal('127.0.0.1');
     expect(typeof base?.stream.session?.destroy).to.equal('function');
     expect(typeof base?.sendStatus).to.equal('function');
     await once(stream.end(), 'end');

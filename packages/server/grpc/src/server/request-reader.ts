@@ -98,7 +98,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
 
   constructor(call: BaseCall, options: RequestReaderOptions) {
     const { session } = call.stream;
-    this.address = session?.socket?.remoteAddress ?? '';
+    this.address = session?.socket.remoteAddress ?? '';
     this.connection = session ?? call;
     this.#call = call;
     this.#options = options;
