@@ -24,7 +24,7 @@ export type {
   ResumableJob,
 } from './connect/remote-worker.ts';
 export { newConsumerMetrics } from './fetch/consumer-metrics.ts';
-export { ConsumerPartition } from './fetch/consumer-partition.ts';
+export { lastBatchIn, ConsumerPartition } from './fetch/consumer-partition.ts';
 export { Fetcher } from './fetch/fetcher.ts';
 export type { AssignmentHandler } from './group/assignment-handler.ts';
 export { CommittedOffsets } from './group/committed-offsets.ts';

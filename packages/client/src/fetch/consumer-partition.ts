@@ -200,7 +200,7 @@ export class ConsumerPartition {
 }
 
 /** Index of the last batch; -1 if there is none. Stops at corrupt data, which is reported when it is taken. */
-function lastBatchIn(bytes: Uint8Array, from: number): number {
+export function lastBatchIn(bytes: Uint8Array, from: number): number {
   let found = -1;
   for (let at = from; bytes.length - at >= BATCH_HEADER_BYTES;) {
     const sizeBytes = batchSizeBytes(bytes, at);

@@ -73,6 +73,8 @@ export interface FetchedBatch {
   readonly isSkipped: boolean;
 }
 
+type FetchLimits = Pick<ConsumerSettings, 'windowBytes' | 'partitionMaxBytes'>;
+
 export class Fetcher {
   readonly #options: FetcherOptions;
   readonly #partitions = new Map<string, ConsumerPartition>();
@@ -86,12 +88,14 @@ export class Fetcher {
   readonly #errors: PartitionErrors;
   readonly #stalls: StorageStalls;
   readonly #stopListening: () => void;
+  #limits: FetchLimits;
   #scheduled = false;
   readonly #timer: DeadlineTimer;
   #closed = false;
 
   constructor(options: FetcherOptions) {
     this.#options = options;
+    this.#limits = options.settings;
     this.#errors = new PartitionErrors(options.metrics);
     this.#stalls = new StorageStalls(options);
     // Only the leader reports whether a reader with an ID is still there.
@@ -149,6 +153,14 @@ export class Fetcher {
     this.schedule();
   }
 
+  /** Replaces the limits of the settings. It opens new streams, because a broker cannot give credit back. */
+  setLimits(limits: FetchLimits): void {
+    this.#limits = limits;
+    for (const partition of this.#partitions.values()) partition.detach();
+    this.#closeUnused();
+    this.schedule();
+  }
+
   /** Stops the partition with an error until the application seeks. Other partitions continue. */
   fail(partition: ConsumerPartition, error: TidemarkError): void {
     this.#errors.clear(partition);
@@ -192,7 +204,7 @@ export class Fetcher {
     const paused = [...this.#partitions.values()].filter((each) => each.paused);
     const isCrowded = [...this.#windows.values()].some((window) => {
       const heldBytes = paused.reduce((sum, each) => sum + each.heldBytes(window), 0);
-      return partition.heldBytes(window) > 0 && heldBytes * 2 > this.#options.settings.windowBytes;
+      return partition.heldBytes(window) > 0 && heldBytes * 2 > this.#limits.windowBytes;
     });
     if (!isCrowded) return;
     this.#clear(partition);
@@ -405,7 +417,7 @@ export class Fetcher {
     { leaderId, leaderEpoch }: PartitionInfo,
     now: number,
   ): void {
-    const { settings, metadata } = this.#options;
+    const { metadata } = this.#options;
     const learnedAt = metadata.learnedAt(partition.topic, partition.partition);
     const pausedUntilMs = this.#brokerBackoffs.get(replica.id)?.endsAt(now, learnedAt);
     if (pausedUntilMs !== undefined) {
@@ -421,7 +433,7 @@ export class Fetcher {
       topicId: metadata.topic(partition.topic)?.id ?? '',
       partition: partition.partition,
       fetchOffset: partition.fetchPosition,
-      partitionMaxBytes: settings.partitionMaxBytes,
+      partitionMaxBytes: this.#limits.partitionMaxBytes,
       currentLeaderEpoch: leaderEpoch,
       // Without a leader, the replica validates the position.
       ...(leaderId < 0 && { lastFetchedEpoch: partition.epoch }),
@@ -433,18 +445,16 @@ export class Fetcher {
     const known = this.#connections.get(brokerId);
     if (known !== undefined) return known;
     const { settings, connections, clock, metadata, readerId, filter } = this.#options;
+    const { windowBytes, partitionMaxBytes } = this.#limits;
     const window = this.#window(brokerId);
     const connection = new FetchConnection({
       brokerId,
       clock,
       channel: connections.channel(address),
-      windowBytes: settings.windowBytes,
-      beginsWithBytes: window.freeBytes,
+      windowBytes,
+      beginsWithBytes: window.freeBytes(windowBytes),
       // A push has space for several partitions, and the window for several pushes.
-      maxMessageBytes: Math.min(
-        settings.windowBytes,
-        Math.max(settings.partitionMaxBytes, Math.floor(settings.windowBytes / 4)),
-      ),
+      maxMessageBytes: Math.min(windowBytes, Math.max(partitionMaxBytes, Math.floor(windowBytes / 4))),
       minBytes: settings.minBytes,
       maxWaitMs: settings.maxWaitMs,
       watchLeaders: () => this.#options.metadata.watchTopics('tracked'),
@@ -469,7 +479,7 @@ export class Fetcher {
   #window(brokerId: number): PrefetchWindow {
     let window = this.#windows.get(brokerId);
     if (window === undefined) {
-      window = new PrefetchWindow(this.#options.settings.windowBytes);
+      window = new PrefetchWindow();
       this.#windows.set(brokerId, window);
     }
     return window;

@@ -3,17 +3,12 @@
 import type { FetchConnection } from './fetch-connection.ts';
 
 export class PrefetchWindow {
-  readonly #windowBytes: number;
   #heldBytes = 0;
   #connection: FetchConnection | undefined;
 
-  constructor(windowBytes: number) {
-    this.#windowBytes = windowBytes;
-  }
-
   /** Initial credit for a new connection. Negative if a batch was larger than the remaining credit. */
-  get freeBytes(): number {
-    return this.#windowBytes - this.#heldBytes;
+  freeBytes(windowBytes: number): number {
+    return windowBytes - this.#heldBytes;
   }
 
   /** Sets the current connection, which has received `freeBytes` as credit. */

@@ -22,7 +22,14 @@ import {
   type RecordsContext,
 } from '@tidemark/api';
 import { invariant, VERSION } from '@tidemark/core';
-import { QueueGateway, type ClusterAccess, type GatewayContext } from '@tidemark/gateway';
+import {
+  CommitPacer,
+  QueueGateway,
+  SendRounds,
+  SharedFetches,
+  type ClusterAccess,
+  type GatewayContext,
+} from '@tidemark/gateway';
 import { forwardProduceMethod, type HealthRegistry } from '@tidemark/grpc';
 import type { BrokerServices, OpenNode } from '@tidemark/node';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
@@ -68,6 +75,9 @@ export class RequestServer {
     const gateway = {
       connect: (caller: Caller) => this.#connect(caller),
       brokerCount: () => node.metadata.image.brokers().length,
+      rounds: new SendRounds(process.clock, (work) => this.#peerCalls!.defer(work)),
+      fetches: new SharedFetches(),
+      commits: new CommitPacer(process.clock),
     };
     this.context = contextOf(node, process, gateway, this.#closing.signal);
     node.metadata.serveForwarded(forwardedRequests(this.context));

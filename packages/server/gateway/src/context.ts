@@ -3,6 +3,9 @@
 import type { Caller, StreamMemory } from '@tidemark/api';
 import type { Transport } from '@tidemark/client/internal';
 import type { Clock } from '@tidemark/core';
+import type { CommitPacer } from './records/commit-pacer.ts';
+import type { SendRounds } from './records/send-rounds.ts';
+import type { SharedFetches } from './records/shared-fetches.ts';
 
 /** Options of a client in this process. */
 export interface ClusterAccess {
@@ -21,5 +24,8 @@ export interface GatewayContext {
     readonly connect: (caller: Caller) => ClusterAccess;
     /** The number of brokers, which share the memory of a stream. */
     readonly brokerCount: () => number;
+    readonly rounds: SendRounds;
+    readonly fetches: SharedFetches;
+    readonly commits: CommitPacer;
   };
 }

@@ -3,3 +3,6 @@ export { QueueGateway } from './queues/queue-gateway.ts';
 export * as requests from './requests.ts';
 export { SplitConnection } from './split-connection.ts';
 export * as streams from './streams.ts';
+export { CommitPacer } from './records/commit-pacer.ts';
+export { SendRounds } from './records/send-rounds.ts';
+export { SharedFetches } from './records/shared-fetches.ts';

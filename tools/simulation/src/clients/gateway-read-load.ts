@@ -1,4 +1,4 @@
-// A reader and two consumers that have nothing but the protos. They resume on a random broker when a stream ends or
+// Two readers and two consumers that have nothing but the protos. They resume on a random broker when a stream ends or
 // is silent, and at random times. The consumers finish records in any order, and also crash or leave.
 
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
@@ -10,6 +10,7 @@ import { ResumingConsumer, ResumingReader } from './resuming-readers.ts';
 
 const TOPIC = `${JOB_TOPIC_PREFIX}gateway-records`;
 const GROUP = 'gateway-consumers';
+const READERS = ['gateway-reader-1', 'gateway-reader-2'];
 const CONSUMERS = ['gateway-consumer-1', 'gateway-consumer-2'];
 const LIVENESS = { heartbeatIntervalMs: 500 };
 
@@ -18,10 +19,10 @@ type Location = Pick<RecordPositionOutput, 'offset' | 'partition'>;
 const locate = ({ partition, offset }: Location): string => `${partition}:${offset}`;
 
 export class GatewayReadLoad extends ApplicationLoad {
-  readonly clients = ['gateway-reader', ...CONSUMERS];
+  readonly clients = [...READERS, ...CONSUMERS];
   /** These three have the values of records by their location. */
   readonly #stored = new Map<string, string>();
-  readonly #read = new Map<string, string>();
+  readonly #read = READERS.map(() => new Map<string, string>());
   readonly #finished = new Map<string, string>();
   /** The keys are delivery IDs. */
   readonly #delivered = new Map<string, Location>();
@@ -38,7 +39,7 @@ export class GatewayReadLoad extends ApplicationLoad {
     const { partitions, pauseMs } = this.options;
     const topic = { name: TOPIC, partitions, configs: { 'retention.ms': '-1' } };
     await this.until(process, () => admin.topics.create(topic).catch(unless('TOPIC_ALREADY_EXISTS')));
-    void this.#keepReading();
+    for (const [at, name] of READERS.entries()) void this.#keepReading(name, this.#read[at]!);
     for (const name of CONSUMERS) void this.#keepConsuming(name);
     const connections = this.network.addresses.map(process.options.transport!);
     for (let sent = 0; !this.faultsStopped || this.#stored.size === 0;) {
@@ -53,14 +54,15 @@ export class GatewayReadLoad extends ApplicationLoad {
       await process.pause(this.prng.below(2 * pauseMs));
     }
     for (const [location, value] of this.#stored) {
-      while (!this.#read.has(location) || !this.#finished.has(location)) await process.pause(200);
-      if (this.#read.get(location) !== value || this.#finished.get(location) !== value)
+      const received = [...this.#read, this.#finished];
+      while (!received.every((each) => each.has(location))) await process.pause(200);
+      if (received.some((each) => each.get(location) !== value))
         this.world.violations.report('record-misrouted', `the receipt of record ${value} names ${location}`);
     }
   }
 
-  async #keepReading(): Promise<void> {
-    const reader = new ResumingReader(this.process('gateway-reader'), {
+  async #keepReading(name: string, read: Map<string, string>): Promise<void> {
+    const reader = new ResumingReader(this.process(name), {
       topic: TOPIC,
       follow: true,
       liveness: LIVENESS,
@@ -68,8 +70,8 @@ export class GatewayReadLoad extends ApplicationLoad {
     const next = new Map<number, number>();
     reader.onResponse = ({ records }) => {
       for (const record of records?.records ?? []) {
-        this.#checkOrder('the reader', next, record);
-        this.#read.set(locate(record), decodeUtf8(record.value!));
+        this.#checkOrder(name, next, record);
+        read.set(locate(record), decodeUtf8(record.value!));
       }
     };
     for (;;) {
@@ -145,7 +147,7 @@ export class GatewayReadLoad extends ApplicationLoad {
     next.set(record.partition, record.offset + 1);
     // A consumer does not get a record that it has acknowledged since it resumed.
     const isSkipped =
-      name !== 'the reader' &&
+      CONSUMERS.includes(name) &&
       record.offset > expected &&
       this.#finished.has(locate({ ...record, offset: expected }));
     if (record.offset !== expected && !isSkipped)

@@ -101,6 +101,10 @@ export class SimListener implements ClientFacingServer {
     return this.#server.context.streamMemory;
   }
 
+  get context(): RequestServer['context'] {
+    return this.#server.context;
+  }
+
   stop(): void {
     this.#server.close();
   }

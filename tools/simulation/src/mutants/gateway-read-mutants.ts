@@ -35,4 +35,20 @@ export const gatewayReadMutants: readonly Mutant[] = [
     clients: 'gateway',
     expected: ['client-order'],
   },
+  {
+    name: 'gateway reads: a reader joins a fetch at another offset',
+    file: 'gateway/dist/records/shared-fetches.js',
+    find: '`${offset}@${source}`',
+    replace: 'source',
+    clients: 'gateway',
+    expected: ['client-order', 'input-skipped'],
+  },
+  {
+    name: 'gateway reads: a reader takes over a shared fetch one offset late',
+    file: 'gateway/dist/records/shared-fetches.js',
+    find: 'firstMember(fetch).startFetching(fetch.offset)',
+    replace: 'firstMember(fetch).startFetching(fetch.offset + 1)',
+    clients: 'gateway',
+    expected: ['client-order', 'input-skipped'],
+  },
 ];

@@ -18,6 +18,8 @@ export const STREAM_BYTES = 16 * 1024;
 export const STREAM_MEMORY_SHARES = { streams: 7 / 8, read: 1 / 16, write: 1 / 16 } as const;
 /** Readers are admitted only up to this share of the part for streams. The rest is kept for writers. */
 const READER_SHARE = 15 / 16;
+/** A part has spare memory while less than this share is in use. */
+const SPARE_SHARE = 2 / 3;
 /** Streams get this much even if other parts of the node have filled the heap. */
 const MIN_HEAP_BYTES = 4 * 1024 * 1024;
 /** How long the health check reports a rejection. */
@@ -133,6 +135,12 @@ export class StreamMemory {
   /** Counts a response until its client has taken it. Resets the call if that takes long while memory is short. */
   chargeUnsent(call: { readonly caller: Caller; reset(): void }, bytes: number): ReleaseMemory {
     return this.#stalled.watch(call, this.charge(call.caller, bytes, 'read'));
+  }
+
+  /** Returns how much a stream may take only to be faster. The rest of the part is kept for streams that need it. */
+  spareBytes(use: MemoryUse): number {
+    const { maxBytes, usedBytes, waiterCount } = this.#parts[use];
+    return waiterCount > 0 ? 0 : Math.max(0, maxBytes * SPARE_SHARE - usedBytes);
   }
 
   hasWaiters(use: MemoryUse): boolean {

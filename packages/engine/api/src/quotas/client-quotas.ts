@@ -45,6 +45,8 @@ interface Bucket {
 
 /** The quotas of one client. */
 export interface CallerQuotas {
+  /** Returns true if the client or its namespace has this quota. */
+  has(name: QuotaName): boolean;
   /** Consumes `amount` of the quota. Returns the resulting throttle time in ms. */
   use(name: QuotaName, amount: number): number;
   /** Remaining throttle time in ms, or 0. */
@@ -134,6 +136,7 @@ export class ClientQuotas {
       return longestMs;
     };
     return {
+      has: (name) => quotas(name).length > 0,
       waitMs,
       use: (name, amount) => {
         let longestMs = 0;

@@ -3,9 +3,16 @@
 
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import { TidemarkError, type Clock } from '@tidemark/core';
-import { clusterService, groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
+import {
+  clusterService,
+  groupService,
+  logService,
+  type CallDefinition,
+  type CallOptions,
+} from '@tidemark/grpc';
 import type { ClusterAccess } from '../context.ts';
 import { SplitConnection } from '../split-connection.ts';
+import type { SharingFetchStream } from './sharing-fetch-stream.ts';
 
 const LOCAL_PATHS: ReadonlySet<string> = new Set([
   clusterService.GetMetadata.path,
@@ -20,7 +27,10 @@ const SAME_OUTAGE_MS = 30_000;
 const MIN_FAILURES = 3;
 
 export class BrokerLinks {
-  readonly access: ClusterAccess & { readonly clock: Clock };
+  readonly access: ClusterAccess & {
+    readonly clock: Clock;
+    readonly openFetchStream: (connection: Connection) => SharingFetchStream;
+  };
   /** Calls to a broker keep failing although it is not fenced. Another broker may be able to reach it. */
   readonly onUnreachable: (error: TidemarkError) => void;
   readonly #links = new Map<string, BrokerLink>();
@@ -54,6 +64,8 @@ class BrokerLink implements Connection {
   readonly #connection: Connection;
   /** These functions reject the unary calls in flight. */
   readonly #calls = new Set<(error: TidemarkError) => void>();
+  /** The fetcher has at most one stream to a broker at a time. */
+  #fetchStream: SharingFetchStream | undefined;
   #outage: { readonly sinceMs: number; lastMs: number; failures: number } | undefined;
 
   constructor(links: BrokerLinks, address: string) {
@@ -84,7 +96,7 @@ class BrokerLink implements Connection {
   }
 
   stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
-    const stream = this.#connection.stream(method);
+    const stream = this.#open(method);
     let isCancelled = false;
     stream.on('data', () => (this.#outage = undefined));
     stream.on('error', () => isCancelled || this.#onFailure());
@@ -108,7 +120,14 @@ class BrokerLink implements Connection {
   }
 
   close(): void {
+    this.#fetchStream?.cancel();
     this.#connection.close();
+  }
+
+  #open<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
+    if (method.path !== logService.FetchStream.path) return this.#connection.stream(method);
+    this.#fetchStream = this.#links.access.openFetchStream(this.#connection);
+    return this.#fetchStream as CallStream<Request, Response>;
   }
 
   #onFailure(): void {

@@ -68,6 +68,7 @@ export class GroupConsumer implements RecordSink {
   /** The time of the message that is being written. */
   #sendingMs = 0;
   #blocked: TidemarkError | undefined;
+  #lacksMemory = false;
   #isClosed = false;
 
   constructor(options: GroupConsumerOptions) {
@@ -130,9 +131,10 @@ export class GroupConsumer implements RecordSink {
     this.#deliveries.acknowledge(ids);
     const error = this.#memory.resize(this.#deliveryCount);
     if (error !== undefined) throw error;
-    void this.#committer.commit();
+    if (ids.length > 0) this.#committer.onAcknowledged();
+    this.#commitSoon();
     // The next records do not wait for the commit.
-    this.#feed.wake();
+    this.#feed.onRoom();
   }
 
   /** A transaction has acknowledged records. */
@@ -152,7 +154,9 @@ export class GroupConsumer implements RecordSink {
     if (nowMs >= this.#partitions.revokingSinceMs + join.processingTimeoutMs) return NO_ROOM;
     const { records, bytes } = window.room;
     const wanted = Math.min(records, 2 * join.maxRecords - size);
-    if (wanted > 0) this.#memory.resize(this.#deliveryCount + Math.min(wanted, MESSAGE_RECORDS));
+    this.#lacksMemory =
+      wanted > 0 &&
+      this.#memory.resize(this.#deliveryCount + Math.min(wanted, MESSAGE_RECORDS)) !== undefined;
     return { records: Math.min(wanted, this.#memory.capacity - this.#deliveryCount), bytes };
   }
 
@@ -172,7 +176,7 @@ export class GroupConsumer implements RecordSink {
     this.#progress.update();
     this.#memory.resize(this.#deliveryCount);
     const due = this.#deliveries.ledgers.filter((ledger) => ledger.isDue);
-    if (due.some(({ size }) => size > 0)) void this.#committer.commit();
+    if (due.some(({ size }) => size > 0)) this.#commitSoon();
     else if (due.length > 0)
       this.#commitTimer.setAt(this.#options.client.context.clock.monotonicMs() + SKIPPED_COMMIT_MS);
   }
@@ -223,9 +227,16 @@ export class GroupConsumer implements RecordSink {
     return nowMs >= this.#confirmedMs + this.#options.join.resumeTimeoutMs;
   }
 
+  /** A commit must not pause if a rebalance or the next records wait for it. */
+  #commitSoon(): void {
+    const isFull = this.#lacksMemory || this.#deliveries.size >= this.#options.join.maxRecords;
+    if (isFull || this.#partitions.revokingSinceMs < Infinity) void this.#committer.commit();
+    else this.#committer.commitUnlessBusy();
+  }
+
   #onProgress(): void {
     if (this.#isClosed) return;
-    if (this.#blocked === undefined) this.#feed.wake();
+    if (this.#blocked === undefined) this.#feed.onRoom();
     else if (this.#deliveries.size === 0) this.#options.onExpelled(this.#blocked);
     else this.onIdle();
   }

@@ -1,6 +1,7 @@
 // Keeps the committed offsets of a group in line with a consumer's ledgers.
 //
 // Contract: one request is in flight at a time, and the acknowledgements that arrive meanwhile share the next one.
+// A client that waits for each confirmation is never delayed.
 
 import type { DeliveryLedger } from './delivery-ledger.ts';
 import type { GroupOffsets } from './group-offsets.ts';
@@ -25,9 +26,22 @@ export class OffsetCommitter {
   #last: Promise<void> = Promise.resolve();
   /** The commit that has not begun yet. */
   #next: Promise<void> | undefined;
+  #pendingCount = 0;
+  /** How many requests with acknowledgements have arrived since the last commit ended. */
+  #requestCount = 0;
+  #isPausing = false;
 
   constructor(options: CommitterOptions) {
     this.#options = options;
+  }
+
+  onAcknowledged(): void {
+    this.#requestCount += 1;
+  }
+
+  /** Does nothing during a request or a pause. Both end with `onStored`, after which the caller must try again. */
+  commitUnlessBusy(): void {
+    if (!this.#isPausing && this.#pendingCount === 0) void this.commit();
   }
 
   /** Resolves when all that can be committed now is stored, or when the stream has failed. */
@@ -54,10 +68,29 @@ export class OffsetCommitter {
     const run = async (): Promise<void> => {
       onBegin?.();
       await client.persist(attempt, (error) => outbox.warn(error));
+      this.#pendingCount -= 1;
+      // The client has acknowledged more without waiting for a confirmation.
+      const isBusy = this.#requestCount > 1;
+      this.#requestCount = 0;
+      if (isBusy) this.#pause();
       onStored();
     };
+    this.#pendingCount += 1;
     this.#last = client.supervise(this.#last.then(run));
     return this.#last;
+  }
+
+  #pause(): void {
+    const { client, onStored } = this.#options;
+    if (this.#isPausing) return;
+    this.#isPausing = true;
+    client.context.gateway.commits.pause(
+      () => this.#requestCount,
+      () => {
+        this.#isPausing = false;
+        onStored();
+      },
+    );
   }
 
   async #commitDue(): Promise<void> {

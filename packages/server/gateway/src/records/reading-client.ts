@@ -10,6 +10,7 @@ import {
   createWiring,
   LeaderCalls,
   lookUpOffsets,
+  type Connection,
   type LookupSpec,
   type Wiring,
 } from '@tidemark/client/internal';
@@ -17,6 +18,8 @@ import { isFailure, isTopicName, TidemarkError, type IsolationLevel, type TopicI
 import { connectCaller } from '../caller-connection.ts';
 import type { GatewayContext } from '../context.ts';
 import { BrokerLinks } from './broker-links.ts';
+import { SharingFetchStream } from './sharing-fetch-stream.ts';
+import { sharingPolicy } from './sharing-policy.ts';
 
 export type ReadingContext = GatewayContext & BrokerContext;
 
@@ -79,7 +82,10 @@ export class ReadingClient {
     const { requestTimeoutMs, retryBackoff } = READ_SETTINGS;
     this.context = context;
     this.caller = caller;
-    this.#links = new BrokerLinks(connection, (error) => this.fail(error));
+    const policy = sharingPolicy(context, caller);
+    const openFetchStream = (leader: Connection) =>
+      new SharingFetchStream(context.gateway.fetches, policy, leader);
+    this.#links = new BrokerLinks({ ...connection, openFetchStream }, (error) => this.fail(error));
     const transport = (address: string) => this.#links.connect(address);
     this.wiring = createWiring({ ...connection, transport, skipTopicCreation: true });
     this.leaders = new LeaderCalls({ ...this.wiring, requestTimeoutMs, retryBackoff });

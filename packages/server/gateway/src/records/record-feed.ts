@@ -8,6 +8,7 @@ import { DeadlineTimer, type TidemarkError } from '@tidemark/core';
 import { ReceivedRecordsWriter, receivedRecordBytes } from '@tidemark/grpc';
 import type { RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
+import { FetchWindow } from './fetch-window.ts';
 import { oversizedError, type MessageLimit } from './message-limit.ts';
 import { PartitionFeed } from './partition-feed.ts';
 import { ReadAhead } from './read-ahead.ts';
@@ -57,6 +58,7 @@ export class RecordFeed {
   readonly #metrics = newConsumerMetrics();
   readonly #fetcher: Fetcher;
   readonly #readAhead: ReadAhead;
+  readonly #window = new FetchWindow();
   readonly #timer: DeadlineTimer;
   /** The first partition has the next turn. */
   readonly #partitions = new Set<PartitionFeed>();
@@ -67,6 +69,7 @@ export class RecordFeed {
   #turnEndsMs = -Infinity;
   #oversized: TidemarkError | undefined;
   #isScheduled = false;
+  #awaitsRound = false;
   #isClosed = false;
 
   constructor(client: ReadingClient, outbox: RecordOutbox, sink: RecordSink, options: FeedOptions) {
@@ -84,7 +87,7 @@ export class RecordFeed {
       calls: client.leaders,
       metrics: this.#metrics,
       filter: groupId === undefined ? undefined : { groupId },
-      onUpdate: wake,
+      onUpdate: () => this.#onFetched(),
       onTruncation: wake,
       onDeletion: wake,
       onStall: (error) => outbox.warn(error),
@@ -139,6 +142,11 @@ export class RecordFeed {
     });
   }
 
+  /** The sink may have more room. Records that have not been waiting for it keep their place in the next round. */
+  onRoom(): void {
+    if (!this.#awaitsRound || this.#openBytes > 0) this.wake();
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const partition of this.#partitions) partition.close();
@@ -151,6 +159,21 @@ export class RecordFeed {
     return this.#metrics.prefetchedBytes + this.#openBytes;
   }
 
+  #onFetched(): void {
+    if (this.#isClosed) return;
+    // Records for which there is no memory must be discarded at once.
+    if (!this.#readAhead.cover(this.#heldBytes)) this.wake();
+    const { rounds } = this.#client.context.gateway;
+    if (!this.#awaitsRound) rounds.add(this.#onRound);
+    this.#awaitsRound = true;
+    if (this.#heldBytes >= MESSAGE_BYTES / 2) rounds.expedite(this.#onRound);
+  }
+
+  readonly #onRound = (): void => {
+    this.#awaitsRound = false;
+    this.wake();
+  };
+
   #run(): void {
     for (let ready = this.#findReady(); ready.length > 0; ready = this.#findReady()) {
       const room = this.#room();
@@ -159,6 +182,7 @@ export class RecordFeed {
     }
     const error = this.#oversized ?? this.#fetcher.nextError();
     if (error === undefined) {
+      this.#adjustWindow();
       this.#settleMemory();
       this.#sink.onIdle();
     } else {
@@ -207,13 +231,17 @@ export class RecordFeed {
     const writer = new ReceivedRecordsWriter();
     for (const partition of ready) {
       const records = Math.min(room.records, writer.count + share.records);
-      if (!this.#write(writer, partition, { records, bytes: writer.sizeBytes + share.bytes })) break;
+      const { contentBytes } = writer;
+      const fits = this.#write(writer, partition, { records, bytes: writer.sizeBytes + share.bytes });
+      this.#client.caller.connection?.addRead(partition.topic, writer.contentBytes - contentBytes);
+      if (!fits) break;
       if (this.#partitions.delete(partition)) this.#partitions.add(partition);
       if (writer.count >= room.records || writer.sizeBytes >= bytes) break;
     }
     if (writer.count === 0) return;
     const encoded = writer.finish(this.#sink.token?.());
     this.#outbox.send({ encoded }, encoded.byteLength);
+    this.#window.onSent(encoded.byteLength, this.#client.context.clock.monotonicMs());
   }
 
   /** Adds records until the message has the size `upTo`. Returns false if the next record does not fit into it. */
@@ -234,17 +262,36 @@ export class RecordFeed {
       }
       const id = this.#sink.deliver(partition, record, isOversized ? 0 : bytes);
       if (id !== undefined && isOversized) writer.addOmitted(id, record, bytes + tokenBytes);
-      else if (id !== undefined) {
-        writer.add(id, record, headers);
-        let readBytes = Math.max(0, record.keyLength) + Math.max(0, record.valueLength);
-        for (const { key, value } of headers) readBytes += key.length + (value?.length ?? 0);
-        this.#client.caller.connection?.addRead(partition.topic, readBytes);
-      }
+      else if (id !== undefined) writer.add(id, record, headers);
       const { openBytes } = partition;
       partition.advance(record);
       this.#openBytes -= openBytes - partition.openBytes;
     }
     return true;
+  }
+
+  #adjustWindow(): void {
+    const { clock, gateway, streamMemory } = this.#client.context;
+    const window = this.#window;
+    const leaderCount = Math.min(this.#partitions.size, gateway.brokerCount());
+    if (window.isLarge) {
+      if (streamMemory.hasWaiters('read') || window.shouldShrink(leaderCount, clock.monotonicMs()))
+        this.#discard();
+    } else if (
+      this.#awaitsLeader() &&
+      window.grow(leaderCount, streamMemory.spareBytes('read'), clock.monotonicMs())
+    ) {
+      if (this.#readAhead.cover(window.reservedBytes)) this.#fetcher.setLimits(window.limits);
+      else window.shrink();
+    }
+  }
+
+  /** Returns true if the client has got all fetched records of a partition, although its leader has more. */
+  #awaitsLeader(): boolean {
+    if (this.#neededBytes > 0) return false;
+    for (const { record, hasBacklog } of this.#partitions)
+      if (record === undefined && hasBacklog) return true;
+    return false;
   }
 
   /** Records that remain here wait for the client, so they make way for streams that could send theirs. */
@@ -253,8 +300,9 @@ export class RecordFeed {
     const nowMs = clock.monotonicMs();
     if (nowMs < this.#turnEndsMs && !this.#usesTurn()) this.#turnEndsMs = -Infinity;
     if (nowMs >= this.#turnEndsMs && this.#heldBytes > 0 && streamMemory.hasWaiters('read')) this.#discard();
-    if (nowMs >= this.#turnEndsMs) this.#readAhead.resize(this.#heldBytes);
-    if (nowMs < this.#turnEndsMs || this.#heldBytes > 0) this.#timer.setAt(nowMs + IDLE_HOLD_MS);
+    if (nowMs >= this.#turnEndsMs)
+      this.#readAhead.resize(Math.max(this.#heldBytes, this.#window.reservedBytes));
+    if (nowMs < this.#turnEndsMs || this.#readAhead.bytes > 0) this.#timer.setAt(nowMs + IDLE_HOLD_MS);
     if (this.#neededBytes === 0 || this.#room() === undefined) return;
     this.#readAhead.wait(this.#neededBytes, () => {
       this.#neededBytes = 0;
@@ -269,15 +317,24 @@ export class RecordFeed {
     return records > 0 && bytes > 0 && [...this.#partitions].some(({ hasBacklog }) => hasBacklog);
   }
 
+  /** Drops all fetched records. The stream continues with the small window, or waits for memory if it had that. */
   #discard(): void {
-    // The records of the other leaders may not have arrived yet.
-    this.#neededBytes = Math.max(
-      this.#readAhead.bytes,
-      this.#heldBytes +
-        Math.min(5 * this.#heldBytes, this.#client.context.gateway.brokerCount() * READ_SETTINGS.windowBytes),
-    );
+    if (this.#window.isLarge) {
+      this.#window.shrink();
+      this.#fetcher.setLimits(this.#window.limits);
+    } else {
+      // The records of the other leaders may not have arrived yet.
+      this.#neededBytes = Math.max(
+        this.#readAhead.bytes,
+        this.#heldBytes +
+          Math.min(
+            5 * this.#heldBytes,
+            this.#client.context.gateway.brokerCount() * READ_SETTINGS.windowBytes,
+          ),
+      );
+    }
     this.#turnEndsMs = -Infinity;
     this.#openBytes = 0;
-    for (const partition of this.#partitions) partition.restart(true);
+    for (const partition of this.#partitions) partition.restart(this.#neededBytes > 0);
   }
 }

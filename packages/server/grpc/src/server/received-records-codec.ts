@@ -40,6 +40,7 @@ export class ReceivedRecordsWriter {
   #topic: Uint8Array | undefined;
   #partition = 0;
   #count = 0;
+  #contentBytes = 0;
 
   constructor() {
     this.#writer.begin(RECORDS_FIELD);
@@ -53,6 +54,11 @@ export class ReceivedRecordsWriter {
     return this.#writer.sizeBytes;
   }
 
+  /** The size of the keys, values and headers. */
+  get contentBytes(): number {
+    return this.#contentBytes;
+  }
+
   /** Sets the partition of the following records. */
   usePartition({ topic, partition }: { readonly topic: string; readonly partition: number }): void {
     this.#topic = Buffer.from(topic);
@@ -63,7 +69,9 @@ export class ReceivedRecordsWriter {
     const writer = this.#begin(deliveryId, record);
     if (record.keyLength >= 0) writer.compactBytes(6, record.key()!);
     if (record.valueLength >= 0) writer.compactBytes(7, record.value()!);
+    this.#contentBytes += Math.max(0, record.keyLength) + Math.max(0, record.valueLength);
     for (const { key, value } of headers) {
+      this.#contentBytes += key.length + (value?.length ?? 0);
       writer.begin(8);
       writer.string(1, key);
       if (value !== null) writer.compactBytes(2, value);
