@@ -49,6 +49,8 @@ const MAX_OPEN_BYTES = 1024 * 1024;
 const IDLE_HOLD_MS = 500;
 /** A turn must outlast a fetch on a busy node. Otherwise, streams would only fetch and discard. */
 const TURN_MS = 3_000;
+/** With closer leaders, a large window is slower, because its buffers live until a full garbage collection. */
+const DISTANT_MS = 8;
 
 export class RecordFeed {
   readonly #client: ReadingClient;
@@ -286,9 +288,9 @@ export class RecordFeed {
     }
   }
 
-  /** Returns true if the client has got all fetched records of a partition, although its leader has more. */
+  /** Returns true if the client has got all fetched records of a partition, although a distant leader has more. */
   #awaitsLeader(): boolean {
-    if (this.#neededBytes > 0) return false;
+    if (this.#neededBytes > 0 || this.#client.roundTripMs < DISTANT_MS) return false;
     for (const { record, hasBacklog } of this.#partitions)
       if (record === undefined && hasBacklog) return true;
     return false;
