@@ -30,7 +30,7 @@ import {
   type ClusterAccess,
   type GatewayContext,
 } from '@tidemark/gateway';
-import { forwardProduceMethod, type HealthRegistry } from '@tidemark/grpc';
+import { pooledForwardProduce, type HealthRegistry } from '@tidemark/grpc';
 import type { BrokerServices, OpenNode } from '@tidemark/node';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
 import { clientServices, servedMethods } from './grpc/services.ts';
@@ -170,7 +170,10 @@ function contextOf(
   const context = { ...shared, ...broker, activity, codecs, fetchReaders: new FetchReaders(clock) };
   // Each forwarded batch names its own caller.
   const recordWriters = new RecordWriters(context, (address) =>
-    gateway.connect(ANONYMOUS_CALLER).transport(address).stream(forwardProduceMethod),
+    gateway
+      .connect(ANONYMOUS_CALLER)
+      .transport(address)
+      .stream(pooledForwardProduce(broker.replicas.buffers)),
   );
   closing.addEventListener('abort', () => recordWriters.router.close());
   const complete: ProcessContext & RecordsContext = { ...context, recordWriters };

@@ -1,6 +1,13 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { forwardProduceMethod, logService, recordService, serverRecordService } from '@tidemark/grpc';
+import { BufferPool } from '@tidemark/core';
+import {
+  forwardProduceMethod,
+  logService,
+  pooledForwardProduce,
+  recordService,
+  serverRecordService,
+} from '@tidemark/grpc';
 import { errorDetail } from '@tidemark/messages';
 
 const bytes = fc.uint8Array({ maxLength: 400, size: 'max' }).map((each) => Buffer.from(each));
@@ -37,6 +44,24 @@ describe('the codec of forwarded batches', () => {
         expect(forwardProduceMethod.requestDeserialize(expected)).to.deep.equal({ batches });
       }),
     );
+  });
+
+  it('reuses a frame only after a result of its own request or a later one', () => {
+    const frames = new BufferPool();
+    const method = pooledForwardProduce(frames);
+    for (const first of [10, 20, 30]) {
+      const batches = [first, first + 1].map((correlationId) => ({
+        correlationId,
+        batch: Buffer.alloc(5_000),
+      }));
+      const request = reference.requestDeserialize(reference.requestSerialize({ batches }));
+      (method.requestSerialize(request) as unknown as { frame(): Buffer }).frame();
+    }
+    const usedAfter = (correlationId: number): number => {
+      method.responseDeserialize(reference.responseSerialize({ results: [{ correlationId }] }));
+      return frames.usedCount;
+    };
+    expect([21, 10, 30].map(usedAfter)).to.deep.equal([1, 1, 0]);
   });
 
   it('keeps every field of a result', () => {

@@ -20,7 +20,7 @@ export interface ProduceEntry {
 
 const ACKS_CODES = { 0: 1, 1: 2, [-1]: 3 } as const;
 
-/** A serialized ProduceStreamRequest. */
+/** A serialized request of ProduceStream or ForwardProduce. */
 export class ProduceStreamMessage implements FramingMessage {
   readonly #message: GatheredMessage;
   readonly #onCopied: () => void;

@@ -1,6 +1,7 @@
 // Hand-written codec of LogService.ForwardProduce, which carries most plain records of a cluster. A batch is copied
 // only into its frame, and is a view of the received message.
 
+import type { BufferPool } from '@tidemark/core';
 import type {
   ForwardedBatchOutput,
   ForwardedResult,
@@ -8,6 +9,7 @@ import type {
   ForwardProduceResponse,
   ResponseError,
 } from '@tidemark/messages';
+import { ProduceStreamMessage } from '../client/produce-request.ts';
 import { logService } from '../definitions.ts';
 import { asSerializer } from '../grpc-internals/copied-message.ts';
 import { MessageReader, MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
@@ -120,3 +122,26 @@ export const forwardProduceMethod = {
   responseSerialize: encodeResponse,
   responseDeserialize: decodeResponse,
 };
+
+/**
+ * Returns the definition for one outgoing stream, whose requests have pooled frames. Its correlation IDs must rise,
+ * so that a result proves that its own frame and all earlier ones were sent.
+ */
+export function pooledForwardProduce(frames: BufferPool): typeof forwardProduceMethod {
+  const sent: { readonly firstId: number; readonly message: ProduceStreamMessage }[] = [];
+  return {
+    ...forwardProduceMethod,
+    requestSerialize: (request) => {
+      const message = new ProduceStreamMessage(encodeRequest(request), () => undefined);
+      message.useFrames(frames);
+      sent.push({ firstId: request.batches[0]!.correlationId, message });
+      return message.asBuffer();
+    },
+    responseDeserialize: (bytes) => {
+      const response = decodeResponse(bytes);
+      for (const { correlationId = 0 } of response.results ?? [])
+        while (sent.length > 0 && sent[0]!.firstId <= correlationId) sent.shift()!.message.releaseFrame();
+      return response;
+    },
+  };
+}
