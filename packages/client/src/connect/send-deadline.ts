@@ -37,8 +37,11 @@ export class SendDeadline {
   async waitForSetUp(topic: string, setUp: Promise<unknown>): Promise<void> {
     const isInTime = await this.isMetBy(setUp);
     if (isInTime) await setUp;
-    if (isInTime && this.leftMs > 0) return;
+    if (!isInTime || this.leftMs === 0) throw this.notSentError(topic);
+  }
+
+  notSentError(topic: string): TidemarkError {
     const text = `nothing was sent to ${topic} within ${this.timeoutMs} ms (sendTimeout): the call waited for the setup or for earlier calls`;
-    throw new TidemarkError('REQUEST_TIMED_OUT', text);
+    return new TidemarkError('REQUEST_TIMED_OUT', text);
   }
 }

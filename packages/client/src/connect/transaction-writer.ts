@@ -53,6 +53,8 @@ interface GroupMember {
   readonly deadline: SendDeadline;
   /** Resolves with undefined if the group was certainly not committed. Each member then tries alone. */
   outcome?: Promise<StoredChecks | undefined>;
+  /** The transaction before it has run out of time. */
+  followsTimeout?: boolean;
 }
 
 /** A transaction with the state of its attempts. */
@@ -99,6 +101,8 @@ const MAX_PRODUCERS = 16;
 const MAX_WAITING_BYTES = 8 * MAX_TRANSACTION_BYTES;
 /** Takes about 0.3 s, which outlasts a short overload of a broker. */
 const MAX_THROTTLED_ATTEMPTS = 3;
+/** After a timeout, a transaction is skipped if it has less than this time, and this share of the newest one's. */
+const TOO_LATE = { ms: 5_000, share: 1 / 4 };
 const REPEAT_BACKOFF = { firstMs: 20, maxMs: 500 };
 
 /** There are few different results, because a producer has one timeout for all its transactions. */
@@ -190,13 +194,20 @@ export class TransactionWriter {
     // Jobs that run at the same time have no order, and neither have flows.
     const isUnordered = isJob(consumed) || (consumed === undefined && writes.every(isInFlow));
     const turns = isUnordered ? `${lane} (job ${++this.#completionCount})` : lane;
-    const canShare = consumed === undefined && deadline.signal === undefined && !writes.some(isInFlow);
+    const canShare = consumed === undefined && !isUnordered && deadline.signal === undefined && !writes.some(isInFlow);
     const member: GroupMember | undefined = canShare ? { writes, bytes, deadline } : undefined;
     const commitInTurn = async (): Promise<StoredChecks> => {
       const shared = member && (await (member.outcome ?? this.#startGroup(lane, member)));
       if (shared !== undefined) return shared;
-      await deadline.waitForSetUp(lane, setUpAll(writes));
-      return this.#commitUntil(deadline, newCommit(writes, consumed, timeoutMs), canRepeat);
+      const isTooLate = member !== undefined && this.#isTooLate(lane, member);
+      try {
+        if (isTooLate) throw deadline.notSentError(lane);
+        await deadline.waitForSetUp(lane, setUpAll(writes));
+        return await this.#commitUntil(deadline, newCommit(writes, consumed, timeoutMs), canRepeat);
+      } finally {
+        const next = this.#lanes.waiting(turns).first;
+        if (next !== undefined) next.followsTimeout = isTooLate || deadline.leftMs === 0;
+      }
     };
     // A transaction's turn comes by its deadline, because those before it have earlier ones.
     const checks = await this.#lanes.run(turns, bytes, commitInTurn, member);
@@ -221,16 +232,28 @@ export class TransactionWriter {
     );
   }
 
+  /**
+   * An outage leaves a backlog whose oldest transaction times out. The next one then has only moments left, and uses
+   * them up in vain. While new ones keep arriving, this would never end, so the oldest ones have to be skipped.
+   */
+  #isTooLate(lane: string, { deadline, followsTimeout = false }: GroupMember): boolean {
+    if (!followsTimeout) return false;
+    const newestMs = this.#lanes.waiting(lane).last?.deadline.leftMs ?? 0;
+    return deadline.leftMs < Math.min(TOO_LATE.ms, TOO_LATE.share * newestMs);
+  }
+
   /** Commits `first` together with the transactions behind it. Resolves with undefined if it has to try alone. */
   async #startGroup(lane: string, first: GroupMember): Promise<StoredChecks | undefined> {
+    if (first.deadline.leftMs === 0 || this.#isTooLate(lane, first)) return undefined;
+    first.followsTimeout = false;
     // The callers of the previous group have just been answered, and may begin their next transactions in this turn.
     await sleep(clockOf(this.#options), 0);
     const group = new CommitGroup();
+    // The group ends at the deadline of `first`. One with much more time would risk an unknown outcome needlessly.
+    const latestMs = first.deadline.atMs + first.deadline.leftMs;
     const joins = ({ writes, bytes, deadline }: GroupMember): boolean =>
-      deadline.atMs >= first.deadline.atMs && group.add(writes, bytes);
-    // The group ends at the deadline of `first`. If that is near, the others would risk an unknown outcome.
-    const hasTime = 2 * first.deadline.leftMs > first.deadline.timeoutMs;
-    const others = hasTime && joins(first) ? this.#lanes.claim(lane, joins) : [];
+      deadline.atMs >= first.deadline.atMs && deadline.atMs <= latestMs && group.add(writes, bytes);
+    const others = joins(first) ? this.#lanes.claim(lane, joins) : [];
     if (others.length === 0) return undefined;
     const outcome = this.#commitGroup(lane, group, first.deadline);
     for (const other of others) other.outcome = outcome;
