@@ -3,7 +3,7 @@
 // because readers get whole batches. So a batch grows only while five small ones are not enough.
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import type { PartitionQueue } from './partition-queue.ts';
-import type { CancellableCallback } from './producer-batch.ts';
+import type { CancellableCallback, ProducerBatch } from './producer-batch.ts';
 
 /** A leader walks through a batch each time that a worker takes some of its jobs. */
 const MAX_GROWN_RECORDS = 512;
@@ -26,6 +26,18 @@ export function batchLimitBytes(queue: PartitionQueue, settings: ProducerSetting
     queue.rejectedBy === undefined &&
     queue.open!.recordCount < MAX_GROWN_RECORDS;
   return Math.max(batchSizeBytes, mayGrow ? Math.min(settings.maxBatchBytes, queue.maxBatchBytes) : 0);
+}
+
+/** Whether a batch has grown beyond a limit that was not known at the time. */
+export function isOvergrown(
+  queue: PartitionQueue,
+  batch: ProducerBatch,
+  windowBytes: number,
+  settings: ProducerSettings,
+): boolean {
+  // The halves of a refused batch are not exactly equal, and both may fit.
+  const limitBytes = Math.min(1.5 * queue.maxBatchBytes, windowBytes);
+  return batch.recordCount > 1 && batch.builder.sizeBytes > Math.max(settings.batchSizeBytes, limitBytes);
 }
 
 /** Whether a record with this deadline may join the open batch. It must not be sent later, nor fail long before. */

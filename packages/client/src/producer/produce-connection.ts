@@ -12,6 +12,7 @@ import {
 import { THROTTLE_CORRELATION_ID } from '@tidemark/messages';
 import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
 import type { CallStream, Connection } from '../connection/transport.ts';
+import { SendWindow } from './send-window.ts';
 
 type StreamResponse = ResponseOf<typeof logService.ProduceStream>;
 export type ProduceResponse = NonNullable<StreamResponse['response']>;
@@ -39,6 +40,8 @@ interface Pending<Request> {
   readonly request: Request;
   readonly message: ProduceStreamMessage;
   readonly sentMs: number;
+  /** The bytes in flight when it was sent, including its own. */
+  readonly flightBytes: number;
   /** When the request next counts as slow. */
   slowMs: number;
   readonly deadlineMs: number;
@@ -53,11 +56,14 @@ const method: CallDefinition<ProduceStreamMessage, StreamResponse> = {
 export class ProduceConnection<Request> {
   readonly #options: ProduceConnectionOptions<Request>;
   readonly #pending = new Map<number, Pending<Request>>();
+  readonly #window: SendWindow;
+  #flightBytes = 0;
   #stream: Stream | undefined;
   #timer: Timer | undefined;
 
   constructor(options: ProduceConnectionOptions<Request>) {
     this.#options = options;
+    this.#window = new SendWindow(options.requestTimeoutMs);
   }
 
   get inFlight(): number {
@@ -84,6 +90,15 @@ export class ProduceConnection<Request> {
     return this.#pending.size < this.#options.window;
   }
 
+  /** The limit for the bytes in flight. A single batch may exceed it. */
+  get windowBytes(): number {
+    return this.#window.bytes;
+  }
+
+  get freeBytes(): number {
+    return this.#window.bytes - this.#flightBytes;
+  }
+
   /** Sends a request. `message` contains `correlationId`. Requires `hasSpace`. */
   send(
     correlationId: number,
@@ -94,10 +109,12 @@ export class ProduceConnection<Request> {
     const { clock, requestTimeoutMs } = this.#options;
     const nowMs = clock.monotonicMs();
     const deadlineMs = nowMs + requestTimeoutMs;
+    this.#flightBytes += message.length;
     this.#pending.set(correlationId, {
       request,
       message,
       sentMs: nowMs,
+      flightBytes: this.#flightBytes,
       deadlineMs,
       slowMs: nowMs + SLOW_RESPONSE_MS,
     });
@@ -131,6 +148,7 @@ export class ProduceConnection<Request> {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#pending.clear();
+    this.#flightBytes = 0;
     const stream = this.#stream;
     this.#stream = undefined;
     stream?.cancel();
@@ -161,6 +179,8 @@ export class ProduceConnection<Request> {
     const pending = this.#pending.get(correlationId);
     if (pending === undefined) return;
     this.#pending.delete(correlationId);
+    this.#flightBytes -= pending.message.length;
+    this.#window.onResponse(pending.flightBytes, this.#options.clock.monotonicMs() - pending.sentMs);
     pending.message.releaseFrame();
     this.#options.onResponse(pending.request, response);
   }
@@ -186,6 +206,7 @@ export class ProduceConnection<Request> {
       const nowMs = clock.monotonicMs();
       if (first.deadlineMs <= nowMs) {
         const text = `${channel.address} did not respond within ${requestTimeoutMs} ms`;
+        this.#window.onTimeout();
         this.#break(new TidemarkError('REQUEST_TIMED_OUT', text));
         return;
       }

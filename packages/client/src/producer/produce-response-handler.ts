@@ -84,12 +84,15 @@ export class ProduceResponseHandler {
     });
   }
 
-  /** Splits or fails the queue's next batch, which was never sent: its compressed size of `sizeBytes` exceeds max.request.size. */
+  /** Splits the queue's next batch, which was never sent. A single record fails, because its `sizeBytes` exceed max.request.size. */
   tooLarge(queue: PartitionQueue, batch: ProducerBatch, sizeBytes: number): void {
     const { settings, metrics, split, onSettled, onReleased } = this.#options;
     if (batch.recordCount > 1) {
       metrics.batchesSplit += 1;
-      queue.replaceNext(split(batch));
+      const parts = split(batch);
+      shareSequence(batch, parts);
+      for (const part of parts) part.chosenFor = batch.chosenFor;
+      queue.replaceNext(parts);
     } else {
       queue.replaceNext([]);
       const { maxRequestBytes, compression } = settings;

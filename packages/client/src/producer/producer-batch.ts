@@ -59,7 +59,7 @@ export class ProducerBatch implements BatchPosition {
   rejections = 0;
   /** Number of attempts whose broker did not have the topic. */
   misses = 0;
-  /** The topic as it was known when the partition was chosen. Undefined for the parts of a split batch. */
+  /** The topic as it was known when the partition was chosen. Undefined for the parts of a batch that a broker has refused. */
   chosenFor: TopicInfo | undefined;
   /** Error of the last attempt. */
   lastError: TidemarkError | undefined;

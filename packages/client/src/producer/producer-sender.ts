@@ -7,6 +7,7 @@ import type { BuildOptions, Codecs } from '@tidemark/record';
 import type { Connections } from '../connection/connections.ts';
 import type { Leader, TopicInfo } from '../metadata/cluster-info.ts';
 import { LeaderBackoff } from '../metadata/leader-backoff.ts';
+import { isOvergrown } from './batch-growth.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import { ProduceConnection, type ProduceResponse } from './produce-connection.ts';
 import {
@@ -162,6 +163,8 @@ export class ProducerSender {
     // `wake` is called when the producer id arrives.
     if (identity !== undefined && id === undefined) return;
     const now = clock.monotonicMs();
+    // Smaller batches must not keep taking the room for which a large one waits.
+    const full = new Set<Stream>();
     let progress = true;
     while (progress) {
       progress = false;
@@ -182,12 +185,13 @@ export class ProducerSender {
         const stream = broker.streams.choose(queue, requests);
         if (stream === undefined) stuck(broker, now);
         if (stream === undefined || queue.inFlight >= settings.maxBatchesInFlight) continue;
+        if (full.has(stream)) continue;
         if (id !== undefined && queue.rejects(id.producerId)) {
           identity?.replace(id);
           this.wake();
           continue;
         }
-        if (!this.#fitsRequest(queue, batch)) {
+        if (!this.#fitsRequest(queue, batch, stream)) {
           progress = true;
           continue;
         }
@@ -199,7 +203,14 @@ export class ProducerSender {
           progress = true;
           continue;
         }
-        const batches = this.#take(queue, id, broker.maxRequestBytes - request.bytes);
+        const isAlone = stream.inFlight === 0 && request.bytes === 0;
+        if (!isAlone && request.bytes + size > stream.freeBytes) {
+          full.add(stream);
+          stuck(broker, now);
+          continue;
+        }
+        const freeBytes = Math.min(broker.maxRequestBytes, stream.freeBytes) - request.bytes;
+        const batches = this.#take(queue, id, freeBytes);
         for (const taken of batches) request.bytes += taken.bytes.length;
         request.bytes += ENTRY_OVERHEAD_BYTES + queue.topic.length;
         request.entries.push(this.#entry(queue, batches, broker));
@@ -218,14 +229,16 @@ export class ProducerSender {
 
   /**
    * Checks max.request.size against the compressed batch. Most batches are smaller even without compression and need not be built here. A
-   * batch above the limit is split, or fails if it contains a single record.
+   * batch above the limit is split, or fails if it contains a single record. One that has grown too much is split too.
    */
-  #fitsRequest(queue: PartitionQueue, batch: ProducerBatch): boolean {
+  #fitsRequest(queue: PartitionQueue, batch: ProducerBatch, stream: Stream): boolean {
     const { settings } = this.#options;
-    if (batch.builder.sizeBytes <= settings.maxRequestBytes || batch.attempts > 0) return true;
+    if (batch.attempts > 0) return true;
+    const mustSplit = isOvergrown(queue, batch, stream.windowBytes, settings);
+    if (!mustSplit && batch.builder.sizeBytes <= settings.maxRequestBytes) return true;
     if (batch === queue.open) queue.closeOpen();
     const sizeBytes = batch.sizeAfterCompression(this.#build);
-    if (sizeBytes <= settings.maxRequestBytes) return true;
+    if (!mustSplit && sizeBytes <= settings.maxRequestBytes) return true;
     this.#outcomes.tooLarge(queue, batch, sizeBytes);
     return false;
   }
@@ -314,6 +327,7 @@ export class ProducerSender {
       const { next } = queue;
       if (next === undefined || batch.attempts > 1 || next.attempts > 0 || settings.retries === 0) break;
       if (queue.inFlight >= settings.maxBatchesInFlight || bytes + next.builder.sizeBytes > freeBytes) break;
+      if (isOvergrown(queue, next, freeBytes, settings)) break;
     }
     return taken;
   }

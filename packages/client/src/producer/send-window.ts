@@ -1,0 +1,35 @@
+// Limits the bytes in flight on a produce stream to what its link carries well within `request.timeout.ms`.
+// A batch that was sent can only be repeated as a whole, so one that is too large for the link would never arrive.
+
+/** Until a response says more, the link is assumed to carry 64 kbit/s. */
+const FIRST_BYTES_PER_MS = 8;
+/** Five batches of the default size. */
+const MIN_BYTES = 80 * 1024;
+/** A full window takes this share of the timeout. The rest is a margin, also for other streams on the link. */
+const WINDOW_SHARE = 1 / 4;
+/** A response within this share of the timeout may show only the distance, so it never shrinks the window. */
+const FAST_SHARE = 1 / 30;
+
+export class SendWindow {
+  readonly #timeoutMs: number;
+  #bytes: number;
+
+  constructor(requestTimeoutMs: number) {
+    this.#timeoutMs = requestTimeoutMs;
+    this.#bytes = FIRST_BYTES_PER_MS * requestTimeoutMs;
+  }
+
+  get bytes(): number {
+    return Math.max(MIN_BYTES, this.#bytes);
+  }
+
+  /** `bytes` counts the request and those that were in flight when it was sent. */
+  onResponse(bytes: number, elapsedMs: number): void {
+    const carriedBytes = (bytes / Math.max(1, elapsedMs)) * WINDOW_SHARE * this.#timeoutMs;
+    if (carriedBytes > this.#bytes || elapsedMs > FAST_SHARE * this.#timeoutMs) this.#bytes = carriedBytes;
+  }
+
+  onTimeout(): void {
+    this.#bytes = MIN_BYTES;
+  }
+}
