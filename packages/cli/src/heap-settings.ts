@@ -2,19 +2,22 @@
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { collectBuffersEarly } from './buffer-collection.ts';
 
 /** Both semi-spaces. Node 20 lets them grow to 32 MiB and Node 24 to 128 MiB, mostly while it loads modules. */
 const YOUNG_GENERATION_BYTES = 16 * 1024 * 1024;
+const SERVER_GROWTH_PERCENT = 50;
 
 /** Call this before the code of the command is loaded. */
 export function tuneHeap(isServer: boolean): void {
   // V8 counts buffers towards the heap size. The heap is small, so with the default settings every few MB of batches trigger a full garbage
   // collection. A server reuses its buffers, and needs less headroom.
-  setFlagsFromString(`--heap-growing-percent=${isServer ? 50 : 300}`);
+  setFlagsFromString(`--heap-growing-percent=${isServer ? SERVER_GROWTH_PERCENT : 300}`);
   // By default, a background thread frees unused buffers. Without a free core it falls behind, and the process grows past its memory limits.
   setFlagsFromString('--no-concurrent-array-buffer-sweeping');
   if (isServer && !/semi.space/.test(`${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS']}`))
     limitYoungGeneration();
+  if (isServer) collectBuffersEarly(SERVER_GROWTH_PERCENT);
 }
 
 /** The maximum size cannot be changed in a running process, but the factor by which it grows can. */

@@ -1,0 +1,71 @@
+// Keeps short-lived buffers from causing full garbage collections. With HTTP/2 and TLS, Node allocates a buffer for
+// each read. V8 schedules the collections of young objects without regard to these bytes, but starts a full one for
+// every 25 to 64 MB of them. That took over a third of the CPU time of a broker with gRPC clients.
+
+import { constants, PerformanceObserver, type NodeGCPerformanceDetail } from 'node:perf_hooks';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+const MIB = 1024 * 1024;
+/** With less, the records that wait for their leader would survive two collections, and become old objects. */
+const NEW_BUFFER_BYTES = 24 * MIB;
+const POLL_MS = 10;
+const MAX_IDLE_POLLS = 200;
+/** While full collections are closer than this, the heap and its buffers may grow by at least the headroom. */
+const BUSY_INTERVAL_MS = 5_000;
+const BUSY_HEADROOM_BYTES = 96 * MIB;
+
+type Collect = (options: { readonly type: 'minor' }) => void;
+
+const bufferBytes = (): number => getHeapStatistics().external_memory;
+
+/** An idle server has no full collections, and so no timer. `growthPercent` is the usual headroom of the heap. */
+export function collectBuffersEarly(growthPercent: number): void {
+  const watch = new BufferWatch();
+  let percent = growthPercent;
+  let collectedMs = -Infinity;
+  new PerformanceObserver((list) => {
+    const entries = list.getEntries() as readonly { startTime: number; detail?: NodeGCPerformanceDetail }[];
+    const full = entries.findLast(({ detail }) => detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR);
+    if (full === undefined) return;
+    const isBusy = full.startTime < collectedMs + BUSY_INTERVAL_MS;
+    const steps = isBusy ? Math.round((2 * BUSY_HEADROOM_BYTES) / getHeapStatistics().used_heap_size) : 0;
+    const wanted = Math.max(growthPercent, 50 * steps);
+    if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
+    percent = wanted;
+    collectedMs = full.startTime;
+    watch.start();
+  }).observe({ type: 'gc' });
+}
+
+/** Collects the young objects whenever the buffers have grown. It stops when that has not happened for a while. */
+class BufferWatch {
+  #timer: NodeJS.Timeout | undefined;
+  #collect: Collect | undefined;
+  #lowestBytes = 0;
+  #idlePolls = 0;
+
+  start(): void {
+    this.#lowestBytes = bufferBytes();
+    this.#idlePolls = 0;
+    this.#timer ??= setInterval(() => this.#poll(), POLL_MS).unref();
+  }
+
+  #poll(): void {
+    const bytes = bufferBytes();
+    this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
+    if (bytes - this.#lowestBytes >= NEW_BUFFER_BYTES) {
+      (this.#collect ??= exposeCollector())({ type: 'minor' });
+      this.start();
+    } else if (++this.#idlePolls >= MAX_IDLE_POLLS) {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    }
+  }
+}
+
+/** V8 gives the function only to contexts that are created after the flag was set. */
+function exposeCollector(): Collect {
+  setFlagsFromString('--expose-gc');
+  return runInNewContext('gc') as Collect;
+}
