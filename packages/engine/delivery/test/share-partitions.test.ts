@@ -69,6 +69,15 @@ describe('the leader of a partition with a share group', () => {
     expect(taking.text).equal('2-2 #1');
   });
 
+  it('refuses a repeated result only after the first one is stored', async () => {
+    expect(await node.took('x')).equal('0-2 #1');
+    node.store(false);
+    expect(await node.accept('x', 1)).equal('REQUEST_TIMED_OUT');
+    expect(await node.accept('x', 1)).equal('REQUEST_TIMED_OUT');
+    node.store(true);
+    expect(await node.accept('x', 1)).equal('INVALID_RECORD_STATE');
+  });
+
   it('responds in time while the state cannot be read', async () => {
     node.store(false);
     const taking = node.take('x', { maxWaitMs: 60_000 });

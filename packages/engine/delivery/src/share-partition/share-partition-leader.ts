@@ -215,7 +215,9 @@ export class SharePartitionLeader implements PartitionWatcher {
     state.applySettings();
     const transaction = acknowledgements[0]?.transaction;
     if (transaction !== undefined)
-      return completeInTransaction(state, member, { ...acknowledgements[0]!, transaction });
+      return this.#onceFinal(
+        await completeInTransaction(state, member, { ...acknowledgements[0]!, transaction }),
+      );
     // The end of a cancelled job has no event here.
     const onlyCompletes = state.records!.cancelledLocks.isEmpty && acknowledgements.every(isAccept);
     const valid = state.store.withoutRevoked(member, acknowledgements);
@@ -223,7 +225,7 @@ export class SharePartitionLeader implements PartitionWatcher {
       state.store.admit(valid) ??
       state.records!.acknowledge(member, valid, state.time, this.#slots.freeCount);
     state.changed();
-    if (failed !== undefined) return failed;
+    if (failed !== undefined) return this.#onceFinal(failed);
     this.#throttle.acknowledged(acknowledgements);
     this.sendCancellations(member);
     if (onlyCompletes) return state.store.completionsStored(mayLinger);
@@ -234,6 +236,15 @@ export class SharePartitionLeader implements PartitionWatcher {
     // The write may still succeed, and clients repeat a request after errors such as NOT_LEADER_OR_FOLLOWER. A repeated release could end the
     // next delivery to the same member, which has the same delivery count.
     return failure('REQUEST_TIMED_OUT', `the release may or may not be stored: ${unstored.message}`);
+  }
+
+  /**
+   * Tells a member that its lock has ended only when that is stored. Otherwise: 1. A result is applied, but its
+   * write times out. 2. The member repeats it, is refused, and forgets the job. 3. The next leader does not have
+   * the result, and delivers the job again.
+   */
+  async #onceFinal(failed: Failure | undefined): Promise<Failure | undefined> {
+    return failed?.error === 'INVALID_RECORD_STATE' ? ((await this.#state.store.stored()) ?? failed) : failed;
   }
 
   /** See `RecordCancellations.notify`. */
