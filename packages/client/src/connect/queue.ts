@@ -22,7 +22,7 @@ import {
 } from '../admin/queue-options.ts';
 import type { Binding } from '../binding.ts';
 import { partitionForKey } from '../producer/partitioner.ts';
-import { NEAR_PREFETCH_WAIT_MS } from '../queue/job-prefetch-window.ts';
+import { MAX_LOCKED_MS, NEAR_PREFETCH_WAIT_MS } from '../queue/job-prefetch-window.ts';
 import {
   createPropertyCheck,
   requireKnownProperties,
@@ -423,6 +423,21 @@ export class Queue<T = unknown, R = unknown> {
       await this.#alter({ paused: true });
       // Jobs may still be on their way to workers, followed by the notice to release those that have not started.
       await sleep(this.#clients.clock, 2 * NEAR_PREFETCH_WAIT_MS);
+      await this.#outlastPrefetchedJobs();
+    });
+  }
+
+  /** An active job may wait at a worker that is cut off, and so gets no notice of a pause. */
+  #outlastPrefetchedJobs(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#clients.clock.setTimer(MAX_LOCKED_MS, resolve);
+      const endIfIdle = ({ active }: { readonly active: number }): void => {
+        if (active > 0) return;
+        timer.cancel();
+        resolve();
+      };
+      // Without the counts, the whole time has to pass.
+      this.counts().then(endIfIdle, () => undefined);
     });
   }
 

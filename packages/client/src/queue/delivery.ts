@@ -15,6 +15,7 @@ export interface ShareDeliveryOptions<K, V> {
   readonly start: ShareStartRuleOutput;
   /** When records that were not read are to be released, on the monotonic clock. */
   readonly staleAtMs: number;
+  readonly receivedAtMs: number;
   readonly batches: Uint8Array;
   readonly deserializers: RecordDeserializers<K, V>;
   /** The log has no records with these offsets. */
@@ -59,6 +60,10 @@ export class ShareDelivery<K, V> {
   /** The batches, and the decompressed copy of the one that is being read. */
   get heldBytes(): number {
     return this.sizeBytes + this.#inflatedBytes;
+  }
+
+  get receivedAtMs(): number {
+    return this.#options.receivedAtMs;
   }
 
   get staleAtMs(): number {

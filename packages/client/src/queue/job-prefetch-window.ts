@@ -14,8 +14,8 @@ const FETCH_SAMPLES = 8;
 const MIN_FETCH_SAMPLES = 3;
 /** The jobs of one fetch run while the next fetch is on its way. The rest is a margin for slower fetches. */
 const AHEAD_FETCHES = 2.5;
-/** Rate limits and the timeouts of jobs assume that a job starts within this time after it was locked. */
-const MAX_LOCKED_MS = 1_000;
+/** Rate limits, timeouts, pauses and drains assume that a job starts within this time after it was locked. */
+export const MAX_LOCKED_MS = 1_000;
 const MAX_AHEAD_MS = 0.6 * MAX_LOCKED_MS;
 /** A quarter of the default of `group.share.partition.max.record.locks`. */
 const MAX_RECORDS = 500;

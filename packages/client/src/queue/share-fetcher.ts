@@ -11,10 +11,11 @@ import type { RecordDeserializers } from '../consumer/consumer-record.ts';
 import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
+import { readExpiry } from '../request/request-headers.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 import type { Acknowledger } from './acknowledger.ts';
 import { ShareDelivery, type DeliveredRecord } from './delivery.ts';
-import { MAX_PREFETCH_BYTES, type JobPrefetchWindow } from './job-prefetch-window.ts';
+import { MAX_PREFETCH_BYTES, NEAR_PREFETCH_WAIT_MS, type JobPrefetchWindow } from './job-prefetch-window.ts';
 import { isSuspect, JobStartReporter } from './job-start-reporter.ts';
 import type { RecordLock } from './locked-records.ts';
 import type { ShareCalls } from './share-calls.ts';
@@ -143,7 +144,7 @@ export class ShareFetcher<K, V> {
       // The application has blocked the event loop, so that the timer is late.
       if (delivery.staleAtMs <= nowMs) this.#releaseStale(delivery);
       if (this.#starts.isBlocked(delivery.start)) continue;
-      const next = delivery.next();
+      const next = this.#nextUnexpired(delivery, nowMs - delivery.receivedAtMs);
       if (delivery.recordCount === 0) this.#deliveries.delete(delivery);
       if (next === undefined) continue;
       this.#expectProgress(nowMs);
@@ -152,7 +153,20 @@ export class ShareFetcher<K, V> {
     return undefined;
   }
 
-  /** The group was paused, so the jobs that wait for a slot must not start. */
+  /** Releases the jobs that have expired during a long wait for a slot. The broker decides what becomes of them. */
+  #nextUnexpired(delivery: ShareDelivery<K, V>, waitedMs: number): DeliveredRecord<K, V> | undefined {
+    const { acknowledger, clock, prefetch } = this.#options;
+    if (prefetch === undefined || waitedMs <= NEAR_PREFETCH_WAIT_MS) return delivery.next();
+    for (let next = delivery.next(); next !== undefined; next = delivery.next()) {
+      const expiresAtMs = readExpiry(next.record.headers);
+      const hasExpired = expiresAtMs > 0 && expiresAtMs <= clock.wallMs();
+      if (!hasExpired) return next;
+      void acknowledger.send(next.locked, 'release');
+    }
+    return undefined;
+  }
+
+  /** The group was paused or drained, so the jobs that wait for a slot must not start. */
   releasePrefetched(): void {
     if (this.#options.prefetch === undefined) return;
     for (const delivery of this.#deliveries) this.#releaseStale(delivery);
@@ -371,6 +385,7 @@ export class ShareFetcher<K, V> {
           acquired: acquired.filter((range) => range.start === start),
           start,
           staleAtMs: this.#staleAtMs(lock, start),
+          receivedAtMs: this.#options.clock.monotonicMs(),
           batches,
           deserializers,
           onGap: (records) => void acknowledger.send(records, 'gap'),

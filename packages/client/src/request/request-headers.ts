@@ -54,7 +54,7 @@ export const jobRequestHeaders = ({ requesterId, expiresAtMs }: JobRequest): rea
 export function jobRequestOf(headers: readonly RecordHeader[]): JobRequest | undefined {
   const requesterId = headerValue(headers, REQUESTER_ID)?.toString();
   if (requesterId === undefined || headerValue(headers, REPLY_TOPIC_HEADER) !== undefined) return undefined;
-  const expiresAtMs = Number(headerValue(headers, EXPIRATION_HEADER)?.toString() || Number.NaN);
+  const expiresAtMs = readExpiry(headers);
   return Number.isNaN(expiresAtMs) ? undefined : { requesterId, expiresAtMs };
 }
 
@@ -81,7 +81,7 @@ export function replyAddress(headers: readonly RecordHeader[]): ReplyAddress | u
   const correlationId = read(CORRELATION_ID);
   if (!topic || correlationId === undefined) return undefined;
   const partition = read(REPLY_PARTITION);
-  const expiresAtMs = Number(read(EXPIRATION_HEADER)?.toString() || Number.NaN);
+  const expiresAtMs = readExpiry(headers);
   return {
     topic,
     correlationId,
@@ -89,6 +89,11 @@ export function replyAddress(headers: readonly RecordHeader[]): ReplyAddress | u
     partition: partition?.length === 4 ? partition.readInt32BE() : undefined,
     expiresAtMs: Number.isNaN(expiresAtMs) ? undefined : expiresAtMs,
   };
+}
+
+/** Returns when a record expires, in ms since the Unix epoch, or NaN if its headers do not say. */
+export function readExpiry(headers: readonly RecordHeader[]): number {
+  return Number(headerValue(headers, EXPIRATION_HEADER)?.toString() || Number.NaN);
 }
 
 function headerValue(headers: readonly RecordHeader[], name: string): Buffer | undefined {

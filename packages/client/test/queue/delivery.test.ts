@@ -23,6 +23,7 @@ function deliver(batches: Uint8Array, ...acquired: readonly (readonly [first: nu
       lockedUntilMs: 30_000,
     },
     staleAtMs: Infinity,
+    receivedAtMs: 0,
     brokerId: 1,
     batches,
     deserializers: { key: stringDeserializer, value: stringDeserializer },

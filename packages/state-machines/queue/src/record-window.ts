@@ -14,6 +14,7 @@ import {
   DEAD,
   isFinished,
   type RecordStates,
+  UNSTARTED_MARK,
 } from './record-states.ts';
 import type { RecordTransitionsOptions } from './record-transitions.ts';
 import { checkRedeliverySize } from './redelivery-size.ts';
@@ -157,6 +158,15 @@ export class RecordWindow {
       inspection.changed(run, ACKNOWLEDGED);
       this.#changed.add(run);
     });
+  }
+
+  /** Whether a member holds a record before this offset whose start it has not reported. */
+  hasUnstartedBefore(endOffset: number): boolean {
+    let isFound = false;
+    this.#states.eachRun(0, endOffset - 1, ({ state, marks }) => {
+      isFound ||= state === ACQUIRED && (marks & UNSTARTED_MARK) !== 0;
+    });
+    return isFound;
   }
 
   get #nextUnread(): number | undefined {

@@ -87,6 +87,18 @@ for (const { kind, start, rate } of KINDS) {
     );
 
     it(
+      'loses its waiting jobs to drain()',
+      atDistance(async (fixture) => {
+        const queue = await fill(fixture, 4 * rate);
+        const worker = start(fixture, 'worker');
+        await fixture.until(() => worker.startsMs.length > rate / 2);
+        await queue.drain();
+        expect(await startsInNextSecond(fixture, worker)).to.deep.equal([0]);
+        expect(await queue.counts()).to.include({ waiting: 0, active: 0 });
+      }),
+    );
+
+    it(
       'starts no job after pause() has resolved',
       atDistance(async (fixture) => {
         const queue = await fill(fixture, 2 * rate);
@@ -105,6 +117,65 @@ for (const { kind, start, rate } of KINDS) {
 }
 
 describe('a distant worker @extended', () => {
+  for (const call of ['pause', 'drain'] as const) {
+    it(
+      `starts no job after ${call}() although it is cut off`,
+      atDistance(async (fixture) => {
+        const queue = await fill(fixture, 500);
+        fixture.setRoundTrips({ clientMs: 150 });
+        const worker = nodeWorker(fixture, 'worker', 2);
+        await fixture.until(() => worker.startsMs.length > 200);
+        fixture.isolate('worker');
+        fixture.setRoundTrips({});
+        worker.jobMs = 60;
+        await queue[call]();
+        expect(await startsInNextSecond(fixture, worker)).to.deep.equal([0]);
+      }),
+    );
+  }
+
+  it(
+    'starts no job that has expired while it waited',
+    atDistance(async (fixture) => {
+      const queue = await fill(fixture, 1);
+      const expiresMs = fixture.nowMs + 4_000;
+      const headers = { 'tidemark.expire.at': `${Math.floor(fixture.main.clock.wallMs()) + 4_000}` };
+      await fixture.configureGroup('jobs', { 'share.expiration.enable': 'true' });
+      await Promise.all(range(500).map((at) => queue.add(at, { headers })));
+      const worker = nodeWorker(fixture, 'worker', 1);
+      await fixture.pause(expiresMs - fixture.nowMs);
+      worker.jobMs = 40;
+      await fixture.pause(1_000);
+      expect(worker.startsMs.at(-1)! - expiresMs).to.be.within(-50, 150);
+    }),
+  );
+
+  it(
+    'does not fetch ahead if jobs have a time to live',
+    atDistance(async (fixture) => {
+      const queue = await fill(fixture, 200);
+      await fixture.configureGroup('jobs', { 'share.record.ttl.ms': '3600000' });
+      const worker = nodeWorker(fixture, 'worker', 1);
+      await fixture.until(() => worker.startsMs.length > 20);
+      expect((await queue.counts()).active).to.be.below(3);
+    }),
+  );
+
+  it(
+    'uses no attempts of its waiting jobs if it is lost',
+    atDistance(async (fixture) => {
+      const queue = await fill(fixture, 150, { attempts: 1 });
+      await fixture.configureGroup('jobs', { 'share.record.lock.duration.ms': '2000' });
+      const worker = nodeWorker(fixture, 'worker', 1);
+      await fixture.until(() => worker.startsMs.length > 60);
+      fixture.isolate('worker');
+      expect((await queue.counts()).active).to.be.above(10);
+      await fixture.pause(3_000);
+      const { active, dead } = await queue.counts();
+      expect(active + dead).to.be.at.most(1);
+    }),
+  );
+
   it(
     'does not use up maxActive with jobs that wait',
     atDistance(async (fixture) => {

@@ -1,5 +1,5 @@
-// Tells members that records which they hold were cancelled, that their group is paused, or that they are fenced.
-// A member with a stream to this broker listens here.
+// Tells members that records which they hold were cancelled, that their group is paused or drained, or that
+// they are fenced. A member with a stream to this broker listens here.
 //
 // Contract: a notice can be lost or repeated. The leader of a partition sends a cancellation again when the member renews the lock, or opens another stream.
 
@@ -34,7 +34,8 @@ export class CancellationNotices {
     if (records.offsets.length > 0) this.#listeners.get(groupId)?.get(member)?.({ cancelled: records });
   }
 
-  pause(groupId: string): void {
+  /** Asks all members to release the records that they have not started. */
+  recall(groupId: string): void {
     for (const listener of this.#listeners.get(groupId)?.values() ?? []) listener({ paused: true });
   }
 

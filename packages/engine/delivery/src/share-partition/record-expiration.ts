@@ -1,5 +1,6 @@
 // When a record expires: at the time in its header, or a fixed time after its timestamp.
 
+import { NO_LIMIT } from '@tidemark/config';
 import { EXPIRATION_HEADER } from '@tidemark/core';
 import type { RecordCursor } from '@tidemark/record';
 import { HeaderValueReader } from './header-value-reader.ts';
@@ -12,6 +13,10 @@ export class RecordExpiration {
   constructor(hasHeader: boolean, ttlMs: number) {
     this.#header = hasHeader ? new HeaderValueReader(EXPIRATION_HEADER, 15) : undefined;
     this.#ttlMs = ttlMs;
+  }
+
+  get hasTtl(): boolean {
+    return this.#ttlMs !== NO_LIMIT;
   }
 
   /** Returns a copy in which records expire after `ttlMs` at the latest. */

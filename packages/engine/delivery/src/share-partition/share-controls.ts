@@ -16,9 +16,15 @@ import type {
 } from './share-leader-types.ts';
 import { RELOADING } from './share-state-store.ts';
 
+/** A worker starts or releases a job that it has fetched ahead within this time, even if it is cut off. */
+const MAX_PREFETCHED_MS = 1_000;
+const RECALL_INTERVAL_MS = 50;
+
 export class ShareControls {
   readonly #options: SharePartitionLeaderOptions;
   readonly #state: LeaderState;
+  /** The drains that wait for workers to release jobs. */
+  readonly #drains = new Set<ShareSeek>();
 
   constructor(options: SharePartitionLeaderOptions, state: LeaderState) {
     this.#options = options;
@@ -82,7 +88,40 @@ export class ShareControls {
     // Only jobs that are known to be unfinished get an event.
     if (failed === undefined && state.store.journal !== undefined && state.records!.needsPriorities)
       await this.observe(state.time.nowMs + this.#options.writeTimeoutMs);
-    return failed ?? state.serialize(() => state.store.seek(seek)).finally(() => state.changed());
+    if (failed !== undefined) return failed;
+    const isDrain =
+      seek.keepsLocked &&
+      seek.skipFrom === 0 &&
+      seek.deadLetter !== true &&
+      state.store.journal !== undefined;
+    const unstored = await state.serialize(() => state.store.seek(seek)).finally(() => state.changed());
+    return unstored ?? (isDrain ? this.#drainPrefetched(seek) : undefined);
+  }
+
+  /** Call this when records were released, before they can be delivered again. */
+  continueDrains(): void {
+    for (const seek of this.#drains) this.#state.records!.skip(seek);
+    if (this.#drains.size > 0) this.#state.changed();
+  }
+
+  /** Only a worker knows which of its jobs still wait for a slot, so it is asked to release those. */
+  async #drainPrefetched(seek: ShareSeek): Promise<Failure | undefined> {
+    const state = this.#state;
+    const { id, notices } = this.#options;
+    const endMs = state.time.nowMs + MAX_PREFETCHED_MS;
+    this.#drains.add(seek);
+    this.continueDrains();
+    while (
+      state.ended === undefined &&
+      state.time.nowMs < endMs &&
+      state.records!.window.hasUnstartedBefore(seek.offset)
+    ) {
+      // The notice is repeated, because it can overtake a delivery.
+      notices.recall(id.groupId);
+      await state.sleeper.sleep(RECALL_INTERVAL_MS);
+    }
+    this.#drains.delete(seek);
+    return state.store.stored();
   }
 
   /** Does not change the state of the record. */

@@ -33,7 +33,7 @@ export interface SharePartitionLeaderOptions {
   readonly inspector: Pick<RecordInspector, 'inspect'>;
   readonly permits: PermitSource;
   readonly slots: SlotSource;
-  readonly notices: Pick<CancellationNotices, 'fence' | 'send'>;
+  readonly notices: Pick<CancellationNotices, 'recall' | 'fence' | 'send'>;
   readonly eventLogs: Pick<EventLogs, 'call' | 'logOf'>;
   /** Outlives this instance, because the state is loaded again after a seek. */
   readonly revoked: RevokedLocks;

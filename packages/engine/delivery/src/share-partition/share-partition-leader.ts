@@ -231,6 +231,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (onlyCompletes) return state.store.completionsStored(mayLinger);
     const lingers = mayLinger && state.records!.status.locked === 0;
     const releases = acknowledgements.some(({ types }) => types.includes('release'));
+    if (releases) this.controls.continueDrains();
     const unstored = await state.store.stored({ mayLinger: lingers, mayDefer: !releases });
     if (unstored === undefined || !releases) return unstored;
     // The write may still succeed, and clients repeat a request after errors such as NOT_LEADER_OR_FOLLOWER. A repeated release could end the
@@ -281,6 +282,10 @@ export class SharePartitionLeader implements PartitionWatcher {
       if (state.records !== undefined) state.applySettings();
       this.#available();
     }
+  }
+
+  get hasTtl(): boolean {
+    return this.#options.settings.current.rules?.expiration?.hasTtl === true;
   }
 
   get #canDeliver(): boolean {

@@ -410,15 +410,19 @@ export class SharePartitions implements LeadershipListener {
     );
   }
 
-  hasActiveLimit(groupId: string): boolean {
-    return this.#options.settings(groupId).maxActive !== undefined;
+  /** A job that waits at a worker would use up the limit on active jobs, or could outlive its time to live. */
+  limitsPrefetch(groupId: string): boolean {
+    return (
+      this.#options.settings(groupId).maxActive !== undefined ||
+      [...this.#leadersOf(groupId)].some(({ hasTtl }) => hasTtl)
+    );
   }
 
   /** Call this when the settings of these groups may have changed. Default: of all groups. */
   settingsChanged(groupIds: Iterable<string> = this.#byGroup.keys()): void {
     for (const groupId of groupIds) {
       for (const leader of this.#leadersOf(groupId)) leader.settingsChanged();
-      if (this.#options.settings(groupId).isPaused === true) this.#notices.pause(groupId);
+      if (this.#options.settings(groupId).isPaused === true) this.#notices.recall(groupId);
     }
   }
 
