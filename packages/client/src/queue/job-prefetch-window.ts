@@ -66,14 +66,14 @@ export class JobPrefetchWindow {
   }
 
   /**
-   * A fetch has returned jobs. `durationMs` excludes its wait for them. With a limit on active jobs, the distance
-   * is ignored, because each job that waits here would keep another worker from running one.
+   * A fetch has returned jobs. `durationMs` excludes its wait for them. If the broker limits fetching ahead, the
+   * distance is ignored, because a job that waits here could expire, or keep another worker from running one.
    */
-  fetched(durationMs: number, hasActiveLimit: boolean): void {
+  fetched(durationMs: number, isLimited: boolean): void {
     const latest = this.#latestFetchesMs;
     if (latest.push(durationMs) > FETCH_SAMPLES) latest.shift();
     const isDistant =
-      !hasActiveLimit && latest.length >= MIN_FETCH_SAMPLES && Math.min(...latest) >= DISTANT_FETCH_MS;
+      !isLimited && latest.length >= MIN_FETCH_SAMPLES && Math.min(...latest) >= DISTANT_FETCH_MS;
     this.#fetchMs = isDistant ? latest.toSorted((one, other) => one - other)[latest.length >> 1]! : 0;
   }
 

@@ -349,7 +349,7 @@ export class ShareFetcher<K, V> {
       const { lockDurationMs: lockMs, waitedMs, deliveryLimit } = response;
       const lock = { memberId, deliveryLimit, lockMs, lockedUntilMs: sentMs + waitedMs + lockMs };
       if (response.results.some(({ acquired }) => acquired.length > 0))
-        prefetch?.fetched(clock.monotonicMs() - sentMs - waitedMs, response.activeLimited);
+        prefetch?.fetched(clock.monotonicMs() - sentMs - waitedMs, response.prefetchLimited);
       for (const result of response.results) this.#received(id, result, lock);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;

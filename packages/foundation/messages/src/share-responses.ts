@@ -47,7 +47,7 @@ export interface ShareFetchResponseData {
   readonly lockDurationMs?: number;
   readonly waitedMs?: number;
   readonly rateLimited?: boolean;
-  readonly activeLimited?: boolean;
+  readonly prefetchLimited?: boolean;
   readonly deliveryLimit?: number;
 }
 

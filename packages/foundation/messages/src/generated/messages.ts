@@ -5276,7 +5276,7 @@ export interface ShareFetchResponse {
   'waitedMs'?: (number);
   'rateLimited'?: (boolean);
   'deliveryLimit'?: (number);
-  'activeLimited'?: (boolean);
+  'prefetchLimited'?: (boolean);
 }
 
 export interface ShareFetchResponseOutput {
@@ -5287,7 +5287,7 @@ export interface ShareFetchResponseOutput {
   'waitedMs': (number);
   'rateLimited': (boolean);
   'deliveryLimit': (number);
-  'activeLimited': (boolean);
+  'prefetchLimited': (boolean);
 }
 
 export interface ShareFetchResult {

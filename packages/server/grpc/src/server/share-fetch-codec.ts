@@ -55,7 +55,7 @@ function writeFetchResponse(writer: MessageWriter, response: ShareFetchResponseD
   writer.int(5, response.waitedMs ?? 0);
   writer.int(6, response.rateLimited === true ? 1 : 0);
   writer.int(7, response.deliveryLimit ?? 0);
-  writer.int(8, response.activeLimited === true ? 1 : 0);
+  writer.int(8, response.prefetchLimited === true ? 1 : 0);
 }
 
 function writeAcknowledgeResponse(writer: MessageWriter, response: ShareAcknowledgeResponseData): void {

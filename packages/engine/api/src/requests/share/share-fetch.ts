@@ -91,8 +91,8 @@ export const shareFetch = defineRequest({
     const waitedMs = lockedAtMs === Infinity ? 0 : Math.floor(lockedAtMs - startedMs);
     const throttleMs = quota.sent(sizeBytes);
     const deliveryLimit = context.sharePartitions.deliveryLimit(groupId);
-    const activeLimited = context.sharePartitions.limitsPrefetch(groupId);
-    return { results, throttleMs, lockDurationMs, waitedMs, rateLimited, activeLimited, deliveryLimit };
+    const prefetchLimited = context.sharePartitions.limitsPrefetch(groupId);
+    return { results, throttleMs, lockDurationMs, waitedMs, rateLimited, prefetchLimited, deliveryLimit };
   },
 });
 
