@@ -12,7 +12,7 @@ const NEW_BUFFER_BYTES = 24 * MIB;
 const POLL_MS = 10;
 const MAX_IDLE_POLLS = 200;
 /** While full collections are closer than this, the heap and its buffers may grow by at least the headroom. */
-const BUSY_INTERVAL_MS = 5_000;
+const BUSY_INTERVAL_MS = 60_000;
 const BUSY_HEADROOM_BYTES = 96 * MIB;
 
 type Collect = (options: { readonly type: 'minor' }) => void;
@@ -27,6 +27,7 @@ export function collectBuffersEarly(growthPercent: number): void {
   new PerformanceObserver((list) => {
     const entries = list.getEntries() as readonly { startTime: number; detail?: NodeGCPerformanceDetail }[];
     const full = entries.findLast(({ detail }) => detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR);
+    if (full !== undefined || performance.now() < collectedMs + BUSY_INTERVAL_MS) watch.start();
     if (full === undefined) return;
     const isBusy = full.startTime < collectedMs + BUSY_INTERVAL_MS;
     const steps = isBusy ? Math.round((2 * BUSY_HEADROOM_BYTES) / getHeapStatistics().used_heap_size) : 0;
@@ -34,7 +35,6 @@ export function collectBuffersEarly(growthPercent: number): void {
     if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
     percent = wanted;
     collectedMs = full.startTime;
-    watch.start();
   }).observe({ type: 'gc' });
 }
 
