@@ -40,13 +40,6 @@ export class BrokerLinks {
     this.onUnreachable = onUnreachable;
   }
 
-  /** The round-trip time to the farthest broker that has answered a call. */
-  get roundTripMs(): number {
-    let longestMs = 0;
-    for (const { fastestCallMs = 0 } of this.#links.values()) longestMs = Math.max(longestMs, fastestCallMs);
-    return longestMs;
-  }
-
   connect(address: string): Connection {
     const link = this.#links.get(address) ?? new BrokerLink(this, address);
     this.#links.set(address, link);
@@ -67,7 +60,6 @@ export class BrokerLinks {
 class BrokerLink implements Connection {
   readonly address: string;
   readonly isMonitored = true;
-  fastestCallMs: number | undefined;
   readonly #links: BrokerLinks;
   readonly #connection: Connection;
   /** These functions reject the unary calls in flight. */
@@ -87,15 +79,12 @@ class BrokerLink implements Connection {
     request: Request,
     options?: CallOptions,
   ): Promise<Response> {
-    const { clock } = this.#links.access;
-    const startMs = clock.monotonicMs();
     return new Promise((resolve, reject) => {
       this.#calls.add(reject);
       this.#connection.unary(method, request, options).then(
         (response) => {
           this.#calls.delete(reject);
           this.#outage = undefined;
-          this.fastestCallMs = Math.min(this.fastestCallMs ?? Infinity, clock.monotonicMs() - startMs);
           resolve(response);
         },
         (thrown: unknown) => {

@@ -103,10 +103,6 @@ export class ReadingClient {
     return this.#closing.signal;
   }
 
-  get roundTripMs(): number {
-    return this.#links.roundTripMs;
-  }
-
   /** Ends the stream if `work` fails. The returned promise never rejects. */
   supervise(work: Promise<void>): Promise<void> {
     return work.catch((thrown: unknown) => this.fail(thrown));

@@ -43,14 +43,14 @@ export interface FeedOptions extends MessageLimit {
   readonly stopsAtEnd: boolean;
 }
 
+/** A fast stream gets fewer and larger messages, which saves a fifth of the CPU time of a replay. */
+const LARGE_MESSAGE_BYTES = 4 * MESSAGE_BYTES;
 /** No further batch is decompressed while the open ones have this size. */
 const MAX_OPEN_BYTES = 1024 * 1024;
 /** How long a stream may keep records that its client has no room for while others wait for it. */
 const IDLE_HOLD_MS = 500;
 /** A turn must outlast a fetch on a busy node. Otherwise, streams would only fetch and discard. */
 const TURN_MS = 3_000;
-/** With closer leaders, a large window is slower, because its buffers live until a full garbage collection. */
-const DISTANT_MS = 8;
 
 export class RecordFeed {
   readonly #client: ReadingClient;
@@ -228,7 +228,7 @@ export class RecordFeed {
   }
 
   #sendRecords(ready: readonly PartitionFeed[], room: Room): void {
-    const bytes = Math.min(room.bytes, MESSAGE_BYTES);
+    const bytes = Math.min(room.bytes, this.#window.isLarge ? LARGE_MESSAGE_BYTES : MESSAGE_BYTES);
     const share = { records: Math.ceil(room.records / ready.length), bytes: bytes / ready.length };
     const writer = new ReceivedRecordsWriter();
     for (const partition of ready) {
@@ -288,9 +288,9 @@ export class RecordFeed {
     }
   }
 
-  /** Returns true if the client has got all fetched records of a partition, although a distant leader has more. */
+  /** Returns true if the client has got all fetched records of a partition, although its leader has more. */
   #awaitsLeader(): boolean {
-    if (this.#neededBytes > 0 || this.#client.roundTripMs < DISTANT_MS) return false;
+    if (this.#neededBytes > 0) return false;
     for (const { record, hasBacklog } of this.#partitions)
       if (record === undefined && hasBacklog) return true;
     return false;
