@@ -81,7 +81,10 @@ export class CallLanes<Item = never> {
   waiting(name: string): { readonly first: Item | undefined; readonly last: Item | undefined } {
     const lane = this.#lanes.get(name)!;
     const { claimed, next, later } = lane;
-    return { first: (claimed[0] ?? oldest(lane))?.item, last: (later.at(-1) ?? next[0] ?? claimed.at(-1))?.item };
+    return {
+      first: (claimed[0] ?? oldest(lane))?.item,
+      last: (later.at(-1) ?? next[0] ?? claimed.at(-1))?.item,
+    };
   }
 
   #startNext(name: string, lane: Lane<Item>): void {

@@ -194,7 +194,8 @@ export class TransactionWriter {
     // Jobs that run at the same time have no order, and neither have flows.
     const isUnordered = isJob(consumed) || (consumed === undefined && writes.every(isInFlow));
     const turns = isUnordered ? `${lane} (job ${++this.#completionCount})` : lane;
-    const canShare = consumed === undefined && !isUnordered && deadline.signal === undefined && !writes.some(isInFlow);
+    const canShare =
+      consumed === undefined && !isUnordered && deadline.signal === undefined && !writes.some(isInFlow);
     const member: GroupMember | undefined = canShare ? { writes, bytes, deadline } : undefined;
     const commitInTurn = async (): Promise<StoredChecks> => {
       const shared = member && (await (member.outcome ?? this.#startGroup(lane, member)));

@@ -52,20 +52,31 @@ describe('transactions that wait for each other', () => {
       { maxEvents: 1_000_000 },
     ));
 
-  for (const { outageMs, firstStored } of [{ outageMs: 3_000, firstStored: 0 }, { outageMs: 7_000, firstStored: 280 }]) {
-    it(`catch up with a steady load after an outage of ${outageMs} ms @extended`, atDistance(async (fixture) => {
-      const { brokers, ...options } = fixture.process('writer').options;
-      const tidemark = connect(brokers, { ...options, sendTimeout: 5_000 });
-      const topic = tidemark.topic('out', { partitions: 1 });
-      const commit = (value: number) => failureOf(tidemark.transaction((transaction) => topic.send(value, { transaction })));
-      await commit(-1);
-      fixture.isolate('writer');
-      void fixture.pause(outageMs).then(() => fixture.network.heal());
-      const outcomes = await Promise.all(range(500).map((at) => fixture.pause(25 * at).then(() => commit(at))));
-      expect([...new Set(outcomes.slice(firstStored))]).to.deep.equal(['no error']);
-      fixture.setRoundTrips({});
-      const stored = (await fixture.values('out')).slice(1).map(Number);
-      expect(stored.filter((at) => !outcomes[at]!.includes('unknown whether'))).to.deep.equal(range(500).filter((at) => outcomes[at] === 'no error'));
-    }));
+  for (const { outageMs, firstStored } of [
+    { outageMs: 3_000, firstStored: 0 },
+    { outageMs: 7_000, firstStored: 280 },
+  ]) {
+    it(
+      `catch up with a steady load after an outage of ${outageMs} ms @extended`,
+      atDistance(async (fixture) => {
+        const { brokers, ...options } = fixture.process('writer').options;
+        const tidemark = connect(brokers, { ...options, sendTimeout: 5_000 });
+        const topic = tidemark.topic('out', { partitions: 1 });
+        const commit = (value: number) =>
+          failureOf(tidemark.transaction((transaction) => topic.send(value, { transaction })));
+        await commit(-1);
+        fixture.isolate('writer');
+        void fixture.pause(outageMs).then(() => fixture.network.heal());
+        const outcomes = await Promise.all(
+          range(500).map((at) => fixture.pause(25 * at).then(() => commit(at))),
+        );
+        expect([...new Set(outcomes.slice(firstStored))]).to.deep.equal(['no error']);
+        fixture.setRoundTrips({});
+        const stored = (await fixture.values('out')).slice(1).map(Number);
+        expect(stored.filter((at) => !outcomes[at]!.includes('unknown whether'))).to.deep.equal(
+          range(500).filter((at) => outcomes[at] === 'no error'),
+        );
+      }),
+    );
   }
 });
