@@ -165,10 +165,11 @@ describe('a parent @extended', () => {
     ClientFixture.run(
       async (fixture) => {
         const { resize, add } = await setUp(fixture);
-        await fixture.admin.security.alterQuotas({ user: 'ANONYMOUS' }, { producer_byte_rate: 20_000 });
+        await fixture.admin.security.alterQuotas({ user: 'ANONYMOUS' }, { producer_byte_rate: 120_000 });
         await fixture.pause(1_000);
         const startedMs = fixture.nowMs;
-        await add(...Array.from({ length: 10 }, () => ({ data: 'x'.repeat(50_000) })));
+        // A quota delays the request after a large one, so the flow must need several.
+        await add(...Array.from({ length: 10 }, () => ({ data: 'x'.repeat(300_000) })));
         expect(fixture.nowMs - startedMs).to.be.above(10_000);
         await fixture.until(async () => (await resize.counts()).waiting === 10);
       },
