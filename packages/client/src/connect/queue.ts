@@ -421,7 +421,7 @@ export class Queue<T = unknown, R = unknown> {
   pause(): Promise<void> {
     return this.#clients.call(async () => {
       await this.#alter({ paused: true });
-      // Jobs may still be on their way to workers, followed by the notice to release those that have not started.
+      // Jobs may still be on their way to workers, followed by the notice to release unstarted jobs.
       await sleep(this.#clients.clock, 2 * NEAR_PREFETCH_WAIT_MS);
       await this.#outlastPrefetchedJobs();
     });

@@ -1,7 +1,7 @@
 // Commits buffered transactions. Its transactional IDs are random: the group's generation fences the offsets of a process that has lost its
 // partitions (KIP-447), and the open transaction of a crashed process ends with its timeout.
 //
-// Transactions with the same topics are committed in order, and those that wait for their turn share a commit.
+// Transactions with the same topics are committed in order, and waiting transactions share a commit.
 // Others run at the same time, each with a producer of its own. An open transaction stops the readers of all its
 // partitions, so one that a full queue refuses is aborted and repeated instead of waiting.
 import { retryOnThrow, Semaphore, sleep } from '@tidemark/async';

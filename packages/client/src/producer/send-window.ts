@@ -23,7 +23,7 @@ export class SendWindow {
     return Math.max(MIN_BYTES, this.#bytes);
   }
 
-  /** `bytes` counts the request and those that were in flight when it was sent. */
+  /** `bytes` counts this request and the requests that were in flight when it was sent. */
   onResponse(bytes: number, elapsedMs: number): void {
     const carriedBytes = (bytes / Math.max(1, elapsedMs)) * WINDOW_SHARE * this.#timeoutMs;
     if (carriedBytes > this.#bytes || elapsedMs > FAST_SHARE * this.#timeoutMs) this.#bytes = carriedBytes;

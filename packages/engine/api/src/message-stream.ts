@@ -43,7 +43,7 @@ export interface StreamHandler {
 
 export interface StreamDefinition<Context, Received, Sent> {
   readonly name: string;
-  /** The bytes of a received message are pooled, so the handler must retain those that it keeps. */
+  /** The bytes of a received message are pooled, so the handler must retain them to use them later. */
   readonly borrowsBytes?: boolean | undefined;
   /** `onDenied`: see `runRequest`. For streams whose messages are requests of their own. */
   open(context: Context, stream: MessageStream<Received, Sent>, onDenied?: OnDenied): StreamHandler;

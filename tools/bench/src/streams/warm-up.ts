@@ -12,9 +12,9 @@ export interface WarmUpSeries {
   readonly load: Load;
   /** Records per second in each pass that succeeded. */
   readonly rates: readonly number[];
-  /** Of the last passes over those before them; 0.1 means 10 %. Undefined if there are too few passes. */
+  /** The rate rose by this share in the last passes; 0.1 means 10 %. It is undefined with too few passes. */
   readonly rise: number | undefined;
-  /** Of the rounds over the last passes. It reveals a warm-up that ended early because a few passes were slow. */
+  /** The rounds were faster than the last passes by this share. A high value shows that the warm-up ended early. */
   readonly laterRise: number | undefined;
 }
 

@@ -7,7 +7,7 @@ import { ReceiveMemory, type ReceiveAllocation } from '@tidemark/net';
 import { abortSession } from './abort-session.ts';
 
 export class OpenCalls {
-  /** Its unit is one stream instead of one byte. It does not count the streams of aborted connections. */
+  /** This budget counts streams instead of bytes, and leaves out the streams of aborted connections. */
   readonly #live: ReceiveMemory;
   readonly #maxCount: number;
   #count = 0;

@@ -60,7 +60,7 @@ export class LeaderRouter {
     else clock.setTimer(0, this.#flush);
   }
 
-  /** Writers report how many writes of clients wait for a batch when they send it, and the negative at its result. */
+  /** A writer adds its waiting writes when it sends a batch, and subtracts them when the result arrives. */
   addWritesInFlight(count: number): void {
     this.#writesInFlight += count;
     if (this.#writesInFlight > 0 || this.#linger === undefined) return;
