@@ -1,5 +1,4 @@
 // A job queue for applications. The broker creates it and enforces its guarantees, so Kafka and gRPC clients can share it.
-import { sleep } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, validateNewJobId } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
@@ -22,7 +21,6 @@ import {
 } from '../admin/queue-options.ts';
 import type { Binding } from '../binding.ts';
 import { partitionForKey } from '../producer/partitioner.ts';
-import { MAX_LOCKED_MS, NEAR_PREFETCH_WAIT_MS } from '../queue/job-prefetch-window.ts';
 import {
   createPropertyCheck,
   requireKnownProperties,
@@ -415,30 +413,11 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Stops the delivery of jobs to all workers, until `resume`. When it resolves, the brokers hand out no further job. Running jobs continue, and jobs
-   * can still be added.
+   * Stops the delivery of jobs to all workers, until `resume`. It takes about a second, and no job starts after it
+   * has resolved. Running jobs continue, and jobs can still be added.
    */
   pause(): Promise<void> {
-    return this.#clients.call(async () => {
-      await this.#alter({ paused: true });
-      // Jobs may still be on their way to workers, followed by the notice to release unstarted jobs.
-      await sleep(this.#clients.clock, 2 * NEAR_PREFETCH_WAIT_MS);
-      await this.#outlastPrefetchedJobs();
-    });
-  }
-
-  /** An active job may wait at a worker that is cut off, and so gets no notice of a pause. */
-  #outlastPrefetchedJobs(): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#clients.clock.setTimer(MAX_LOCKED_MS, resolve);
-      const endIfIdle = ({ active }: { readonly active: number }): void => {
-        if (active > 0) return;
-        timer.cancel();
-        resolve();
-      };
-      // Without the counts, the whole time has to pass.
-      this.counts().then(endIfIdle, () => undefined);
-    });
+    return this.#clients.call(() => this.#alter({ paused: true }));
   }
 
   /** Resumes the delivery of jobs to all workers after `pause`. */

@@ -3,6 +3,8 @@
 // Contract: the window has only the work that keeps the slots busy until the next fetch returns. Long jobs are left
 // for idle workers, and an urgent job waits behind the window for about as long as its own fetch takes.
 
+import { MAX_PREFETCHED_MS } from '@tidemark/core';
+
 /** The work that a worker near its brokers fetches ahead. */
 const NEAR_AHEAD_MS = 5;
 /** Such a worker releases a job that has not started after this time. */
@@ -14,9 +16,7 @@ const FETCH_SAMPLES = 8;
 const MIN_FETCH_SAMPLES = 3;
 /** The jobs of one fetch run while the next fetch is on its way. The rest is a margin for slower fetches. */
 const AHEAD_FETCHES = 2.5;
-/** Rate limits, timeouts, pauses and drains assume that a job starts within this time after it was locked. */
-export const MAX_LOCKED_MS = 1_000;
-const MAX_AHEAD_MS = 0.6 * MAX_LOCKED_MS;
+const MAX_AHEAD_MS = 0.6 * MAX_PREFETCHED_MS;
 /** A quarter of the default of `group.share.partition.max.record.locks`. */
 const MAX_RECORDS = 500;
 /** The weight of the latest job in the mean. */
@@ -62,7 +62,7 @@ export class JobPrefetchWindow {
   /** Returns how long jobs may wait that arrive now, and that may have been locked for `lockedMs` already. */
   maxWaitMs(lockedMs: number): number {
     if (this.#aheadMs === 0) return Infinity;
-    return Math.max(NEAR_PREFETCH_WAIT_MS, Math.min(2 * this.#aheadMs, MAX_LOCKED_MS - lockedMs));
+    return Math.max(NEAR_PREFETCH_WAIT_MS, Math.min(2 * this.#aheadMs, MAX_PREFETCHED_MS - lockedMs));
   }
 
   /**

@@ -30,6 +30,7 @@ export * from './ports/object-store.ts';
 export * from './ports/prng.ts';
 export * from './scram.ts';
 export * from './trace-parent.ts';
+export * from './job-prefetch.ts';
 export * from './utf8.ts';
 export { VERSION } from './version.ts';
 export {

@@ -128,7 +128,7 @@ describe('a distant worker @extended', () => {
         fixture.isolate('worker');
         fixture.setRoundTrips({});
         worker.jobMs = 60;
-        await queue[call]();
+        await (call === 'pause' ? fixture.admin.queues.alter('jobs', { paused: true }) : queue.drain());
         expect(await startsInNextSecond(fixture, worker)).to.deep.equal([0]);
       }),
     );

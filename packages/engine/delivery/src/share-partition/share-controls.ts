@@ -2,7 +2,7 @@
 //
 // Contract: every call settles, and waits until the state is loaded.
 
-import { isFailure, type Failure, type TopicId } from '@tidemark/core';
+import { isFailure, MAX_PREFETCHED_MS, type Failure, type TopicId } from '@tidemark/core';
 import type { ShareSeek } from '@tidemark/queue';
 import type { LeaderState } from './leader-state.ts';
 import type { StoreCancellation } from './record-cancellations.ts';
@@ -16,8 +16,6 @@ import type {
 } from './share-leader-types.ts';
 import { RELOADING } from './share-state-store.ts';
 
-/** A worker starts or releases a job that it has fetched ahead within this time, even if it is cut off. */
-const MAX_PREFETCHED_MS = 1_000;
 const RECALL_INTERVAL_MS = 50;
 
 export class ShareControls {

@@ -1,8 +1,9 @@
 // AdminService.UpdateQueue. It waits for all brokers, also if nothing has changed: an earlier request may not have waited to the end.
 
+import { sleep } from '@tidemark/async';
 import { queueOptionChanges } from '@tidemark/config';
 import { queueNotFound } from '@tidemark/controller';
-import { isFailure, type Failure } from '@tidemark/core';
+import { isFailure, MAX_PREFETCHED_MS, type Failure } from '@tidemark/core';
 import { failureDetail, type UpdateQueueRequestOutput, type UpdateQueueResponse } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import type { NodeContext } from '../../node-context.ts';
@@ -35,5 +36,9 @@ async function alter(
   const response =
     checkBacklogLimit(context, name, changes) ?? (await submitToController(context, call, command, 0));
   if (isFailure(response)) return response;
-  return validateOnly ? undefined : waitForBrokersToApply(context, call);
+  if (validateOnly) return undefined;
+  const unapplied = await waitForBrokersToApply(context, call);
+  // A worker that is cut off gets no notice of the pause, and can still start the jobs that it has fetched ahead.
+  if (unapplied === undefined && options?.paused === true) await sleep(context.clock, MAX_PREFETCHED_MS);
+  return unapplied;
 }
