@@ -339,12 +339,24 @@ describe('controlled shutdown (rule 13)', () => {
     expect(cluster.partition('a')).to.deep.include({ leader: 1, isr: [1], leaderRecoveryState: 'recovered' });
   });
 
-  it('places no new replicas on the broker and keeps it fenced', () => {
+  it('does not keep topics with a replica on every broker from being created', () => {
     const cluster = liveCluster(3);
     cluster.heartbeat(1, leave);
-    expect(cluster.createErrors({ name: 'a', replicationFactor: 3 })).to.deep.equal([
-      'INVALID_REPLICATION_FACTOR',
-    ]);
+    cluster.create({ name: 'stopping', partitionCount: 6 });
+    cluster.fence(1);
+    cluster.create({ name: 'stopped', partitionCount: 6, replicationFactor: 3 });
+    for (const { partitions } of cluster.image.topics()) {
+      for (const { replicas, isr, leader } of partitions) {
+        expect(replicas).to.have.members([1, 2, 3]);
+        expect(isr).to.have.members([2, 3]);
+        expect(leader).to.equal(replicas[0]);
+      }
+    }
+  });
+
+  it('places new replicas on other brokers if there are enough, and keeps the broker fenced', () => {
+    const cluster = liveCluster(3);
+    cluster.heartbeat(1, leave);
     cluster.create({ name: 'b', partitionCount: 10, replicationFactor: 2 });
     expect(cluster.image.replicaCounts(1 as BrokerId).replicas).to.equal(0);
     cluster.create({ name: 'c', assignments: [{ partition: 0, replicas: [1, 2] }] });

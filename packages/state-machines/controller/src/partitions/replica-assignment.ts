@@ -24,21 +24,21 @@ export type ReplicaPlacementResult =
   | { readonly ok: true; readonly replicas: readonly (readonly BrokerId[])[] }
   | Failure;
 
-/** Places partitions on registered brokers that are not shutting down. This includes fenced brokers if at least one broker is unfenced. */
+/** Places partitions on registered brokers. Stopped, fenced and drained ones are used if the others are too few. */
 export function automaticPlacement(
   { image, prng }: CommandContext,
   partitionCount: number,
   replicationFactor: number,
 ): ReplicaPlacementResult {
-  // As in Kafka, a broker that is shutting down gets no new replicas, but a fenced one may return.
-  const registered = image.brokers().filter(({ inControlledShutdown }) => !inControlledShutdown);
+  // A broker that was stopped is as likely to return as one that has crashed, so both are treated alike.
+  const registered = image.brokers().map((broker) => ({ ...broker, fenced: !image.isActive(broker.id) }));
   const undrained = registered.filter(({ id }) => !image.isDrained(id));
   const isEnough = hostCount(undrained) >= replicationFactor && undrained.some(({ fenced }) => !fenced);
   const brokers = isEnough ? undrained : registered;
   if (replicationFactor > brokers.length) {
     return failure(
       'INVALID_REPLICATION_FACTOR',
-      `The replication factor is ${replicationFactor}, but only ${brokers.length} broker${brokers.length === 1 ? ' is' : 's are'} registered and not shutting down.`,
+      `The replication factor is ${replicationFactor}, but only ${brokers.length} broker${brokers.length === 1 ? ' is' : 's are'} registered.`,
     );
   }
   const hosts = hostCount(brokers);
@@ -51,7 +51,7 @@ export function automaticPlacement(
   if (brokers.every(({ fenced }) => fenced)) {
     return failure(
       'INVALID_REPLICATION_FACTOR',
-      'All brokers are fenced, so a new partition would have no leader.',
+      'All brokers are fenced or shutting down, so a new partition would have no leader.',
     );
   }
   return { ok: true, replicas: placeReplicas(brokers, partitionCount, replicationFactor, prng) };
