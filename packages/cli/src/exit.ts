@@ -97,6 +97,9 @@ function deniedOperation(message: string): string | undefined {
 
 function hintOf(error: TidemarkError): string | undefined {
   if (CAUSES_BEYOND_ACLS.test(error.message)) return undefined;
+  // Other limits have the same error code.
+  if (error.error === 'MESSAGE_TOO_LARGE' && !error.message.includes('max.message.bytes'))
+    return 'send smaller records, or raise the setting that the error names';
   // Checks the error's fields, because importing its class would load the client library with every command.
   const { addresses = [] } = error as Partial<BrokersUnreachable>;
   const isMismatch =

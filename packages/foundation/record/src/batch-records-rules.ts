@@ -235,8 +235,10 @@ function invalidRecords(
 
 function compressionFault(inflated: Failure, batch: ValidatedBatch): BatchValidationError {
   const { error, message } = failure(inflated.error, inflated.message);
+  const setting =
+    error === 'MESSAGE_TOO_LARGE' ? ' The limit is max.inflated.batch.bytes of the broker.' : '';
   return {
     error,
-    text: `(${batch.compression}, ${batch.sizeBytes} bytes) cannot be decompressed. ${message}`,
+    text: `(${batch.compression}, ${batch.sizeBytes} bytes) cannot be decompressed. ${message}${setting}`,
   };
 }

@@ -438,6 +438,11 @@ describe('Validating incoming batches', () => {
       });
     });
 
+    it('names the setting that limits the decompressed size', () => {
+      const { codecs } = responding('MESSAGE_TOO_LARGE');
+      rejected(compressed, 'MESSAGE_TOO_LARGE', 'max.inflated.batch.bytes', { codecs });
+    });
+
     it("fails with the codec's error for corrupt or too large data", () => {
       for (const error of ['CORRUPT_MESSAGE', 'MESSAGE_TOO_LARGE'] as const) {
         rejected(compressed, error, /zstd, 68 bytes\) cannot be decompressed. Because\./, {

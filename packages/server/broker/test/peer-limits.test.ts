@@ -18,6 +18,11 @@ const settings = {
 } as const;
 
 describe('the largest message of a leader', () => {
+  it('does not shrink with the limit for requests, because larger batches may be stored', () => {
+    const lowered = testConfig('/nowhere', { 'socket.request.max.bytes': String(2 * MIB) });
+    expect(largestPeerMessageBytes(lowered)).to.equal(largestPeerMessageBytes(testConfig('/nowhere')));
+  });
+
   for (const [what, changes] of Object.entries(settings)) {
     it(`reaches the follower with ${what}`, async () => {
       const strings = Object.entries(changes).map(([name, value]) => [name, String(value)]);

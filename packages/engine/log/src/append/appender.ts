@@ -221,7 +221,7 @@ export class Appender {
         : MAX_BATCH_BYTES;
     const large = batches.find(({ sizeBytes }) => sizeBytes > limit);
     if (large === undefined) return undefined;
-    const message = `A batch of ${large.sizeBytes} bytes exceeds the maximum segment size of ${limit} bytes.`;
+    const message = `A batch of ${large.sizeBytes} bytes exceeds the maximum segment size of ${limit} bytes. Send smaller batches, or raise segment.bytes of the topic.`;
     return failure('RECORD_LIST_TOO_LARGE', message);
   }
 

@@ -112,6 +112,17 @@ const defaultOrSize =
   (config: BrokerConfig): number =>
     Math.max(brokerSpecs[limit].default as number, config.get(size));
 
+/** The size of one message shrinks with a queue that the operator has set, as long as it holds a batch. */
+const withinQueue =
+  (size: SizeKey, queue: SizeKey) =>
+  (config: BrokerConfig): number => {
+    const queueBytes = config.isSet(queue) ? config.get(queue) : Infinity;
+    return Math.min(
+      brokerSpecs[size].default as number,
+      Math.max(queueBytes, config.get('message.max.bytes')),
+    );
+  };
+
 /** A single-node cluster can only have one replica. */
 const oneIfAlone =
   (otherwise: number) =>
@@ -137,6 +148,8 @@ export const brokerConfigs = configTable<BrokerSpecs>({
     'host.id': defaultHostId,
     'auto.create.topics.enable': isKafkaConfig,
     'max.inflated.batch.bytes': defaultOrSize('max.inflated.batch.bytes', 'message.max.bytes'),
+    'socket.request.max.bytes': withinQueue('socket.request.max.bytes', 'queued.max.request.bytes'),
+    'fetch.max.bytes': withinQueue('fetch.max.bytes', 'queued.max.response.bytes'),
     'queued.max.request.bytes': defaultOrSize('queued.max.request.bytes', 'socket.request.max.bytes'),
     'queued.max.response.bytes': defaultOrSize('queued.max.response.bytes', 'fetch.max.bytes'),
     'offsets.topic.replication.factor': oneIfAlone(3),

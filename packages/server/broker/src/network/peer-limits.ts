@@ -15,9 +15,8 @@ const FRAME_BYTES = MIB;
  */
 export function largestPeerMessageBytes(config: BrokerConfig): number {
   const name = 'socket.request.max.bytes';
-  // A default that follows this node's memory says nothing about the batches that other nodes have accepted.
-  const isDefault = config.source(name).kind === 'default';
-  return peerMessageBytes(config, isDefault ? Number(brokerConfigs.specs[name].default) : config.get(name));
+  // Other nodes may have a higher limit, and stored batches may be from before it was lowered.
+  return peerMessageBytes(config, Math.max(Number(brokerConfigs.specs[name].default), config.get(name)));
 }
 
 /** Maximum size of a message with batches of up to `batchBytes`, in bytes. */

@@ -36,8 +36,6 @@ export interface ChannelOptions {
   readonly connectTimeoutMs?: number;
   /** Maximum delay between two connection attempts, in ms. Default: 1,000. The first delay is 50 ms. */
   readonly maxReconnectBackoffMs?: number;
-  /** Maximum size of a message from the server, in bytes. Default: 128 MiB. */
-  readonly maxReceiveBytes?: number;
   /** HTTP/2 flow control window for data from the server, in bytes. Default: 1 MiB. */
   readonly flowControlWindowBytes?: number;
   /** Default: plaintext. */
@@ -82,7 +80,8 @@ function grpcOptions(options: ChannelOptions): Record<string, number | string> {
     'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
     'grpc.initial_reconnect_backoff_ms': Math.min(50, maxReconnectBackoffMs),
     'grpc.max_reconnect_backoff_ms': maxReconnectBackoffMs,
-    'grpc.max_receive_message_length': options.maxReceiveBytes ?? 128 * MIB,
+    // A fetch limits its own response, but must get the first batch, however large the brokers allow it to be.
+    'grpc.max_receive_message_length': 2 ** 31 - 1,
     'grpc.max_send_message_length': -1,
     'grpc-node.flow_control_window': options.flowControlWindowBytes ?? MIB,
     // In MiB. Includes data that waits to be sent, which the callers limit with their windows.

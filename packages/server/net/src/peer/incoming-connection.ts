@@ -148,7 +148,9 @@ export class IncomingConnection implements ReceiveAllocation {
       onMessage: (payload) => onMessage(from, payload),
       onHeld: (bytes) => received.hold(this, bytes),
       onTooLong: (bytes) =>
-        this.#refuse(`node ${from} sent a message of ${bytes} bytes, and the limit is ${maxMessageBytes}`),
+        this.#refuse(
+          `node ${from} sent a message of ${bytes} bytes, and the limit is ${maxMessageBytes}; give all nodes the same socket.request.max.bytes and replica.fetch.response.max.bytes`,
+        ),
     });
   }
 }
