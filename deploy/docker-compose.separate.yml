@@ -36,19 +36,6 @@ x-broker: &broker
 x-settings: &settings
   TIDEMARK_CLUSTER_ID: ${TIDEMARK_CLUSTER:-tidemark-separate}
   TIDEMARK_CONTROLLER_QUORUM_VOTERS: 1@controller1:9291,2@controller2:9291,3@controller3:9291
-  # Limits for buffers, so that a node stays within mem_limit even under attack: docs/operations/memory.md. A node logs a warning if its
-  # limits are too high.
-  NODE_OPTIONS: --max-old-space-size=${TIDEMARK_HEAP_MB:-384}
-  TIDEMARK_SOCKET_REQUEST_MAX_BYTES: 16777216
-  TIDEMARK_QUEUED_MAX_REQUEST_BYTES: 23068672
-  TIDEMARK_QUEUED_MAX_RESPONSE_BYTES: 16777216
-  TIDEMARK_FETCH_MAX_BYTES: 8388608
-  TIDEMARK_MAX_INFLATED_BATCH_BYTES: 16777216
-  TIDEMARK_LOG_TAIL_BYTES: 8388608
-  TIDEMARK_RECORD_STREAMS_MAX_BYTES: 402653184
-  TIDEMARK_LOG_CLEANER_DEDUPE_BUFFER_SIZE: 8388608
-  TIDEMARK_RECORD_IDS_MAX_BYTES: 41943040
-  TIDEMARK_REPLICA_FETCH_WINDOW_BYTES: 8388608
   # For commands run with `exec`. Brokers forward requests to the active controller if necessary.
   TIDEMARK_BROKERS: broker4:9290,broker5:9290,broker6:9290
 

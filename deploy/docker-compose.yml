@@ -26,6 +26,7 @@ x-node: &node
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
+  # A node sizes its heap and its buffers by this limit: docs/operations/memory.md.
   mem_limit: ${TIDEMARK_MEMORY:-1g}
   cpus: ${TIDEMARK_CPUS:-2}
   pids_limit: 200
@@ -37,19 +38,6 @@ x-node: &node
 x-settings: &settings
   TIDEMARK_CLUSTER_ID: ${TIDEMARK_CLUSTER:-tidemark-compose}
   TIDEMARK_CONTROLLER_QUORUM_VOTERS: 1@node1:9291,2@node2:9291,3@node3:9291
-  # Limits for buffers, so that a node stays within mem_limit even under attack: docs/operations/memory.md. A node logs a warning if its
-  # limits are too high.
-  NODE_OPTIONS: --max-old-space-size=${TIDEMARK_HEAP_MB:-384}
-  TIDEMARK_SOCKET_REQUEST_MAX_BYTES: 16777216
-  TIDEMARK_QUEUED_MAX_REQUEST_BYTES: 23068672
-  TIDEMARK_QUEUED_MAX_RESPONSE_BYTES: 16777216
-  TIDEMARK_FETCH_MAX_BYTES: 8388608
-  TIDEMARK_MAX_INFLATED_BATCH_BYTES: 16777216
-  TIDEMARK_LOG_TAIL_BYTES: 8388608
-  TIDEMARK_RECORD_STREAMS_MAX_BYTES: 402653184
-  TIDEMARK_LOG_CLEANER_DEDUPE_BUFFER_SIZE: 8388608
-  TIDEMARK_RECORD_IDS_MAX_BYTES: 41943040
-  TIDEMARK_REPLICA_FETCH_WINDOW_BYTES: 8388608
   # The store of the profile `tiered`. With a URL, the brokers back up the cluster there, and warn if they cannot.
   TIDEMARK_REMOTE_LOG_STORAGE_URL: ${STORE_URL:-}
   # Encrypts the passwords of users in these backups. At least 16 characters.

@@ -3,6 +3,7 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { collectBuffersEarly } from './buffer-collection.ts';
+import { restartWithSmallerHeap } from './heap-limit.ts';
 
 /** Both semi-spaces. Node 20 lets them grow to 32 MiB and Node 24 to 128 MiB, mostly while it loads modules. */
 const YOUNG_GENERATION_BYTES = 16 * 1024 * 1024;
@@ -10,6 +11,7 @@ const SERVER_GROWTH_PERCENT = 50;
 
 /** Call this before the code of the command is loaded. */
 export function tuneHeap(isServer: boolean): void {
+  if (isServer) restartWithSmallerHeap();
   // V8 counts buffers towards the heap size. The heap is small, so with the default settings every few MB of batches trigger a full garbage
   // collection. A server reuses its buffers, and needs less headroom.
   setFlagsFromString(`--heap-growing-percent=${isServer ? SERVER_GROWTH_PERCENT : 300}`);

@@ -206,7 +206,7 @@ async function threeNodes(project, stop) {
     await step('change a setting with rolling-update.sh', 300_000, stop, async (signal) => {
       const containers = () => Promise.all(NODES.map((service) => project.container(service, { signal })));
       const before = await containers();
-      await project.update({ TIDEMARK_HEAP_MB: '321' }, { signal });
+      await project.update({ TIDEMARK_MEMORY: '1100m' }, { signal });
       const after = await containers();
       const kept = NODES.filter((_, at) => before[at] === after[at]);
       if (kept.length > 0) throw new Error(`not updated: ${kept.join(', ')}`);

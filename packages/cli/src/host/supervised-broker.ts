@@ -5,10 +5,10 @@ import { Backoff } from '@tidemark/async';
 import { memoryLimitBytes, type createLogger } from '@tidemark/broker';
 import { parseProperties, type BrokerConfig } from '@tidemark/config';
 import { restartOnExit, ServerProcess, type ListenerAddresses } from '@tidemark/launcher';
+import { isHeapLimitGiven, serverHeapMib } from '../heap-limit.ts';
 import type { HostBroker } from './host-layout.ts';
 import type { MonitoredBroker } from './host-monitor.ts';
 
-const MIB = 1024 * 1024;
 const RESTART_BACKOFF = { firstMs: 500, maxMs: 30_000 };
 /** The backoff starts again if a broker was ready for this long. */
 const STABLE_MS = 60_000;
@@ -24,14 +24,9 @@ interface HostOptions {
   readonly log: HostLogger;
 }
 
-/**
- * The heap of each of `count` brokers in MiB, or undefined if the operator has set it. This is Node's rule for one process, applied to the
- * broker's share of the memory.
- */
+/** The heap of each of `count` brokers in MiB, or undefined if this process has a limit, which they inherit. */
 export function heapMib(count: number): number | undefined {
-  const given = [...process.execArgv, process.env['NODE_OPTIONS']].join(' ');
-  if (/--max[-_]old[-_]space[-_]size/.test(given)) return undefined;
-  return Math.min(4096, Math.max(256, Math.floor(memoryLimitBytes() / count / 2 / MIB)));
+  return isHeapLimitGiven() ? undefined : serverHeapMib(memoryLimitBytes() / count);
 }
 
 export class SupervisedBroker implements MonitoredBroker {

@@ -1,42 +1,43 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import type { Logger } from 'pino';
+import { serverHeapMib } from '../../../cli/src/heap-limit.ts';
 import { largestPeerMessageBytes } from '../src/network/peer-limits.ts';
+import { YOUNG_BYTES } from '../src/process/heap-watch.ts';
 import { withMemoryDefaults } from '../src/process/memory-defaults.ts';
 import { cgroupLimitBytes } from '../src/process/memory-limit.ts';
 import { memoryNeededBytes, memoryBreakdown, warnIfMemoryLow } from '../src/process/memory-sizing.ts';
 import { testConfig } from './harness.ts';
 
 const MIB = 1024 * 1024;
-/** V8 adds three semi-spaces of 16 MiB for young objects to `--max-old-space-size`. */
-const YOUNG_BYTES = 48 * MIB;
 
-/** The sizes set in a compose file, and its defaults for the container's memory and the heap. */
+/** What a node chooses in a container of the compose file, which must not set any size itself. */
 function composeFile(name: string) {
   const text = readFileSync(new URL(`../../../../deploy/${name}`, import.meta.url), 'utf8');
-  const found = (pattern: RegExp): number => {
-    const [, digits] = pattern.exec(text) ?? [];
-    if (digits === undefined) throw new Error(`${name} has no ${pattern.source}`);
-    return Number(digits);
-  };
-  const sizes = [...text.matchAll(/^ {2}TIDEMARK_(\w+_(?:BYTES|SIZE)): (\d+)$/gm)];
-  const settings = sizes.map(([, key, value]) => [key!.toLowerCase().replaceAll('_', '.'), value!] as const);
+  expect(text).not.to.match(/_BYTES:|_SIZE:|NODE_OPTIONS/);
+  const memoryBytes = Number(/mem_limit: \$\{TIDEMARK_MEMORY:-(\d+)g\}/.exec(text)![1]) * 1024 * MIB;
+  const heapBytes = serverHeapMib(memoryBytes) * MIB + YOUNG_BYTES;
   return {
-    config: testConfig('/nowhere', Object.fromEntries(settings)),
-    memoryBytes: found(/mem_limit: \$\{TIDEMARK_MEMORY:-(\d+)g\}/) * 1024 * MIB,
-    heapBytes: found(/--max-old-space-size=\$\{TIDEMARK_HEAP_MB:-(\d+)\}/) * MIB + YOUNG_BYTES,
+    config: withMemoryDefaults(testConfig('/nowhere'), memoryBytes, heapBytes),
+    memoryBytes,
+    heapBytes,
   };
 }
 
 describe('memory sizing', () => {
   for (const name of ['docker-compose.yml', 'docker-compose.separate.yml']) {
     it(`fits into the container of ${name} with a margin of 64 MiB`, () => {
-      const { config: given, memoryBytes, heapBytes } = composeFile(name);
-      const config = withMemoryDefaults(given, memoryBytes, heapBytes);
+      const { config, memoryBytes, heapBytes } = composeFile(name);
       const parts = JSON.stringify(memoryBreakdown(config, heapBytes));
       expect(memoryNeededBytes(config, heapBytes), parts).to.be.at.most(memoryBytes - 64 * MIB);
     });
   }
+
+  it('has room for 5,000 streams and two million record IDs in that container', () => {
+    const { config } = composeFile('docker-compose.yml');
+    expect(config.get('record.streams.max.bytes')).to.equal(384 * MIB);
+    expect(config.get('record.ids.max.bytes')).to.equal(40 * MIB);
+  });
 
   it('logs a warning if the limits exceed the available memory', () => {
     const { config, heapBytes } = composeFile('docker-compose.yml');
@@ -74,6 +75,9 @@ describe('defaults that follow the memory', () => {
       ['socket.request.max.bytes', 90],
       ['fetch.max.bytes', 50],
       ['log.tail.bytes', 200],
+      ['queued.max.request.bytes', 8],
+      ['queued.max.request.bytes', 32],
+      ['queued.max.response.bytes', 2],
     ] as const) {
       const config = fitted(256, { [name]: String(mib * MIB) });
       expect(config.get(name)).to.equal(mib * MIB);

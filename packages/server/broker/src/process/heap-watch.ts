@@ -8,7 +8,7 @@ const MIB = 1024 * 1024;
 /** V8 spends most of its time on collections when more than this part of the heap is in use. */
 const USABLE_PART = 0.88;
 /** The limit that V8 reports includes about this much for young objects. */
-const YOUNG_BYTES = 48 * MIB;
+export const YOUNG_BYTES = 48 * MIB;
 
 /** `onFree` gets a negative number if the heap is too full. Returns the function that ends the watch. */
 export function watchFreeHeap(onFree: (bytes: number) => void): () => void {
@@ -28,6 +28,9 @@ function oldObjectBytes(): number {
     .filter((space) => !space.space_name.startsWith('new_'))
     .reduce((sum, space) => sum + space.space_used_size, 0);
 }
+
+/** Old and young objects together. V8 may report more, but the command keeps the young generation small. */
+export const heapLimitBytes = (): number => oldSpaceLimitBytes() + YOUNG_BYTES;
 
 export function oldSpaceLimitBytes(): number {
   const options = [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ');

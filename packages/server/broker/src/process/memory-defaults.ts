@@ -1,75 +1,98 @@
-// Lowers the defaults of buffers and caches until they fit into the memory limit beside the heap, which Node sizes from the same limit.
+// Lowers the defaults of buffers and caches until they fit into the memory limit beside the heap.
 // Contract: an explicit setting never changes, no default grows, and the result passes the rules of the configuration.
 
-import { getHeapStatistics } from 'node:v8';
 import type { BrokerConfig } from '@tidemark/config';
+import { heapLimitBytes, YOUNG_BYTES } from './heap-watch.ts';
 import { memoryShareBytes } from './memory-limit.ts';
 import { memoryNeededBytes } from './memory-sizing.ts';
 
 const MIB = 1024 * 1024;
 /** Left for the kernel's buffers and the page cache. */
 const MARGIN_BYTES = 64 * MIB;
-/** Defaults are lowered in steps of one part in this many. */
+/** The number of steps from the usual default down to `smallMib`, and from there to `minMib`. */
 const STEPS = 32;
 const SOURCE = { kind: 'default', where: 'memory limit' } as const;
 
-/**
- * The minimum of each setting, in bytes. Clients with default settings stay below the limits for requests and batches. A minimum may depend
- * on the settings above it.
- */
-const minimums = {
-  'socket.request.max.bytes': (config) => Math.max(16 * MIB, 2 * config.get('message.max.bytes')),
-  'queued.max.request.bytes': (config) => config.get('socket.request.max.bytes'),
-  'max.inflated.batch.bytes': (config) => 16 * Math.max(MIB, config.get('message.max.bytes')),
-  'fetch.max.bytes': () => 4 * MIB,
-  'queued.max.response.bytes': (config) => Math.max(8 * MIB, config.get('fetch.max.bytes')),
-  'replica.fetch.window.bytes': (config) => config.get('replica.fetch.response.max.bytes'),
-  'record.ids.max.bytes': () => 2 * MIB,
-  'log.tail.bytes': () => 4 * MIB,
-  'log.index.cache.bytes': () => 4 * MIB,
-  'log.search.cache.bytes': () => 4 * MIB,
-  'remote.log.object.bytes': () => 4 * MIB,
-  'remote.log.cache.bytes': () => 8 * MIB,
-  'log.cleaner.dedupe.buffer.size': () => 4 * MIB,
-} satisfies Record<string, (config: BrokerConfig) => number>;
+interface BufferSize {
+  /** The default in a container of 1 GiB. */
+  readonly smallMib: number;
+  /** Clients with default settings stay below the minimums for requests and batches. */
+  readonly minMib: number;
+  /** What the buffer must hold, in bytes. It may depend on the settings above it. */
+  readonly holds?: (config: BrokerConfig) => number;
+}
+
+const buffers = {
+  'socket.request.max.bytes': {
+    smallMib: 16,
+    minMib: 16,
+    holds: (config) => 2 * config.get('message.max.bytes'),
+  },
+  'queued.max.request.bytes': {
+    smallMib: 22,
+    minMib: 16,
+    holds: (config) => config.get('socket.request.max.bytes'),
+  },
+  'max.inflated.batch.bytes': {
+    smallMib: 16,
+    minMib: 16,
+    holds: (config) => 16 * config.get('message.max.bytes'),
+  },
+  'fetch.max.bytes': { smallMib: 8, minMib: 4 },
+  'queued.max.response.bytes': { smallMib: 16, minMib: 8, holds: (config) => config.get('fetch.max.bytes') },
+  'replica.fetch.window.bytes': {
+    smallMib: 8,
+    minMib: 4,
+    holds: (config) => config.get('replica.fetch.response.max.bytes'),
+  },
+  'record.ids.max.bytes': { smallMib: 40, minMib: 2 },
+  'log.tail.bytes': { smallMib: 8, minMib: 4 },
+  'log.index.cache.bytes': { smallMib: 4, minMib: 4 },
+  'log.search.cache.bytes': { smallMib: 4, minMib: 4 },
+  'remote.log.object.bytes': { smallMib: 4, minMib: 4 },
+  'remote.log.cache.bytes': { smallMib: 8, minMib: 8 },
+  'log.cleaner.dedupe.buffer.size': { smallMib: 8, minMib: 4 },
+} satisfies Record<string, BufferSize>;
+
+/** The largest default of each setting that limits objects in the heap. */
+const heapShares = {
+  'job.ids.max.bytes': (heapBytes) => heapBytes / 4,
+  'producer.ids.max.bytes': (heapBytes) => heapBytes / 6,
+  // Streams may use what the others leave, because new ones are refused when the heap is nearly full.
+  'record.streams.max.bytes': (heapBytes) => heapBytes - YOUNG_BYTES,
+} satisfies Record<string, (heapBytes: number) => number>;
+
+type BufferName = keyof typeof buffers;
+type HeapShareName = keyof typeof heapShares;
 
 /** Returns `config` with the largest defaults that fit, or with the minimums if none do. Sizes are in bytes. */
 export function withMemoryDefaults(
   config: BrokerConfig,
   limitBytes = memoryShareBytes(config),
-  heapBytes = getHeapStatistics().heap_size_limit,
+  heapBytes = heapLimitBytes(),
 ): BrokerConfig {
-  const withinHeap = withHeapShares(config, heapBytes);
+  let withinHeap = config;
+  for (const name of Object.keys(heapShares) as HeapShareName[])
+    withinHeap = lowered(withinHeap, name, Math.max(1, Math.floor(heapShares[name](heapBytes) / MIB)) * MIB);
   for (let step = STEPS; ; step--) {
-    const lowered = scaled(withinHeap, step / STEPS);
-    if (step === 0 || memoryNeededBytes(lowered, heapBytes) <= limitBytes - MARGIN_BYTES) return lowered;
+    const result = scaled(withinHeap, step / STEPS);
+    if (step === -STEPS || memoryNeededBytes(result, heapBytes) <= limitBytes - MARGIN_BYTES) return result;
   }
 }
 
-/** These settings limit objects in the heap. Each default is at most this part of it. */
-const heapShares = [
-  ['job.ids.max.bytes', 1 / 4],
-  ['producer.ids.max.bytes', 1 / 6],
-  ['record.streams.max.bytes', 1 / 4],
-] as const;
-
-function withHeapShares(config: BrokerConfig, heapBytes: number): BrokerConfig {
+/** `level` is 1 for the usual defaults, 0 for `smallMib` and -1 for `minMib`. */
+function scaled(config: BrokerConfig, level: number): BrokerConfig {
   let result = config;
-  for (const [name, share] of heapShares) {
-    const value = Math.max(1, Math.floor((heapBytes * share) / MIB)) * MIB;
-    if (!config.isSet(name) && value < config.get(name))
-      result = result.overlaid(new Map([[name, { value, source: SOURCE }]]));
+  for (const name of Object.keys(buffers) as BufferName[]) {
+    const { smallMib, minMib, holds }: BufferSize = buffers[name];
+    const rangeMib = level > 0 ? Math.ceil(config.get(name) / MIB) - smallMib : smallMib - minMib;
+    const bytes = Math.floor(smallMib + level * rangeMib) * MIB;
+    result = lowered(result, name, Math.max(bytes, holds?.(result) ?? 0));
   }
   return result;
 }
 
-function scaled(config: BrokerConfig, factor: number): BrokerConfig {
-  let result = config;
-  for (const name of Object.keys(minimums) as (keyof typeof minimums)[]) {
-    const usual = config.get(name);
-    const value = Math.max(Math.floor((usual * factor) / MIB) * MIB, minimums[name](result));
-    if (!config.isSet(name) && value < usual)
-      result = result.overlaid(new Map([[name, { value, source: SOURCE }]]));
-  }
-  return result;
+function lowered(config: BrokerConfig, name: BufferName | HeapShareName, value: number): BrokerConfig {
+  if (config.isSet(name) || value >= config.get(name)) return config;
+  return config.overlaid(new Map([[name, { value, source: SOURCE }]]));
 }

@@ -1,7 +1,6 @@
 // Checks at startup whether the configured buffer limits fit into the available memory, and logs a warning if not. Otherwise the kernel
 // could kill a container under load without any message in the log.
 
-import { getHeapStatistics } from 'node:v8';
 import type { Logger } from 'pino';
 import { maxThrottledBytes, STREAM_MEMORY_SHARES } from '@tidemark/api';
 import type { BrokerConfig } from '@tidemark/config';
@@ -10,6 +9,7 @@ import { MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
 import { defaultPeerRequestLimits } from '@tidemark/quorum';
 import { MAX_METRICS_PAGES } from '../listeners/http-listener.ts';
 import { peerMessageBytes } from '../network/peer-limits.ts';
+import { heapLimitBytes } from './heap-watch.ts';
 import { memoryShareBytes } from './memory-limit.ts';
 
 const MIB = 1024 * 1024;
@@ -74,7 +74,7 @@ export function warnIfMemoryLow(
   config: BrokerConfig,
   log: Logger,
   haveBytes = memoryShareBytes(config),
-  heapBytes = getHeapStatistics().heap_size_limit,
+  heapBytes = heapLimitBytes(),
 ): void {
   const needBytes = memoryNeededBytes(config, heapBytes);
   if (needBytes <= haveBytes) return;
