@@ -173,6 +173,8 @@ function diskFullLogger(clock: Clock, log: NodeLogger, onDiskFull: () => void): 
 }
 
 function whatFailed(cause: unknown): string {
+  if (cause instanceof TidemarkError && cause.error === 'DUPLICATE_BROKER_REGISTRATION')
+    return "another host has this node's ID; the process exits";
   return cause instanceof TidemarkError || cause instanceof DiskError
     ? 'this node cannot process the metadata; the process exits'
     : 'the quorum failed because of a bug; the process exits';

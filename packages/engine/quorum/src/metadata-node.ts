@@ -60,7 +60,7 @@ export class MetadataNode {
   readonly #directory: PeerDirectory;
   readonly #router: PeerRouter;
   readonly #requests: PeerRequests;
-  readonly #parts: Pick<MetadataStorage, 'fence' | 'quorumBootstrap'>;
+  readonly #parts: Pick<MetadataStorage, 'claims' | 'fence' | 'quorumBootstrap'>;
   readonly #quorum: RaftQuorum;
   readonly #state: MetadataState;
   readonly #snapshots: SnapshotSender;
@@ -112,6 +112,7 @@ export class MetadataNode {
         votersChanged: () => this.#votersChanged(),
       },
       onPeer: (replica, endpoint) => this.#directory.heard(replica, endpoint),
+      onLeaderHint: (leader) => this.#directory.followLeader(leader),
       onFatal: (cause) => this.#failed(cause),
     });
     const votersAsOf = (offset: Offset): VoterSet => this.#quorum.votersAsOf(offset);
@@ -161,6 +162,7 @@ export class MetadataNode {
     this.#changes = new QuorumChanges({
       self: options.self.nodeId,
       quorum: this.#quorum,
+      directory: this.#directory,
       barriers: this.#barriers,
       clock,
       retryBackoffMs: options.retryBackoffMs,
@@ -380,6 +382,7 @@ export class MetadataNode {
    */
   async close(): Promise<void> {
     this.#parts.quorumBootstrap.close();
+    this.#parts.claims.close();
     this.#updater?.close();
     this.#periodicTasks.deactivate();
     this.#brokerProbe.end();
@@ -427,9 +430,17 @@ export class MetadataNode {
   }
 
   #followAddresses(): void {
-    this.#directory.ignoreDuplicates((replica) => this.#quorum.isDuplicate(replica));
     this.#state.onImage(() => this.#updateAddresses());
     this.#updateAddresses();
+    this.#parts.claims.start({
+      reachability: this.reachability,
+      committed: () => {
+        const { image, appliedOffset } = this;
+        return { image, appliedOffset, voters: this.#quorum.votersAsOf(appliedOffset) };
+      },
+      hasLeader: () => this.leader !== undefined,
+      fail: (cause) => this.#quorum.fail(cause),
+    });
   }
 
   #votersChanged(): void {
@@ -438,7 +449,7 @@ export class MetadataNode {
   }
 
   #updateAddresses(): void {
-    this.#directory.update({ voters: this.#quorum.voters, image: this.image });
+    this.#directory.update({ voters: this.#quorum.voters, image: this.image }, this.leader?.nodeId);
   }
 
   #updaterOf(onFatal: (cause: unknown) => void): VoterUpdater {
@@ -456,6 +467,7 @@ export class MetadataNode {
 
   #failed(cause: unknown): void {
     this.#hasFailed = true;
+    this.#parts.claims.close();
     this.reachability.end();
     this.#updater?.close();
     this.#leader.close();

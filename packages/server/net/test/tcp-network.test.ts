@@ -298,6 +298,16 @@ describe('TcpNetwork', () => {
     expect(a.send(b.self, new Uint8Array(1))).to.equal(false);
   });
 
+  it('sends to a process at an address that is not the known one', async () => {
+    const [a, b] = (await start()).nodes;
+    const endpoint = { host: '127.0.0.1', port: three.portOf(2) };
+    three.move(2, undefined);
+    const arrived = new Promise((resolve) => b.onMessage(({ payload }) => resolve(payload[0])));
+    a.sendAt(b.self, endpoint, new Uint8Array([7]));
+    expect(await arrived).to.equal(7);
+    expect(a.send(b.self, new Uint8Array(1))).to.equal(false);
+  });
+
   it('sends what is queued before it closes', async () => {
     const [a, b] = (await start()).nodes;
     await sendUntilHeard(a, b, 1);

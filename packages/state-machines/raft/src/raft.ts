@@ -200,13 +200,6 @@ export class Raft {
     return this.#append(leadership, 'voters', encodeVoters(next), 1, nowMs);
   }
 
-  /** Whether this replica leads, and a voter with the node id of `replica` responds from another directory. */
-  isDuplicate(replica: ReplicaKey, nowMs: number): boolean {
-    const voter = this.voters.find(({ nodeId }) => nodeId === replica.nodeId);
-    if (voter === undefined || isSameReplica(voter, replica)) return false;
-    return this.#leadership?.isResponding(voter, nowMs) === true;
-  }
-
   /** Requests a linearizable read. The result appears under `id` in `confirmedReads` or `failedReads`. */
   readIndex(id: number): void {
     const { outbox } = this.#state;

@@ -11,12 +11,15 @@ export interface ReplicaKey {
 
 export interface Voter extends ReplicaKey {
   readonly endpoint: PeerEndpoint;
+  /** The addresses that the node has left, oldest first. Configuration files may still have them. */
+  readonly formerEndpoints?: readonly PeerEndpoint[];
 }
 
 /** Sorted by node id, without duplicates, at most `MAX_VOTERS`. */
 export type VoterSet = readonly Voter[];
 
 export const MAX_VOTERS = 9;
+export const MAX_FORMER_ENDPOINTS = 16;
 
 /**
  * The directory id of a voter whose disk is being replaced: the zero UUID. No replica has it, so this voter counts towards the size of the

@@ -12,6 +12,7 @@ import {
   isSameEndpoint,
   isSameReplica,
   majorityOf,
+  MAX_FORMER_ENDPOINTS,
   MAX_VOTERS,
   VACANT_DIRECTORY,
   type ReplicaKey,
@@ -67,7 +68,8 @@ function updated(voters: VoterSet, voter: Voter, health: ReplicaHealth): VoterSe
   const { nodeId } = voter;
   const old = voters.find((each) => each.nodeId === nodeId);
   if (old === undefined) return failure('INVALID_REQUEST', `Node ${nodeId} is not a voter.`);
-  const replacedBy = (next: Voter): VoterSet => voters.map((each) => (each === old ? next : each));
+  const replacedBy = (next: Voter): VoterSet =>
+    voters.map((each) => (each === old ? withFormerEndpoints(next, old) : each));
   if (isSameReplica(old, voter)) {
     if (!isSameEndpoint(old.endpoint, voter.endpoint)) return replacedBy(voter);
     return failure('INVALID_REQUEST', `Voter ${nodeId} is up to date.`);
@@ -85,6 +87,15 @@ function updated(voters: VoterSet, voter: Voter, health: ReplicaHealth): VoterSe
     return failure('REPLICA_NOT_AVAILABLE', `The voters other than node ${nodeId} are not a majority.`);
   }
   return replacedBy({ ...voter, directoryId: VACANT_DIRECTORY });
+}
+
+function withFormerEndpoints(next: Voter, old: Voter): Voter {
+  const formerEndpoints = [...(old.formerEndpoints ?? []), old.endpoint].filter(
+    (endpoint) => !isSameEndpoint(endpoint, next.endpoint),
+  );
+  // The first address stays, because files that were never edited have it.
+  if (formerEndpoints.length > MAX_FORMER_ENDPOINTS) formerEndpoints.splice(1, 1);
+  return formerEndpoints.length === 0 ? next : { ...next, formerEndpoints };
 }
 
 function notCaughtUp({ nodeId, directoryId }: ReplicaKey): Failure {

@@ -12,7 +12,15 @@ import {
   type FieldCodec,
 } from '@tidemark/codec';
 import { failure, type Failure, type NodeId, type PeerEndpoint } from '@tidemark/core';
-import { MAX_VOTERS, type ReplicaKey, type Voter, type VoterSet } from './replica.ts';
+import {
+  isSameEndpoint,
+  isSameReplica,
+  MAX_FORMER_ENDPOINTS,
+  MAX_VOTERS,
+  type ReplicaKey,
+  type Voter,
+  type VoterSet,
+} from './replica.ts';
 
 const VOTERS_VERSION = 1;
 
@@ -27,13 +35,29 @@ export const endpointCodec: FieldCodec<PeerEndpoint> = struct<PeerEndpoint>({
 });
 
 const listCodec = listOf(
-  struct<Voter>({ nodeId: nodeIdCodec, directoryId: uuid<string>(), endpoint: endpointCodec }),
+  struct<Omit<Voter, 'formerEndpoints'>>({
+    nodeId: nodeIdCodec,
+    directoryId: uuid<string>(),
+    endpoint: endpointCodec,
+  }),
 );
 
+/** A voter has an entry for each of its former addresses, and then one for its current address. */
 export const votersCodec: FieldCodec<VoterSet> = {
-  write: listCodec.write,
+  write: (writer, voters) =>
+    listCodec.write(
+      writer,
+      voters.flatMap(({ formerEndpoints = [], ...voter }) => [
+        ...formerEndpoints.map((endpoint) => ({ ...voter, endpoint })),
+        voter,
+      ]),
+    ),
   read: (reader) => {
-    const voters = listCodec.read(reader);
+    const voters: Voter[] = [];
+    for (const entry of listCodec.read(reader)) {
+      const earlier = isSameReplica(voters.at(-1), entry) ? voters.pop() : undefined;
+      voters.push(earlier === undefined ? entry : movedVoter(earlier, entry.endpoint));
+    }
     if (voters.length > MAX_VOTERS) throw new MalformedRecord(`has ${voters.length} voters`);
     for (let at = 1; at < voters.length; at++) {
       if (voters[at]!.nodeId <= voters[at - 1]!.nodeId) throw new MalformedRecord('has voters out of order');
@@ -41,6 +65,13 @@ export const votersCodec: FieldCodec<VoterSet> = {
     return voters;
   },
 };
+
+function movedVoter(voter: Voter, endpoint: PeerEndpoint): Voter {
+  const formerEndpoints = [...(voter.formerEndpoints ?? []), voter.endpoint];
+  if (isSameEndpoint(voter.endpoint, endpoint)) throw new MalformedRecord('has a voter twice');
+  if (formerEndpoints.length > MAX_FORMER_ENDPOINTS) throw new MalformedRecord('has too many addresses');
+  return { ...voter, endpoint, formerEndpoints };
+}
 
 export function encodeVoters(voters: VoterSet): Uint8Array {
   const writer = new FieldWriter();

@@ -1,7 +1,15 @@
 // Updates of a voter's directory and address.
 
 import { isFailure, type NodeId } from '@tidemark/core';
-import { isSameReplica, VACANT_DIRECTORY, type Voter, type VoterSet } from '@tidemark/raft';
+import {
+  decodeVoters,
+  encodeVoters,
+  isSameReplica,
+  MAX_FORMER_ENDPOINTS,
+  VACANT_DIRECTORY,
+  type Voter,
+  type VoterSet,
+} from '@tidemark/raft';
 import { expect } from 'chai';
 import { applyVoterChange, majoritiesOverlap } from '../src/voter-change.ts';
 import { voterOf } from './replica-group.ts';
@@ -45,6 +53,21 @@ describe('a voter update', () => {
 
   it('changes an address in one step', () => {
     const moved = { ...old, endpoint: { host: 'elsewhere', port: 1 } };
-    expect(update([one, two, old], moved, [one, two])).to.deep.equal([one, two, moved]);
+    expect(update([one, two, old], moved, [one, two])).to.deep.equal([
+      one,
+      two,
+      { ...moved, formerEndpoints: [old.endpoint] },
+    ]);
+  });
+
+  it('keeps the first and the latest former addresses, also in the log', () => {
+    const endpoints = Array.from({ length: 30 }, (_, port) => ({ host: 'elsewhere', port }));
+    let voters: VoterSet = [one, two, old];
+    for (const endpoint of endpoints) voters = update(voters, { ...old, endpoint }, [one, two]) as VoterSet;
+    expect(voters[2]!.formerEndpoints).to.deep.equal([
+      old.endpoint,
+      ...endpoints.slice(-MAX_FORMER_ENDPOINTS, -1),
+    ]);
+    expect(decodeVoters(encodeVoters(voters))).to.deep.equal({ ok: true, voters });
   });
 });

@@ -13,6 +13,7 @@ import type { Violation } from './checkers/violations.ts';
 import { runBacklogTrial } from './faults/backlog-trial.ts';
 import type { FaultSchedule } from './faults/faults.ts';
 import { HangingDiskTrial } from './faults/hanging-disk-trial.ts';
+import { HostReplacementTrial } from './faults/host-replacement-trial.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import {
   ReachabilityTrial,
@@ -45,7 +46,7 @@ export type KafkaLoadFactory = (
   prng: SimPrng,
 ) => KafkaLoad;
 
-type Trial = ReachabilityFault | 'hanging-disk';
+type Trial = ReachabilityFault | 'hanging-disk' | 'host-replacement';
 
 export interface SeedOptions {
   readonly seed: number;
@@ -62,8 +63,8 @@ export interface SeedOptions {
   /** Minimum number of events in the safety phase. Default: 20,000. */
   readonly minEvents?: number;
   /**
-   * Ends the run with a `ReachabilityTrial` or a `HangingDiskTrial`. By default one in `TRIAL_ONE_IN` seeds has the former, with alternating
-   * troubles, and two the latter.
+   * Ends the run with a trial. By default, one in `TRIAL_ONE_IN` seeds has a `ReachabilityTrial`, with alternating troubles, one a
+   * `HostReplacementTrial`, and two a `HangingDiskTrial`.
    */
   readonly trial?: Trial;
 }
@@ -123,6 +124,7 @@ class SeedRun {
   readonly #loads: Workloads;
   readonly #voters: number;
   readonly #tiering: TieringLoad | undefined;
+  readonly #trial: Trial | undefined;
   #deliveries = 0;
 
   constructor(options: SeedOptions) {
@@ -131,19 +133,21 @@ class SeedRun {
     const nodes = options.loads?.nodes;
     this.#voters = options.voters ?? nodes?.voters ?? (seed % 2 === 0 ? 3 : 5);
     const observers = nodes?.observers ?? (seed % 3 === 0 ? 2 : 1);
+    const drawn = scenarioForSeed(seed);
+    this.#schedule = options.schedule ?? drawn.schedule;
+    this.#loads = options.loads ?? drawn.loads;
+    this.#trial = options.trial ?? trialOf(seed, this.#loads);
     this.#world = new SimWorld({
       seed,
       voters: this.#voters,
       observers,
       factory,
       hasRacks: options.loads?.hasRacks,
+      hasAddresses: this.#trial === 'host-replacement',
     });
     this.#history = new ClientHistory(this.#world.violations.report);
     this.#records = new RecordHistory(this.#world.violations.report);
     this.#groups = new GroupHistory(this.#world.violations.report);
-    const drawn = scenarioForSeed(seed);
-    this.#schedule = options.schedule ?? drawn.schedule;
-    this.#loads = options.loads ?? drawn.loads;
     const { tiering } = this.#loads;
     this.#tiering = tiering && new TieringLoad(this.#world, tiering, new SimPrng(seed).fork('tiering'));
   }
@@ -255,11 +259,14 @@ class SeedRun {
       kafka?.readBacklog();
       await runBacklogTrial(this.#world);
     }
-    const { seed, trial = loads.isLean === true ? undefined : trialOf(seed) } = this.#options;
+    const trial = this.#trial;
     if (trial === undefined || this.#world.violations.first !== undefined) return;
     if (!this.#nodes().every(({ node }) => node.holdsRecords)) return;
     if (trial === 'hanging-disk') await new HangingDiskTrial(this.#world, records, prng.fork('trial')).run();
-    else await new ReachabilityTrial(this.#world, prng.fork('trial'), trial, REPLACED_WITHIN_MS).run();
+    else if (trial === 'host-replacement') {
+      await new HostReplacementTrial(this.#world, prng.fork('trial')).run();
+      replicas.observe();
+    } else await new ReachabilityTrial(this.#world, prng.fork('trial'), trial, REPLACED_WITHIN_MS).run();
   }
 
   get #hasFailed(): boolean {
@@ -342,10 +349,13 @@ class SeedRun {
   }
 }
 
-function trialOf(seed: number): Trial | undefined {
+function trialOf(seed: number, loads: Workloads): Trial | undefined {
+  if (loads.isLean === true) return undefined;
   if (seed % TRIAL_ONE_IN === 1)
     return reachabilityFaults[Math.floor(seed / TRIAL_ONE_IN) % reachabilityFaults.length];
-  return seed % TRIAL_ONE_IN === 0 ? undefined : 'hanging-disk';
+  if (seed % TRIAL_ONE_IN !== 0) return 'hanging-disk';
+  // The networks of these clients know only the first machine of each node.
+  return loads.clients === undefined && loads.kafka === undefined ? 'host-replacement' : undefined;
 }
 
 /** Saved runs in test/regressions depend on these labels and their order, because their workloads used the same streams. */

@@ -1,4 +1,4 @@
-// Mistakes in the return of a node with an empty disk. `find` refers to the compiled files.
+// Mistakes in the return of a node with an empty disk, also on another host. `find` refers to the compiled files.
 
 import type { Mutant } from './mutant.ts';
 
@@ -31,5 +31,33 @@ export const diskReplacementMutants: readonly Mutant[] = [
     find: 'if (lagging.length === 0)',
     replace: 'if (true)',
     expected: ['ready-too-early'],
+  },
+  {
+    name: 'hosts: the configured address always has priority',
+    file: 'quorum/dist/peer/peer-directory.js',
+    find: 'this.#routes.delete(nodeId);',
+    replace: ';',
+    expected: ['liveness'],
+  },
+  {
+    name: 'hosts: a restarted node uses the former address in its file',
+    file: 'quorum/dist/peer/peer-directory.js',
+    find: '[endpoint, ...formerEndpoints]',
+    replace: '[endpoint]',
+    expected: ['liveness'],
+  },
+  {
+    name: 'hosts: a replaced host is not recognized',
+    file: 'quorum/dist/peer/claim-rules.js',
+    find: 'if (successor !== undefined)',
+    replace: 'if (false)',
+    expected: ['node-id-taken', 'liveness'],
+  },
+  {
+    name: 'hosts: a second process cuts off a working node',
+    file: 'quorum/dist/peer/claim-rules.js',
+    find: "return { type: 'duplicate', endpoint: address };",
+    replace: "return 'accept';",
+    expected: ['node-id-taken', 'liveness'],
   },
 ];

@@ -3,14 +3,16 @@
 
 import { Sleeper } from '@tidemark/async';
 import { failure, type Clock, type Failure, type NodeId, type Offset } from '@tidemark/core';
-import type { VoterChange, VoterUpdate } from '@tidemark/raft';
+import { isSameEndpoint, type VoterChange, type VoterUpdate } from '@tidemark/raft';
 import type { AppliedOffsetWaiters } from '../applied-offset-waiters.ts';
 import { type CallOrigin, timeoutFailure } from '../peer/leader-caller.ts';
+import type { PeerDirectory } from '../peer/peer-directory.ts';
 import type { RaftQuorum } from '../raft/raft-quorum.ts';
 
 export interface QuorumChangesOptions {
   readonly self: NodeId;
   readonly quorum: Pick<RaftQuorum, 'proposeVoters' | 'transferLeadership' | 'term' | 'leader'>;
+  readonly directory: Pick<PeerDirectory, 'outdatedAddress'>;
   readonly barriers: AppliedOffsetWaiters;
   readonly clock: Clock;
   /** Delay between two checks, in ms. */
@@ -35,13 +37,13 @@ export class QuorumChanges {
   ): Promise<Done> {
     const { clock, quorum, barriers } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    let proposed = quorum.proposeVoters(change);
+    let proposed = quorum.proposeVoters(this.#withFormerAddress(change));
     // A new replica may still have to catch up. The sender of an update retries by itself.
     while (!proposed.ok && proposed.error === 'REPLICA_NOT_AVAILABLE' && clock.monotonicMs() < deadlineMs) {
       if (this.#sleeper.isClosed || change.type === 'update') break;
       await this.#sleeper.sleep(this.#options.retryBackoffMs);
       if (origin?.isClosed === true) break;
-      proposed = quorum.proposeVoters(change);
+      proposed = quorum.proposeVoters(this.#withFormerAddress(change));
     }
     if (!proposed.ok) return proposed;
     const endOffset = (proposed.baseOffset + 1) as Offset;
@@ -53,6 +55,14 @@ export class QuorumChanges {
       'REQUEST_TIMED_OUT',
       'The leader changed before the change was committed. Run `tidemark quorum status` to see the current voters.',
     );
+  }
+
+  /** A voter that was removed can return on another host, while the other nodes' files still name the old one. */
+  #withFormerAddress(change: VoterChange | VoterUpdate): VoterChange | VoterUpdate {
+    if (change.type !== 'add') return change;
+    const former = this.#options.directory.outdatedAddress(change.voter.nodeId);
+    if (former === undefined || isSameEndpoint(former, change.voter.endpoint)) return change;
+    return { ...change, voter: { ...change.voter, formerEndpoints: [former] } };
   }
 
   async transfer(to: NodeId | undefined, timeoutMs: number): Promise<Done> {

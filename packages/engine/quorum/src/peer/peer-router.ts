@@ -12,6 +12,7 @@ export const peerChannels = {
   replica: 5,
   brokerProbe: 6,
   roundTrip: 7,
+  nodeClaims: 9,
   recoveredRaft: 40,
 } as const;
 

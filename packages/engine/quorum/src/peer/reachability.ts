@@ -109,6 +109,16 @@ export class Reachability {
     };
   }
 
+  /** The watched nodes that have not responded to probes for the whole timeout. */
+  get silentNodes(): readonly NodeId[] {
+    return this.#failureDetector.silent;
+  }
+
+  /** How long a node has not responded to probes. Undefined if this node does not watch it. */
+  silentMs(node: NodeId): number | undefined {
+    return this.#failureDetector.silentMs(node);
+  }
+
   /** Reports to a new quorum leader immediately, because the unresponsive nodes may include the previous leader. */
   leaderChanged(): void {
     this.changed();

@@ -5,6 +5,7 @@ import type { MetadataImage } from '@tidemark/controller';
 import { failure, FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION, TidemarkError } from '@tidemark/core';
 import { EMPTY_LOG_POSITION } from '@tidemark/raft';
 import type { MetadataNodeOptions } from '../metadata-node-options.ts';
+import { NodeClaims } from '../peer/node-claims.ts';
 import { peerChannels, PeerRouter } from '../peer/peer-router.ts';
 import { DiskSpaceGuard } from './disk-space-guard.ts';
 import { MetadataStore } from './metadata-store.ts';
@@ -20,6 +21,7 @@ export interface MetadataStorage {
   readonly opened: OpenedReplica;
   readonly router: PeerRouter;
   readonly quorumBootstrap: QuorumBootstrap;
+  readonly claims: NodeClaims;
   readonly fence: RecoveryFence;
   /** This node has just formed the quorum and may lead it at once. */
   readonly isFirstStart: boolean;
@@ -44,6 +46,7 @@ export async function openMetadataStorage(
   });
   const store = new MetadataStore(options.store, diskSpace, options.hardStateCopy);
   const router = new PeerRouter(options.network);
+  const claims = new NodeClaims(options, router.channel(peerChannels.nodeClaims));
   const quorumBootstrap = new QuorumBootstrap({
     self,
     endpoint,
@@ -52,7 +55,10 @@ export async function openMetadataStorage(
     channel: router.channel(peerChannels.quorumBootstrap),
     clock,
     onWaiting,
-    onPeer: (replica, at) => directory.heard(replica, at),
+    onPeer: (replica, at, isNew) => {
+      directory.heard(replica, at);
+      if (isNew) claims.onNewDisk(replica, at);
+    },
   });
   const fence = new RecoveryFence({
     router,
@@ -77,7 +83,7 @@ export async function openMetadataStorage(
   }
   const opened = await openReplica(store, options.log);
   checkImage(options, opened.image);
-  return { store, diskSpace, opened, router, quorumBootstrap, fence, isFirstStart };
+  return { store, diskSpace, opened, router, quorumBootstrap, claims, fence, isFirstStart };
 }
 
 /** Rejects if this node was excluded. Discards the metadata of a node that rejoins; a crash in between repeats that. */

@@ -52,7 +52,7 @@ export interface QuorumBootstrapOptions {
   readonly clock: Clock;
   /** Called with the missing nodes whenever they change. */
   readonly onWaiting: (missing: readonly NodeId[]) => void;
-  readonly onPeer: (replica: ReplicaKey, endpoint: PeerEndpoint) => void;
+  readonly onPeer: (replica: ReplicaKey, endpoint: PeerEndpoint, isNew: boolean) => void;
 }
 
 /** Forms a quorum, and responds to other nodes that do. */
@@ -117,7 +117,7 @@ export class QuorumBootstrap {
   #receive(from: NodeId, payload: Uint8Array): void {
     const hello = decodeHello(payload);
     if (hello?.from.nodeId !== from || hello.clusterId !== this.#options.clusterId) return;
-    this.#options.onPeer(hello.from, hello.endpoint);
+    this.#options.onPeer(hello.from, hello.endpoint, hello.voters === undefined);
     if (!hello.isReply) this.#announce(from, true);
     if (this.#settle === undefined) return;
     if (hello.voters === undefined) {

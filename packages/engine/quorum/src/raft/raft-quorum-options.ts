@@ -2,7 +2,15 @@
 
 import type { Clock, PeerEndpoint } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';
-import type { Entry, RaftOptions, Ready, ReplicaKey, SnapshotChunk, SnapshotRead } from '@tidemark/raft';
+import type {
+  Entry,
+  RaftOptions,
+  Ready,
+  ReplicaKey,
+  Voter,
+  SnapshotChunk,
+  SnapshotRead,
+} from '@tidemark/raft';
 import type { PeerChannel } from '../peer/peer-router.ts';
 import type { DiskSpaceGuard } from './disk-space-guard.ts';
 import type { MetadataStore } from './metadata-store.ts';
@@ -44,7 +52,9 @@ export interface RaftQuorumOptions {
   readonly channel: Pick<PeerChannel, 'onMessage' | 'sendPrefixed'>;
   readonly clock: Clock;
   readonly listener: QuorumListener;
-  /** Called when a replica announced its own address or that of the leader. */
+  /** Called when a replica announced its own address. */
   readonly onPeer: (replica: ReplicaKey, endpoint: PeerEndpoint) => void;
+  /** Called when another node has named the leader that this replica looks for. */
+  readonly onLeaderHint: (leader: Voter) => void;
   readonly onFatal: (cause: unknown) => void;
 }

@@ -149,11 +149,6 @@ export class RaftQuorum {
     return this.#raft.votersAsOf(offset);
   }
 
-  /** See `Raft.isDuplicate`. */
-  isDuplicate(replica: ReplicaKey): boolean {
-    return this.#raft.isDuplicate(replica, this.#now());
-  }
-
   /** Proposes a batch with `count` records. Takes ownership of `batch`. */
   propose(batch: Uint8Array, count: number): RaftProposed | Failure {
     const error = this.#proposalRejection();
@@ -317,7 +312,7 @@ export class RaftQuorum {
     if (message.type === 'leaderHint' && message.leader !== undefined && this.leader === undefined) {
       // The leader may be a voter that was added or has moved since this replica last followed the log.
       const leader = findVoter(message.voters, message.leader);
-      if (leader !== undefined) this.#options.onPeer(leader, leader.endpoint);
+      if (leader !== undefined) this.#options.onLeaderHint(leader);
     }
     this.#raft.step(message, this.#now());
     this.#kick();

@@ -27,6 +27,11 @@ export interface Network {
   send(to: NodeId, payload: Uint8Array): boolean;
   /** Like `send` in the `bulk` lane, for a message that consists of these parts. The sender must not change them afterwards, but may release them. */
   sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean;
+  /**
+   * Like `send`, but to the process at `endpoint`, wherever the node's other messages go. It is for rare
+   * messages. A network that finds nodes without addresses does not have it.
+   */
+  sendAt?(to: NodeId, endpoint: PeerEndpoint, payload: Uint8Array): boolean;
   /** Sets the receiver of this node's messages. Called in arrival order, never during `send`. */
   onMessage(receiver: (message: NetworkMessage) => void): void;
   /**

@@ -50,14 +50,18 @@ export interface PeerQueueStats {
   readonly dropped: number;
 }
 
+/** A `direct` link leads to the address of the latest `sendAt` for its node. */
+type LinkKind = NetworkLane | 'direct';
+
 export class TcpNetwork implements Network {
   readonly self: NodeId;
   readonly #options: TcpNetworkOptions;
   readonly #silenceMs: number;
   readonly #hosts: HostResolver;
-  readonly #links: Readonly<Record<NetworkLane, Map<NodeId, PeerLink>>> = {
+  readonly #links: Readonly<Record<LinkKind, Map<NodeId, PeerLink>>> = {
     control: new Map(),
     bulk: new Map(),
+    direct: new Map(),
   };
   readonly #incoming = new Set<IncomingConnection>();
   /** Links with messages from this turn of the event loop. */
@@ -81,11 +85,16 @@ export class TcpNetwork implements Network {
     return this.#send(to, parts, 'bulk');
   }
 
+  sendAt(to: NodeId, endpoint: PeerEndpoint, payload: Uint8Array): boolean {
+    if (this.#closed) return false;
+    return this.#linkTo(to, 'direct', endpoint)?.send([payload], false) ?? false;
+  }
+
   #send(to: NodeId, parts: readonly Uint8Array[], lane: NetworkLane): boolean {
     if (this.#closed) return false;
     const known = this.#links[lane].get(to);
     // The address is checked once for all messages of a turn.
-    const link = known?.isScheduled === true ? known : this.#linkTo(to, lane, known);
+    const link = known?.isScheduled === true ? known : this.#linkTo(to, lane, this.#options.addressOf(to));
     return link?.send(parts, lane === 'bulk') ?? false;
   }
 
@@ -140,9 +149,9 @@ export class TcpNetwork implements Network {
     return Promise.resolve();
   }
 
-  #linkTo(to: NodeId, lane: NetworkLane, known: PeerLink | undefined): PeerLink | undefined {
-    const endpoint = this.#options.addressOf(to);
+  #linkTo(to: NodeId, lane: LinkKind, endpoint: PeerEndpoint | undefined): PeerLink | undefined {
     if (endpoint === undefined) return undefined;
+    const known = this.#links[lane].get(to);
     if (known?.endpoint.host === endpoint.host && known.endpoint.port === endpoint.port) return known;
     known?.close();
     const { self, clock, maxQueuedBytes, secure, onProblem = () => undefined } = this.#options;
@@ -158,7 +167,8 @@ export class TcpNetwork implements Network {
       hosts: this.#hosts,
       // Fetch sessions have already collected their messages for a turn.
       schedule: lane === 'bulk' ? (own) => process.nextTick(() => own.flush()) : this.#schedule,
-      onRefused: () => this.#refusalListener?.(to),
+      // A refusal at another address says nothing about the process that has the node's ID.
+      onRefused: lane === 'direct' ? () => undefined : () => this.#refusalListener?.(to),
     });
     this.#links[lane].set(to, link);
     return link;

@@ -14,6 +14,8 @@ export const checkerNames = [
   'voter-change',
   /** A node with a new disk was ready before it had its vote or its records. */
   'ready-too-early',
+  /** A second process or a replaced host has taken the ID of a node. */
+  'node-id-taken',
   'image-equality',
   'controller-invariants',
   'linearizable-read',

@@ -20,6 +20,7 @@ import { SimBatchWorker } from '../../ports/sim-batch-worker.ts';
 import { simCodecs as codecs } from '../../ports/sim-codecs.ts';
 import type { Workloads } from '../loads/workloads.ts';
 import { scenarioForSeed } from '../run-seed.ts';
+import { addressedNetwork } from './addressed-network.ts';
 import { ProductionImageView, VALUE_CONFIG } from './production-image.ts';
 import { clusterVariantOf, type ClusterVariant } from './production-variant.ts';
 import { simCipher } from '../../ports/sim-cipher.ts';
@@ -68,7 +69,8 @@ function open(env: NodeEnv, variant: ClusterVariant): Promise<SimulatedNode> {
       backupCipher: variant.backupSecret === undefined ? undefined : simCipher(variant.backupSecret),
       maxOpenFiles: variant.maxOpenFiles,
       openStore: () => Promise.resolve(store),
-      openNetwork: () => pooledNetwork(network, env.buffers),
+      openNetwork: (peers) =>
+        pooledNetwork(env.hasAddresses ? addressedNetwork(network, peers) : network, env.buffers),
       advertised: variant.hasKafkaListener ? [advertised, kafkaListenerAt(endpoint.host)] : [advertised],
       newDirectoryId: () => self.directoryId,
       log: logOf(env, self.nodeId),
@@ -103,7 +105,11 @@ function open(env: NodeEnv, variant: ClusterVariant): Promise<SimulatedNode> {
   return Promise.race([joined, opening.then(() => joined)]);
 }
 
-const fencedErrors: ReadonlySet<string> = new Set(['STALE_BROKER_EPOCH', 'BROKER_ID_NOT_REGISTERED']);
+const fencedErrors: ReadonlySet<string> = new Set([
+  'STALE_BROKER_EPOCH',
+  'BROKER_ID_NOT_REGISTERED',
+  'DUPLICATE_BROKER_REGISTRATION',
+]);
 
 /** The error with which the cluster rejected, replaced or removed the broker. A supervisor then restarts the process. */
 function rejectionIn(cause: unknown): TidemarkError | undefined {

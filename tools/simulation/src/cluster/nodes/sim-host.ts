@@ -19,6 +19,7 @@ import { SimKeyValueStore, type SimKeyValueStoreOptions } from '../../ports/sim-
 import type { SimPrng } from '../../ports/sim-prng.ts';
 import type { CrashMode } from '../../ports/state-after-crash.ts';
 import { DamagedFiles } from '../faults/damaged-files.ts';
+import { MACHINE_STEP, machineEndpoint, nodeOnMachine } from './addressed-network.ts';
 import { simulatedBufferPool } from './sim-buffers.ts';
 import type { NodeEnv, SimulatedNode } from './simulated-node.ts';
 import type { WorldContext } from './world-context.ts';
@@ -53,7 +54,11 @@ const RESTART_MS = 100;
 
 export class SimHost {
   readonly id: NodeId;
+  /** Its number in the simulated network. */
+  readonly machine: NodeId;
   readonly endpoint: PeerEndpoint;
+  /** How often the cluster has made a process exit. */
+  rejections = 0;
   readonly #world: WorldContext;
   readonly #prng: SimPrng;
   readonly #diskHang = new DiskHang();
@@ -73,12 +78,13 @@ export class SimHost {
   diskFactor = 1;
   readonly damagedFiles = new DamagedFiles();
 
-  constructor(world: WorldContext, id: NodeId, isFounder: boolean) {
+  constructor(world: WorldContext, machine: NodeId, isFounder: boolean) {
     this.#world = world;
-    this.id = id;
-    this.endpoint = { host: `node-${id}`, port: 9_000 + id };
-    this.#prng = world.prng.fork(`host ${id}`);
-    this.#directoryId = directoryIdOf(id, 0);
+    this.id = nodeOnMachine(machine);
+    this.machine = machine;
+    this.endpoint = machineEndpoint(machine);
+    this.#prng = world.prng.fork(`host ${machine}`);
+    this.#directoryId = directoryIdOf(machine, 0);
     this.#isFounder = isFounder;
     this.#disk = new SimDisk(this.#diskOptions(undefined));
     this.#store = new SimKeyValueStore(this.#storeOptions(undefined));
@@ -136,7 +142,7 @@ export class SimHost {
       wallOffsetMs: this.#wallOffsetMs,
       onError: (cause) => this.#threw(incarnation, cause),
     });
-    const joined = network.join(this.id);
+    const joined = network.join(this.machine);
     const incarnation: Incarnation = {
       clock,
       key,
@@ -166,6 +172,7 @@ export class SimHost {
       disk: this.#disk,
       store: this.#store,
       network: this.#watched(joined, incarnation),
+      hasAddresses: this.#world.hasAddresses,
       objectStore: this.#world.objectStore.client(clock),
       buffers: incarnation.buffers,
       prng: prng.fork('node'),
@@ -241,24 +248,29 @@ export class SimHost {
   wipe(): void {
     this.end('kill');
     this.#world.clock.trace.note('wipe', this.id);
-    this.#directoryId = directoryIdOf(this.id, ++this.#wipes);
+    this.#directoryId = directoryIdOf(this.machine, ++this.#wipes);
     this.#isFounder = false;
     this.#disk = new SimDisk(this.#diskOptions(undefined));
     this.#store = new SimKeyValueStore(this.#storeOptions(undefined));
+  }
+
+  /** Returns a new machine with this node's ID and configuration, an empty disk and another address. */
+  successor(): SimHost {
+    return new SimHost(this.#world, (this.machine + MACHINE_STEP) as NodeId, false);
   }
 
   pause(): void {
     if (this.#current === undefined) return;
     this.#world.clock.trace.note('pause', this.id);
     this.#current.clock.pause();
-    this.#world.network.pause(this.id);
+    this.#world.network.pause(this.machine);
   }
 
   resume(): void {
     if (this.#current === undefined) return;
     this.#world.clock.trace.note('resume', this.id);
     this.#current.clock.resume();
-    this.#world.network.resume(this.id);
+    this.#world.network.resume(this.machine);
   }
 
   /** Also applies to later processes. */
@@ -346,6 +358,7 @@ export class SimHost {
   #fenced(incarnation: Incarnation, number: number, why: string): void {
     if (!incarnation.isAlive) return;
     this.#world.clock.trace.note('fenced', this.id, number, why);
+    this.rejections++;
     const trouble = this.#trouble;
     this.#discardIncarnation(incarnation);
     if (trouble === 'none') this.#world.clock.after(RESTART_MS, () => this.start());

@@ -24,6 +24,8 @@ export interface SimWorldOptions {
   readonly factory: NodeFactory;
   /** See `Workloads`. */
   readonly hasRacks?: boolean | undefined;
+  /** Whether messages need the address of their receiver; see `addressed-network.ts`. */
+  readonly hasAddresses?: boolean;
   readonly timing?: ClusterTiming;
   /** Number of recent events in a violation report. Default: 200. */
   readonly keptEvents?: number;
@@ -48,7 +50,8 @@ export class SimWorld {
   readonly checks: ClusterChecks;
   readonly images: ImageChecks;
   readonly initialVoters: VoterSet;
-  readonly hosts: readonly SimHost[];
+  /** The machine that has each node ID. */
+  readonly hosts: SimHost[];
   readonly hasRacks: boolean;
   readonly work = emptyRunStats();
 
@@ -60,6 +63,7 @@ export class SimWorld {
     timing,
     keptEvents = 200,
     hasRacks = false,
+    hasAddresses = false,
     predecessor,
   }: SimWorldOptions) {
     this.hasRacks = hasRacks;
@@ -102,6 +106,7 @@ export class SimWorld {
       timing: timing ?? simulatedTiming,
       work: this.work,
       factory,
+      hasAddresses,
       committed: (topic, partition) => {
         for (const listener of this.#commitListeners) listener(topic, partition);
       },

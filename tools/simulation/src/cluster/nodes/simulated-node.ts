@@ -31,6 +31,8 @@ export interface NodeEnv {
   readonly disk: SimDisk;
   readonly store: SimKeyValueStore;
   readonly network: Network;
+  /** Whether messages need the address of their receiver; see `addressed-network.ts`. */
+  readonly hasAddresses: boolean;
   readonly objectStore: ObjectStore;
   readonly buffers: BufferPool;
   readonly prng: SimPrng;

@@ -15,6 +15,7 @@ import type { ClusterTiming, ImageView, NodeFactory } from './simulated-node.ts'
 export interface WorldContext {
   readonly clock: SimClock;
   readonly network: SimNetwork;
+  readonly hasAddresses: boolean;
   readonly objectStore: SimObjectStore;
   readonly prng: SimPrng;
   readonly violations: Violations;

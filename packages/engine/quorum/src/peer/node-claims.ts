@@ -1,0 +1,138 @@
+// A node that gets no responses tells the others where it is, because they may send its messages to another
+// address. They follow it there, or tell it that another host has its ID, and its process then ends.
+// `claim-rules.ts` decides. A healthy cluster sends no claims.
+
+import { hostAndPort } from '@tidemark/config';
+import { TidemarkError, type NodeId, type Offset, type PeerEndpoint, type Timer } from '@tidemark/core';
+import type { ReplicaKey } from '@tidemark/raft';
+import type { MetadataNodeOptions } from '../metadata-node-options.ts';
+import { decodeClaimMessage, encodeClaimMessage } from './claim-codec.ts';
+import { judgeClaim, type ClaimContext, type ClaimRejection, type NodeClaim } from './claim-rules.ts';
+import { findHosts, type KnownPeers } from './node-hosts.ts';
+import type { PeerChannel } from './peer-router.ts';
+import type { Reachability } from './reachability.ts';
+
+/** The parts of a node that exist once it has read its metadata. */
+export interface ClaimingNode {
+  readonly reachability: Pick<Reachability, 'silentMs' | 'silentNodes'>;
+  committed(): KnownPeers & { readonly appliedOffset: Offset };
+  hasLeader(): boolean;
+  fail(cause: unknown): void;
+}
+
+/** A duplicate ends after this many session timeouts. Until then, the other process may be shutting down. */
+const SESSIONS_TO_WAIT = 2;
+
+export class NodeClaims {
+  readonly #options: MetadataNodeOptions;
+  #node: ClaimingNode | undefined;
+  #timer: Timer | undefined;
+  /** The current series of rejections as a duplicate. */
+  #rejected = { firstMs: -Infinity, lastMs: -Infinity };
+  #isClosed = false;
+
+  constructor(options: MetadataNodeOptions, channel: PeerChannel) {
+    this.#options = options;
+    channel.onMessage(({ from, payload }) => {
+      const message = decodeClaimMessage(options.clusterId, payload);
+      if (message?.type === 'claim') this.#onClaim(from, message);
+      else if (message?.directoryId === options.self.directoryId) this.#onRejection(message);
+    });
+  }
+
+  start(node: ClaimingNode): void {
+    this.#node = node;
+    if (this.#options.network.sendAt !== undefined) this.#announce(node);
+  }
+
+  /** Called when a controller with an empty disk asks whether the quorum exists. That is its first claim. */
+  onNewDisk({ nodeId, directoryId }: ReplicaKey, endpoint: PeerEndpoint): void {
+    this.#onClaim(nodeId, {
+      directoryId,
+      endpoint,
+      appliedOffset: 0 as Offset,
+      isVoter: false,
+      isBroker: false,
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #announce(node: ClaimingNode): void {
+    const { self, endpoint, clusterId, configuredVoters, directory, network, clock, timing } = this.#options;
+    this.#timer = clock.setTimer(timing.electionTimeoutMs / 2, () => this.#announce(node));
+    const committed = node.committed();
+    const voters = node.hasLeader() ? [] : [...committed.voters, ...configuredVoters];
+    const peers = new Set([...voters.map(({ nodeId }) => nodeId), ...node.reachability.silentNodes]);
+    peers.delete(self.nodeId);
+    if (peers.size === 0) return;
+    const { voter, broker } = findHosts(committed, self.nodeId);
+    const claim = encodeClaimMessage(clusterId, {
+      type: 'claim',
+      directoryId: self.directoryId,
+      endpoint,
+      appliedOffset: committed.appliedOffset,
+      isVoter: voter?.directoryId === self.directoryId,
+      isBroker: broker?.directoryId === self.directoryId,
+    });
+    for (const peer of peers) {
+      network.send(peer, claim);
+      // If all voters have moved back to former addresses, only the configuration has the right ones.
+      const configured = node.hasLeader() ? undefined : directory.outdatedAddress(peer);
+      if (configured !== undefined) network.sendAt?.(peer, configured, claim);
+    }
+  }
+
+  #onClaim(nodeId: NodeId, claim: NodeClaim): void {
+    if (this.#node === undefined || this.#isClosed) return;
+    const { clusterId, directory, network } = this.#options;
+    const { directoryId, endpoint } = claim;
+    const committed = this.#node.committed();
+    const verdict = judgeClaim(claim, {
+      appliedOffset: committed.appliedOffset,
+      committed: findHosts(committed, nodeId),
+      address: directory.hasRoute(nodeId) ? undefined : directory.addressOf(nodeId),
+      state: this.#peerState(this.#node, nodeId),
+    });
+    if (verdict === 'accept') directory.follow({ nodeId, endpoint });
+    else if (verdict !== 'wait')
+      network.sendAt?.(nodeId, endpoint, encodeClaimMessage(clusterId, { ...verdict, directoryId }));
+  }
+
+  #peerState(node: ClaimingNode, peer: NodeId): ClaimContext['state'] {
+    const silentMs = node.reachability.silentMs(peer);
+    if (silentMs !== undefined && !node.reachability.silentNodes.includes(peer)) return 'responding';
+    if (node.committed().image.broker(peer)?.fenced === false) return 'unknown';
+    // A replacement is final, so a short pause must not allow it.
+    return (silentMs ?? Infinity) >= this.#options.sessionTimeoutMs ? 'gone' : 'unknown';
+  }
+
+  #onRejection(rejection: ClaimRejection): void {
+    // The leader reaches this process, so the sender's view is outdated.
+    if (this.#isClosed || this.#node?.hasLeader() === true) return;
+    const { self, clock, sessionTimeoutMs, onFatal } = this.#options;
+    if (rejection.type === 'duplicate') {
+      const nowMs = clock.monotonicMs();
+      const { firstMs, lastMs } = this.#rejected;
+      this.#rejected = { firstMs: nowMs - lastMs < sessionTimeoutMs ? firstMs : nowMs, lastMs: nowMs };
+      if (nowMs - this.#rejected.firstMs < SESSIONS_TO_WAIT * sessionTimeoutMs) return;
+    }
+    this.close();
+    const error = rejectionError(self.nodeId, rejection);
+    if (this.#node === undefined) onFatal(error);
+    else this.#node.fail(error);
+  }
+}
+
+function rejectionError(nodeId: NodeId, { type, endpoint }: ClaimRejection): TidemarkError {
+  const address = hostAndPort(endpoint.host, endpoint.port);
+  return new TidemarkError(
+    'DUPLICATE_BROKER_REGISTRATION',
+    type === 'replaced'
+      ? `The host at ${address} has replaced this one as node ${nodeId}. Remove this node. To use its host again, start it with an empty data directory and an unused node.id.`
+      : `Another process with node.id ${nodeId} is active at ${address}. Use a different node.id, or stop the other process first.`,
+  );
+}

@@ -1,0 +1,31 @@
+// Finds the disk and the address that the metadata has for a node ID.
+
+import type { MetadataImage } from '@tidemark/controller';
+import type { NodeId, PeerEndpoint } from '@tidemark/core';
+import type { VoterSet } from '@tidemark/raft';
+
+/** Peers known from the metadata. */
+export interface KnownPeers {
+  readonly voters: VoterSet;
+  readonly image: MetadataImage;
+}
+
+export interface NodeHost {
+  readonly directoryId: string;
+  readonly endpoint: PeerEndpoint;
+}
+
+/** The vote and the broker registration move to a new host one after the other, so they can differ. */
+export interface NodeHosts {
+  readonly voter: NodeHost | undefined;
+  readonly broker: NodeHost | undefined;
+}
+
+export function findHosts({ voters, image }: KnownPeers, node: NodeId): NodeHosts {
+  const broker = image.broker(node);
+  const endpoint = broker?.endpoints.find(({ name }) => name === 'PEER');
+  return {
+    voter: voters.find(({ nodeId }) => nodeId === node),
+    broker: broker && endpoint && { directoryId: broker.directoryId, endpoint },
+  };
+}

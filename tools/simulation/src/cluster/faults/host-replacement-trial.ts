@@ -1,0 +1,94 @@
+// Replaces a host of a healthy cluster by one with the same node ID, an empty disk and another address. No node's
+// configuration changes. The old host returns, and its supervisor restarts it whenever it exits.
+
+import { findVoter } from '@tidemark/raft';
+import type { SimPrng } from '../../ports/sim-prng.ts';
+import type { SimHost } from '../nodes/sim-host.ts';
+import type { SimWorld } from '../nodes/sim-world.ts';
+
+const STEP_TIMEOUT_MS = 15_000;
+const SLICE_MS = 20;
+/** Longer than a session, after which a new host would get the ID. */
+const OUTAGE_MS = 2_000;
+
+export class HostReplacementTrial {
+  readonly #world: SimWorld;
+  readonly #prng: SimPrng;
+
+  constructor(world: SimWorld, prng: SimPrng) {
+    this.#world = world;
+    this.#prng = prng;
+  }
+
+  async run(): Promise<void> {
+    const { clock, hosts, network } = this.#world;
+    const voters = this.#world.voters();
+    const old = this.#prng.pick(hosts.filter(({ key }) => voters.length >= 3 || !findVoter(voters, key)));
+    const others = hosts.filter((host) => host !== old);
+    const successor = old.successor();
+    await this.#until('all nodes to be ready', () => hosts.every(isReady));
+    if (this.#prng.chance(2)) await this.#refuse(successor, old);
+
+    clock.trace.note('replace host', old.id);
+    network.partition(
+      [old.machine],
+      others.map(({ machine }) => machine),
+    );
+    hosts[hosts.indexOf(old)] = successor;
+    successor.start();
+    if (this.#prng.chance(2)) {
+      await this.#until('the replacement to begin', () => successor.node?.status.leader !== undefined);
+      await clock.advance(this.#prng.below(100));
+      this.#restartSome();
+    }
+    await this.#until(`the successor of node ${old.id} to be ready`, () => isReady(successor));
+    await clock.advance(OUTAGE_MS);
+
+    if (this.#prng.chance(2)) {
+      successor.end('kill');
+      await clock.advance(OUTAGE_MS);
+    }
+    network.heal();
+    await this.#refuse(old, successor);
+
+    this.#restartSome();
+    await this.#until('restarted nodes to be ready', () => hosts.every(isReady));
+    this.#checkOwner(successor);
+    if (findVoter(voters, old.key) && !findVoter(this.#world.voters(), successor.key))
+      this.#world.violations.report('node-id-taken', `the successor of node ${old.id} has no vote`);
+  }
+
+  #restartSome(): void {
+    for (const host of this.#world.hosts) {
+      if (this.#prng.chance(2)) host.end('kill');
+      host.start();
+    }
+  }
+
+  async #refuse(rival: SimHost, owner: SimHost): Promise<void> {
+    const { rejections } = rival;
+    rival.start();
+    await this.#until(`machine ${rival.machine} to exit`, () => {
+      this.#checkOwner(owner);
+      return rival.rejections > rejections;
+    });
+  }
+
+  #checkOwner({ id, key, machine }: SimHost): void {
+    if (this.#world.furthest()?.registeredDirectory(id) === key.directoryId) return;
+    this.#world.violations.report('node-id-taken', `machine ${machine} has lost the ID ${id}`);
+  }
+
+  async #until(what: string, isDone: () => boolean): Promise<void> {
+    const { clock, violations } = this.#world;
+    const endMs = clock.monotonicMs() + STEP_TIMEOUT_MS;
+    while (violations.first === undefined && !isDone()) {
+      if (clock.monotonicMs() >= endMs)
+        violations.report('liveness', `waited ${STEP_TIMEOUT_MS} ms for ${what}`);
+      await clock.advance(SLICE_MS);
+    }
+  }
+}
+
+const isReady = ({ node }: SimHost): boolean =>
+  node?.serving !== undefined && node.serving.node.catchUp.pending === undefined;
