@@ -51,6 +51,8 @@ export interface CommandContext {
   readonly output: OutputFormat | undefined;
   /** `--progress`: show progress even if stderr is not a terminal. */
   readonly progress: boolean;
+  /** `-y`: do not ask for confirmation. */
+  readonly yes?: boolean | undefined;
   readonly interruption: Interruption;
 }
 

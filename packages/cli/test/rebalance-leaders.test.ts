@@ -69,13 +69,14 @@ class FakeAdmin {
   };
 }
 
-function start(admin: FakeAdmin, options: RunMovesOptions) {
+function start(admin: FakeAdmin, options: RunMovesOptions & { readonly yes?: boolean }) {
   const [stdout, stderr] = [new Text(), new Text()];
   const context: CommandContext = {
     io: { stdin: Readable.from([]), stdout, stderr, environment: {} },
     cluster: { brokers: [], timeoutMs: 1000, patient: false, clientConfig: {} },
     output: undefined,
     progress: false,
+    yes: options.yes,
     interruption: new Interruption(),
   };
   return { stdout, stderr, done: rebalanceLeaders(context, admin as unknown as Admin, options) };

@@ -89,9 +89,10 @@ describe('partition moves', () => {
       cluster: { brokers: [], timeoutMs: 1000, patient: false, clientConfig: {} },
       output: undefined,
       progress: false,
+      yes,
       interruption: new Interruption(),
     };
-    const options = { yes, throttle: 1000, ...given } as RunMovesOptions;
+    const options = { throttle: 1000, ...given } as RunMovesOptions;
     return { stderr, done: runMoves(context, admin as unknown as Admin, [place], plan, options, prepare) };
   }
 

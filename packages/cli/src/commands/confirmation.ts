@@ -3,8 +3,9 @@ import { createInterface } from 'node:readline/promises';
 import type { CommandContext } from '../command-context.ts';
 import { CommandFailure, usageFailure } from '../exit.ts';
 
-/** Resolves if the user agrees. Throws otherwise. */
-export async function confirm({ io }: CommandContext, question: string): Promise<void> {
+/** Resolves if the user agrees or has given `-y`. Throws otherwise. */
+export async function confirm({ io, yes = false }: CommandContext, question: string): Promise<void> {
+  if (yes) return;
   if (io.stdin.isTTY !== true || io.stderr.isTTY !== true) {
     io.stderr.write(`${question}\n`);
     const closed = io.stdin.isTTY === true ? 'stderr' : 'stdin';

@@ -13,8 +13,7 @@ export function withMoveOptions(command: Command): Command {
       'limit of bytes per second that each broker sends and receives for the moves, e.g. 50MiB',
       bytesArgument('--throttle'),
     )
-    .option('--dry-run', 'show the plan without changing anything')
-    .option('-y, --yes', 'skip the confirmation');
+    .option('--dry-run', 'show the plan without changing anything');
 }
 
 export function declareBrokerCommands(host: ProgramHost, program: Command): void {

@@ -77,7 +77,6 @@ If the node is also a controller, remove its vote separately (tidemark quorum re
       .description('Raise metadata.version after all nodes have been upgraded; this cannot be undone')
       .option('--to <level>', 'the new level (default: the highest supported)', countArgument('--to', 1))
       .option('--dry-run', 'only check that all nodes support the level')
-      .option('-y, --yes', 'skip the confirmation')
       .addHelpText(
         'after',
         `
@@ -94,10 +93,14 @@ Features and safeguards that need a new format start to work afterwards. All nod
       .description(
         'Write health, quorum, partitions, settings without secrets, and metrics of all nodes to a .tar.gz',
       )
-      .option('-f, --file <path>', 'output file (default: tidemark-debug-<time>.tar.gz)')
-      .option('--log <path>', "include the end of a node's log file; repeat for more", collectRepeatedOption)
+      .option('-f, --file <file|->', 'output file (default: tidemark-debug-<time>.tar.gz)')
       .option(
-        '--config <path>',
+        '--log <file|->',
+        "include the end of a node's log file; repeat for more",
+        collectRepeatedOption,
+      )
+      .option(
+        '--config <file|->',
         'include a configuration file without its secrets; repeat for more',
         collectRepeatedOption,
       ),

@@ -16,6 +16,7 @@ import type { Interruption } from '../interruption.ts';
 import { isOperationError } from '../operation-hints.ts';
 import { parseBytes, parseCount, parseDurationMs } from '../output/quantity.ts';
 import { outputFormats, type OutputFormat } from '../output/report.ts';
+import { checkFileParameters } from './file-parameters.ts';
 
 /** The process, as the program sees it. */
 export interface ProgramHost {
@@ -54,6 +55,7 @@ interface SharedOptions extends TokenOptions {
   readonly timeout?: number;
   readonly output?: OutputFormat;
   readonly progress?: boolean;
+  readonly yes?: boolean;
   readonly clientConfig?: readonly string[];
   readonly commandConfig?: string;
   readonly tlsCa?: string;
@@ -144,10 +146,13 @@ const namespaceOption = (): Option =>
     CONNECTION,
   );
 
-/** The options that may also come before the name of a command. Each of them takes a value. */
+const yesOption = (): Option => new Option('-y, --yes', 'answer yes if the command asks for confirmation');
+
+/** The options that may also come before the name of a command. */
 export const globalOptions = (): readonly Option[] => [
   ...withClusterOptions(new Command()).options,
   namespaceOption(),
+  yesOption(),
 ];
 
 /** Returns the options of the command and its parents. The command's own values take precedence. */
@@ -174,6 +179,7 @@ export function makeContext(host: ProgramHost, options: SharedOptions): CommandC
     interruption: host.interruption,
     output: options.output,
     progress: options.progress ?? false,
+    yes: options.yes,
     cluster: {
       brokers: parseBrokers(options.brokers ?? host.io.environment['TIDEMARK_BROKERS'] ?? DEFAULT_BROKERS),
       namespace: options.namespace || undefined,
@@ -190,7 +196,9 @@ export function setLazyAction<Options extends object>(
   command: Command,
   load: () => Promise<CommandHandler<Options>>,
 ): Command {
-  return command.action(async () => {
+  // Every command accepts -y, so that a script need not know which of them ask.
+  return command.addOption(yesOption()).action(async () => {
+    checkFileParameters(command);
     const options = allOptions(command) as Options & SharedOptions;
     // The `--brokers` of `dev` is a number.
     const usesCluster = command.options.some(({ flags }) => flags.startsWith('--brokers <host'));

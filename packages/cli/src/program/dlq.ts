@@ -61,8 +61,7 @@ expired or do not match the filter of the group cannot be resent, and their dead
       .description('Close dead letters without resending their records')
       .addArgument(new Argument('<group>', 'ID of a share group'))
       .addArgument(new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of the original records, as listed'))
-      .option('--all', 'all open dead letters')
-      .option('-y, --yes', 'skip the confirmation of --all'),
+      .option('--all', 'all open dead letters'),
     async () => (await loadClose()).discardDeadLetters,
   );
 }

@@ -1,4 +1,4 @@
-// Accepts the connection options and `-o` before the name of a command. They are moved behind the name instead of being declared on the
+// Accepts the connection options, `-o` and `-y` before the name of a command. They are moved behind the name instead of being declared on the
 // program, so that each command still decides which of them it has, and what they mean: `tidemark dev --brokers 3` takes a count.
 import type { Command } from 'commander';
 import { globalOptions } from './command.ts';
@@ -13,8 +13,9 @@ export function moveGlobalOptions(program: Command, args: readonly string[]): st
   while (command.commands.length > 0 && rest.length > 0) {
     const word = rest[0]!;
     const flag = word.startsWith('--') ? word.split('=')[0] : word.slice(0, 2);
-    if (options.some(({ long, short }) => flag === long || flag === short)) {
-      moved.push(...rest.splice(0, word === flag ? 2 : 1));
+    const option = options.find(({ long, short }) => flag === long || flag === short);
+    if (option !== undefined) {
+      moved.push(...rest.splice(0, option.required && word === flag ? 2 : 1));
       continue;
     }
     const next = command.commands.find((child) => child.name() === word || child.aliases().includes(word));

@@ -76,8 +76,7 @@ subscribed topics count, including those without a member. With bindings or a fi
     host,
     withClusterOptions(groups.command('delete').alias('rm'))
       .description('Delete groups without members and their offsets')
-      .addArgument(new Argument('<group...>', 'IDs of consumer groups or share groups'))
-      .option('-y, --yes', 'skip the confirmation'),
+      .addArgument(new Argument('<group...>', 'IDs of consumer groups or share groups')),
     async () => (await load()).deleteGroups,
   );
 }
@@ -123,8 +122,7 @@ function declareGroupSeeks(host: ProgramHost, groups: Command): void {
       .option('--to <position>', OFFSET_GRAMMAR)
       .option('--to-group <group>', 'use the offsets of this group')
       .option('--dry-run', 'show the plan without changing anything (default)')
-      .option('--execute', 'apply the plan')
-      .option('-y, --yes', 'the same as --execute')
+      .option('--execute', 'apply the plan; -y does the same')
       .addHelpText(
         'after',
         `
@@ -140,8 +138,7 @@ Examples:
       .description('Skip one record that a group cannot process, also while it runs')
       .addArgument(group())
       .addArgument(new Argument('<record>', 'TOPIC:PARTITION:OFFSET'))
-      .option('--dead-letter', 'keep it as a dead letter of the queue or share group')
-      .option('-y, --yes', 'skip the confirmation'),
+      .option('--dead-letter', 'keep it as a dead letter of the queue or share group'),
     async () => (await loadSeek()).skipRecord,
   );
   setLazyAction(
@@ -157,8 +154,7 @@ Examples:
     withClusterOptions(groups.command('delete-offsets'))
       .description('Delete the offsets of a topic that a group no longer reads')
       .addArgument(group())
-      .addArgument(new Argument('<topic>', 'name of the topic'))
-      .option('-y, --yes', 'skip the confirmation'),
+      .addArgument(new Argument('<topic>', 'name of the topic')),
     async () => (await load()).deleteOffsets,
   );
 }

@@ -94,10 +94,7 @@ Example:
   );
   setLazyAction(
     host,
-    named('delete', 'Delete a namespace with everything in it, and lock its users').option(
-      '-y, --yes',
-      'do not ask for confirmation',
-    ),
+    named('delete', 'Delete a namespace with everything in it, and lock its users'),
     async () => (await load()).deleteNamespace,
   );
 }

@@ -20,8 +20,7 @@ export function declareObjectsCommands(host: ProgramHost, program: Command): voi
     host,
     withClusterOptions(objects.command('delete-doubtful'))
       .description('Permanently delete doubtful objects, so that their partitions resume')
-      .argument('[topic...]', 'default: the conflicts of all topics, but no objects without a topic')
-      .option('-y, --yes', 'do not ask for confirmation'),
+      .argument('[topic...]', 'default: the conflicts of all topics, but no objects without a topic'),
     async () => (await load()).deleteDoubtful,
   );
 }

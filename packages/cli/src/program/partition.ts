@@ -43,8 +43,7 @@ A partition is listed if it matches any of the filters. LAG is the lag of the sl
       .description('Elect the preferred replica as the leader')
       .addArgument(new Argument('[topic:partition]', 'e.g. orders:0'))
       .option('--all', 'of every partition that another replica leads')
-      .option('--unclean', 'elect a replica that is not in sync if no other is left; this can LOSE RECORDS')
-      .option('-y, --yes', 'skip the confirmation'),
+      .option('--unclean', 'elect a replica that is not in sync if no other is left; this can LOSE RECORDS'),
     async () => (await load()).electLeader,
   );
   setLazyAction(

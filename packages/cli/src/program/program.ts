@@ -71,7 +71,8 @@ export function makeProgram(host: ProgramHost): Command {
   program.addHelpText(
     'after',
     `
-Connection options, such as --brokers, and -o may come before or after the name of a command.
+Connection options, such as --brokers, -o and -y may come before or after the name of a command.
+Where the help says <file|->, - stands for standard input or output.
 
 Start here:
   tidemark dev                                    a server on this machine, in the foreground

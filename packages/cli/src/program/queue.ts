@@ -78,8 +78,7 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
     withClusterOptions(queues.command('drain').alias('purge'))
       .description('Remove all waiting and retrying jobs; active and dead jobs stay')
       .option('--delayed', 'also remove delayed jobs')
-      .addArgument(queue())
-      .option('-y, --yes', 'skip the confirmation'),
+      .addArgument(queue()),
     async () => (await load()).drainQueue,
   );
   declareDefinitionCommands(host, queues);
@@ -124,8 +123,7 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
       .addArgument(queue())
       .addArgument(deadJobs())
       .option('--id <id>', 'an ID that has the form of a record; repeat for more', collectRepeatedOption)
-      .option('--all', 'all jobs that are dead now')
-      .option('-y, --yes', 'skip the confirmation of --all'),
+      .option('--all', 'all jobs that are dead now'),
     async () => (await loadClose()).discardDeadJobs,
   );
   declareResultCommands(host, queues);
@@ -212,8 +210,7 @@ function declareDefinitionCommands(host: ProgramHost, queues: Command): void {
     host,
     withClusterOptions(queues.command('delete'))
       .description('Delete a queue with its bindings and all its jobs, also the dead ones')
-      .addArgument(queue())
-      .option('-y, --yes', 'skip the confirmation'),
+      .addArgument(queue()),
     async () => (await loadDefinition()).deleteQueue,
   );
 }

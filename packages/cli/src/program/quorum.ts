@@ -67,7 +67,7 @@ Examples:
 
 function withNodeSettings(command: Command): Command {
   return command
-    .option('-c, --config <file>', 'properties file of the node, as for `tidemark server`')
+    .option('-c, --config <file|->', 'properties file of the node, as for `tidemark server`')
     .option('--set <name=value>', 'a setting of the node; repeat for more', collectRepeatedOption);
 }
 
@@ -81,7 +81,6 @@ function declareRecovery(host: ProgramHost, group: Command): void {
         'data directories of the other surviving nodes, brokers included; only read',
       )
       .option('--dry-run', 'compare the copies and show what could be lost, but change nothing')
-      .option('-y, --yes', 'skip the confirmation')
       .addHelpText(
         'after',
         `

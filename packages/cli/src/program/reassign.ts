@@ -23,7 +23,7 @@ export function declareReassignCommands(host: ProgramHost, program: Command): vo
     host,
     withClusterOptions(group.command('apply'), FORMATS)
       .description('Start the moves in a file')
-      .addArgument(new Argument('<file>', '- for standard input'))
+      .addArgument(new Argument('<file|->', '- for standard input'))
       .option(
         '--throttle <bytes>',
         'limit of bytes per second that each broker sends and receives for the moves, e.g. 50MiB',
@@ -36,7 +36,7 @@ export function declareReassignCommands(host: ProgramHost, program: Command): vo
     host,
     withClusterOptions(group.command('status'), FORMATS)
       .description('Show the progress of moves; exit code 3 while any is incomplete')
-      .addArgument(new Argument('[file]', '- for standard input (default: all moves in progress)'))
+      .addArgument(new Argument('[file|-]', '- for standard input (default: all moves in progress)'))
       .option('--wait', 'wait until all moves in the cluster are complete, up to Ctrl-C'),
     async () => (await load()).reassignmentStatus,
   );
@@ -44,7 +44,7 @@ export function declareReassignCommands(host: ProgramHost, program: Command): vo
     host,
     withClusterOptions(group.command('cancel'), FORMATS)
       .description('Cancel the unfinished moves in a file')
-      .addArgument(new Argument('<file>', '- for standard input')),
+      .addArgument(new Argument('<file|->', '- for standard input')),
     async () => (await load()).cancelReassignment,
   );
 }

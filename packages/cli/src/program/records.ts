@@ -90,7 +90,7 @@ retry delay and counts the attempt, and reject makes it a dead letter.`,
     host,
     withClusterOptions(program.command('verify'), ['table', 'json', 'jsonl'])
       .description('Compare receipts with the current contents of the partitions')
-      .requiredOption('--receipts <file>', 'file written by `tidemark produce --receipts`')
+      .requiredOption('--receipts <file|->', 'file written by `tidemark produce --receipts`')
       .option(
         '--search <offsets>',
         'how many offsets before and after its offset to search for a missing record',
@@ -114,7 +114,7 @@ function declareProduce(host: ProgramHost, program: Command): void {
     withClusterOptions(program.command('produce'), ['table', 'json', 'jsonl', 'yaml'])
       .description('Write records from standard input or a file')
       .addArgument(new Argument('<topic>', 'name of a topic'))
-      .option('--file <path>', 'read from this file instead of standard input')
+      .option('--file <file|->', 'read from this file instead of standard input')
       .option('-f, --format <format>', "how to parse the input, e.g. '%k\\t%v\\n'; `--format help` explains")
       .addOption(
         new Option(

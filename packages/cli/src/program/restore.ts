@@ -70,7 +70,6 @@ export function declareRestoreCommand(host: ProgramHost, program: Command): void
           'acceptLoss',
         ]),
       )
-      .option('-y, --yes', 'do not ask for confirmation; accepts no loss')
       .addHelpText(
         'after',
         `
@@ -79,7 +78,7 @@ the definitions, users, offsets, schedules and job states of the latest backup, 
 the uploaded records. Keep applications away until the command has ended.
 
 A restore copies no records, and can be repeated. Without --take-over and
---finish-uploads, it is safe while the source is running.
+--finish-uploads, it is safe while the source is running. -y accepts no loss.
 
 Examples:
   tidemark restore --dry-run

@@ -33,7 +33,10 @@ function declareUsers(host: ProgramHost, group: Command): void {
     withClusterOptions(group.command('create'))
       .description("Create a user or replace a user's password")
       .addArgument(new Argument('<user>', 'user name'))
-      .option('--password-file <file>', 'file with the password (default: the first line of standard input)')
+      .option(
+        '--password-file <file|->',
+        'file with the password (default: the first line of standard input)',
+      )
       .addOption(new Option('--password [password]').hideHelp())
       .addOption(mechanism().default('SCRAM-SHA-256'))
       .option('--iterations <count>', '4096 to 16384', countArgument('--iterations', 1), 4096)
@@ -55,7 +58,7 @@ Example:
       .description('Set a new password and keep the old one valid for a while')
       .addArgument(new Argument('<user>', 'user name'))
       .option(
-        '--password-file <file>',
+        '--password-file <file|->',
         'file with the new password (default: the first line of standard input)',
       )
       .addOption(new Option('--password [password]').hideHelp())
@@ -142,9 +145,9 @@ Examples:
   );
   setLazyAction(
     host,
-    withBinding(withClusterOptions(group.command('remove').alias('rm')))
-      .description('Remove all ACLs that match the options')
-      .option('-y, --yes', 'skip the confirmation'),
+    withBinding(withClusterOptions(group.command('remove').alias('rm'))).description(
+      'Remove all ACLs that match the options',
+    ),
     async () => (await loadAcls()).removeAcls,
   );
   setLazyAction(

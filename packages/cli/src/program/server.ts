@@ -11,7 +11,7 @@ import {
 export function declareServerCommands(host: ProgramHost, program: Command): void {
   const server = withOutputOption(program.command('server'))
     .description('Run a node in the foreground; SIGTERM shuts it down cleanly')
-    .option('-c, --config <file>', 'properties file')
+    .option('-c, --config <file|->', 'properties file')
     .option('--print-config', 'print the effective configuration with the source of each value, and exit')
     .option(
       '--set <name=value>',

@@ -75,8 +75,7 @@ export function declareTopicCommands(host: ProgramHost, program: Command): void 
     host,
     withClusterOptions(group.command('delete').alias('rm'))
       .description('Delete topics and all their records')
-      .addArgument(new Argument('<topic...>', 'names of topics'))
-      .option('-y, --yes', 'skip the confirmation'),
+      .addArgument(new Argument('<topic...>', 'names of topics')),
     async () => (await load()).deleteTopics,
   );
   setLazyAction(
@@ -106,8 +105,7 @@ function declareRecords(host: ProgramHost, group: Command): void {
       .description('Delete the oldest records of partitions permanently')
       .addArgument(new Argument('<topic[:partition]...>', 'e.g. orders or orders:0'))
       .requiredOption('--before <position>', `the first record to keep: ${OFFSET_GRAMMAR}`)
-      .option('--dry-run', 'show what would be deleted, and delete nothing')
-      .option('-y, --yes', 'skip the confirmation'),
+      .option('--dry-run', 'show what would be deleted, and delete nothing'),
     async () => (await import('../commands/topic/delete-records.ts')).deleteRecords,
   );
   setLazyAction(
@@ -139,7 +137,7 @@ function declareManifest(host: ProgramHost, group: Command): void {
     withClusterOptions(group.command('export'), ['yaml', 'json'])
       .description('Write namespaces, topics, settings, bindings, cron entries, ACLs and quotas to a file')
       .addArgument(new Argument('[topic...]', 'only these topics and their groups, without ACLs and quotas'))
-      .option('-f, --file <path>', 'write to this file (default: standard output)'),
+      .option('-f, --file <file|->', 'write to this file (default: standard output)'),
     async () => (await loadManifest()).exportManifest,
   );
   setLazyAction(
@@ -147,7 +145,7 @@ function declareManifest(host: ProgramHost, group: Command): void {
     withClusterOptions(group.command('apply'), ['table', 'json', 'yaml'])
       .description('Change the cluster to match a file of `topic export`; shows the changes first')
       .requiredOption(
-        '-f, --file <path>',
+        '-f, --file <file|->',
         'YAML or JSON file as written by `topic export`; - for standard input',
       )
       .option(
@@ -155,7 +153,6 @@ function declareManifest(host: ProgramHost, group: Command): void {
         'also remove bindings, cron entries, namespace users, ACLs and quotas that the file does not list',
       )
       .option('--dry-run', 'show the changes without applying them')
-      .option('-y, --yes', 'skip the confirmation')
       .addHelpText(
         'after',
         `

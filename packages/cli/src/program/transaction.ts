@@ -50,7 +50,6 @@ export function declareTransactionCommands(host: ProgramHost, program: Command):
     withClusterOptions(transactions.command('commit'))
       .description('Commit a prepared transaction whose application cannot do it any more')
       .addArgument(new Argument('<transactional-id>', 'transactional.id of a producer'))
-      .option('-y, --yes', 'skip the confirmation')
       .addHelpText(
         'after',
         '\nWarning: first check in the database of the application that it has committed its part. Otherwise consumers\nget records of something that has not happened. If the database has rolled back, use `abort` instead.',
@@ -63,8 +62,7 @@ export function declareTransactionCommands(host: ProgramHost, program: Command):
       .description(
         'Abort the open or prepared transaction of a producer, and fence the producer of an open one',
       )
-      .addArgument(new Argument('<transactional-id>', 'transactional.id of a producer'))
-      .option('-y, --yes', 'skip the confirmation'),
+      .addArgument(new Argument('<transactional-id>', 'transactional.id of a producer')),
     async () => (await load()).abortTransaction,
   );
 }

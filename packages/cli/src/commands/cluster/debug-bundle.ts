@@ -11,6 +11,7 @@ import { brokerConfigs, parseProperties, REDACTED } from '@tidemark/config';
 import { VERSION } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
+import { openInput } from '../../input-stream.ts';
 import { tarArchive, type ArchivedFile } from '../../output/tar-archive.ts';
 import { hostPort } from './cluster-view.ts';
 import { statusTimeoutMs } from './cluster.ts';
@@ -36,8 +37,9 @@ export async function debugBundle(
 ): Promise<undefined> {
   const nowMs = Date.now();
   const stamp = new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '');
-  const path = options.file ?? `tidemark-debug-${stamp}.tar.gz`;
-  const folder = basename(path).replace(/\.t(ar\.)?gz$/, '');
+  const defaultName = `tidemark-debug-${stamp}`;
+  const path = options.file ?? `${defaultName}.tar.gz`;
+  const folder = path === '-' ? defaultName : basename(path).replace(/\.t(ar\.)?gz$/, '');
   const timeoutMs = statusTimeoutMs(context.cluster);
   const bundle = new Bundle(folder);
   await withAdmin(context.cluster, async (admin) => {
@@ -60,16 +62,17 @@ export async function debugBundle(
   });
   for (const [at, file] of (options.config ?? []).entries()) {
     await bundle.add(`config-${at + 1}-${basename(file)}`, async () =>
-      redacted(await readEnd(file, MAX_PART_BYTES)),
+      redacted(await readEnd(context, file, MAX_PART_BYTES)),
     );
   }
   for (const [at, file] of (options.log ?? []).entries()) {
-    await bundle.add(`log-${at + 1}-${basename(file)}`, () => readEnd(file, LOG_TAIL_BYTES));
+    await bundle.add(`log-${at + 1}-${basename(file)}`, () => readEnd(context, file, LOG_TAIL_BYTES));
   }
   const packed = await promisify(gzip)(tarArchive(bundle.files, nowMs));
-  await writeFile(path, packed, { flag: 'wx', mode: 0o600 });
+  if (path === '-') await writeWithBackpressure(context.io.stdout, packed);
+  else await writeFile(path, packed, { flag: 'wx', mode: 0o600 });
   await writeWithBackpressure(
-    context.io.stdout,
+    path === '-' ? context.io.stderr : context.io.stdout,
     context.output === 'json'
       ? `${JSON.stringify({ file: path, bytes: packed.length, missing: bundle.missing })}\n`
       : `${path}  ${bundle.files.length} files, ${packed.length} bytes\n`,
@@ -144,7 +147,13 @@ async function httpText(url: string): Promise<string> {
   return response.ok || response.status === 503 ? text : `${response.status}\n${text}`;
 }
 
-async function readEnd(path: string, maxBytes: number): Promise<string> {
+async function readEnd({ io }: CommandContext, path: string, maxBytes: number): Promise<string> {
+  if (path === '-') {
+    let end = Buffer.alloc(0);
+    for await (const chunk of openInput(io) as AsyncIterable<Buffer>)
+      end = Buffer.concat([end, chunk]).subarray(-maxBytes);
+    return end.toString();
+  }
   const file = await open(path, 'r');
   try {
     const { size } = await file.stat();

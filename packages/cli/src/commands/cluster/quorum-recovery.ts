@@ -61,11 +61,7 @@ async function withStoppedNode(
 export function recoverQuorum(
   context: CommandContext,
   directories: readonly string[],
-  {
-    dryRun = false,
-    yes = false,
-    ...options
-  }: NodeOptions & { readonly dryRun?: boolean; readonly yes?: boolean },
+  { dryRun = false, ...options }: NodeOptions & { readonly dryRun?: boolean },
 ): Promise<undefined> {
   return withStoppedNode(context, options, async (node, config) => {
     const self = config.get('node.id');
@@ -89,13 +85,11 @@ export function recoverQuorum(
       ]),
     );
     if (dryRun) return;
-    if (!yes) {
-      const from = plan.source.replica.nodeId;
-      await confirm(
-        context,
-        `Make node ${self} the only voter, with the metadata of node ${from}? This cannot be undone.`,
-      );
-    }
+    const from = plan.source.replica.nodeId;
+    await confirm(
+      context,
+      `Make node ${self} the only voter, with the metadata of node ${from}? This cannot be undone.`,
+    );
     await node.recover(plan);
     context.io.stderr.write(nextSteps(self, plan));
   });

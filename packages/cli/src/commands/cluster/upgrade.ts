@@ -8,7 +8,6 @@ import { confirm } from '../confirmation.ts';
 interface UpgradeOptions {
   readonly to?: number;
   readonly dryRun?: boolean;
-  readonly yes?: boolean;
 }
 
 type Status = 'unchanged' | 'can be raised' | 'raised';
@@ -35,17 +34,15 @@ export async function upgradeCluster(
 async function upgrade(
   context: CommandContext,
   admin: Admin,
-  { to, dryRun = false, yes = false }: UpgradeOptions,
+  { to, dryRun = false }: UpgradeOptions,
 ): Promise<MetadataUpgrade & { readonly status: Status }> {
   const checked = await admin.cluster.upgradeMetadataVersion({ level: to, validateOnly: true });
   const { level, previousLevel } = checked;
   if (level === previousLevel) return { ...checked, status: 'unchanged' };
   if (dryRun) return { ...checked, status: 'can be raised' };
-  if (!yes) {
-    await confirm(
-      context,
-      `Raise metadata.version from ${previousLevel} to ${level}? Afterwards, no node can go back to a version that does not support level ${level}.`,
-    );
-  }
+  await confirm(
+    context,
+    `Raise metadata.version from ${previousLevel} to ${level}? Afterwards, no node can go back to a version that does not support level ${level}.`,
+  );
   return { ...(await admin.cluster.upgradeMetadataVersion({ level })), status: 'raised' };
 }

@@ -16,7 +16,6 @@ import { confirm } from '../confirmation.ts';
 
 interface CloseOptions {
   readonly all?: boolean;
-  readonly yes?: boolean;
   /** Only for queues. */
   readonly id?: readonly string[];
   /** Only for share groups. */
@@ -34,7 +33,7 @@ const command =
     [name = '', ...named]: readonly string[],
     options: CloseOptions,
   ): Promise<undefined> => {
-    const { all = false, yes = false, force = false } = options;
+    const { all = false, force = false } = options;
     const isId = (argument: string): boolean => kind === 'queue' && !isRecordAddress(argument);
     const ids = [...(options.id ?? []), ...named.filter(isId)];
     const noun = NOUNS[kind];
@@ -43,7 +42,7 @@ const command =
     if (all === named.length + ids.length > 0)
       throw usageFailure(`give either ${kind === 'queue' ? 'jobs' : 'records'} or --all`, hint);
     const records = [...new Set(named)].flatMap((each) => (isId(each) ? [] : parseRecordAddress(each, hint)));
-    if (all && verb === 'discard' && !yes) await confirm(context, `Discard all ${noun}s of ${name}?`);
+    if (all && verb === 'discard') await confirm(context, `Discard all ${noun}s of ${name}?`);
 
     const { count, notOpen } = await withOperations(context, async (operation) => {
       const { admin } = operation;

@@ -24,7 +24,6 @@ export interface SeekOptions {
   readonly toGroup?: string;
   readonly dryRun?: boolean;
   readonly execute?: boolean;
-  readonly yes?: boolean;
 }
 
 export async function seekGroup(
@@ -39,7 +38,7 @@ export async function seekGroup(
       'give --to start|end|OFFSET|@TIME|+N|-N, or --to-group GROUP',
     );
   }
-  const execute = options.execute === true || options.yes === true;
+  const execute = options.execute === true || context.yes === true;
   if (options.dryRun === true && execute) {
     throw usageFailure('--dry-run and --execute exclude each other; keep one');
   }
@@ -97,11 +96,10 @@ function report(
 export async function skipRecord(
   context: CommandContext,
   [groupId, name]: readonly string[],
-  { yes, deadLetter = false }: { readonly yes?: boolean; readonly deadLetter?: boolean },
+  { deadLetter = false }: { readonly deadLetter?: boolean },
 ): Promise<undefined> {
   const record = parseRecordAddress(name!);
-  if (yes !== true && !deadLetter)
-    await confirm(context, `Skip ${name!} in group ${groupId!}? It gets no dead letter.`);
+  if (!deadLetter) await confirm(context, `Skip ${name!} in group ${groupId!}? It gets no dead letter.`);
   await withAdmin(context.cluster, (admin) =>
     deadLetter ? admin.groups.deadLetter(groupId!, record) : skipGroupRecord(admin, groupId!, record),
   );

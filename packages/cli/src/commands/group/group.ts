@@ -110,9 +110,8 @@ export async function explainGroupCommand(
 export async function deleteGroups(
   context: CommandContext,
   groupIds: readonly string[],
-  { yes }: { readonly yes?: boolean },
 ): Promise<number | undefined> {
-  if (yes !== true) await confirm(context, `Delete ${groupIds.join(', ')} and all committed offsets?`);
+  await confirm(context, `Delete ${groupIds.join(', ')} and all committed offsets?`);
   const outcomes = await withAdmin(context.cluster, (admin) => admin.groups.deleteMany(groupIds));
   const rows = outcomes.map(({ groupId, error }) => ({
     groupId,
@@ -136,9 +135,8 @@ export async function deleteGroups(
 export async function deleteOffsets(
   context: CommandContext,
   [groupId, topic]: readonly string[],
-  { yes }: { readonly yes?: boolean },
 ): Promise<undefined> {
-  if (yes !== true) await confirm(context, `Delete the offsets of ${topic!} in group ${groupId!}?`);
+  await confirm(context, `Delete the offsets of ${topic!} in group ${groupId!}?`);
   await withAdmin(context.cluster, (admin) => deleteTopicOffsets(admin, groupId!, topic!));
   context.io.stderr.write(`deleted the offsets of ${topic!} in group ${groupId!}\n`);
   return undefined;

@@ -126,16 +126,13 @@ export async function describeNamespace(
 export async function deleteNamespace(
   context: CommandContext,
   [name]: readonly string[],
-  { yes }: { readonly yes?: boolean },
 ): Promise<undefined> {
   const report = await reportOf(context, name!);
   context.io.stderr.write(renderNamespace(report, false));
-  if (yes !== true) {
-    await confirm(
-      context,
-      `Delete namespace ${name!} with all its records, schedules and dead letters, and lock its users?`,
-    );
-  }
+  await confirm(
+    context,
+    `Delete namespace ${name!} with all its records, schedules and dead letters, and lock its users?`,
+  );
   await withAdmin(context.cluster, (admin) => admin.namespaces.delete(name!));
   await writeWithBackpressure(
     context.io.stdout,

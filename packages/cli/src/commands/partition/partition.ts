@@ -131,7 +131,6 @@ async function electPreferredLeaders(context: CommandContext): Promise<number | 
 interface ElectOptions {
   readonly all?: boolean;
   readonly unclean?: boolean;
-  readonly yes?: boolean;
 }
 
 /** Before an unclean election, shows the expected data loss and prompts for confirmation. */
@@ -151,7 +150,7 @@ export async function electLeader(
   const { topic, partition } = parsePartitionName(name);
   const timeoutMs = statusTimeoutMs(context.cluster);
   const leaderId = await withAdmin(context.cluster, async (admin) => {
-    if (isUnclean && options.yes !== true) {
+    if (isUnclean && context.yes !== true) {
       const { candidates } = await diagnosePartition(admin, { topic, partition }, timeoutMs);
       const chosen = candidates.find(({ available }) => available);
       const loss = chosen === undefined ? '' : `Broker ${chosen.brokerId} ${chosen.loss.text}. `;

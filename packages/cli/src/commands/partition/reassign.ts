@@ -18,7 +18,7 @@ import {
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
-import { readChunks, openInput } from '../../input-stream.ts';
+import { inputName, readInput } from '../../input-stream.ts';
 import { renderDocument, renderTable, type Column } from '../../output/report.ts';
 import { parseBrokerIds } from '../../partition-selection.ts';
 import { watchMoves } from './run-moves.ts';
@@ -29,15 +29,7 @@ async function readPlan(
   context: CommandContext,
   path: string | undefined,
 ): Promise<readonly PlannedPartition[]> {
-  const parts: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of readChunks(openInput(context.io, path), context.interruption.signal)) {
-    size += chunk.length;
-    if (size > MAX_FILE_BYTES) throw usageFailure(`the reassignment is larger than ${MAX_FILE_BYTES} bytes`);
-    parts.push(chunk);
-  }
-  const source = path === undefined || path === '-' ? 'standard input' : path;
-  return parseReassignment(Buffer.concat(parts).toString('utf8'), source);
+  return parseReassignment(await readInput(context.io, path, MAX_FILE_BYTES), inputName(path));
 }
 
 /**

@@ -32,7 +32,7 @@ const columns: readonly Column<LeaderChange>[] = [
 export async function rebalanceLeaders(
   context: CommandContext,
   admin: Admin,
-  { dryRun = false, yes = false }: RunMovesOptions,
+  { dryRun = false }: RunMovesOptions,
 ): Promise<boolean> {
   const { stdout, stderr } = context.io;
   const { changes, fenced } = await planLeaderRebalance(admin);
@@ -55,12 +55,10 @@ export async function rebalanceLeaders(
   if (dryRun) return true;
   const reordered = changes.filter(({ from, to }) => from !== to);
   if (reordered.length > 0) await requireNoMoves(admin);
-  if (!yes) {
-    await confirm(
-      context,
-      elected.length > 0 ? `Change ${what}?` : `Change the preferred leader of ${changes.length} partitions?`,
-    );
-  }
+  await confirm(
+    context,
+    elected.length > 0 ? `Change ${what}?` : `Change the preferred leader of ${changes.length} partitions?`,
+  );
   const failed = await changeLeaders(admin, changes, context.interruption.signal);
   if (elected.length === 0) return true;
   if (failed.length > 0) {

@@ -21,7 +21,6 @@ export interface RunMovesOptions {
   /** Limit of the data that each broker sends and receives for the moves, in bytes per second. No limit if absent. */
   readonly throttle?: number;
   readonly dryRun?: boolean;
-  readonly yes?: boolean;
 }
 
 const columns: readonly Column<MovePreview>[] = [
@@ -43,7 +42,7 @@ export async function runMoves(
   admin: Admin,
   placements: readonly SizedPartition[],
   plan: readonly PlannedPartition[],
-  { throttle, dryRun = false, yes = false }: RunMovesOptions,
+  { throttle, dryRun = false }: RunMovesOptions,
   prepare: () => Promise<void> = () => Promise.resolve(),
 ): Promise<boolean> {
   const rows = previewMoves({ places: placements, plan });
@@ -68,7 +67,7 @@ export async function runMoves(
   }
   if (dryRun) return false;
   await requireNoMoves(admin);
-  if (!yes) await confirm(context, `Move ${what}?`);
+  await confirm(context, `Move ${what}?`);
   // From here on Ctrl-C ends the command only where it can say what continues.
   const { signal } = context.interruption;
   await prepare();

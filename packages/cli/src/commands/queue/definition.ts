@@ -92,14 +92,11 @@ async function lostJobs(admin: Admin, name: string): Promise<string> {
   }
 }
 
-export async function deleteQueue(
-  context: CommandContext,
-  [name]: readonly string[],
-  { yes = false }: { readonly yes?: boolean },
-): Promise<undefined> {
+export async function deleteQueue(context: CommandContext, [name]: readonly string[]): Promise<undefined> {
   await withAdmin(context.cluster, async (admin) => {
     const { id } = await requireQueue(admin, name!, { allowStale: false });
-    if (!yes)
+    // Counting the jobs needs further permissions and available partitions.
+    if (context.yes !== true)
       await confirm(context, `Delete the queue ${name!} and all its jobs (${await lostJobs(admin, name!)})?`);
     await admin.queues.delete(name!, { id });
   });

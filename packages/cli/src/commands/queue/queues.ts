@@ -84,10 +84,10 @@ export async function describeQueue(context: CommandContext, [name]: readonly st
 export async function drainQueue(
   context: CommandContext,
   [name]: readonly string[],
-  { delayed, yes }: { readonly delayed?: boolean; readonly yes?: boolean },
+  { delayed }: { readonly delayed?: boolean },
 ): Promise<undefined> {
   const jobs = `${delayed === true ? 'delayed, ' : ''}waiting and retrying jobs of ${name!}`;
-  if (yes !== true) await confirm(context, `Remove all ${jobs}?`);
+  await confirm(context, `Remove all ${jobs}?`);
   await withAdmin(context.cluster, async (admin) => {
     await requireQueue(admin, name!);
     await admin.queues.drain(name!, { delayed });

@@ -1,10 +1,10 @@
 // Implements `tidemark verify`: compares a receipt file with the current contents of the partitions. Returns exit code 0 if no acknowledged
 // record is lost, moved or changed, 1 if any is or the partitions cannot be read, and 2 if the file cannot be read.
-import { createReadStream } from 'node:fs';
 import { verifyReceipts } from '@tidemark/operations';
 import { withOperations } from '../../cluster-access.ts';
-import type { CommandContext } from '../../command-context.ts';
+import type { CommandContext, CommandIo } from '../../command-context.ts';
 import { exitCodes, usageFailure, type ExitCode } from '../../exit.ts';
+import { openInput } from '../../input-stream.ts';
 import { progressLine } from '../../output/progress-line.ts';
 import { FindingPrinter } from './finding-printer.ts';
 
@@ -13,11 +13,9 @@ export interface VerifyOptions {
   readonly search: number;
 }
 
-const FILE_CHUNK_BYTES = 256 * 1_024;
-
 /** Reads the file. Errors are reported as usage failures (exit code 2). */
-async function* chunksOf(path: string): AsyncGenerator<Buffer, void, undefined> {
-  const input = createReadStream(path, { highWaterMark: FILE_CHUNK_BYTES });
+async function* readReceipts(io: CommandIo, path: string): AsyncGenerator<Buffer, void, undefined> {
+  const input = openInput(io, path);
   try {
     for await (const chunk of input as AsyncIterable<Buffer>) yield chunk;
   } catch (error) {
@@ -40,7 +38,7 @@ export async function verify(
   const printer = new FindingPrinter(stdout, context.output ?? 'table');
   let read = 0;
   const summary = await withOperations(context, (operation) =>
-    verifyReceipts(operation, chunksOf(options.receipts), {
+    verifyReceipts(operation, readReceipts(context.io, options.receipts), {
       idleTimeoutMs: context.cluster.timeoutMs,
       searchOffsets: options.search,
       onFinding: async (finding) => {

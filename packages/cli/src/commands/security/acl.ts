@@ -112,12 +112,12 @@ export async function listAcls(
 export async function removeAcls(
   context: CommandContext,
   _: readonly string[],
-  options: BindingOptions & { readonly yes?: boolean },
+  options: BindingOptions,
 ): Promise<undefined> {
   const filters = [...bindings(options)];
   const removed = await withAdmin(context.cluster, async (admin) => {
     const found = (await Promise.all(filters.map((filter) => admin.security.describeAcls(filter)))).flat();
-    if (found.length > 0 && options.yes !== true) await confirm(context, `Remove ${found.length} ACLs?`);
+    if (found.length > 0) await confirm(context, `Remove ${found.length} ACLs?`);
     const lists: AclEntry[] = [];
     for (const filter of filters) lists.push(...(await admin.security.deleteAcls(filter)));
     return lists;

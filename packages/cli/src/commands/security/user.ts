@@ -1,5 +1,4 @@
 // Implements `tidemark user ...`: manages users and their passwords.
-import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { Admin, UserCredential } from '@tidemark/client/admin';
@@ -7,6 +6,7 @@ import type { ScramMechanism } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
+import { openInput } from '../../input-stream.ts';
 import { renderList } from '../../output/report.ts';
 
 interface CreateOptions {
@@ -25,7 +25,7 @@ const MAX_PASSWORD = 4096;
  */
 async function passwordOf(
   context: CommandContext,
-  { passwordFile: file, password: given }: Pick<CreateOptions, 'passwordFile' | 'password'>,
+  { passwordFile: file = '-', password: given }: Pick<CreateOptions, 'passwordFile' | 'password'>,
 ): Promise<string> {
   if (given !== undefined) {
     throw usageFailure(
@@ -33,14 +33,11 @@ async function passwordOf(
       'use --password-file FILE, or give the password on standard input',
     );
   }
+  if (file === '-' && context.io.stdin.isTTY === true) return promptPassword(context);
   let text = '';
-  if (file !== undefined) text = await readFile(file, 'utf8');
-  else {
-    if (context.io.stdin.isTTY === true) return promptPassword(context);
-    for await (const chunk of context.io.stdin as AsyncIterable<Buffer | string>) {
-      text += chunk.toString();
-      if (text.includes('\n') || text.length > MAX_PASSWORD) break;
-    }
+  for await (const chunk of openInput(context.io, file).setEncoding('utf8') as AsyncIterable<string>) {
+    text += chunk;
+    if (text.includes('\n') || text.length > MAX_PASSWORD) break;
   }
   const [password = ''] = text.split(/\r?\n/, 1);
   if (password === '' || password.length > MAX_PASSWORD) {

@@ -1,6 +1,5 @@
 // Implements `tidemark server`. Collects the configuration inputs. The broker package handles signals, logging and exit codes.
 import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { runServer as run, withMemoryDefaults } from '@tidemark/broker';
 import {
   brokerConfigs,
@@ -10,10 +9,11 @@ import {
   type ConfigInputs,
 } from '@tidemark/config';
 import { parseKeyValues, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
-import { CommandFailure } from '../../exit.ts';
+import { CommandFailure, usageFailure } from '../../exit.ts';
 import { brokerCount } from '../../host/host-layout.ts';
 import { detectMachine, runHost } from '../../host/run-host.ts';
 import { heapMib } from '../../host/supervised-broker.ts';
+import { inputName, readInput } from '../../input-stream.ts';
 import { renderList, type Column } from '../../output/report.ts';
 
 /** The options that name the settings of a node. */
@@ -42,7 +42,9 @@ export async function configInputs(
   { config, set }: NodeOptions,
 ): Promise<ConfigInputs> {
   return {
-    ...(config === undefined ? {} : { file: await readFile(config, 'utf8'), fileName: config }),
+    ...(config === undefined
+      ? {}
+      : { file: await readInput(context.io, config), fileName: inputName(config) }),
     environment: context.io.environment,
     ignoredVariables: COMMAND_VARIABLES,
     flags: parseKeyValues(set ?? []),
@@ -66,6 +68,12 @@ export async function runServer(
   if (printConfig) return printEffective(context, inputs);
   const resolved = resolveConfig(brokerConfigs, inputs);
   if (resolved.ok && resolved.config.get('host.brokers') !== 1 && !inHost) {
+    if (node.config === '-') {
+      throw usageFailure(
+        'with host.brokers, each broker reads --config itself, so it cannot be -',
+        'name a file',
+      );
+    }
     const file = node.config === undefined ? [] : ['--config', node.config];
     return runHost(context, resolved.config, [
       ...file,

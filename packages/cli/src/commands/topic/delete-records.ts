@@ -10,7 +10,6 @@ import { confirm } from '../confirmation.ts';
 export interface DeleteRecordsOptions {
   readonly before: string;
   readonly dryRun?: boolean;
-  readonly yes?: boolean;
 }
 
 const columns: readonly Column<PlannedRecordDeletion>[] = [
@@ -24,7 +23,7 @@ const columns: readonly Column<PlannedRecordDeletion>[] = [
 export async function deleteRecords(
   context: CommandContext,
   selectors: readonly string[],
-  { before, dryRun = false, yes = false }: DeleteRecordsOptions,
+  { before, dryRun = false }: DeleteRecordsOptions,
 ): Promise<undefined> {
   const spec = parsePositionOption(context, before);
   const rows = await withAdmin(context.cluster, (admin) =>
@@ -32,7 +31,7 @@ export async function deleteRecords(
   );
   const due = rows.filter(({ offsets }) => offsets > 0);
   const total = due.reduce((sum, { offsets }) => sum + offsets, 0);
-  if (!dryRun && !yes && due.length > 0) {
+  if (!dryRun && due.length > 0) {
     const named = due.map((each) => `${formatPartition(each)} below ${each.beforeOffset}`).join(', ');
     await confirm(context, `Permanently delete ${total} offsets: ${named}?`);
   }

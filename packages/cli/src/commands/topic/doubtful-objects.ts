@@ -35,11 +35,7 @@ export async function listDoubtful(context: CommandContext, names: readonly stri
   await withAdmin(context.cluster, (admin) => show(context, admin, names));
 }
 
-export async function deleteDoubtful(
-  context: CommandContext,
-  names: readonly string[],
-  { yes = false }: { readonly yes?: boolean },
-): Promise<undefined> {
+export async function deleteDoubtful(context: CommandContext, names: readonly string[]): Promise<undefined> {
   await withAdmin(context.cluster, async (admin) => {
     const rows = await show(context, admin, names);
     if (rows.length === 0) return;
@@ -48,7 +44,7 @@ export async function deleteDoubtful(
     const wanted = rows.filter((row) => row.keepReason === '' && isSelected(row));
     if (!rows.every(isSelected))
       context.io.stderr.write('Objects without a topic are deleted only if you name the topic.\n');
-    if (wanted.length > 0 && !yes)
+    if (wanted.length > 0)
       await confirm(
         context,
         `Permanently delete the doubtful objects of ${wanted.length} of these ${rows.length} rows? They may be the only copy of their offsets.`,

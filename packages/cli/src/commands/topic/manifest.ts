@@ -1,5 +1,5 @@
 // Implements `tidemark topic export` and `apply`: saves the definitions of a cluster to a file and applies such a file.
-import { readFile, stat, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import {
   applyChanges,
   clusterManifest,
@@ -12,14 +12,15 @@ import {
 } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
-import { CommandFailure, usageFailure } from '../../exit.ts';
+import { CommandFailure } from '../../exit.ts';
+import { inputName, readInput } from '../../input-stream.ts';
 import { toYaml } from '../../output/yaml.ts';
 import { confirm } from '../confirmation.ts';
 
 export async function exportManifest(
   context: CommandContext,
   names: readonly string[],
-  options: { readonly file?: string },
+  { file = '-' }: { readonly file?: string },
 ): Promise<undefined> {
   const manifest = await withAdmin(context.cluster, (admin) =>
     clusterManifest(admin, names, (section, { message }) =>
@@ -27,32 +28,12 @@ export async function exportManifest(
     ),
   );
   const text = context.output === 'json' ? `${JSON.stringify(manifest, null, 2)}\n` : toYaml(manifest);
-  if (options.file === undefined) await writeWithBackpressure(context.io.stdout, text);
-  else await writeFile(options.file, text);
+  if (file === '-') await writeWithBackpressure(context.io.stdout, text);
+  else await writeFile(file, text);
 }
 
 async function readManifest(context: CommandContext, path: string): Promise<Manifest> {
-  if (path !== '-') {
-    const { size } = await stat(path);
-    requireSize(size, path);
-    return parseManifest(await readFile(path, 'utf8'), path);
-  }
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of context.io.stdin as AsyncIterable<Buffer | string>) {
-    const bytes = Buffer.from(chunk);
-    chunks.push(bytes);
-    requireSize((size += bytes.length), 'standard input');
-  }
-  return parseManifest(Buffer.concat(chunks).toString(), 'standard input');
-}
-
-function requireSize(size: number, source: string): void {
-  if (size <= MAX_MANIFEST_BYTES) return;
-  throw usageFailure(
-    `${source} has more than ${MAX_MANIFEST_BYTES} bytes, the limit for a manifest`,
-    'split it into several files',
-  );
+  return parseManifest(await readInput(context.io, path, MAX_MANIFEST_BYTES), inputName(path));
 }
 
 const SIGNS = { add: '+', change: '~', remove: '-' } as const;
@@ -61,13 +42,12 @@ interface ApplyOptions {
   readonly file: string;
   readonly prune?: boolean;
   readonly dryRun?: boolean;
-  readonly yes?: boolean;
 }
 
 export async function applyManifest(
   context: CommandContext,
   _: readonly string[],
-  { file, prune = false, dryRun = false, yes = false }: ApplyOptions,
+  { file, prune = false, dryRun = false }: ApplyOptions,
 ): Promise<undefined> {
   const wanted = await readManifest(context, file);
   await withAdmin(context.cluster, async (admin) => {
@@ -82,8 +62,7 @@ export async function applyManifest(
         },
       );
     if (changes.length === 0 || dryRun) return;
-    if (!yes)
-      await confirm(context, `Apply ${changes.length} ${changes.length === 1 ? 'change' : 'changes'}?`);
+    await confirm(context, `Apply ${changes.length} ${changes.length === 1 ? 'change' : 'changes'}?`);
     let applied = 0;
     try {
       await applyChanges(admin, changes, () => applied++);

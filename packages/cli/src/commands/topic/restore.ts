@@ -18,7 +18,6 @@ export interface RestoreCommandOptions extends Omit<
   readonly topicConfig?: readonly string[];
   readonly acceptLoss?: readonly string[];
   readonly dryRun?: boolean;
-  readonly yes?: boolean;
 }
 
 /** Has `cluster` if a backup was used, and else a `note` if one was looked for. */
@@ -34,7 +33,7 @@ export async function restore(
   names: readonly string[],
   options: RestoreCommandOptions,
 ): Promise<ExitCode> {
-  const { dryRun = false, yes = false, detach = false, takeOver = false } = options;
+  const { dryRun = false, detach = false, takeOver = false } = options;
   if ((options.as ?? options.generation) !== undefined && names.length !== 1)
     throw usageFailure('--as and --generation need exactly one topic');
   if (options.acceptLoss !== undefined && !takeOver) throw usageFailure('--accept-loss needs --take-over');
@@ -46,12 +45,12 @@ export async function restore(
     const { sourceCluster, topics: stored } = await admin.topics.listStored(
       detach ? (await admin.cluster.describe()).clusterId : options.fromCluster,
     );
-    if (!dryRun && !yes && takeOver)
+    if (!dryRun && takeOver)
       await confirm(
         context,
         `Take over the objects of cluster ${sourceCluster}? If it runs again, it cannot upload or read them.`,
       );
-    if (!dryRun && !yes && detach)
+    if (!dryRun && detach)
       await confirm(
         context,
         'Detach outdated topics from their objects? They keep their records, and upload below a new prefix.',

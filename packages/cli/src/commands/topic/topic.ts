@@ -254,17 +254,11 @@ export async function alterTopic(
   return undefined;
 }
 
-export async function deleteTopics(
-  context: CommandContext,
-  names: readonly string[],
-  options: { readonly yes?: boolean },
-): Promise<undefined> {
-  if (options.yes !== true) {
-    await confirm(
-      context,
-      `Delete ${names.join(', ')} and every record in ${names.length === 1 ? 'it' : 'them'}?`,
-    );
-  }
+export async function deleteTopics(context: CommandContext, names: readonly string[]): Promise<undefined> {
+  await confirm(
+    context,
+    `Delete ${names.join(', ')} and every record in ${names.length === 1 ? 'it' : 'them'}?`,
+  );
   const results = await withAdmin(context.cluster, (admin) => admin.topics.deleteMany(names));
   await showOutcomes(
     context,

@@ -79,10 +79,9 @@ function transactionView(info: TransactionInfo): string {
 export async function commitTransaction(
   context: CommandContext,
   [transactionalId]: readonly string[],
-  { yes }: { readonly yes?: boolean },
 ): Promise<undefined> {
   const what = `Commit the prepared transaction of ${transactionalId!}? Its application must have committed its part.`;
-  if (yes !== true) await confirm(context, what);
+  await confirm(context, what);
   await withAdmin(context.cluster, (admin) => admin.transactions.commit(transactionalId!));
   context.io.stderr.write(`committed the prepared transaction of ${transactionalId!}\n`);
   return undefined;
@@ -91,10 +90,9 @@ export async function commitTransaction(
 export async function abortTransaction(
   context: CommandContext,
   [transactionalId]: readonly string[],
-  { yes }: { readonly yes?: boolean },
 ): Promise<undefined> {
   const what = `Abort the transaction of ${transactionalId!}? Unless it is prepared, its producer must then be restarted.`;
-  if (yes !== true) await confirm(context, what);
+  await confirm(context, what);
   await withAdmin(context.cluster, (admin) => admin.transactions.abort(transactionalId!));
   context.io.stderr.write(`aborted the transaction of ${transactionalId!}\n`);
   return undefined;
