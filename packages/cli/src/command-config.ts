@@ -1,16 +1,16 @@
 // Client settings other than `-X`: a properties file (`--command-config`, as in Kafka's tools) and the options for TLS and tokens.
-import { readFileSync } from 'node:fs';
 import { parseProperties } from '@tidemark/config';
+import type { CommandIo } from './command-context.ts';
 import { usageFailure } from './exit.ts';
+import { readInput } from './input-stream.ts';
 
 /** Kafka settings that have their own command-line option and are ignored in the file. */
 const SET_ELSEWHERE: ReadonlySet<string> = new Set(['bootstrap.servers']);
 
-export function commandConfig(file: string | undefined): Readonly<Record<string, string>> {
-  if (file === undefined || file === '') return {};
+export async function commandConfig(io: CommandIo, file: string): Promise<Readonly<Record<string, string>>> {
   let text: string;
   try {
-    text = readFileSync(file, 'utf8');
+    text = await readInput(io, file);
   } catch (error) {
     const cause = error instanceof Error ? error.message : String(error);
     throw usageFailure(`--command-config: ${cause}`, 'name a properties file, e.g. client.properties');

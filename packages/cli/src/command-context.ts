@@ -1,4 +1,4 @@
-// The context of a command: streams, settings (flag > environment > default) and the interruption signal. Commands never use `process`
+// The context of a command: streams, settings (flag > environment > profile > default) and the interruption signal. Commands never use `process`
 // directly, so that tests can provide their own streams.
 import type { Readable, Writable } from 'node:stream';
 import type { OffsetSpec } from '@tidemark/operations';
@@ -30,6 +30,8 @@ export function terminalSize({ stdout }: Pick<CommandIo, 'stdout'>): {
 }
 
 export interface ClusterSettings {
+  /** The name or path of the profile that is in use. */
+  readonly profile?: string | undefined;
   /** `host:port` of one or more brokers for the first connection. */
   readonly brokers: readonly string[];
   /** `--namespace` */

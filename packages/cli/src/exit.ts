@@ -65,7 +65,7 @@ const hints: Partial<Readonly<Record<ErrorName, string>>> = {
   KAFKA_STORAGE_ERROR: 'find the cause with `tidemark cluster health`',
   THROTTLING_QUOTA_EXCEEDED: 'list the quotas with `tidemark quota list`, or try again in a moment',
   SASL_AUTHENTICATION_FAILED:
-    'put the user name and the password in a file: --command-config client.properties',
+    'check the login with `tidemark profile show`, or put it in a file: --command-config client.properties',
   CLUSTER_AUTHORIZATION_FAILED:
     'an operator can allow it with `tidemark acl add --allow User:NAME --cluster --operation OPERATION`',
   GROUP_AUTHORIZATION_FAILED:

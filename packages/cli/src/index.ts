@@ -22,6 +22,7 @@ export * from './output/report.ts';
 export * from './output/wrap.ts';
 export * from './output/yaml.ts';
 export type { ProgramHost } from './program/command.ts';
+export { fileParameters } from './program/file-parameters.ts';
 export { moveGlobalOptions } from './program/global-options.ts';
 export { makeProgram } from './program/program.ts';
 export { runCommandLine } from './run-command-line.ts';

@@ -4,8 +4,11 @@ import type { CommandContext } from '../command-context.ts';
 import { CommandFailure, usageFailure } from '../exit.ts';
 
 /** Resolves if the user agrees or has given `-y`. Throws otherwise. */
-export async function confirm({ io, yes = false }: CommandContext, question: string): Promise<void> {
+export async function confirm({ io, cluster, yes = false }: CommandContext, question: string): Promise<void> {
   if (yes) return;
+  // The command line does not show which cluster a selected profile stands for.
+  if (cluster.profile !== undefined)
+    io.stderr.write(`profile ${cluster.profile}: ${cluster.brokers.join()}\n`);
   if (io.stdin.isTTY !== true || io.stderr.isTTY !== true) {
     io.stderr.write(`${question}\n`);
     const closed = io.stdin.isTTY === true ? 'stderr' : 'stdin';

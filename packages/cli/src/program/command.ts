@@ -1,17 +1,14 @@
 // Declares commands with their shared options. The code of a command is loaded only when it runs, so that `tidemark --help` and `tidemark
 // server` start quickly.
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { clusterSettings, DEFAULT_CLUSTER, type ConnectionOptions } from '../cluster-settings.ts';
 import {
   DEFAULT_BROKERS,
-  DEFAULT_TIMEOUT_MS,
-  parseKeyValues,
-  parseBrokers,
   type CommandContext,
   type CommandIo,
   type CommandHandler,
 } from '../command-context.ts';
 import { CommandFailure, toCommandFailure } from '../exit.ts';
-import { commandConfig, tlsSettings, tokenSettings, type TokenOptions } from '../command-config.ts';
 import type { Interruption } from '../interruption.ts';
 import { isOperationError } from '../operation-hints.ts';
 import { parseBytes, parseCount, parseDurationMs } from '../output/quantity.ts';
@@ -49,18 +46,10 @@ export const bytesArgument = (what: string): ((text: string) => number) =>
 export const durationArgument = (what: string): ((text: string) => number) =>
   asArgument((text) => parseDurationMs(text, what));
 
-interface SharedOptions extends TokenOptions {
-  readonly brokers?: string;
-  readonly namespace?: string;
-  readonly timeout?: number;
+interface SharedOptions extends ConnectionOptions {
   readonly output?: OutputFormat;
   readonly progress?: boolean;
   readonly yes?: boolean;
-  readonly clientConfig?: readonly string[];
-  readonly commandConfig?: string;
-  readonly tlsCa?: string;
-  readonly tlsCert?: string;
-  readonly tlsKey?: string;
 }
 
 const CONNECTION = 'Connection options:';
@@ -98,6 +87,9 @@ export function withClusterOptions(
     new Option(flags, description).helpGroup(CONNECTION);
   return withOutputOption(command, formats)
     .addOption(
+      connection('--profile <name|file>', 'addresses and login of this profile (env TIDEMARK_PROFILE)'),
+    )
+    .addOption(
       connection(
         '--brokers <host:port,...>',
         `addresses to connect to first (env TIDEMARK_BROKERS, default ${DEFAULT_BROKERS})`,
@@ -116,7 +108,7 @@ export function withClusterOptions(
     )
     .addOption(
       connection(
-        '--command-config <file>',
+        '--command-config <file|->',
         'properties file with client settings, as for Kafka’s tools (env TIDEMARK_COMMAND_CONFIG)',
       ),
     )
@@ -128,7 +120,7 @@ export function withClusterOptions(
     .addOption(connection('--token <jwt>', 'use TLS and log in with this token (env TIDEMARK_TOKEN)'))
     .addOption(
       connection(
-        '--token-file <file>',
+        '--token-file <file|->',
         'read the token from this file, also to renew it (env TIDEMARK_TOKEN_FILE)',
       ),
     );
@@ -162,32 +154,17 @@ function allOptions(command: Command): object {
   return Object.assign({}, ...path.map((at) => at.opts())) as object;
 }
 
-/** Order of precedence: `-X`, then the options for a token and TLS, then the properties file. */
-function clientSettings(host: ProgramHost, options: SharedOptions): Readonly<Record<string, string>> {
-  const file = commandConfig(options.commandConfig ?? host.io.environment['TIDEMARK_COMMAND_CONFIG']);
-  const withTls = { ...file, ...tlsSettings(options, file) };
-  return {
-    ...withTls,
-    ...tokenSettings(options, host.io.environment, withTls),
-    ...parseKeyValues(options.clientConfig ?? []),
-  };
-}
-
-export function makeContext(host: ProgramHost, options: SharedOptions): CommandContext {
-  return {
-    io: host.io,
-    interruption: host.interruption,
-    output: options.output,
-    progress: options.progress ?? false,
-    yes: options.yes,
-    cluster: {
-      brokers: parseBrokers(options.brokers ?? host.io.environment['TIDEMARK_BROKERS'] ?? DEFAULT_BROKERS),
-      namespace: options.namespace || undefined,
-      timeoutMs: options.timeout ?? DEFAULT_TIMEOUT_MS,
-      patient: options.timeout !== undefined,
-      clientConfig: clientSettings(host, options),
-    },
-  };
+async function makeContext(
+  { io, interruption }: ProgramHost,
+  command: Command,
+  options: SharedOptions,
+): Promise<CommandContext> {
+  const { output, progress = false, yes } = options;
+  const context = { io, interruption, output, progress, yes, cluster: DEFAULT_CLUSTER };
+  // The `--brokers` of `dev` is a number.
+  if (!command.options.some(({ flags }) => flags.startsWith('--brokers <host'))) return context;
+  const { extendTimeoutsForSlowDns } = await import('../slow-dns.ts');
+  return extendTimeoutsForSlowDns({ ...context, cluster: await clusterSettings(io, options) });
 }
 
 /** Sets the command's action. `load` imports the module that implements it. */
@@ -200,13 +177,8 @@ export function setLazyAction<Options extends object>(
   return command.addOption(yesOption()).action(async () => {
     checkFileParameters(command);
     const options = allOptions(command) as Options & SharedOptions;
-    // The `--brokers` of `dev` is a number.
-    const usesCluster = command.options.some(({ flags }) => flags.startsWith('--brokers <host'));
     const run = await load();
-    const given = makeContext(host, options);
-    const context = usesCluster
-      ? await (await import('../slow-dns.ts')).extendTimeoutsForSlowDns(given)
-      : given;
+    const context = await makeContext(host, command, options);
     try {
       host.setExitCode((await run(context, command.args, options)) ?? 0);
     } catch (error) {

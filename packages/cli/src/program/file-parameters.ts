@@ -11,7 +11,7 @@ export interface FileParameter {
   readonly values: readonly unknown[];
 }
 
-const FILE_PLACEHOLDER = /(file|path|folder|directory)(\|-)?[>\]]$/;
+const FILE_PLACEHOLDER = /\b(file|path|folder|directory)(\|-)?[>\]]$/;
 
 export function fileParameters(command: Command): readonly FileParameter[] {
   const options = command.options.map((option) => ({

@@ -14,6 +14,7 @@ import { declareMessageCommands } from './message.ts';
 import { declareNamespaceCommands } from './namespace.ts';
 import { declareObjectsCommands } from './objects.ts';
 import { declarePartitionCommands } from './partition.ts';
+import { declareProfileCommands } from './profile.ts';
 import { declareQueueCommands } from './queue.ts';
 import { declareQuorumCommands } from './quorum.ts';
 import { declareReassignCommands } from './reassign.ts';
@@ -64,6 +65,7 @@ export function makeProgram(host: ProgramHost): Command {
   declareNamespaceCommands(host, program);
   declareBenchCommands(host, program);
   declareKubernetesCommands(host, program);
+  declareProfileCommands(host, program);
   declareCompletionCommands(host, program);
   for (const command of program.commands) {
     if (IN_NAMESPACE.includes(command.name())) addNamespaceOption(host, command);

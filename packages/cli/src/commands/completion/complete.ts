@@ -2,13 +2,10 @@
 // be empty. Prints one candidate per line, with its description after a tab.
 import type { Admin } from '@tidemark/client/admin';
 import type { Command, Option } from 'commander';
-import {
-  DEFAULT_BROKERS,
-  parseBrokers,
-  writeWithBackpressure,
-  type CommandContext,
-} from '../../command-context.ts';
+import { clusterSettings } from '../../cluster-settings.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import type { ExitCode } from '../../exit.ts';
+import { ProfileStore } from '../../profiles/profile-store.ts';
 import { globalOptions } from '../../program/command.ts';
 
 interface Candidate {
@@ -85,17 +82,13 @@ async function named(
   check: (admin: Admin) => Promise<readonly Candidate[]>,
 ): Promise<readonly Candidate[]> {
   const { withAdmin } = await import('../../cluster-access.ts');
-  const settings = {
-    ...context.cluster,
-    namespace:
-      (values.get('--namespace') ?? (command.getOptionValue('namespace') as string | undefined)) || undefined,
-    brokers: parseBrokers(
-      values.get('--brokers') ?? context.io.environment['TIDEMARK_BROKERS'] ?? DEFAULT_BROKERS,
-    ),
-    timeoutMs: LOOKUP_TIMEOUT_MS,
-  };
   try {
-    return await withAdmin(settings, check);
+    const settings = await clusterSettings(context.io, {
+      profile: values.get('--profile'),
+      brokers: values.get('--brokers'),
+      namespace: values.get('--namespace') ?? (command.getOptionValue('namespace') as string | undefined),
+    });
+    return await withAdmin({ ...settings, timeoutMs: LOOKUP_TIMEOUT_MS }, check);
   } catch {
     // Completion shows nothing on errors. `tidemark topic list` shows the cause.
     return [];
@@ -148,6 +141,8 @@ async function candidates(
   const current = words.at(-1) ?? '';
   const position = locate(program, words.slice(0, -1));
   const { command, option } = position;
+  const profiles = () => new ProfileStore(context.io.environment).names().map((word) => ({ word }));
+  if (option?.long === '--profile') return profiles();
   if (option !== undefined) {
     const check = lookups[option.long ?? ''];
     if (check !== undefined) return named(context, position, check);
@@ -159,6 +154,7 @@ async function candidates(
   const argument =
     declared[position.given] ?? (declared.at(-1)?.variadic === true ? declared.at(-1) : undefined);
   if (argument === undefined) return [];
+  if (argument.name() === 'profile') return profiles();
   const check = lookups[argument.name()];
   if (check !== undefined) return named(context, position, check);
   return (argument.argChoices ?? []).map((word) => ({ word }));

@@ -23,7 +23,7 @@ const MAX_PASSWORD = 4096;
  * Reads the password from the first line of a file or of standard input. There is no option for the password itself, because other users
  * could see it in the process list.
  */
-async function passwordOf(
+export async function readPassword(
   context: CommandContext,
   { passwordFile: file = '-', password: given }: Pick<CreateOptions, 'passwordFile' | 'password'>,
 ): Promise<string> {
@@ -71,7 +71,7 @@ export async function createUser(
   [user]: readonly string[],
   { mechanism, iterations, ...given }: CreateOptions,
 ): Promise<undefined> {
-  const password = await passwordOf(context, given);
+  const password = await readPassword(context, given);
   await withAdmin(context.cluster, (admin) =>
     admin.security.upsertCredential({ user: user!, password, mechanism, iterations }),
   );
@@ -94,7 +94,7 @@ export async function rotateUser(
   [user]: readonly string[],
   { mechanism, keepOld: overlapMs, ...given }: RotateOptions,
 ): Promise<undefined> {
-  const password = await passwordOf(context, given);
+  const password = await readPassword(context, given);
   const [changed] = await withAdmin(context.cluster, async (admin) => {
     await credentialsOf(admin, user!, mechanism);
     await admin.security.rotatePassword({ user: user!, password, overlapMs, mechanism });
