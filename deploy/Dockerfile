@@ -1,6 +1,6 @@
 # The image of a Tidemark node. Build it from the root of the repository: docker build -f deploy/Dockerfile -t tidemark .
 #
-# Use --build-arg BASE=... for another base image with Node >= 20.19 and a user with uid 1000. All data is in a single volume. The root
+# Use --build-arg BASE=... for another base image with Node >= 20.19, Bash and a user with uid 1000. All data is in a single volume. The root
 # file system can be read-only: --read-only --tmpfs /tmp
 ARG BASE=node:24-bookworm-slim
 
@@ -42,8 +42,9 @@ LABEL org.opencontainers.image.title="Tidemark" \
 WORKDIR /app
 COPY --from=dependencies /app/node_modules node_modules
 COPY --from=build /app/packages packages
-COPY LICENSE package.json deploy/healthcheck.js ./
-RUN ln -s /app/packages/cli/dist/main.js /usr/local/bin/tidemark \
+COPY LICENSE package.json deploy/healthcheck.sh ./
+RUN bash -n healthcheck.sh \
+ && ln -s /app/packages/cli/dist/main.js /usr/local/bin/tidemark \
  && install -d -o 1000 -g 1000 -m 750 /var/lib/tidemark /var/lib/kafka/data
 
 USER 1000:1000
@@ -62,7 +63,7 @@ EXPOSE 9290 9291 9292 9293 9092
 STOPSIGNAL SIGTERM
 # Healthy means that the next node may be stopped: this one serves, has its vote, and its replicas are in sync. After the loss of a disk that
 # takes as long as copying the data, so the start period is long. It ends with the first success. `docker inspect` shows the response.
-HEALTHCHECK --interval=5s --timeout=3s --start-period=6h --retries=3 CMD ["node", "/app/healthcheck.js"]
+HEALTHCHECK --interval=5s --timeout=3s --start-period=6h --retries=3 CMD ["bash", "/app/healthcheck.sh"]
 # The exec form makes the node process 1, so that it receives SIGTERM, hands over its leaderships, flushes and exits with 0.
 ENTRYPOINT ["tidemark"]
 CMD ["server"]
