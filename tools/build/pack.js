@@ -16,6 +16,10 @@ const root = new URL('../..', import.meta.url).pathname;
 const destination = process.argv[2] ?? join(root, 'dist');
 const { version, license, engines } = readJson(join(root, 'package.json'));
 
+/** In an application that is bundled as an ES module, the library has no `__filename`. It is part of the main script. */
+const IMPORT_META_URL = `const importMetaUrl = require('node:url').pathToFileURL(
+  typeof __filename === 'string' ? __filename : (process.argv[1] ?? process.execPath)).href;`;
+
 /** @param {string} file */
 function readJson(file) {
   return JSON.parse(readFileSync(file, 'utf8'));
@@ -42,7 +46,10 @@ async function bundle({ source, exports = {}, entries = {}, kind }, folder) {
     target: 'node20.19',
     conditions: ['@tidemark/source'],
     // Keep all dependencies outside the workspace external.
-    plugins: [{ name: 'dependencies', setup: keepDependencies }],
+    plugins: [
+      ...(isCommand ? [] : [{ name: 'checksums', setup: makeChecksumsOptional }]),
+      { name: 'dependencies', setup: keepDependencies },
+    ],
     metafile: true,
     logLevel: 'warning',
     ...(isCommand
@@ -52,12 +59,26 @@ async function bundle({ source, exports = {}, entries = {}, kind }, folder) {
           format: 'cjs',
           outExtension: { '.js': '.cjs' },
           define: { 'import.meta.url': 'importMetaUrl' },
-          banner: { js: "const importMetaUrl = require('node:url').pathToFileURL(__filename).href;" },
+          banner: { js: IMPORT_META_URL },
         }),
   });
   rmSync(library);
-  const inputs = Object.keys(metafile.inputs).filter((input) => join(root, input) !== library);
+  const inputs = Object.keys(metafile.inputs).filter(
+    (input) => join(root, input) !== library && !input.startsWith('optional:'),
+  );
   return new Set(inputs.map((input) => /([^/]+)\/(?:src|dist)\//.exec(input)[1]));
+}
+
+/** Bundlers fail on native code, so a library loads it in a way that they do not follow. `crc32c.ts` works without it. */
+function makeChecksumsOptional({ onResolve, onLoad }) {
+  onResolve({ filter: /^@node-rs\/crc32$/ }, ({ path }) => ({ path, namespace: 'optional' }));
+  onLoad({ filter: /./, namespace: 'optional' }, ({ path }) => ({
+    contents: `import { createRequire } from 'node:module';
+      export let crc32c;
+      try {
+        ({ crc32c } = createRequire(import.meta.url)('${path}'));
+      } catch {}`,
+  }));
 }
 
 function keepDependencies({ onResolve }) {

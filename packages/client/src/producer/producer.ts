@@ -119,6 +119,10 @@ export class Producer<K = Bytes, V = Bytes> {
     this.#clock = clock;
     this.#recordClock = new RecordClock(clock);
     this.#codecs = nodeCodecs();
+    // Batches are compressed in the background, where no caller would get the error.
+    const noCodec =
+      settings.compression === 'none' ? undefined : this.#codecs[settings.compression].loadFailure?.();
+    if (noCodec !== undefined) this.#rejectionReason = () => TidemarkError.from(noCodec);
     this.#onError = options.onError ?? ((): void => undefined);
     this.#traceHeaders = options.traceHeaders ?? false;
     this.#interceptors = new InterceptorChain(options.interceptors ?? [], (error) => {
@@ -158,7 +162,7 @@ export class Producer<K = Bytes, V = Bytes> {
       const transactions = new Transactions(settings, this.#wiring, records, outcomes);
       this.#transactions = transactions;
       this.#identity = transactions.manager;
-      this.#rejectionReason = () => transactions.manager.rejection();
+      this.#rejectionReason ??= () => transactions.manager.rejection();
     } else if (settings.idempotence) {
       const { requestTimeoutMs, retryBackoff } = settings;
       const onReady = (): void => this.#sender.wake();

@@ -21,7 +21,7 @@ export interface ShareDeliveryOptions<K, V> {
   /** The log has no records with these offsets. */
   readonly onGap: (records: LockedRecords) => void;
   /** Called with records that cannot be read. */
-  readonly onCorrupt: (records: LockedRecords, error: TidemarkError) => void;
+  readonly onUnreadable: (records: LockedRecords, error: TidemarkError) => void;
 }
 
 export interface DeliveredRecord<K, V> {
@@ -91,7 +91,7 @@ export class ShareDelivery<K, V> {
       if (failure === undefined) onGap(records);
       else {
         const text = `${formatLockedRecords(records)}: ${failure.message}`;
-        this.#options.onCorrupt(records, new TidemarkError(failure.error, text));
+        this.#options.onUnreadable(records, new TidemarkError(failure.error, text));
       }
     }
     return undefined;

@@ -17,7 +17,7 @@ import type { Acknowledger } from './acknowledger.ts';
 import { ShareDelivery, type DeliveredRecord } from './delivery.ts';
 import { MAX_PREFETCH_BYTES, NEAR_PREFETCH_WAIT_MS, type JobPrefetchWindow } from './job-prefetch-window.ts';
 import { isSuspect, JobStartReporter } from './job-start-reporter.ts';
-import type { RecordLock } from './locked-records.ts';
+import type { LockedRecords, RecordLock } from './locked-records.ts';
 import type { ShareCalls } from './share-calls.ts';
 
 /** Replaces `max.poll.records` of an exact limit, for an application whose capacity changes. */
@@ -364,7 +364,7 @@ export class ShareFetcher<K, V> {
     result: ShareFetchResultOutput,
     lock: Omit<RecordLock, 'topic' | 'topicId' | 'partition'>,
   ): void {
-    const { onUpdate, onError, deserializers, acknowledger } = this.#options;
+    const { onUpdate, deserializers, acknowledger } = this.#options;
     const { topic, topicId, partition, batches } = result;
     const name = partitionName(topic, partition);
     const error = errorFromDetail(result.error);
@@ -389,10 +389,7 @@ export class ShareFetcher<K, V> {
           batches,
           deserializers,
           onGap: (records) => void acknowledger.send(records, 'gap'),
-          onCorrupt: (records, corrupt) => {
-            void acknowledger.send(records, 'fail');
-            onError(corrupt);
-          },
+          onUnreadable: (records, reason) => this.#unreadable(name, records, reason),
         }),
     );
     for (const delivery of deliveries) {
@@ -454,6 +451,14 @@ export class ShareFetcher<K, V> {
     }
     for (const untilMs of this.#pausedUntilMs.values()) if (untilMs > nowMs) this.#timer.setAt(untilMs);
     this.#repoll();
+  }
+
+  /** A missing codec is a fault of this worker. Its jobs use no attempt, and it pauses so that others get them. */
+  #unreadable(name: string, records: LockedRecords, error: TidemarkError): void {
+    const lacksCodec = error.error === 'UNSUPPORTED_COMPRESSION_TYPE';
+    void this.#options.acknowledger.send(records, lacksCodec ? 'release' : 'fail');
+    if (lacksCodec) this.#failed(name, error);
+    else this.#options.onError(error);
   }
 
   #failed(name: string, error: TidemarkError): void {

@@ -30,7 +30,7 @@ function deliver(batches: Uint8Array, ...acquired: readonly (readonly [first: nu
     acquired: acquired.map(([firstOffset, lastOffset]) => ({ firstOffset, lastOffset, deliveryCount: 2 })),
     start: 'SHARE_START_RULE_REPORT',
     onGap: (records) => gaps.push(range(records)),
-    onCorrupt: (records, error) => corrupt.push(`${range(records)} ${error.error}`),
+    onUnreadable: (records, error) => corrupt.push(`${range(records)} ${error.error}`),
   });
   const read = (): string[] => {
     const values: string[] = [];

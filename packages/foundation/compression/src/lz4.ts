@@ -9,17 +9,16 @@ import { hasLinkedBlocks, lz4FrameSize } from './lz4-frame.ts';
 import { Lz4ScratchDecoder } from './lz4-scratch-decoder.ts';
 
 export function lz4Codec(): CompressionCodec {
-  let loaded: typeof Lz4 | undefined;
-  const native = (): typeof Lz4 => (loaded ??= createRequire(import.meta.url)('lz4-napi') as typeof Lz4);
+  const native = createRequire(import.meta.url)('lz4-napi') as typeof Lz4;
   let scratch: Lz4ScratchDecoder | undefined;
   return {
-    compress: (bytes) => native().compressFrameSync(asBuffer(bytes)),
+    compress: (bytes) => native.compressFrameSync(asBuffer(bytes)),
     decompress(bytes: Uint8Array, maxBytes: number): Inflated {
       const size = lz4FrameSize(bytes, maxBytes);
       if (size.kind === 'too large') return tooLargeFailure('lz4', maxBytes);
       if (size.kind === 'broken') return corruptDataFailure('lz4', size.cause);
       try {
-        const inflated = native().decompressFrameSync(asBuffer(bytes));
+        const inflated = native.decompressFrameSync(asBuffer(bytes));
         if (inflated.length === size.bytes) return { ok: true, bytes: inflated };
         return corruptDataFailure(
           'lz4',

@@ -3,11 +3,17 @@
 
 import type { Codecs } from '@tidemark/record';
 import { gzipCodec } from './gzip.ts';
+import { lazyCodec } from './lazy-codec.ts';
 import { lz4Codec } from './lz4.ts';
 import { snappyCodec } from './snappy.ts';
 import { zstdCodec } from './zstd.ts';
 
 /** Create the codecs once per process and pass them on. */
 export function nodeCodecs(): Codecs {
-  return { gzip: gzipCodec(), snappy: snappyCodec(), lz4: lz4Codec(), zstd: zstdCodec() };
+  return {
+    gzip: gzipCodec(),
+    snappy: lazyCodec('snappy', 'snappy', snappyCodec),
+    lz4: lazyCodec('lz4', 'lz4-napi', lz4Codec),
+    zstd: lazyCodec('zstd', '@bokuweb/zstd-wasm', zstdCodec),
+  };
 }

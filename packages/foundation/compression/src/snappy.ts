@@ -8,11 +8,10 @@ import type * as Snappy from 'snappy';
 import { errorMessageOf, corruptDataFailure } from './failures.ts';
 
 export function snappyCodec(): CompressionCodec {
-  let loaded: SnappyBlockCodec | undefined;
-  const block = (): SnappyBlockCodec => (loaded ??= loadBlockCodec());
+  const block = loadBlockCodec();
   return {
-    compress: (bytes) => encodeXerial(bytes, block()),
-    decompress: (bytes, maxBytes) => decodeXerial(bytes, block(), maxBytes),
+    compress: (bytes) => encodeXerial(bytes, block),
+    decompress: (bytes, maxBytes) => decodeXerial(bytes, block, maxBytes),
   };
 }
 

@@ -6,7 +6,7 @@ import type { CompressionCodec, Inflated } from '@tidemark/record';
 import { corruptDataFailure, tooLargeFailure } from './failures.ts';
 import { measureZstd } from './zstd-frame.ts';
 import { loadZstdNative } from './zstd-native.ts';
-import { loadZstdWasm, type BoundedZstd } from './zstd-wasm.ts';
+import { loadZstdWasm } from './zstd-wasm.ts';
 
 /** Smaller windows also limit the block size, so they must not be changed. */
 const MIN_NARROWED_WINDOW_LOG = 17;
@@ -15,17 +15,16 @@ const MAX_WINDOW_LOG = 30;
 const KAFKA_WINDOW_LOG = 27;
 
 export function zstdCodec(): CompressionCodec {
-  let loaded: BoundedZstd | undefined;
-  const zstd = (): BoundedZstd => (loaded ??= loadZstdNative() ?? loadZstdWasm());
+  const zstd = loadZstdNative() ?? loadZstdWasm();
   return {
-    compress: (bytes) => zstd().compress(bytes),
+    compress: (bytes) => zstd.compress(bytes),
     decompress(bytes: Uint8Array, maxBytes: number): Inflated {
       const windowLog = windowLogFor(maxBytes);
       const measured = measureZstd(bytes, 2 ** windowLog);
       if (measured.kind === 'broken') return corruptDataFailure('zstd', measured.cause);
       if (measured.minBytes > maxBytes) return tooLargeFailure('zstd', maxBytes);
       const frames = narrowed(bytes, measured.wideWindowsAt, windowLog);
-      return zstd().decompress(frames, measured.bounds, Math.min(measured.maxBytes, maxBytes), maxBytes);
+      return zstd.decompress(frames, measured.bounds, Math.min(measured.maxBytes, maxBytes), maxBytes);
     },
     kafkaIncompatibility(bytes) {
       const measured = measureZstd(bytes, 2 ** KAFKA_WINDOW_LOG);

@@ -26,8 +26,10 @@ export function compressionFromCode(code: number): CompressionType | undefined {
 
 export type Inflated = { readonly ok: true; readonly bytes: Uint8Array } | Failure;
 
-/** Synchronous. Never throws, whatever the input. */
+/** Synchronous. No input makes it throw. */
 export interface CompressionCodec {
+  /** UNSUPPORTED_COMPRESSION_TYPE if the library is missing. `decompress` then returns it, and `compress` throws it. */
+  loadFailure?(): Failure | undefined;
   compress(bytes: Uint8Array): Uint8Array;
   /** Never allocates more than `maxBytes`. Fails with MESSAGE_TOO_LARGE or CORRUPT_MESSAGE. */
   decompress(bytes: Uint8Array, maxBytes: number): Inflated;
