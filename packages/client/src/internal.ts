@@ -13,7 +13,13 @@ export {
   toResumable,
   waitForEnd,
 } from './connect/internal-queue-calls.ts';
-export { requireQueueName } from './connect/argument-checks.ts';
+export { requireName, requireQueueName } from './connect/argument-checks.ts';
+export { deadLetterTopicSpec } from './connect/provisioner.ts';
+export {
+  groupTransactionPrefix,
+  isPlainUserName,
+  userTransactionPrefix,
+} from './connect/transactional-ids.ts';
 export type { SuspendOptions } from './queue/share-record.ts';
 export { JobReleased } from './connect/remote-worker.ts';
 export type {

@@ -1,7 +1,7 @@
 // `connect()`: queues, topics and transactions with safe defaults and without a setup step. A layer over the producer and the consumers.
 import process from 'node:process';
 import { inspect } from 'node:util';
-import { clientConfigs } from '@tidemark/config';
+import { clientConfigs, saslLogin } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { jobHeaders } from '@tidemark/record';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
@@ -22,6 +22,7 @@ import {
 } from './shared-clients.ts';
 import { Topic, type TopicOptions } from './topic.ts';
 import type { TransactionBuffer } from './transaction-buffer.ts';
+import { userTransactionPrefix } from './transactional-ids.ts';
 
 export interface ConnectOptions extends Pick<
   ClientOptions,
@@ -36,6 +37,8 @@ export interface ConnectOptions extends Pick<
   readonly sendTimeout?: Duration | undefined;
   /** See `ClientOptions`. @internal */
   readonly freesBuffers?: boolean | undefined;
+  /** The beginning of the transactional IDs. A broker sets it, because its clients do not log in. @internal */
+  readonly transactionPrefix?: string | undefined;
 }
 
 const connectOptions = createPropertyCheck<ConnectOptions>({
@@ -49,6 +52,7 @@ const connectOptions = createPropertyCheck<ConnectOptions>({
   random: true,
   transport: true,
   freesBuffers: true,
+  transactionPrefix: true,
 });
 
 /**
@@ -70,14 +74,19 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
       '`acks` is no setting of connect(), because jobs and transactions need acks=all; use topic(name, { acks })';
     throw new TidemarkError('INVALID_CONFIG', text);
   }
-  resolveClientConfig(clientConfigs, options.config);
-  const { onError = warnOfError, sendTimeout, ...shared } = options;
+  const { user } = saslLogin(resolveClientConfig(clientConfigs, options.config));
+  const {
+    onError = warnOfError,
+    sendTimeout,
+    transactionPrefix = userTransactionPrefix(user),
+    ...shared
+  } = options;
   const sendTimeoutMs = sendTimeout === undefined ? undefined : durationMs('sendTimeout', sendTimeout);
   requireInteger('sendTimeout in ms', sendTimeoutMs, 100, 2 ** 31 - 1);
   const addresses = typeof brokers === 'string' ? brokers.split(',').map((each) => each.trim()) : brokers;
   // A broker would create a deleted topic without its partitions and settings.
   const clientOptions = { ...shared, brokers: addresses, skipTopicCreation: true };
-  return new Tidemark(new SharedClients(clientOptions, guarded(onError), sendTimeoutMs));
+  return new Tidemark(new SharedClients(clientOptions, transactionPrefix, guarded(onError), sendTimeoutMs));
 }
 
 /**

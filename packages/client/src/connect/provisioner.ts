@@ -18,6 +18,17 @@ export const MAX_RECORD_BYTES = 8 * 1024 * 1024;
 const RETRY_FOR_MS = 30_000;
 const RETRY_BACKOFF_MS = 200;
 
+/** Dead letters wait for a person, so retention does not delete them. */
+export function deadLetterTopicSpec(name: string): NewTopicSpec {
+  const configs = {
+    'cleanup.policy': 'delete',
+    'max.message.bytes': `${MAX_RECORD_BYTES}`,
+    'retention.ms': '-1',
+    'retention.bytes': '-1',
+  };
+  return { name, partitions: 1, configs };
+}
+
 export class Provisioner {
   readonly admin: Admin;
   /** A topic whose writes stall may have been deleted, so it is set up again. */
@@ -81,15 +92,8 @@ export class Provisioner {
     return restored;
   }
 
-  /** Dead letters wait for a person, so retention does not delete them. */
   declareDeadLetterTopic(name: string): () => Promise<void> {
-    const configs = {
-      'cleanup.policy': 'delete',
-      'max.message.bytes': `${MAX_RECORD_BYTES}`,
-      'retention.ms': '-1',
-      'retention.bytes': '-1',
-    };
-    return this.declareTopic({ name, partitions: 1, configs });
+    return this.declareTopic(deadLetterTopicSpec(name));
   }
 
   close(): Promise<void> {

@@ -58,6 +58,7 @@ export class SharedClients {
   readonly workerWirings: ShareWiringPool;
   readonly #records: RecordWriter;
   readonly #transactions: TransactionWriter;
+  readonly #transactionPrefix: string;
   /** Requests have deadlines of their own, which must not end the batches of other jobs. */
   readonly #requests: RecordWriter;
   readonly #workers = new Set<GracefulClose>();
@@ -73,11 +74,13 @@ export class SharedClients {
 
   constructor(
     options: ClientOptions,
+    transactionPrefix: string,
     onError: ErrorListener,
     sendTimeoutMs = DEFAULT_SEND_TIMEOUT_MS,
     owner?: SharedClients,
   ) {
     this.#owner = owner;
+    this.#transactionPrefix = transactionPrefix;
     this.#sendTimeoutMs = sendTimeoutMs;
     this.options = options;
     this.clock = clockOf(options);
@@ -89,7 +92,7 @@ export class SharedClients {
     this.#requests = owner ? owner.#requests : new RecordWriter(options, writes, sendTimeoutMs);
     this.#transactions = owner
       ? owner.#transactions
-      : new TransactionWriter(options, 'tidemark', writes, sendTimeoutMs);
+      : new TransactionWriter(options, transactionPrefix, writes, sendTimeoutMs);
     this.#closing = new GracefulClose(this.clock, (timeout) => this.#close(timeout));
   }
 
@@ -102,6 +105,7 @@ export class SharedClients {
     if (redeclaredQueue !== undefined) this.provisioner.queue(redeclaredQueue).forget();
     const borrowed = new SharedClients(
       this.options,
+      this.#transactionPrefix,
       onError,
       Math.min(sendTimeoutMs, this.#sendTimeoutMs),
       this,

@@ -20,6 +20,7 @@ import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
 import { TopicEvent } from './topic-event.ts';
 import { MAX_TRANSACTION_BYTES, type BufferedWrite } from './transaction-buffer.ts';
 import { TransactionWriter } from './transaction-writer.ts';
+import { groupTransactionPrefix } from './transactional-ids.ts';
 
 type SourceRecord = ConsumerRecord<string, Uint8Array>;
 
@@ -113,7 +114,11 @@ export class TopicProcessor<T> implements WorkerLoop {
       keyDeserializer: stringDeserializer,
       onError: (error) => clients.onError(error),
     });
-    this.#writer = new TransactionWriter(clients.options, options.group, clients.provisioner.writes);
+    this.#writer = new TransactionWriter(
+      clients.options,
+      groupTransactionPrefix(options.group),
+      clients.provisioner.writes,
+    );
     this.#limit = new TimeLimit(clients.clock, options.maxProcessingMs);
     this.#setUpDeadLetters = clients.provisioner.declareDeadLetterTopic(options.deadLetterTopic);
   }

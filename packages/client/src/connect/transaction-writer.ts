@@ -346,7 +346,7 @@ export class TransactionWriter {
   #newProducer(timeoutMs: number): Producer {
     const config = {
       ...this.#options.config,
-      'transactional.id': `${this.#idPrefix}-${newMemberId(this.#options.random ?? Math.random)}`,
+      'transactional.id': `${this.#idPrefix}${newMemberId(this.#options.random ?? Math.random)}`,
       'transaction.timeout.ms': timeoutMs,
       'max.request.size': MAX_RECORD_BYTES,
     };

@@ -151,7 +151,7 @@ function contextOf(
     closing,
     disk: node.disk,
     gateway,
-    queueGateway: new QueueGateway({ clock, gateway, streamMemory }),
+    queueGateway: new QueueGateway({ clock, gateway, metadata, streamMemory }),
     streamMemory,
     replicas: undefined,
     authorizer: authorizerOf({ config, metadata }),

@@ -25,7 +25,9 @@ export function jaasLogin(line: string): { readonly user: string; readonly passw
 }
 
 /** Returns the user name and password from `sasl.jaas.config`, or else from `sasl.username` and `sasl.password`. */
-export function saslLogin(config: ClientSecurityConfig): {
+export function saslLogin(config: {
+  get(name: 'sasl.jaas.config' | 'sasl.username' | 'sasl.password'): string;
+}): {
   readonly user: string;
   readonly password: string;
 } {

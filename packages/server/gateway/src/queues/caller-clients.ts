@@ -4,9 +4,15 @@
 // Contract: a client serves one identity, so no caller gets the permissions or quotas of another. It is charged
 // once, and closed when it is unused for a minute or when its memory is needed.
 
-import type { Caller, MemoryUse, ReleaseMemory } from '@tidemark/api';
+import {
+  namespaceOfCaller,
+  type Caller,
+  type MemoryUse,
+  type NodeContext,
+  type ReleaseMemory,
+} from '@tidemark/api';
 import { connect, type Tidemark } from '@tidemark/client';
-import { requireQueueName } from '@tidemark/client/internal';
+import { requireQueueName, userTransactionPrefix } from '@tidemark/client/internal';
 import { CALLER_CLIENT_BYTES, QUEUE_BYTES } from '../client-memory.ts';
 import type { GatewayContext } from '../context.ts';
 
@@ -16,6 +22,8 @@ const IDLE_MS = 60_000;
  * old one can be closed although a busy caller uses ever new queues.
  */
 const MAX_QUEUES = 1_000;
+
+export type CallerClientsContext = GatewayContext & Pick<NodeContext, 'metadata'>;
 
 interface CallerClient {
   readonly identity: string;
@@ -28,19 +36,24 @@ interface CallerClient {
 }
 
 export class CallerClients {
-  readonly #context: GatewayContext;
+  readonly #context: CallerClientsContext;
   /** The client that new users get, by identity. */
   readonly #current = new Map<string, CallerClient>();
   readonly #open = new Set<CallerClient>();
 
-  constructor(context: GatewayContext) {
+  constructor(context: CallerClientsContext) {
     this.#context = context;
   }
 
   /** `release` must be called once. Throws the error for the caller. */
   acquire(caller: Caller, queue: string, use: MemoryUse): { shared: Tidemark; release: () => void } {
     requireQueueName(queue);
-    const identity = JSON.stringify([caller.principal, caller.host, caller.clientId]);
+    const identity = JSON.stringify([
+      caller.principal,
+      caller.host,
+      caller.clientId,
+      this.#transactionPrefix(caller),
+    ]);
     const known = this.#current.get(identity);
     const isUsable = known !== undefined && (known.queues.size < MAX_QUEUES || known.queues.has(queue));
     const client = isUsable ? known : this.#connect(identity, caller, use);
@@ -68,12 +81,27 @@ export class CallerClients {
     await Promise.all([...this.#open].map((client) => this.#close(client, timeoutMs)));
   }
 
+  /** The IDs that a Node client of this user would have, so that the same ACLs and the same namespace cover them. */
+  #transactionPrefix(caller: Caller): string {
+    const namespace = namespaceOfCaller(this.#context.metadata.image.access, caller);
+    const prefix = userTransactionPrefix(caller.principal.replace(/^User:/, ''));
+    return typeof namespace === 'string' ? `${namespace}.${prefix}` : prefix;
+  }
+
   #connect(identity: string, caller: Caller, use: MemoryUse): CallerClient {
     const { clock, gateway, streamMemory } = this.#context;
     const releaseMemory = streamMemory.admit(caller, CALLER_CLIENT_BYTES, use);
     const { brokers, ...access } = gateway.connect(caller);
     const config = { 'client.id': caller.clientId };
-    const options = { ...access, clock, config, freesBuffers: true, onError: () => undefined };
+    const transactionPrefix = this.#transactionPrefix(caller);
+    const options = {
+      ...access,
+      clock,
+      config,
+      transactionPrefix,
+      freesBuffers: true,
+      onError: () => undefined,
+    };
     const tidemark = connect(brokers, options);
     const client: CallerClient = {
       identity,

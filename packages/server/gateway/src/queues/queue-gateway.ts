@@ -5,7 +5,7 @@ import { settledWithin } from '@tidemark/async';
 import type { Queue, Tidemark } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import type { GatewayContext } from '../context.ts';
-import { CallerClients } from './caller-clients.ts';
+import { CallerClients, type CallerClientsContext } from './caller-clients.ts';
 import { borrowQueueClient, type JobData, type QueueClientOptions } from './queue-client.ts';
 
 export const DEFAULT_SEND_TIMEOUT_MS = 30_000;
@@ -28,7 +28,7 @@ export class QueueGateway {
   readonly #pendingBytes = new Map<string, number>();
   #isClosed = false;
 
-  constructor(context: GatewayContext) {
+  constructor(context: CallerClientsContext) {
     this.#context = context;
     this.clients = new CallerClients(context);
   }
