@@ -1,6 +1,7 @@
 // The tree of commands. This folder contains only declarations. The implementations are in `../commands` and `../bench`.
 import { Command } from 'commander';
 import { NAMESPACED_COMMANDS, VERSION } from '@tidemark/core';
+import { declareAppCommands } from './app.ts';
 import { declareBenchCommands } from './bench.ts';
 import { declareBrokerCommands } from './broker.ts';
 import { declareClusterCommands } from './cluster.ts';
@@ -61,6 +62,7 @@ export function makeProgram(host: ProgramHost): Command {
   declareQuorumCommands(host, program);
   declareRestoreCommand(host, program);
   declareObjectsCommands(host, program);
+  declareAppCommands(host, program);
   declareSecurityCommands(host, program);
   declareNamespaceCommands(host, program);
   declareBenchCommands(host, program);

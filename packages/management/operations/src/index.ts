@@ -215,6 +215,13 @@ export { type HeaderView, type RecordView } from './records/record-view.ts';
 export { type RecordTransaction } from './records/transaction-outcome.ts';
 export { requireRecurring, rescheduleRecurring, runRecurring } from './schedules/recurring-records.ts';
 export { formatAccessReason } from './security/access-reason.ts';
+export { type Application } from './security/application-acls.ts';
+export { planApplication, setUpApplication } from './security/application-setup.ts';
+export {
+  findPasswordListeners,
+  type PasswordListener,
+  type PasswordListeners,
+} from './security/password-listeners.ts';
 export { namespaceContents, type NamespaceContents } from './security/namespace-contents.ts';
 export { generatePasswords, setPasswords, type GeneratedPassword } from './security/passwords.ts';
 export { describeSettings, planSettingChange } from './settings/settings.ts';

@@ -123,7 +123,12 @@ const replicaIds =
 const lookups: Readonly<Record<string, (admin: Admin) => Promise<readonly Candidate[]>>> = {
   topic: topicNames,
   '--topic': topicNames,
+  '--produce': topicNames,
+  '--consume': topicNames,
   queue: queueNames,
+  '--add-jobs': queueNames,
+  '--add-flows': queueNames,
+  '--work': queueNames,
   group: groupIds,
   '--group': groupIds,
   '--to-group': groupIds,

@@ -19,7 +19,10 @@ interface BindingOptions {
   readonly host?: string;
 }
 
-const columns: readonly Column<AclEntry>[] = [
+export const UNENFORCED_WARNING =
+  'WARNING: these ACLs have no effect, because no authorizer is configured; set authorizer.class.name=StandardAuthorizer on every node\n';
+
+export const aclColumns: readonly Column<AclEntry>[] = [
   { header: 'permission', cell: ({ permission }) => permission },
   { header: 'principal', cell: ({ principal }) => principal },
   { header: 'operation', cell: ({ operation }) => operation },
@@ -87,11 +90,9 @@ export async function addAcls(
     return acl;
   });
   const { unenforced } = await withAdmin(context.cluster, (admin) => admin.security.createAcls(acls));
-  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', acls, columns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', acls, aclColumns));
   if (unenforced) {
-    context.io.stderr.write(
-      'WARNING: these ACLs have no effect, because no authorizer is configured; set authorizer.class.name=StandardAuthorizer on every node\n',
-    );
+    context.io.stderr.write(UNENFORCED_WARNING);
   }
 }
 
@@ -106,7 +107,7 @@ export async function listAcls(
     );
     return lists.flat();
   });
-  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', found, columns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', found, aclColumns));
 }
 
 export async function removeAcls(
@@ -122,7 +123,7 @@ export async function removeAcls(
     for (const filter of filters) lists.push(...(await admin.security.deleteAcls(filter)));
     return lists;
   });
-  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', removed, columns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', removed, aclColumns));
 }
 
 interface TestOptions extends BindingOptions {
