@@ -13,8 +13,8 @@
 #   --profile scale    a fourth node, which is only a broker
 #   --profile tiered   an S3 store (SeaweedFS) for tiered topics and backups; first put STORE_URL=s3://tidemark into deploy/.env
 #
-# Ports are bound to 127.0.0.1, because anyone who can connect can administer the cluster. Set up TLS, authentication and ACLs before you
-# open them to others. docs/operations/security.md explains this for containers.
+# Ports are bound to 127.0.0.1, because anyone who can connect can administer the cluster. For a cluster with TLS, authentication and
+# ACLs, see docs/operations/production.md.
 name: tidemark
 
 x-node: &node

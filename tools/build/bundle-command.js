@@ -12,6 +12,8 @@ const BUILT = 'packages/cli/dist';
 const BUNDLE = `${BUILT}/bundle`;
 /** Native modules and modules that load files of their own. */
 const EXTERNAL = ['@bokuweb/zstd-wasm', '@node-rs/crc32', 'classic-level', 'lz4-napi', 'snappy', 'yaml'];
+/** Few tests need these, and they would make every start slower. */
+const RARELY_USED = ['@peculiar/x509', 'reflect-metadata'];
 /** The entry points of worker threads, with the package that has each one in its `imports`. */
 const THREADS = {
   'batch-thread': '@tidemark/broker',
@@ -25,7 +27,7 @@ const { metafile } = await build({
   ...COMMON,
   entryPoints: [`${BUILT}/run-command-line.js`],
   outfile: `${BUNDLE}/command.cjs`,
-  external: EXTERNAL,
+  external: [...EXTERNAL, ...RARELY_USED],
   define: { 'import.meta.url': 'importMetaUrl' },
   supported: { 'dynamic-import': false },
   banner: { js: "(function (module, require, importMetaUrl) { 'use strict';" },

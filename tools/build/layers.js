@@ -259,7 +259,7 @@ export const layers = {
   cli: {
     kind: 'edge',
     imports: ['core', 'config', 'record', 'async', 'net', 'client', 'operations', 'broker', 'launcher'],
-    libraries: ['commander', 'picocolors', 'yaml'],
+    libraries: ['@peculiar/x509', 'commander', 'picocolors', 'reflect-metadata', 'yaml'],
   },
   testing: { kind: 'edge', imports: ['launcher'], libraries: [] },
   simulation: {

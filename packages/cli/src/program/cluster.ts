@@ -9,6 +9,7 @@ import {
   withOutputOption,
   type ProgramHost,
 } from './command.ts';
+import { declareSetupCommands } from './setup.ts';
 
 export function declareClusterCommands(host: ProgramHost, program: Command): void {
   const cluster = program.command('cluster').description('Show and manage the cluster and its brokers');
@@ -85,6 +86,8 @@ Features and safeguards that need a new format start to work afterwards. All nod
       ),
     async () => (await import('../commands/cluster/upgrade.ts')).upgradeCluster,
   );
+
+  declareSetupCommands(host, cluster);
 
   const debug = program.command('debug').description('Collect diagnostics for a bug report');
   setLazyAction(

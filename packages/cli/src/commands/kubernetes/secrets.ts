@@ -4,8 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { subjectOf } from '@tidemark/net';
 import { usageFailure } from '../../exit.ts';
-
-const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
+import { usageProblem } from '../setup/certificate-checks.ts';
 
 /** Returns the subject of the nodes' certificate, which must be valid for `hosts`. */
 export function readNodeSubject(directory: string, hosts: readonly string[]): string {
@@ -17,17 +16,9 @@ export function readNodeSubject(directory: string, hosts: readonly string[]): st
   const missing = ['tls.crt', 'tls.key', 'ca.crt'].find((key) => !existsSync(join(directory, key)));
   if (missing !== undefined) throw invalid(`has no ${missing}`);
   const certificate = new X509Certificate(readFileSync(join(directory, 'tls.crt')));
-  const subject = subjectOf(certificate);
-  if (subject === '') throw invalid('has a certificate without a subject; give it a common name');
-  // Undefined if the certificate allows every usage.
-  if ((certificate.keyUsage as string[] | undefined)?.includes(CLIENT_AUTH_OID) === false) {
-    throw invalid(
-      'has a certificate without the usage "client auth", which nodes need to connect to each other',
-    );
-  }
-  const uncovered = hosts.find((host) => certificate.checkHost(host) === undefined);
-  if (uncovered !== undefined) throw invalid(`has a certificate that is not valid for ${uncovered}`);
-  return subject;
+  const problem = usageProblem(certificate, hosts);
+  if (problem !== undefined) throw invalid(`has a certificate ${problem}`);
+  return subjectOf(certificate);
 }
 
 /** Kubernetes keeps its own files under names that start with two dots. */

@@ -1,0 +1,106 @@
+// Implements `tidemark cluster add-host` and `replace-host`. They only write the folder of the new host. The
+// other nodes learn of it when it starts, so they need neither new files nor a restart.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { CommandContext } from '../../command-context.ts';
+import { usageFailure } from '../../exit.ts';
+import { LOCAL_PROFILE, setProfileBrokers } from '../../profiles/profile-file.ts';
+import { certifiedNames } from './certificate-authority.ts';
+import { openCertificateSource, type CertificateOptions } from './certificate-source.ts';
+import {
+  adminAddress,
+  archive,
+  composePath,
+  createFiles,
+  hostFolder,
+  readComposeFiles,
+  readTlsFile,
+  tlsFiles,
+} from './cluster-folder.ts';
+import type { ComposeFile, Host } from './compose-file.ts';
+import { parseHostName } from './host-names.ts';
+import { printNextSteps, startCommands } from './next-steps.ts';
+import { requirePeerTrust } from './peer-trust.ts';
+
+const hostNames = (files: readonly ComposeFile[]): readonly string[] => files.map(({ host }) => host.name);
+
+export async function addHost(
+  context: CommandContext,
+  [name]: readonly string[],
+  options: CertificateOptions,
+): Promise<undefined> {
+  const files = readComposeFiles(options.dir);
+  const last = files.at(-1)!;
+  const host = {
+    name: parseHostName(name!, hostNames(files)),
+    nodeId: last.host.nodeId + 1,
+    isController: false,
+  };
+  await writeHost(options, host, last, files);
+  return printNextSteps(
+    context,
+    [host],
+    [
+      `Wrote ${hostFolder(host)} for broker ${host.nodeId}, with the settings of ${last.host.name}. Start it:`,
+      startCommands([host]),
+      'Then move partitions to it:',
+      '  ./tidemark cluster rebalance --by disk',
+    ],
+  );
+}
+
+export async function replaceHost(
+  context: CommandContext,
+  [oldName, newName]: readonly string[],
+  options: CertificateOptions,
+): Promise<undefined> {
+  const files = readComposeFiles(options.dir);
+  const old = files.find(({ host }) => [host.name, String(host.nodeId)].includes(oldName!.toLowerCase()));
+  if (old === undefined) {
+    throw usageFailure(
+      `${oldName!} is not a host of the cluster`,
+      `name one of ${hostNames(files).join(', ')}`,
+    );
+  }
+  const host = { ...old.host, name: parseHostName(newName!, hostNames(files)) };
+  await writeHost(
+    options,
+    host,
+    old,
+    files.filter((file) => file !== old),
+  );
+  const archived = archive(options.dir, [hostFolder(old.host)]);
+  return printNextSteps(
+    context,
+    [host],
+    [
+      `Wrote ${hostFolder(host)} for node ${host.nodeId}, and moved ${hostFolder(old.host)} to ${archived}.`,
+      `Start the new host while ${old.host.name} is down. It copies its data from the other nodes:`,
+      startCommands([host]),
+    ],
+  );
+}
+
+/** The host gets the settings of `model`, and the additional names in its certificate. */
+async function writeHost(
+  options: CertificateOptions,
+  host: Host,
+  model: ComposeFile,
+  peers: readonly ComposeFile[],
+): Promise<void> {
+  const { dir } = options;
+  const source = await openCertificateSource(options);
+  const names = certifiedNames(readTlsFile(dir, model.host, 'node.crt'));
+  const identity = await source.node(
+    host,
+    names.filter((name) => name !== model.host.name),
+  );
+  requirePeerTrust(options, peers, identity, source.trusted);
+  const hosts = [...peers.map((peer) => peer.host), host].sort((a, b) => a.nodeId - b.nodeId);
+  createFiles(dir, {
+    [composePath(host)]: model.copyFor(host, hosts),
+    ...tlsFiles(host, identity, source.trusted),
+  });
+  const profile = join(dir, LOCAL_PROFILE);
+  if (existsSync(profile)) setProfileBrokers(profile, hosts.map(adminAddress));
+}

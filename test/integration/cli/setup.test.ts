@@ -1,0 +1,214 @@
+// The files of `tidemark cluster init` and the commands that change them. `make suite NAME=hosts` runs them.
+import { spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { expect } from 'chai';
+import { parse } from 'yaml';
+import { Interruption, runCommandLine } from '@tidemark/cli';
+import {
+  brokerConfigs,
+  brokerListeners,
+  describeProblems,
+  isTls,
+  listenerProtocol,
+  requiresAuthentication,
+  resolveConfig,
+} from '@tidemark/config';
+import { Authority, type CertificateSpec } from '../certificates.ts';
+
+interface Compose {
+  name: string;
+  services: { node: { image: string; environment: Record<string, string | number>; ports: string[] } };
+}
+
+describe('the files of a cluster on several hosts', () => {
+  let root: string;
+  let folder: string;
+  before(() => (root = fs.mkdtempSync(join(tmpdir(), 'tidemark-setup-'))));
+  beforeEach(() => (folder = fs.mkdtempSync(join(root, 'cluster-'))));
+  after(() => fs.rmSync(root, { recursive: true }));
+
+  const read = (file: string): string => fs.readFileSync(join(folder, file), 'utf8');
+  const compose = (host: string) => parse(read(`hosts/${host}/compose.yaml`)) as Compose;
+  const certificate = (host: string) => new X509Certificate(read(`hosts/${host}/tls/node.crt`));
+  const snapshot = (): Record<string, string> =>
+    Object.fromEntries(
+      fs
+        .readdirSync(folder, { recursive: true, encoding: 'utf8' })
+        .filter((file) => fs.statSync(join(folder, file)).isFile())
+        .map((file) => [file, read(file)]),
+    );
+
+  function config(host: string) {
+    const variables = Object.entries(compose(host).services.node.environment);
+    const environment = Object.fromEntries(variables.map(([name, value]) => [name, String(value)]));
+    const resolved = resolveConfig(brokerConfigs, { environment });
+    return resolved.ok ? resolved.config : expect.fail(describeProblems(resolved.problems));
+  }
+
+  async function cluster(line: string, expectedCode = 0, environment = {}): Promise<string> {
+    const output = new PassThrough();
+    const io = { stdin: new PassThrough().end(), stdout: output, stderr: output, environment };
+    const code = await runCommandLine(
+      ['cluster', ...line.split(' '), '--dir', folder],
+      io,
+      new Interruption(),
+    );
+    const printed = await text(output.end());
+    expect(code, printed).to.equal(expectedCode);
+    return printed;
+  }
+
+  async function expectRefused(line: string, message: string): Promise<void> {
+    const before = snapshot();
+    expect(await cluster(line, 2)).to.contain(message);
+    expect(snapshot()).to.deep.equal(before);
+  }
+
+  it('require TLS and a login on every port that other machines reach', async () => {
+    await cluster('init --hosts a,b,c');
+    const settings = config('b');
+    const open = brokerListeners(settings).filter(
+      ({ name }) => !isTls(listenerProtocol(settings, name)) || !requiresAuthentication(settings, name),
+    );
+    expect(open.map(({ port }) => port)).to.deep.equal([9292]);
+    expect(compose('b').services.node.ports.find((port) => port.endsWith(':9292'))).to.contain('127.0.0.1');
+    expect(settings.get('authorizer.class.name')).to.equal('StandardAuthorizer');
+    expect(settings.get('cluster.id')).to.equal(config('c').get('cluster.id'));
+  });
+
+  it('are private, and give a host no key but its own', async () => {
+    await cluster('init --hosts a,b,c');
+    const files = Object.keys(snapshot()).filter((file) => file !== 'ca.pem');
+    for (const file of files) expect(fs.statSync(join(folder, file)).mode & 0o077, file).to.equal(0);
+    const keys = files.filter((file) => read(file).includes('PRIVATE KEY'));
+    expect(keys.filter((file) => file.startsWith('hosts/a/'))).to.deep.equal(['hosts/a/tls/node.key']);
+    expect(new Set(keys.map(read)).size).to.equal(5);
+  });
+
+  it('are not overwritten, or written for hosts that cannot work', async () => {
+    await expectRefused('init --hosts a,b', 'needs 3 hosts');
+    await expectRefused('init --hosts a,b,A', 'already a host');
+    await expectRefused('init --hosts a,b,127.0.0.1', 'cannot reach');
+    for (const name of ['../c', 'c:9290', '-c', '10.0.0.256', ''])
+      await expectRefused(`init --hosts a,b,${name}`, 'neither');
+    expect(await cluster('init --hosts a,b,c', 2, { KAFKA_LOG_DIR: folder })).to.contain('-w /work');
+    await expectRefused('add-host d', 'no hosts');
+    await cluster('init --hosts a,b,c');
+    await expectRefused('init --hosts d,e,f', 'already exists');
+    await expectRefused('add-host c', 'already a host');
+    await expectRefused('replace-host d e', 'a, b, c');
+  });
+
+  it('pass edited settings on to new hosts, but the rack only to a successor', async () => {
+    await cluster('init --hosts a,b,c --alt-names proxy');
+    const added = '$&\n      TIDEMARK_NUM_PARTITIONS: 7\n      TIDEMARK_BROKER_RACK: east';
+    fs.writeFileSync(
+      join(folder, 'hosts/c/compose.yaml'),
+      read('hosts/c/compose.yaml').replace('environment:', added),
+    );
+    const { name } = compose('c');
+    await cluster('replace-host c 10.0.0.4');
+    await cluster('add-host e');
+
+    const names = [
+      'node.id',
+      'process.roles',
+      'broker.rack',
+      'num.partitions',
+      'controller.quorum.voters',
+    ] as const;
+    const values = (host: string) => names.map((each) => String(config(host).get(each)));
+    const voters = '1@a:9291,2@b:9291,3@10.0.0.4:9291';
+    expect(values('10.0.0.4')).to.deep.equal(['3', 'broker,controller', 'east', '7', voters]);
+    expect(values('e')).to.deep.equal(['4', 'broker', '', '7', voters]);
+    expect(config('e').get('advertised.listeners')).to.contain('PEER://e:9291');
+    expect(compose('10.0.0.4').name).not.to.equal(name);
+    expect(certificate('10.0.0.4').subjectAltName).to.equal('IP Address:10.0.0.4, DNS:proxy');
+    expect(read('tidemark.profile')).to.contain('=a:9294,b:9294,10.0.0.4:9294,e:9294\n');
+  });
+
+  it('keep the names, the authority and the old files when certificates are renewed', async () => {
+    await cluster('init --hosts a,b,c --alt-names 10.0.0.9 --days 1');
+    const before = snapshot();
+    const authority = new X509Certificate(read('ca.pem'));
+    await cluster('renew-certificates --days 99999');
+    expect(certificate('a').subjectAltName).to.equal('DNS:a, IP Address:10.0.0.9');
+    expect(certificate('a').verify(authority.publicKey)).to.equal(true);
+    expect(certificate('a').validTo).to.equal(authority.validTo);
+    expect(read('admin.key')).not.to.equal(before['admin.key']);
+
+    await expectRefused('renew-certificates --new-authority', 'add -y');
+    await cluster('renew-certificates --new-authority -y');
+    expect(certificate('a').verify(authority.publicKey)).to.equal(false);
+    expect(Object.values(snapshot())).to.include.members(Object.values(before));
+    fs.writeFileSync(join(folder, 'ca.key'), before['ca.key']!);
+    await expectRefused('add-host d', 'does not match its key');
+  });
+
+  it('take the certificates of the operator only if the nodes will accept them @extended', async () => {
+    const own = fs.mkdtempSync(join(root, 'own-'));
+    const [authority, other] = [new Authority(own, 'ca'), new Authority(own, 'other')];
+    const supply = (name: string, spec: Partial<CertificateSpec> = {}, issuer = authority): void => {
+      const files = issuer.issue({ commonName: `broker-${name}`, names: [name], ...spec });
+      fs.renameSync(files.certificate, join(own, `${name}.crt`));
+      fs.renameSync(files.key, join(own, `${name}.key`));
+    };
+    const option = `--certificates ${own}`;
+    const init = `init --hosts a,b,c ${option}`;
+    for (const name of ['a', 'b', 'd']) supply(name);
+    supply('admin', { commonName: 'ann' });
+    await expectRefused(init, 'c.crt does not exist');
+    supply('c', { names: ['elsewhere'] });
+    await expectRefused(init, 'not valid for c');
+    supply('c', { validFromDays: -2, validToDays: -1 });
+    await expectRefused(init, 'not valid now');
+    supply('c', {}, other);
+    await expectRefused(init, 'complete chain');
+    supply('c');
+    await cluster(init);
+    expect(config('a').get('super.users')).to.equal('User:CN=ann,O=Test;User:superuser');
+    await expectRefused('add-host d', 'ca.key does not exist');
+    await expectRefused(`add-host d ${option}`, 'node.principals is');
+
+    fs.rmSync(folder, { recursive: true });
+    await cluster(`${init} --node-principals User:CN=broker-*`);
+    await cluster(`add-host d ${option}`);
+
+    // The nodes must trust a second authority before one of them gets a certificate from it.
+    fs.appendFileSync(authority.file, fs.readFileSync(other.file));
+    supply('d', {}, other);
+    await expectRefused(`renew-certificates ${option}`, 'authorities differ');
+    supply('d');
+    await cluster(`renew-certificates ${option}`);
+    supply('d', {}, other);
+    await cluster(`renew-certificates ${option}`);
+    supply('admin', { commonName: 'bob' });
+    await expectRefused(`renew-certificates ${option}`, 'super.users is');
+  });
+
+  it('update one host at a time, and stop at the first failure', async () => {
+    await cluster('init --hosts a,b,c');
+    const bin = fs.mkdtempSync(join(root, 'bin-'));
+    const calls = { tidemark: 'call="check ${!#}"', ssh: 'cat >/dev/null; call="apply $1"' };
+    for (const [name, call] of Object.entries(calls)) {
+      const script = `#!/usr/bin/env bash\n${call}; echo "$call"; [ "$call" != "$FAIL" ]`;
+      fs.writeFileSync(join(bin, name), script, { mode: 0o755 });
+    }
+    const update = (failing: string, ...args: string[]) => {
+      const env = { PATH: `${bin}:${process.env['PATH']!}`, FAIL: failing };
+      const { status, stdout } = spawnSync(join(folder, 'update-hosts.sh'), args, { env, encoding: 'utf8' });
+      return [status, stdout.match(/^(check|apply) .*/gm)?.join(', ')];
+    };
+    expect(update('check 2')).to.deep.equal([1, 'check 1, apply a, check 2']);
+    expect(update('apply a')).to.deep.equal([1, 'check 1, apply a']);
+    expect(update('', '--certificates')).to.deep.equal([0, 'apply a, apply b, apply c']);
+    expect(update('', '--image', 'example.com/tidemark:2', 'c')).to.deep.equal([0, 'check 3, apply c']);
+    expect(compose('c').services.node.image).to.equal('example.com/tidemark:2');
+    expect(compose('b').services.node.image).to.equal('tidemark:local');
+  });
+});
