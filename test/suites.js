@@ -11,6 +11,7 @@ await runProgram({
     'follower-reads': () => import('./follower-reads/scenario.ts'),
     fuzz: () => import('../packages/server/kafka/test/fuzz.ts'),
     'grpc-pipeline': () => import('./deploy/grpc-pipeline/scenario.js'),
+    hosts: () => import('./deploy/hosts/scenario.js'),
     kubernetes: () => import('./deploy/kubernetes/scenario.js'),
     monitoring: () => import('./deploy/monitoring/scenario.js'),
     proxies: () => import('./proxies/scenario.ts'),
