@@ -20,7 +20,7 @@ const FOLDERS = [
 ];
 const BUILD_OUTPUT = /(^|\/)(node_modules|dist|target)(\/|$)/;
 const CODE_BLOCK = /^ *```[^]*?^ *```$/gm;
-const SOURCE_FILE = /(\.(ts|c?js|json|ya?ml|sh|proto|md)|file|\.ci\/run)$/;
+const SOURCE_FILE = /(\.(ts|c?js|json|ya?ml|sh|proto|md)|[A-Z]\w+file|\.ci\/run)$/;
 
 /** All files and folders below `folder`, from the root of the repository. */
 function pathsIn(folder: string): string[] {
