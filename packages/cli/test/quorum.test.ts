@@ -154,6 +154,7 @@ describe('cluster info and cluster health', () => {
       nodeId: 2,
       controllerId: -1,
       metadataOffset: 9,
+      notes: [],
       reasons: [
         {
           severity: 'critical',
@@ -164,7 +165,7 @@ describe('cluster info and cluster health', () => {
         },
         {
           severity: 'warning',
-          what: 'fenced-brokers',
+          what: 'unavailable-nodes',
           detail: 'a\u001b[2Jb',
           remedy: 'restart them',
           command: '',
@@ -193,6 +194,7 @@ SOURCE      node 2, which is not the controller
       nodeId: 2,
       controllerId: 2,
       metadataOffset: 9,
+      notes: [],
       reasons: [],
     };
     expect(healthView(health).join('')).to.equal('HEALTH      ok\nCONTROLLER  2\n');

@@ -205,9 +205,7 @@ describe('cluster operations @extended', () => {
       await node.start();
       await eventually('all voters and brokers back', async () => {
         const { reasons } = await admin.cluster.health({ timeoutMs: 2_000 });
-        return (
-          reasons.every(({ what }) => what !== 'silent-voters' && what !== 'fenced-brokers') || undefined
-        );
+        return reasons.every(({ what }) => what !== 'unavailable-nodes') || undefined;
       });
     }
     process.stdout.write(`      ${figures('SIGTERM to exit', stopMs)}\n`);

@@ -24,7 +24,7 @@ export function declareClusterCommands(host: ProgramHost, program: Command): voi
   setLazyAction(
     host,
     withClusterOptions(cluster.command('health'))
-      .description('Check brokers, partitions and controllers and suggest fixes; exit code 3 if unhealthy')
+      .description('Check nodes, links, addresses and partitions and suggest fixes; exit code 3 if unhealthy')
       .option('-w, --watch', 'print the result again when it changes, until Ctrl-C'),
     async () => (await load()).clusterHealth,
   );

@@ -12,6 +12,7 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { quorumWaitMs } from '../settings/admin-settings.ts';
 import type { AdminContext } from './admin-context.ts';
 import type { ClusterDescription } from './admin-types.ts';
+import { checkReachability, findBrokerWithController } from './broker-reachability.ts';
 import {
   closeConnection,
   listConnections,
@@ -160,7 +161,10 @@ export class ClusterCalls {
     return response.leaderId;
   }
 
-  /** Lists problems of the cluster and suggested fixes. Throws only if no node responds. */
+  /**
+   * Lists problems of the cluster and suggested fixes, including brokers that this client cannot reach.
+   * Throws only if no node responds.
+   */
   async health(options: AdminReadOptions = {}): Promise<ClusterHealth> {
     if (options.allowStale === true) return this.#health(options);
     try {
@@ -183,16 +187,30 @@ export class ClusterCalls {
 
   async #health({ allowStale = false, timeoutMs }: AdminReadOptions): Promise<ClusterHealth> {
     const request = { allowStale, timeoutMs: quorumWaitMs(this.#context.settings, timeoutMs) };
-    const response = await this.#context.any.read(clusterService.DescribeClusterHealth, request, timeoutMs);
-    const { error, reasons, ...rest } = response;
+    const { any } = this.#context;
+    let response = await any.read(clusterService.DescribeClusterHealth, request, timeoutMs);
+    if (!allowStale && response.controllerId < 0) {
+      // The responding node may be the only one that is cut off from the controller.
+      const other = await findBrokerWithController(this.#context);
+      if (other !== undefined)
+        response = await other.unary(clusterService.DescribeClusterHealth, request, {
+          timeoutMs: timeoutMs ?? this.#context.settings.requestTimeoutMs,
+        });
+    }
+    const { error, reasons, reachableBrokerIds, ...rest } = response;
     throwFromDetail(error);
+    const own = await checkReachability(this.#context, reachableBrokerIds, timeoutMs);
     return {
       ...rest,
-      reasons: reasons.map(({ severity, ...reason }) => ({
-        // Treat severities of newer versions as critical.
-        severity: severity === 'HEALTH_SEVERITY_WARNING' ? 'warning' : 'critical',
-        ...reason,
-      })),
+      healthy: rest.healthy && own.reasons.length === 0,
+      notes: [...rest.notes, ...own.notes],
+      reasons: reasons
+        .map(({ severity, ...reason }): HealthReasonInfo => ({
+          // Treat severities of newer versions as critical.
+          severity: severity === 'HEALTH_SEVERITY_WARNING' ? 'warning' : 'critical',
+          ...reason,
+        }))
+        .concat(own.reasons),
     };
   }
 

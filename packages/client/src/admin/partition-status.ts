@@ -62,7 +62,7 @@ export function partitionStatuses(
       ...partition,
       topic: name,
       topicId,
-      minInsyncReplicas: minimumOf(entries, partition.replicas.length),
+      minInsyncReplicas: requiredInSyncReplicas(entries, partition.replicas.length),
       uncleanElection: entries.some(
         (entry) => entry.name === 'unclean.leader.election.enable' && entry.value === 'true',
       ),
@@ -75,7 +75,7 @@ export function partitionStatuses(
  * The same rule as in the brokers: the configured value, limited to the number of replicas. The default is 2 with three or more replicas,
  * otherwise 1.
  */
-function minimumOf(entries: ConfigDescription['entries'], replicaCount: number): number {
+export function requiredInSyncReplicas(entries: ConfigDescription['entries'], replicaCount: number): number {
   const entry = entries.find(({ name }) => name === 'min.insync.replicas');
   if (entry === undefined || entry.source === 'default') return replicaCount >= 3 ? 2 : 1;
   return Math.min(Number(entry.value), replicaCount);

@@ -95,11 +95,11 @@ export type HealthSeverityName = 'critical' | 'warning';
 
 export interface HealthReasonInfo {
   readonly severity: HealthSeverityName;
-  /** Stable name for scripts, such as `offline-partitions` or `silent-voters`. */
+  /** Stable name for scripts, such as `offline-partitions` or `unavailable-nodes`. */
   readonly what: string;
   readonly detail: string;
   readonly remedy: string;
-  /** Suggested command to run next. */
+  /** Suggested command to run next. Empty if none helps. */
   readonly command: string;
 }
 
@@ -107,6 +107,8 @@ export interface ClusterHealth {
   readonly healthy: boolean;
   /** Stopped nodes first, then their consequences, the critical ones first. */
   readonly reasons: readonly HealthReasonInfo[];
+  /** What could not be checked. A note is not a problem. */
+  readonly notes: readonly string[];
   /** False if the active controller did not respond. Checks that need its state were skipped then. */
   readonly complete: boolean;
   /** The node that responded. */

@@ -47,6 +47,10 @@ export class Connections {
     });
   }
 
+  get bootstrap(): readonly string[] {
+    return this.#options.bootstrap;
+  }
+
   get closed(): boolean {
     return this.#closed;
   }

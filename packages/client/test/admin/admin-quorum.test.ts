@@ -246,7 +246,12 @@ describe('admin requests to an unhealthy cluster', () => {
 
   it('get the health from another node if the controller does not respond, and report that as critical', async () => {
     const gone = { leaderId: 9, host: '127.0.0.1', port: 1 };
-    const fenced = { severity: 'HEALTH_SEVERITY_WARNING', what: 'fenced-brokers', detail: 'd', remedy: 'r' };
+    const fenced = {
+      severity: 'HEALTH_SEVERITY_WARNING',
+      what: 'unavailable-nodes',
+      detail: 'd',
+      remedy: 'r',
+    };
     node.responses['DescribeClusterHealth'] = ({ allowStale }) =>
       allowStale === true
         ? { healthy: false, reasons: [fenced], nodeId: 1, controllerId: 9 }
@@ -255,7 +260,7 @@ describe('admin requests to an unhealthy cluster', () => {
     expect(health.healthy).to.equal(false);
     expect(health.reasons.map(({ what, severity }) => `${severity} ${what}`)).to.deep.equal([
       'critical controller-unreachable',
-      'warning fenced-brokers',
+      'warning unavailable-nodes',
     ]);
   });
 

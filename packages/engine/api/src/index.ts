@@ -9,8 +9,10 @@ export { jobDeliveryId, watcherToken, workerToken } from './public/queue-tokens.
 export { ownerPolicy } from './access/owner-policy.ts';
 export type { ClientConnection } from './connections/client-connection.ts';
 export { ClientConnections } from './connections/client-connections.ts';
+export { CERTIFICATE_WARNING_MS } from './health/certificate-reasons.ts';
+export { serveSurveys, surveyCluster } from './health/cluster-survey.ts';
+export type { CertificateValidity, ListenerInspector, ProbeResult } from './health/node-report.ts';
 export type { ReleaseMemory } from './memory/memory-part.ts';
-export { serveMemoryRejections } from './memory/refusing-brokers.ts';
 export { STREAM_BYTES, STREAM_MEMORY_SHARES, StreamMemory, type MemoryUse } from './memory/stream-memory.ts';
 export {
   defineStream,
@@ -45,7 +47,7 @@ export { forwardedRequests, requestOfRpc } from './request-table.ts';
 export { runRequest, type OnDenied } from './run-request.ts';
 export { TrafficMeter, type TrafficTotals } from './traffic/traffic-meter.ts';
 export { IN_PROCESS_ENDPOINT } from './requests/cluster/metadata-responses.ts';
-export { partitionHealth, type PartitionHealth } from './requests/cluster/partition-health.ts';
+export { partitionHealth, type PartitionHealth } from './health/partition-health.ts';
 export { checkDuplicates } from './requests/duplicate-limit.ts';
 export { mayRepeatPartition } from './requests/partition-validation.ts';
 export {

@@ -9,6 +9,7 @@ import type { Codecs } from '@tidemark/record';
 import type { ReplicaManager } from '@tidemark/replica';
 import type { Authorizer } from './access/authorizer.ts';
 import type { ClientConnections } from './connections/client-connections.ts';
+import type { ClusterSurvey, ListenerInspector } from './health/node-report.ts';
 import type { StreamMemory } from './memory/stream-memory.ts';
 import type { ActivityHistory, RequestLogger, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
 import type { PublicCalls } from './public/public-calls.ts';
@@ -47,6 +48,10 @@ export interface NodeContext {
   readonly publicCalls: PublicCalls;
   /** Undefined if the node has no real disk. Rejects with the file system's error. */
   readonly logDirSpace?: (() => Promise<LogDirSpace>) | undefined;
+  /** Undefined if the node has no real sockets. */
+  readonly listenerInspector?: ListenerInspector;
+  /** Collects the health reports of all nodes. */
+  readonly surveyCluster?: (timeoutMs: number) => Promise<ClusterSurvey>;
   /** Returns the address in the notation in which callers' addresses are compared with ACLs, or undefined if it is no IP address. */
   readonly canonicalAddress: (address: string) => string | undefined;
   readonly metrics: RequestMetrics;

@@ -33,6 +33,8 @@ export interface ApiCall {
 export interface ForwardingFields<Request, Response> {
   readonly timeout: FieldOf<Request, number>;
   readonly error: ErrorField<Response>;
+  /** The time after which the request counts as lost and is sent again. Default: one second. */
+  readonly attemptMs?: number;
 }
 
 export const forwardToController = { timeout: 'timeoutMs', error: 'error' } as const;

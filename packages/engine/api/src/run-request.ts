@@ -109,7 +109,9 @@ async function orForwarded<Request, Response>(
   if (!isElsewhere) return response;
   const bytes = encodeUtf8(JSON.stringify(request));
   const timeoutMs = requestTimeoutOf({ timeoutMs: fieldOf<Request, number>(request, fields.timeout) });
-  const forwarded = await context.metadata.forward(name, bytes, timeoutMs);
+  const forwarded = await context.metadata.forward(name, bytes, timeoutMs, fields.attemptMs);
+  // A controller that is still starting serves no forwarded requests. The client retries after NOT_CONTROLLER.
+  if (isFailure(forwarded) && forwarded.error === 'UNSUPPORTED_VERSION') return response;
   if (isFailure(forwarded)) return errorResponse(fields.error, quorumError(context, forwarded));
   return JSON.parse(decodeUtf8(forwarded.response)) as Response;
 }

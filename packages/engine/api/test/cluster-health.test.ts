@@ -1,17 +1,17 @@
 import { expect } from 'chai';
 import type { BrokerId, PartitionIndex } from '@tidemark/core';
-import {
-  MAX_OBSERVER_LAG,
-  healthReasons,
-  type HealthReason,
-} from '../src/requests/cluster/cluster-health.ts';
-import { partitionHealth } from '../src/requests/cluster/partition-health.ts';
+import { clusterHealth } from '../src/health/cluster-health.ts';
+import type { HealthInputs, HealthReason } from '../src/health/health-reason.ts';
+import { partitionHealth } from '../src/health/partition-health.ts';
+import { MAX_OBSERVER_LAG } from '../src/health/quorum-reasons.ts';
 import type { QuorumStatus } from '../src/requests/quorum/quorum-context.ts';
 import { configOf, imageOf, progress, quorumOf, replica, type ImageScenario } from './quorum-scenario.ts';
 
 const config = configOf();
 const calm = quorumOf({ voterIds: [1, 2, 3], replicas: [progress(2, 110, 5), progress(3, 110, 5)] });
 const allUp: ImageScenario = { brokers: [{ id: 1 }, { id: 2 }, { id: 3 }] };
+
+const healthReasons = (inputs: HealthInputs) => clusterHealth(inputs).reasons;
 
 function reasons(scenario: ImageScenario, quorum: QuorumStatus = calm, self = 1): readonly HealthReason[] {
   return healthReasons({ self: replica(self), image: imageOf(scenario), quorum, config });
@@ -50,7 +50,7 @@ describe('cluster health', () => {
       });
     expect(whats(withHang(allUp))).to.deep.equal(['critical hanging-disks']);
     const replaced = withHang({ brokers: [{ id: 1 }, { id: 2, fenced: true }, { id: 3 }] });
-    expect(whats(replaced)).to.deep.equal(['warning hanging-disks', 'warning fenced-brokers']);
+    expect(whats(replaced)).to.deep.equal(['warning hanging-disks', 'warning unavailable-nodes']);
     expect(replaced[0]!.detail).to.equal('1 node with a disk that does not respond: 2');
   });
 
@@ -151,23 +151,23 @@ describe('cluster health', () => {
     };
     const quorum = quorumOf({ voterIds: [1, 2, 3], replicas: [progress(2, 110, 5), progress(3, 50, 2_001)] });
     expect(whats(reasons(scenario, quorum))).to.deep.equal([
-      'warning fenced-brokers',
-      'warning silent-voters',
+      'warning unavailable-nodes',
       'critical offline-partitions',
-      'warning quorum-at-risk',
-      'warning under-replicated-partitions',
     ]);
   });
 
   it('reports brokers without a heartbeat, and suggests unregistering them only if they have no replicas', () => {
-    const [reason] = reasons({ brokers: [{ id: 1 }, { id: 2, fenced: true }, { id: 3 }] });
-    expect(reason).to.include({ what: 'fenced-brokers', detail: '1 broker without a heartbeat: 2' });
-    expect(reason?.command, 'it has no replicas').to.equal('tidemark cluster unregister --id 2');
+    const [reason] = reasons({ brokers: [...allUp.brokers, { id: 4, fenced: true }] });
+    expect(reason).to.include({ what: 'unavailable-nodes', detail: 'node 4 does not respond' });
+    expect(reason?.command, 'it has no replicas').to.equal('tidemark cluster unregister --id 4');
     const holds = {
-      brokers: [{ id: 1 }, { id: 2, fenced: true }],
-      topics: { orders: [{ replicas: [1, 2], isr: [1], leader: 1 }] },
+      brokers: [...allUp.brokers, { id: 4, fenced: true }],
+      topics: { orders: [{ replicas: [1, 2, 4], isr: [1, 2], leader: 1 }] },
     };
-    const needed = reasons(holds).find(({ what }) => what === 'fenced-brokers');
+    const needed = reasons(holds).find(({ what }) => what === 'unavailable-nodes');
+    expect(needed?.detail).to.contain(
+      'If another broker fails, writes with acks=all stop in up to 1 partition',
+    );
     expect(needed?.command).to.equal('tidemark cluster info');
   });
 });
@@ -176,22 +176,23 @@ describe('quorum health', () => {
   it('is at risk with one of three voters silent', () => {
     const quorum = quorumOf({ voterIds: [1, 2, 3], replicas: [progress(2, 110, 5), progress(3, 50, 2_001)] });
     const found = reasons(allUp, quorum);
-    expect(whats(found)).to.deep.equal(['warning silent-voters', 'warning quorum-at-risk']);
-    expect(found[0]?.detail).to.equal('1 voter of 3 has not responded for 2000 ms: 3');
-    expect(found[0]?.command, 'it may only have been killed').to.equal('tidemark quorum status');
-    expect(found[1]?.detail).to.contain('2 of 3 voters respond');
+    expect(whats(found)).to.deep.equal(['warning unavailable-nodes']);
+    expect(found[0]?.detail).to.equal(
+      'node 3 does not respond. If node 1 or 2 fails too, the controllers lose their majority, and all writes stop',
+    );
   });
 
   it('is not at risk with one of five voters silent', () => {
     const replicas = [2, 3, 4].map((id) => progress(id, 110, 5));
     const found = reasons(allUp, quorumOf({ voterIds: [1, 2, 3, 4, 5], replicas }));
-    expect(whats(found)).to.deep.equal(['warning silent-voters']);
+    expect(whats(found)).to.deep.equal(['warning unavailable-nodes']);
+    expect(found[0]?.detail).to.equal('node 5 does not respond');
   });
 
   it('reports a lost majority before the leader steps down', () => {
     const replicas = [progress(2, 50, 9_000), progress(3, 50, 9_000)];
     expect(whats(reasons(allUp, quorumOf({ voterIds: [1, 2, 3], replicas })))).to.deep.equal([
-      'critical silent-voters',
+      'critical unavailable-nodes',
     ]);
   });
 

@@ -365,7 +365,9 @@ describe('DescribeClusterHealth', () => {
       reasons: [],
       controllerId: 1,
     });
-    expect((await send(follower())).error).to.deep.include({ name: 'NOT_CONTROLLER' });
+    expect((await send(follower())).error?.message, 'it is forwarded').to.contain(
+      'the leader is unreachable',
+    );
     expect(await send(follower(), true)).to.deep.include({ error: null, complete: false, nodeId: 2 });
   });
 

@@ -6,6 +6,7 @@ import {
   ImageBuilder,
   MetadataImage,
   type ControllerCommand,
+  type Endpoint,
   type LeaderId,
   type MetadataRecord,
   type ResponseTo,
@@ -75,6 +76,7 @@ export interface ImageScenario {
     readonly fenced?: boolean;
     readonly leaving?: boolean;
     readonly hostId?: string;
+    readonly endpoints?: readonly Endpoint[];
   }[];
   readonly topics?: Readonly<Record<string, readonly ScenarioPartition[]>>;
   readonly configs?: Readonly<Record<string, Readonly<Record<string, string>>>>;
@@ -86,7 +88,7 @@ const brokerIds = (ids: readonly number[]) => ids as readonly BrokerId[];
 
 function* recordsOf({ brokers = [], topics = {}, configs = {} }: ImageScenario): Generator<MetadataRecord> {
   yield { type: 'featureLevel', feature: 'metadata.version', level: 1 };
-  for (const { id, fenced = false, leaving = false, hostId } of brokers) {
+  for (const { id, fenced = false, leaving = false, hostId, endpoints } of brokers) {
     const brokerId = id as BrokerId;
     const brokerEpoch = (100 + id) as BrokerEpoch;
     yield {
@@ -94,7 +96,7 @@ function* recordsOf({ brokers = [], topics = {}, configs = {} }: ImageScenario):
       brokerId,
       brokerEpoch,
       incarnationId: directory(id, 1),
-      endpoints: [
+      endpoints: endpoints ?? [
         { name: 'CLIENT', host: `host-${id}`, port: 9290 },
         { name: 'CLIENT_OUT', host: `out-${id}`, port: 19290 },
         { name: 'PEER', host: `host-${id}`, port: 9291 },

@@ -355,8 +355,19 @@ export class MetadataNode {
    * Forwards a client request to the leader on any node (like Kafka's envelope, KIP-590). Only for reads, because it retries. Same errors
    * as `submit`, all safe to retry, and UNSUPPORTED_VERSION if the leader does not know the method.
    */
-  forward(method: string, request: Uint8Array, timeoutMs: number): Promise<ForwardedResponse | Failure> {
-    return this.#toController.forward(method, request, timeoutMs, () => this.#handleLocally(method, request));
+  forward(
+    method: string,
+    request: Uint8Array,
+    timeoutMs: number,
+    attemptMs?: number,
+  ): Promise<ForwardedResponse | Failure> {
+    return this.#toController.forward(
+      method,
+      request,
+      timeoutMs,
+      () => this.#handleLocally(method, request),
+      attemptMs,
+    );
   }
 
   /** Responds to a forwarded request if this node has become the leader in the meantime. */

@@ -12,7 +12,8 @@ import {
   isBrokerContext,
   maxThrottledBytes,
   ownerPolicy,
-  serveMemoryRejections,
+  serveSurveys,
+  surveyCluster,
   StreamMemory,
   PublicCalls,
   RecordWriters,
@@ -52,7 +53,7 @@ export interface ServingNode extends Pick<OpenNode, 'self' | 'clusterId' | 'code
 /** The parts of the process that request handlers need. */
 export type ServingProcess = Pick<
   ProcessContext,
-  'config' | 'clock' | 'tracing' | 'log' | 'metrics' | 'onFatal' | 'logDirSpace'
+  'config' | 'clock' | 'tracing' | 'log' | 'metrics' | 'onFatal' | 'logDirSpace' | 'listenerInspector'
 > & {
   /** Only a server without gRPC services may lack it. */
   readonly peerCalls?: GatewayPeers;
@@ -79,9 +80,12 @@ export class RequestServer {
       fetches: new SharedFetches(),
       commits: new CommitPacer(process.clock),
     };
-    this.context = contextOf(node, process, gateway, this.#closing.signal);
+    this.context = {
+      ...contextOf(node, process, gateway, this.#closing.signal),
+      surveyCluster: (timeoutMs) => surveyCluster(this.context, timeoutMs),
+    };
     node.metadata.serveForwarded(forwardedRequests(this.context));
-    if (process.peerCalls !== undefined) serveMemoryRejections(this.context);
+    if (process.peerCalls !== undefined) serveSurveys(this.context);
     this.security = new NodeSecurity(this.context, verifyToken);
   }
 

@@ -111,13 +111,18 @@ function testDeadBroker(test: ConsoleTest): void {
     const { page } = ui;
     await admin.topics.create({ name: 'depot-scans', assignments: [[3]] });
     await admin.topics.create({ name: 'depot-routes', assignments: [[1, 2, 3]] });
+    await admin.topics.create({
+      name: 'depot-bills',
+      assignments: [[1, 2, 3]],
+      configs: { 'min.insync.replicas': '3' },
+    });
     await ui.open('overview');
     await ui.see('The cluster is healthy');
     await cluster.node(3).kill();
     try {
       const problems = page.getByRole('region', { name: 'Health' }).getByRole('listitem');
-      await ui.see('1 broker without a heartbeat: 3', problems.first());
-      await ui.see('restart them, or check their logs', problems.first());
+      await ui.see('node 3 does not respond', problems.first());
+      await ui.see('start node 3', problems.first());
       await ui.see('without an available leader', problems);
       await ui.see('fenced', ui.row('Broker 3'));
       await ui.see(/iB free/, ui.row('Broker 2'));
@@ -137,6 +142,13 @@ function testDeadBroker(test: ConsoleTest): void {
         .row('depot-routes')
         .filter({ hasNot: page.locator('.bad') })
         .waitFor();
+      await ui.open('topic', { name: 'depot-bills' });
+      await ui.see('Writes with acks=all are refused in 1 of 1 partition');
+      await ui.see('2 of 3 replicas are running and in sync, but min.insync.replicas is 3');
+      await ui.audit('topic-refused-writes');
+      // Only a call that was never sent has this error.
+      await ui.open('clients');
+      await ui.see('Broker 3 does not respond.');
     } finally {
       await cluster.node(3).start();
     }

@@ -110,6 +110,11 @@ export class ClientFixture {
     }
   }
 
+  cutLink(one: SimHost, other: SimHost): void {
+    this.#world.network.block(one.id, other.id);
+    this.#world.network.block(other.id, one.id);
+  }
+
   /** Followers get no more records from this broker. Its other messages arrive. */
   stopReplicationFrom({ id }: SimHost): void {
     for (const other of this.hosts) this.#world.network.setLink(id, other.id, { lostLane: 'bulk' });

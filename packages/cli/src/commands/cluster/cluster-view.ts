@@ -53,7 +53,7 @@ export function clusterView(cluster: ClusterDescription, wide: boolean): readonl
 export function healthView(
   health: ClusterHealth & { readonly drainedBrokers?: readonly number[] },
 ): readonly string[] {
-  const { healthy, complete, controllerId, nodeId, reasons, drainedBrokers = [] } = health;
+  const { healthy, complete, controllerId, nodeId, reasons, notes, drainedBrokers = [] } = health;
   const clean = (text: string): string => text.replace(CONTROL_CHARACTERS, '\ufffd');
   return [
     renderFields([
@@ -68,6 +68,7 @@ export function healthView(
         // Not wrapped, so that the command can be copied.
         (command === '' ? '' : `    next: ${clean(command)}\n`),
     ),
+    ...notes.map((note) => hangingIndent('NOTE'.padEnd(10), clean(note))),
     ...drainedBrokers.map(
       (id) =>
         hangingIndent('NOTE'.padEnd(10), `broker ${id} is drained and gets no new leaders or replicas`) +

@@ -20,9 +20,9 @@ interface Observation {
 }
 
 function seen(health: HealthWithDrained): Observation {
-  const { healthy, controllerId, reasons, drainedBrokers } = health;
+  const { healthy, controllerId, reasons, notes, drainedBrokers } = health;
   return {
-    key: JSON.stringify([healthy, controllerId, reasons, drainedBrokers]),
+    key: JSON.stringify([healthy, controllerId, reasons, notes, drainedBrokers]),
     healthy,
     document: health,
     view: () => healthView(health),

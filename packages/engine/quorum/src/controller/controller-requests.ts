@@ -139,9 +139,10 @@ export class ControllerRequests {
     request: Uint8Array,
     timeoutMs: number,
     here: () => Promise<ForwardedResponse | Failure>,
+    attemptMs = READ_ATTEMPT_MS,
   ): Promise<ForwardedResponse | Failure> {
     return this.#options.leader.call<ForwardedResponse>(timeoutMs, {
-      attemptMs: READ_ATTEMPT_MS,
+      attemptMs,
       here,
       kind: requestKinds.forwarded,
       body: () => encodeForwardedRequest(method, request),

@@ -86,6 +86,17 @@ export class Reachability {
     return !this.#failureDetector.isLost(nodeOf(id)) && this.#unreachable.mayServe(id, epoch, nowMs);
   }
 
+  /**
+   * Whether a call to the node would probably get no response. A fenced broker may still respond, for example
+   * with a full disk. This is only a hint that saves waiting.
+   */
+  isDown(node: NodeId): boolean {
+    if (node === this.#options.channel.self) return false;
+    const silentMs = this.#failureDetector.silentMs(node);
+    const isFenced = this.#options.image().broker(node)?.fenced === true;
+    return silentMs === undefined ? isFenced : silentMs >= (isFenced ? this.#timeoutMs / 2 : this.#timeoutMs);
+  }
+
   /** The broker responds to probes, but cannot serve. A heartbeat that it sent before it knew that must not unfence it. */
   exclude(id: BrokerId, untilMs: number): void {
     this.#excludedUntilMs.set(id, untilMs);

@@ -8,7 +8,8 @@ import {
   configuredListenerName,
   interBrokerListener,
 } from './broker-listeners.ts';
-import { isWildcardHost } from './listeners.ts';
+import { hostAndPort, isLoopbackHost, isWildcardHost, type Listener } from './listeners.ts';
+import { parseVoters } from './quorum-voters.ts';
 
 export function checkListenerNames(config: BrokerConfig): readonly ConfigProblem[] {
   const listeners = configuredListeners(config);
@@ -41,6 +42,20 @@ export function checkListenerNames(config: BrokerConfig): readonly ConfigProblem
   return problems;
 }
 
+/** Finds addresses that were copied from another node, or swapped between listeners. */
+function otherOwner({ name, host, port }: Listener, config: BrokerConfig): string | undefined {
+  const isSame = (other: Pick<Listener, 'host' | 'port'>): boolean =>
+    port !== 0 && other.host === host && other.port === port;
+  const voter = parseVoters(config.get('controller.quorum.voters')).find(isSame);
+  if (voter !== undefined && voter.nodeId !== config.get('node.id'))
+    return `node ${voter.nodeId} in controller.quorum.voters, but node.id is ${config.get('node.id')}`;
+  // A container may publish a port on the loopback interface under a number that has another use inside.
+  const bound = isLoopbackHost(host) ? undefined : configuredListeners(config).find(isSame);
+  return bound === undefined || bound.name === name
+    ? undefined
+    : `the listener ${configuredListenerName(bound)}`;
+}
+
 export function checkAdvertisedListeners(config: BrokerConfig): readonly ConfigProblem[] {
   const names = configuredListeners(config).map(configuredListenerName);
   return brokerAdvertisedListeners(config).flatMap((listener) => {
@@ -50,6 +65,13 @@ export function checkAdvertisedListeners(config: BrokerConfig): readonly ConfigP
       const cause = `${name} is not among listeners (${names.join(', ')})`;
       const remedy = `Add ${name} to listeners, or remove it from advertised.listeners.`;
       return [config.problem('advertised.listeners', cause, remedy)];
+    }
+    const owner = otherOwner(listener, config);
+    if (owner !== undefined) {
+      const cause = `${name} advertises ${hostAndPort(listener.host, listener.port)}, which is the address of ${owner}`;
+      return [
+        config.problem('advertised.listeners', cause, `Set the address of this node's ${name} listener.`),
+      ];
     }
     // An empty host stands for the host name of the machine.
     if (listener.host === '' || !isWildcardHost(listener.host)) return [];

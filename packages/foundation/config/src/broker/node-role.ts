@@ -50,7 +50,7 @@ export function nodeRole(config: BrokerConfig): NodeRole {
   return { isBroker, isController, membership, voters, bootstrapServers: servers };
 }
 
-const isLoopback = (host: string): boolean => ['localhost', '127.0.0.1', '::1'].includes(host);
+const isLocalhost = (host: string): boolean => ['localhost', '127.0.0.1', '::1'].includes(host);
 
 /** Whether the configuration shows that this is the address of the node's PEER listener. Names are not resolved. */
 function isOwnAddress(config: BrokerConfig, { host, port }: BootstrapServer): boolean {
@@ -58,7 +58,7 @@ function isOwnAddress(config: BrokerConfig, { host, port }: BootstrapServer): bo
     (own) =>
       own.kind === 'PEER' &&
       own.port === port &&
-      (own.host === host || (isLoopback(host) && (isLoopback(own.host) || isWildcardHost(own.host)))),
+      (own.host === host || (isLocalhost(host) && (isLocalhost(own.host) || isWildcardHost(own.host)))),
   );
 }
 

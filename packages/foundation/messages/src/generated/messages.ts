@@ -1457,6 +1457,8 @@ export interface DescribeClusterHealthResponse {
   'nodeId'?: (number);
   'controllerId'?: (number);
   'metadataOffset'?: (number);
+  'notes'?: (string)[];
+  'reachableBrokerIds'?: (number)[];
 }
 
 export interface DescribeClusterHealthResponseOutput {
@@ -1467,6 +1469,8 @@ export interface DescribeClusterHealthResponseOutput {
   'nodeId': (number);
   'controllerId': (number);
   'metadataOffset': (number);
+  'notes': (string)[];
+  'reachableBrokerIds': (number)[];
 }
 
 export interface DescribeClusterRequest {
@@ -2547,6 +2551,7 @@ export interface GetMetadataResponse {
   'brokers'?: (Broker)[];
   'topics'?: (TopicMetadata)[];
   'metadataOffset'?: (number);
+  'nodeId'?: (number);
 }
 
 export interface GetMetadataResponseOutput {
@@ -2555,6 +2560,7 @@ export interface GetMetadataResponseOutput {
   'brokers': (BrokerOutput)[];
   'topics': (TopicMetadataOutput)[];
   'metadataOffset': (number);
+  'nodeId': (number);
 }
 
 export interface GroupBindings {

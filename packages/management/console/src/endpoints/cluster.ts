@@ -12,6 +12,9 @@ import { query } from '../endpoint.ts';
 import { attempt, statusOf } from '../errors.ts';
 import { errorOutput, int64Output } from '../schemas.ts';
 
+/** With less time, the nodes would take a lost packet for a broken link. */
+const HEALTH_TIMEOUT_MS = 5_000;
+
 const broker = z.object({
   id: z.int(),
   state: z.enum(['up', 'drained', 'stopping', 'fenced']),
@@ -93,9 +96,10 @@ export const clusterEndpoints = {
           command: z.string(),
         }),
       ),
+      notes: z.array(z.string()).describe('What could not be checked.'),
       drainedBrokers: z.array(z.int()),
     }),
-    handle: (_input, { admin, brokerTimeoutMs }) => healthWithDrained(admin, brokerTimeoutMs),
+    handle: (_input, { admin }) => healthWithDrained(admin, HEALTH_TIMEOUT_MS),
   }),
   'cluster/activity': query({
     summary: 'Returns the throughput, latency and backlog of the last hour.',

@@ -25,6 +25,10 @@ const topicRow = z.object({
   replicationFactor: z.int(),
   leaderless: z.int(),
   underReplicated: z.int(),
+  refusedWrites: z
+    .object({ partitionCount: z.int(), cause: z.string() })
+    .optional()
+    .describe('Set if partitions with a leader refuse writes with acks=all.'),
   isComplete: z.boolean().describe('All leaders have responded. Otherwise, sizeBytes and offsets are -1.'),
   sizeBytes: z.number().describe('Of all replicas, without the object store.'),
   remoteBytes: z.number().describe('In the object store, as far as the leaders have responded.'),

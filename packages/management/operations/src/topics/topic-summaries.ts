@@ -4,6 +4,7 @@ import { ACCESS_MODE_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { queueNames, queueNeeding } from '../queues/queues.ts';
+import { refusedWrites, type RefusedWrites } from './refused-writes.ts';
 import { partitionRow, type PartitionRow } from './topic-inspection.ts';
 import { topicGroupRows, type TopicGroupRow } from './topic-lags.ts';
 import { topicRow, type TopicRow } from './topic-overview.ts';
@@ -19,6 +20,7 @@ export interface TopicSummary extends TopicRow {
   readonly queue: string | undefined;
   /** Undefined without the permission to read settings. */
   readonly accessMode: string | undefined;
+  readonly refusedWrites: RefusedWrites | undefined;
   readonly partitions: readonly (PartitionRow & Pick<ReplicaInfo, 'retentionGroups'>)[];
   /** Unknown and large lags come first. */
   readonly groups: readonly (TopicGroupRow & { readonly isQueue: boolean })[];
@@ -40,7 +42,7 @@ export async function summarizeTopics(
     admin.topics.describeReplicas(names, { timeoutMs }),
     admin.configs.describeMany(
       names.map((name) => ({ type: 'topic', name })),
-      [ACCESS_MODE_CONFIG],
+      [ACCESS_MODE_CONFIG, 'min.insync.replicas'],
       { allowStale: true },
     ),
     queueNames(admin),
@@ -60,7 +62,8 @@ export async function summarizeTopics(
   );
   const topics = measured.map((each, at): TopicSummary => ({
     ...each,
-    accessMode: configs[at]!.entries[0]?.value,
+    accessMode: configs[at]!.entries.find(({ name }) => name === ACCESS_MODE_CONFIG)?.value,
+    refusedWrites: refusedWrites(described[at]!, { replicas, unreachable }, configs[at]!.entries),
     queue: queueNeeding(each.name, queues),
     groups: rows
       .filter(({ topic }) => topic === each.name)

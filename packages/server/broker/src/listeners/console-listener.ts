@@ -3,6 +3,7 @@
 import { hostAndPort, isTls, listenerProtocol } from '@tidemark/config';
 import type { ConsoleAuthentication } from '@tidemark/console';
 import type { SaslMechanisms } from '@tidemark/kafka';
+import { failFastTransport } from '../network/fail-fast-transport.ts';
 import type { RequestServer } from '../request-server.ts';
 import type { Listeners } from './listeners.ts';
 
@@ -26,7 +27,10 @@ export async function serveConsole(
     advertisedHost: listener.host,
     authentication: sasl === undefined ? { principalOf } : loginWith(sasl),
     namespaceOf: (principal) => metadata.image.access.namespaceUsers.get(principal)?.namespace ?? undefined,
-    connect: gateway.connect,
+    connect: (caller) => {
+      const access = gateway.connect(caller);
+      return { ...access, transport: failFastTransport(access.transport, metadata) };
+    },
   });
   listeners.serveSockets('CONSOLE', (socket, connection) => server.accept(socket, connection));
   closing.addEventListener('abort', () => void server.close());

@@ -242,11 +242,18 @@ export class Listeners {
     return tls === undefined ? undefined : () => tls.material;
   }
 
+  /** All listeners except HTTP, with their bound ports. */
+  get states(): readonly (Listener & Pick<Bound, 'tls'> & { readonly connectionCount: number })[] {
+    return this.#bound.flatMap(({ listener, port, tls, grpc, kafka, sockets }) => {
+      const server = grpc ?? kafka ?? sockets;
+      return server === undefined
+        ? []
+        : [{ ...listener, port, tls, connectionCount: server.connectionCount }];
+    });
+  }
+
   get connectionCount(): number {
-    return this.#bound.reduce(
-      (sum, { grpc, kafka, sockets }) => sum + ((grpc ?? kafka ?? sockets)?.connectionCount ?? 0),
-      0,
-    );
+    return this.states.reduce((sum, { connectionCount }) => sum + connectionCount, 0);
   }
 
   /** Memory for requests that are being received, by listener kind. */

@@ -1,7 +1,7 @@
 // Counts authentications, rejected calls and throttled calls. Each rejection reason is reported from the start, even if its count is 0.
 // Also reports when the certificates in use expire.
 
-import type { TlsMaterial } from '@tidemark/net';
+import type { ReloadingTls } from '../security/reloading-tls.ts';
 import type { PrometheusWriter } from './prometheus-writer.ts';
 
 export type CallRejectionReason = 'unauthenticated' | 'denied' | 'not-a-node';
@@ -13,7 +13,7 @@ export class SecurityMetrics {
     'not-a-node': 0,
   };
   readonly #throttled = new Map<string, number>();
-  readonly #tls = new Map<string, { readonly material: TlsMaterial }>();
+  readonly #tls = new Map<string, ReloadingTls>();
   readonly authentications = { succeeded: 0, failed: 0 };
   /** Connections whose TLS handshake was aborted by either side. */
   rejectedHandshakes = 0;
@@ -27,7 +27,7 @@ export class SecurityMetrics {
     this.#throttled.set(quota, (this.#throttled.get(quota) ?? 0) + 1);
   }
 
-  watchCertificates(listener: string, tls: { readonly material: TlsMaterial }): void {
+  watchCertificates(listener: string, tls: ReloadingTls): void {
     this.#tls.set(listener, tls);
   }
 
@@ -61,22 +61,27 @@ export class SecurityMetrics {
     page.family(handshakes, 'counter', 'Number of failed TLS handshakes.', [
       `${handshakes} ${this.rejectedHandshakes}`,
     ]);
-    const expiry = 'tidemark_certificate_expiry_timestamp_seconds';
-    page.family(
-      expiry,
-      'gauge',
-      'Unix time at which the certificate that a listener uses expires.',
-      [...this.#tls].flatMap(
-        ([
-          listener,
-          {
-            material: { certificate },
-          },
-        ]) =>
-          certificate === undefined
+    const expiry = (name: string, help: string, role: 'node' | 'authority'): void =>
+      page.family(
+        name,
+        'gauge',
+        help,
+        [...this.#tls].flatMap(([listener, { certificates }]) => {
+          const validTo = certificates[role]?.validTo;
+          return validTo === undefined
             ? []
-            : [`${expiry}{listener="${listener}"} ${Date.parse(certificate.validTo) / 1_000}`],
-      ),
+            : [`${name}{listener="${listener}"} ${Date.parse(validTo) / 1_000}`];
+        }),
+      );
+    expiry(
+      'tidemark_certificate_expiry_timestamp_seconds',
+      'Unix time at which the certificate that a listener uses expires.',
+      'node',
+    );
+    expiry(
+      'tidemark_authority_expiry_timestamp_seconds',
+      'Unix time at which the first certificate authority that a listener depends on expires.',
+      'authority',
     );
   }
 }

@@ -73,7 +73,7 @@ export function openPeerNetwork(options: PeerNetworkOptions, peers: PeerDirector
 /** Queries other nodes for their IDs, with the same security as other connections to them. */
 export function peerIdentifier(
   options: Pick<PeerNetworkOptions, 'config' | 'clock' | 'listeners'>,
-): NodePorts['identifyPeer'] {
+): NonNullable<NodePorts['identifyPeer']> {
   const self = options.config.get('node.id') as NodeId;
   return (endpoint) => identifyPeer({ self, clock: options.clock, secure: securing(options) }, endpoint);
 }

@@ -22,6 +22,7 @@ import { LevelDbStore } from '../disk/leveldb-store.ts';
 import { logDirSpace, NodeDisk } from '../disk/node-disk.ts';
 import { PUBLIC_SERVICES } from '../grpc/services.ts';
 import { serveConsole } from '../listeners/console-listener.ts';
+import { createListenerInspector } from '../listeners/listener-inspector.ts';
 import { Listeners } from '../listeners/listeners.ts';
 import { ReadinessMonitor } from '../listeners/readiness-monitor.ts';
 import { Readiness } from '../listeners/readiness.ts';
@@ -32,6 +33,7 @@ import { StorageMetrics } from '../metrics/storage-metrics.ts';
 import { PeerCalls } from '../network/peer-calls.ts';
 import { openPeerNetwork, peerIdentifier } from '../network/peer-network.ts';
 import { RequestServer } from '../request-server.ts';
+import { checkPeerCertificate } from '../security/peer-certificate-check.ts';
 import { openTokenVerifier } from '../security/token-verifier.ts';
 import { registeredTracer, Tracing } from '../tracing.ts';
 import { backupCipherOf, brokerObjectStore } from './broker-object-store.ts';
@@ -140,6 +142,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   if (options.onFailure !== undefined) void failure.raised.then(options.onFailure);
   const batchWorker = startBatchWorker(clock, log);
   try {
+    checkPeerCertificate(config, listeners);
     options.onListening?.(listeners.addresses);
     const [storage, replication] = [new StorageMetrics(), new ReplicationMetrics()];
     const tracing = new Tracing(() => options.tracer ?? registeredTracer(), clock);
@@ -177,6 +180,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       peerCalls,
       onFatal: (cause: unknown) => failure.raise(cause, 'the process exits because of a bug'),
       logDirSpace: () => logDirSpace(folder),
+      listenerInspector: createListenerInspector(peerContext),
     };
     const server = new RequestServer(node, process, verifyToken);
     page = new MetricsPage({

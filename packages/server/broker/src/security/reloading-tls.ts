@@ -1,9 +1,12 @@
 // Reloads a listener's certificates when their files change. If the new files are unreadable or inconsistent (for example a new certificate
 // with the old key), the old certificates stay in use until a later attempt succeeds.
 
+import type { X509Certificate } from 'node:crypto';
 import type { Logger } from 'pino';
+import { CERTIFICATE_WARNING_MS } from '@tidemark/api';
 import type { Clock, Timer } from '@tidemark/core';
 import { readTlsMaterial, subjectOf, TlsMaterialError, type TlsFiles, type TlsMaterial } from '@tidemark/net';
+import { firstExpiringAuthority } from './authority-certificate.ts';
 
 export interface ReloadingTlsOptions {
   readonly listener: string;
@@ -14,13 +17,10 @@ export interface ReloadingTlsOptions {
   readonly onReplaced: (material: TlsMaterial) => void;
 }
 
-const DAY_MS = 86_400_000;
-/** Certificates that expire within this time are logged as warnings at every start and reload. */
-const WARN_BEFORE_MS = 14 * DAY_MS;
-
 export class ReloadingTls {
   readonly #options: ReloadingTlsOptions;
   #material: TlsMaterial;
+  #authority: X509Certificate | undefined;
   #timer: Timer;
   #lastFailure = '';
 
@@ -34,6 +34,18 @@ export class ReloadingTls {
 
   get material(): TlsMaterial {
     return this.#material;
+  }
+
+  /** The certificates whose expiry would end new connections. */
+  get certificates(): Readonly<Record<'node' | 'authority', X509Certificate | undefined>> {
+    const { certificate, pem } = this.#material;
+    this.#authority ??= firstExpiringAuthority(pem.cert, pem.ca);
+    return { node: certificate, authority: this.#authority };
+  }
+
+  /** Why the current files are not in use. Empty if they are. */
+  get reloadError(): string {
+    return this.#lastFailure;
   }
 
   close(): void {
@@ -54,6 +66,7 @@ export class ReloadingTls {
       this.#lastFailure = '';
       if (isSame(found, this.#material)) return;
       this.#material = found;
+      this.#authority = undefined;
       onReplaced(found);
       this.#report(found, 'certificates replaced');
     } catch (thrown) {
@@ -73,7 +86,7 @@ export class ReloadingTls {
     const { log, listener } = this.#options;
     const { validTo, fingerprint256 } = certificate;
     const fields = { listener, subject: subjectOf(certificate), validTo, fingerprint256 };
-    if (Date.parse(validTo) - this.#options.clock.wallMs() < WARN_BEFORE_MS) {
+    if (Date.parse(validTo) - this.#options.clock.wallMs() < CERTIFICATE_WARNING_MS) {
       log.warn(fields, `${what}; it expires soon or has expired`);
     } else log.info(fields, what);
   }

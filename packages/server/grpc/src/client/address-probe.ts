@@ -88,7 +88,7 @@ class Probe {
     if (!(socket instanceof Socket)) return socket;
     return credentials._isSecure()
       ? this.#describeSecured(socket, credentials)
-      : this.#describePlain(await this.#greet(socket));
+      : this.#describePlain(await greet(this.#clock, socket));
   }
 
   async #describePlain(greeted: Greeted): Promise<AddressFinding> {
@@ -105,7 +105,7 @@ class Probe {
     const socket = await this.#open();
     // The first connection reached a server that was just stopping, which says nothing about its protocol.
     if (!(socket instanceof Socket)) return socket;
-    const isKafka = (await this.#greet(socket, KAFKA_REQUEST, kafkaResponse)) === 'kafka';
+    const isKafka = (await greet(this.#clock, socket, KAFKA_REQUEST, kafkaResponse)) === 'kafka';
     return mismatch(
       isKafka
         ? `is a Kafka broker, or a listener of Tidemark for Kafka clients: ${WRONG_LISTENER_HINT}`
@@ -123,7 +123,7 @@ class Probe {
       return error instanceof Silence ? SILENT : this.#describeTlsFailure(error as NodeJS.ErrnoException);
     }
     const speaksHttp2 = secured instanceof TLSSocket && secured.alpnProtocol === 'h2';
-    const greeted = await this.#greet(secured);
+    const greeted = await greet(this.#clock, secured);
     if (greeted === 'http2') return { state: 'http2', cause: 'answers over TLS' };
     if (greeted === 'silent') return SILENT;
     if (greeted !== 'other') return mismatch(`speaks ${greeted} over TLS, not gRPC: ${WRONG_LISTENER_HINT}`);
@@ -139,7 +139,7 @@ class Probe {
     if (NO_TLS.test(code)) {
       const socket = await this.#open();
       if (!(socket instanceof Socket)) return socket;
-      const greeted = await this.#greet(socket);
+      const greeted = await greet(this.#clock, socket);
       if (greeted === 'http2') {
         return mismatch(
           'speaks gRPC without TLS: set security.protocol to PLAINTEXT or SASL_PLAINTEXT, or use the port of a TLS listener',
@@ -169,34 +169,11 @@ class Probe {
       if (hostNameOf(this.#address) === undefined) startTimer();
       else socket.once('lookup', startTimer);
       // This listener is never removed, because an 'error' event without a listener would end the process.
-      socket.on('error', ({ code = '', message }: NodeJS.ErrnoException) =>
-        failed(CONNECT_ERRORS[code] ?? (message || code)),
-      );
+      socket.on('error', (error) => failed(connectErrorCause(error)));
       socket.once('connect', () => {
         timer?.cancel();
         resolve(socket);
       });
-    });
-  }
-
-  /** Sends a greeting, by default that of an HTTP/2 client, and returns the protocol of the response. Closes the socket. */
-  #greet(socket: Socket, greeting = GREETING, protocol = protocolOf): Promise<Greeted> {
-    return new Promise((resolve) => {
-      let received = Buffer.alloc(0);
-      const done = (greeted: Greeted): void => {
-        timer.cancel();
-        socket.destroy();
-        resolve(greeted);
-      };
-      const timer = this.#clock.setTimer(RESPONSE_MS, () => done(received.length === 0 ? 'silent' : 'other'));
-      socket.on('data', (bytes: Buffer) => {
-        received = Buffer.concat([received, bytes]);
-        const found = protocol(received);
-        if (found !== undefined) done(found);
-      });
-      socket.on('error', () => done('other'));
-      socket.on('close', () => done('other'));
-      socket.write(greeting);
     });
   }
 
@@ -225,6 +202,42 @@ class Probe {
       promise.finally(() => timer.cancel()).then(resolve, reject);
     });
   }
+}
+
+/** Sends a greeting, by default that of an HTTP/2 client, and returns the protocol of the response. Closes the socket. */
+function greet(clock: Clock, socket: Socket, greeting = GREETING, protocol = protocolOf): Promise<Greeted> {
+  return new Promise((resolve) => {
+    let received = Buffer.alloc(0);
+    const done = (greeted: Greeted): void => {
+      timer.cancel();
+      socket.destroy();
+      resolve(greeted);
+    };
+    const timer = clock.setTimer(RESPONSE_MS, () => done(received.length === 0 ? 'silent' : 'other'));
+    socket.on('data', (bytes: Buffer) => {
+      received = Buffer.concat([received, bytes]);
+      const found = protocol(received);
+      if (found !== undefined) done(found);
+    });
+    socket.on('error', () => done('other'));
+    socket.on('close', () => done('other'));
+    socket.write(greeting);
+  });
+}
+
+/** Whether the server on a connection without TLS responds in this protocol. Closes the socket. */
+export async function greetListener(
+  socket: Socket,
+  protocol: 'http2' | 'kafka',
+  clock: Clock,
+): Promise<boolean> {
+  const greeted =
+    protocol === 'kafka' ? greet(clock, socket, KAFKA_REQUEST, kafkaResponse) : greet(clock, socket);
+  return (await greeted) === protocol;
+}
+
+export function connectErrorCause({ code = '', message }: NodeJS.ErrnoException): string {
+  return CONNECT_ERRORS[code] ?? (message || code);
 }
 
 class Silence extends Error {}

@@ -5,36 +5,39 @@ import type { BrokerId } from '@tidemark/core';
 import type { DescribeClusterHealthRequestOutput, DescribeClusterHealthResponse } from '@tidemark/messages';
 import { collectTieringProblems, type TieringReport } from '@tidemark/tiering';
 import { onCluster } from '../../access/access-rule.ts';
-import { findRefusingBrokers } from '../../memory/refusing-brokers.ts';
+import { clusterHealth } from '../../health/cluster-health.ts';
+import { MAX_SURVEY_MS } from '../../health/cluster-survey.ts';
 import { forwardToController, defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 import { notControllerError } from '../quorum/controller-hint.ts';
 import { isQuorumLeader } from '../quorum/describe-quorum.ts';
 import type { QuorumContext } from '../quorum/quorum-context.ts';
-import { healthReasons } from './cluster-health.ts';
+import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const describeClusterHealth = defineRequest({
   name: 'DescribeClusterHealth',
   allow: onCluster('describe'),
-  forwarded: forwardToController,
+  forwarded: { ...forwardToController, attemptMs: MAX_SURVEY_MS + 1_000 },
   async handle(
     context: QuorumContext,
     request: DescribeClusterHealthRequestOutput,
   ): Promise<DescribeClusterHealthResponse> {
-    if (!mayRespond(context, request)) return { error: notControllerError(context) };
-    const [tiering, refusing] = await Promise.all([tieringReports(context), findRefusingBrokers(context)]);
-    // The read barrier detects a leader that has lost its majority without noticing. It then has either stepped down or returns the error.
-    if (isQuorumLeader(context)) {
-      const error = await waitForReadBarrier(context, request);
-      if (error !== undefined) return { error };
-      if (!mayRespond(context, request)) return { error: notControllerError(context) };
-    }
+    if (!mayRespond(context, request)) return forwardingError(context);
+    const [tiering, survey, error] = await Promise.all([
+      tieringReports(context),
+      context.surveyCluster?.(requestTimeoutOf(request)),
+      // The read barrier detects a leader that has lost its majority without noticing. It then has either
+      // stepped down or returns the error.
+      isQuorumLeader(context) ? waitForReadBarrier(context, request) : undefined,
+    ]);
+    if (error !== undefined) return { error };
+    if (!mayRespond(context, request)) return forwardingError(context);
     const { metadata, config } = context;
     const { self, image, quorum } = metadata;
     const unopened = isQuorumLeader(context) ? metadata.sessions?.offlineReplicas(image) : undefined;
     const damaged = isQuorumLeader(context) ? metadata.sessions?.damagedReplicas(image) : undefined;
     const hanging = context.disk?.hangingNodes;
-    const reasons = healthReasons({
+    const { reasons, notes, reachableBrokerIds } = clusterHealth({
       self,
       image,
       quorum,
@@ -43,7 +46,7 @@ export const describeClusterHealth = defineRequest({
       damaged,
       hanging,
       tiering,
-      refusing,
+      ...survey,
     });
     return {
       healthy: reasons.length === 0,
@@ -51,6 +54,8 @@ export const describeClusterHealth = defineRequest({
         severity: severity === 'critical' ? 'HEALTH_SEVERITY_CRITICAL' : 'HEALTH_SEVERITY_WARNING',
         ...rest,
       })),
+      notes: [...notes],
+      reachableBrokerIds: [...reachableBrokerIds],
       complete: isQuorumLeader(context),
       nodeId: self.nodeId,
       controllerId: quorum.leader?.nodeId ?? -1,
@@ -73,4 +78,13 @@ async function tieringReports({
 
 function mayRespond(context: QuorumContext, { allowStale }: { readonly allowStale: boolean }): boolean {
   return allowStale || isQuorumLeader(context) || context.metadata.quorum.leader === undefined;
+}
+
+/**
+ * Without the address of the controller, this node forwards the request. A redirect would fail if that address
+ * is the problem, or if the client is behind a proxy.
+ */
+function forwardingError(context: QuorumContext): DescribeClusterHealthResponse {
+  const leaderId = context.metadata.quorum.leader?.nodeId ?? -1;
+  return { error: { ...notControllerError(context), controller: { leaderId, host: '', port: 0 } } };
 }

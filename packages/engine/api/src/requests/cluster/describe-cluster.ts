@@ -18,12 +18,12 @@ import type {
 import { allowAuthenticated } from '../../access/access-rule.ts';
 import type { Caller } from '../../access/caller.ts';
 import { namespaceOfCaller } from '../../access/namespace-authorizer.ts';
+import { partitionHealth } from '../../health/partition-health.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 import { isQuorumLeader } from '../quorum/describe-quorum.ts';
 import type { QuorumContext } from '../quorum/quorum-context.ts';
 import { describeBrokers } from './metadata-responses.ts';
-import { partitionHealth } from './partition-health.ts';
 
 export const describeCluster = defineRequest({
   name: 'DescribeCluster',

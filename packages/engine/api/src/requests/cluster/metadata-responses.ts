@@ -112,6 +112,7 @@ export function metadataResponse(
     : distinct(query.topics).map((reference) => describeTopic(context, reference, permission));
   return {
     clusterId: context.clusterId,
+    nodeId: context.self,
     controllerId: context.metadata.leader?.nodeId ?? -1,
     brokers: describeBrokers(context, image),
     topics,

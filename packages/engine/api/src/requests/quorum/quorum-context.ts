@@ -5,6 +5,7 @@ import type { BrokerConfig, ListenerKind } from '@tidemark/config';
 import type { Clock } from '@tidemark/core';
 import type { BrokerServices, DiskStatus } from '@tidemark/node';
 import type { MetadataNode, QuorumStatus as NodeQuorumStatus } from '@tidemark/quorum';
+import type { ClusterSurvey } from '../../health/node-report.ts';
 
 export type { ReplicaStatus as ReplicaProgress, VoterChange } from '@tidemark/raft';
 
@@ -37,7 +38,7 @@ export interface QuorumContext {
   readonly clock: Clock;
   readonly metadata: ClusterMetadataNode;
   readonly disk?: Pick<DiskStatus, 'hangingNodes'> | undefined;
-  readonly streamMemory?: { readonly hasRefusedRecently: boolean };
+  readonly surveyCluster?: (timeoutMs: number) => Promise<ClusterSurvey>;
   /** Only on brokers. */
   readonly storeProblems?: BrokerServices['storeProblems'];
 }

@@ -20,6 +20,11 @@ export function Health() {
           {(report) => (report.healthy ? <Healthy /> : <Problems {...report} />)}
         </Loaded>
       )}
+      {health.data?.notes.map((note) => (
+        <Notice key={note} tone="info" title="Not checked">
+          <p>{note}.</p>
+        </Notice>
+      ))}
       {health.data?.drainedBrokers.map((id) => (
         <Notice
           key={id}
@@ -51,7 +56,7 @@ function Problems({ reasons, complete, nodeId }: Report) {
       {!complete && <p>This is the view of node {nodeId}, which is not the active controller.</p>}
       <ol class="problems">
         {reasons.map((reason) => (
-          <Problem key={reason.what} {...reason} />
+          <Problem key={reason.detail} {...reason} />
         ))}
       </ol>
     </Notice>

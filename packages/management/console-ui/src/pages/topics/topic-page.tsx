@@ -15,6 +15,7 @@ import {
   isUnattended,
   MissingBrokers,
   ReaderLink,
+  RefusedWrites,
   TopicHealth,
   TopicTraits,
   type Topic,
@@ -57,6 +58,7 @@ export function TopicPage() {
       <Loaded query={query}>
         {(data) => (
           <>
+            <RefusedWrites topic={data.topic} />
             <MissingBrokers unreachable={data.unreachable} />
             <TopicStats topic={data.topic} />
             <Tabs

@@ -15,6 +15,7 @@ import {
   type TopicImage,
 } from '@tidemark/controller';
 import { partitionName } from '@tidemark/core';
+import { MAX_NAMED } from './health-reason.ts';
 
 /** The number of partitions with a problem, and the names of the first few. */
 export interface UnhealthyPartitionCount {
@@ -30,9 +31,12 @@ export interface PartitionHealth {
   readonly underMinIsr: UnhealthyPartitionCount;
   /** With fewer in-sync replicas than replicas, but neither offline nor below min.insync.replicas. */
   readonly underReplicated: UnhealthyPartitionCount;
+  /** The under-replicated partitions that cannot lose another in-sync replica. */
+  readonly atMinIsr: UnhealthyPartitionCount;
+  /** The under-replicated partitions that miss a replica on a broker that is not fenced, and those brokers. */
+  readonly lagging: UnhealthyPartitionCount;
+  readonly laggingBrokerIds: readonly number[];
 }
-
-const MAX_NAMED = 5;
 
 class Counter implements UnhealthyPartitionCount {
   count = 0;
@@ -45,8 +49,8 @@ class Counter implements UnhealthyPartitionCount {
 }
 
 /** Ignores replicas that a reassignment is adding, like Kafka's UnderReplicatedPartitions. */
-function isUnderReplicated({ replicas, isr, addingReplicas }: PartitionImage): boolean {
-  return replicas.some((id) => !isr.includes(id) && !addingReplicas.includes(id));
+function outOfSyncReplicas({ replicas, isr, addingReplicas }: PartitionImage): readonly number[] {
+  return replicas.filter((id) => !isr.includes(id) && !addingReplicas.includes(id));
 }
 
 /**
@@ -65,6 +69,9 @@ export function partitionHealth(
   const offline = new Counter();
   const underMinIsr = new Counter();
   const underReplicated = new Counter();
+  const atMinIsr = new Counter();
+  const lagging = new Counter();
+  const laggingBrokerIds = new Set<number>();
   for (const { name, id, partitions, configs } of topics) {
     // Parsing the settings of thousands of topics is slow, and they only matter if a replica is out of sync.
     const isInSync = partitions.every(({ isr, replicas }) => isr.length >= replicas.length);
@@ -73,10 +80,25 @@ export function partitionHealth(
     for (const partition of partitions) {
       const { isr, replicas, leader } = partition;
       const isClosed = closed.size > 0 && closed.has(`${id}-${partition.partition}@${leader}`);
+      const required = minInsyncReplicas(topic, replicas.length);
+      const missing = outOfSyncReplicas(partition);
       if (leader === NO_LEADER || isClosed) offline.add(name, partition);
-      else if (isr.length < minInsyncReplicas(topic, replicas.length)) underMinIsr.add(name, partition);
-      else if (isUnderReplicated(partition)) underReplicated.add(name, partition);
+      else if (isr.length < required) underMinIsr.add(name, partition);
+      else if (missing.length > 0) {
+        underReplicated.add(name, partition);
+        if (isr.length === required) atMinIsr.add(name, partition);
+        const running = missing.filter((brokerId) => image.broker(brokerId)?.fenced !== true);
+        if (running.length > 0) lagging.add(name, partition);
+        for (const brokerId of running) laggingBrokerIds.add(brokerId);
+      }
     }
   }
-  return { offline, underMinIsr, underReplicated };
+  return {
+    offline,
+    underMinIsr,
+    underReplicated,
+    atMinIsr,
+    lagging,
+    laggingBrokerIds: [...laggingBrokerIds],
+  };
 }

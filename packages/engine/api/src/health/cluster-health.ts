@@ -1,0 +1,70 @@
+// Lists the reasons why a cluster is unhealthy, each with a suggested fix. It is a pure function of the
+// metadata, the quorum status and the reports of the nodes.
+
+import { addressFindings } from './advertised-addresses.ts';
+import { certificateReasons } from './certificate-reasons.ts';
+import type { HealthInputs, HealthProblem, HealthReason } from './health-reason.ts';
+import { partitionHealth } from './partition-health.ts';
+import { partitionReasons } from './partition-reasons.ts';
+import { hostReasons, quorumReasons } from './quorum-reasons.ts';
+import { resourceReasons } from './resource-reasons.ts';
+import { clockReasons, settingReasons } from './shared-settings.ts';
+import { slowFollowerReasons } from './slow-followers.ts';
+import { restoreReasons, tieringReasons } from './tiering-reasons.ts';
+import {
+  brokenLinkReasons,
+  brokenLinks,
+  unavailableNodeIds,
+  unavailableNodeReasons,
+} from './unavailable-nodes.ts';
+
+export interface ClusterHealth {
+  /** Causes come first, and then their consequences, the critical ones first. */
+  readonly reasons: readonly HealthReason[];
+  readonly notes: readonly string[];
+  /** The brokers that a client should reach, because no reason says otherwise. */
+  readonly reachableBrokerIds: readonly number[];
+}
+
+/** Each of these problems can cause the later ones, and most others. */
+const CAUSES: readonly HealthProblem[] = [
+  'hanging-disks',
+  'full-disks',
+  'broken-links',
+  'no-controller',
+  'unavailable-nodes',
+];
+
+const rank = ({ what, severity }: HealthReason): number =>
+  CAUSES.includes(what) ? CAUSES.indexOf(what) : CAUSES.length + (severity === 'critical' ? 0 : 1);
+
+export function clusterHealth(inputs: HealthInputs): ClusterHealth {
+  const { image, config, unopened } = inputs;
+  const unavailable = unavailableNodeIds(inputs);
+  const partitions = partitionHealth(image, config, unopened);
+  const addresses = addressFindings(inputs);
+  const reasons = [
+    ...resourceReasons(inputs),
+    ...brokenLinkReasons(inputs),
+    ...unavailableNodeReasons(inputs, unavailable, partitions),
+    ...quorumReasons(inputs),
+    ...certificateReasons(inputs),
+    ...addresses.reasons,
+    ...slowFollowerReasons(inputs),
+    ...settingReasons(inputs),
+    ...clockReasons(inputs),
+    ...hostReasons(inputs),
+    ...partitionReasons(inputs, partitions),
+    ...tieringReasons(inputs),
+    ...restoreReasons(inputs),
+  ];
+  const explained = new Set([...unavailable, ...addresses.faultyBrokerIds, ...brokenLinks(inputs).flat()]);
+  return {
+    reasons: reasons.sort((one, other) => rank(one) - rank(other)),
+    notes: addresses.notes,
+    reachableBrokerIds: image
+      .brokers()
+      .map(({ id }) => id)
+      .filter((id) => image.isActive(id) && !explained.has(id)),
+  };
+}

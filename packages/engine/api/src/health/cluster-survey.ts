@@ -1,0 +1,66 @@
+// Collects the reports of all nodes. A survey ends within the timeout of its request, and does not wait for
+// a node that is known to be dead.
+
+import { isFailure, type BrokerId, type NodeId } from '@tidemark/core';
+import { brokerCalls, callPeer } from '@tidemark/replica';
+import type { NodeContext } from '../node-context.ts';
+import { ping, PING, REPORT, type ReportRequest } from './health-calls.ts';
+import { inspectNode } from './inspect-node.ts';
+import type { ClusterSurvey } from './node-report.ts';
+
+/** Allows for a lost SYN, which is sent again after a second, and a TLS handshake over a long distance. */
+const MAX_WAIT_MS = 2_000;
+/** The time for a report, as a multiple of the time for its checks. */
+const REPORT_WAITS = 1.5;
+export const MAX_SURVEY_MS = MAX_WAIT_MS * REPORT_WAITS;
+
+/** Responds to the surveys of other nodes. */
+export function serveSurveys(context: NodeContext): void {
+  const { self, clock, metadata } = context;
+  const calls = { self, clock, requests: metadata.peerRequests, image: () => metadata.image };
+  brokerCalls(calls, {
+    ...PING,
+    timeoutMs: MAX_WAIT_MS,
+    handle: () => Promise.resolve({ wallMs: Math.floor(clock.wallMs()) }),
+  });
+  brokerCalls(calls, {
+    ...REPORT,
+    timeoutMs: MAX_WAIT_MS,
+    handle: (request) => inspectNode(context, request),
+  });
+}
+
+function reportRequest({ self, metadata }: NodeContext, timeoutMs: number): ReportRequest {
+  const { image, quorum, reachability } = metadata;
+  const known = new Set<number>([
+    self,
+    ...image.brokers().map(({ id }) => id),
+    ...quorum.voters.map(({ nodeId }) => nodeId),
+  ]);
+  const ids = [...known].sort((one, other) => one - other);
+  const suspected = ids.filter((id) => reachability.isDown(id as NodeId));
+  return {
+    running: ids.filter((id) => !suspected.includes(id)),
+    suspected,
+    waitMs: Math.min(MAX_WAIT_MS, Math.ceil(timeoutMs / 2)),
+  };
+}
+
+export async function surveyCluster(context: NodeContext, timeoutMs: number): Promise<ClusterSurvey> {
+  const request = reportRequest(context, timeoutMs);
+  const { self, metadata } = context;
+  const call = { ...REPORT, timeoutMs: request.waitMs * REPORT_WAITS };
+  const clockOffsetsMs = new Map<number, number>([[self, 0]]);
+  const reports = await Promise.all(
+    request.running.map(async (id) => {
+      if (id === self) return [await inspectNode(context, request)];
+      const [pong, report] = await Promise.all([
+        ping(context, id, request.waitMs),
+        callPeer(metadata.peerRequests, call, id as BrokerId, request),
+      ]);
+      if (pong?.clockOffsetMs !== undefined) clockOffsetsMs.set(id, pong.clockOffsetMs);
+      return isFailure(report) ? [] : [report];
+    }),
+  );
+  return { reports: reports.flat(), clockOffsetsMs };
+}

@@ -1,0 +1,82 @@
+// Creates the report of this node. All checks run at the same time, and each ends within the requested time.
+
+import { withTimeout } from '@tidemark/async';
+import { brokerConfigWith } from '@tidemark/config';
+import type { NodeContext } from '../node-context.ts';
+import { probedEndpoints, proberIds } from './advertised-addresses.ts';
+import { ping, SUSPECTED_WAIT_MS, type ReportRequest } from './health-calls.ts';
+import type { NodeReport, ProbeResult } from './node-report.ts';
+import { sharedSettings } from './shared-settings.ts';
+import { findSlowFollowers } from './slow-followers.ts';
+
+const NO_RESPONSE: ProbeResult = { outcome: 'failed', cause: 'no response', remoteAddress: '' };
+
+export async function inspectNode(context: NodeContext, request: ReportRequest): Promise<NodeReport> {
+  const { self, clock, metadata, listenerInspector, streamMemory } = context;
+  const others = [...request.running, ...request.suspected].filter((id) => id !== self);
+  const [pongs, probes, slowFollowers, freeDiskBytes] = await Promise.all([
+    Promise.all(others.map((id) => ping(context, id, waitMsFor(id, request)))),
+    probeAddresses(context, request),
+    findSlowFollowers(context, request),
+    readFreeDiskBytes(context, request),
+  ]);
+  const { image } = metadata;
+  const config = brokerConfigWith(context.config, image.brokerConfigs(''), image.brokerConfigs(self));
+  return {
+    nodeId: self,
+    wallMs: Math.floor(clock.wallMs()),
+    reached: others.filter((_, at) => pongs[at] !== undefined),
+    unreached: others.filter((_, at) => pongs[at] === undefined),
+    probes,
+    listeners: listenerInspector?.statuses() ?? [],
+    maxConnections: Math.min(config.get('max.connections'), Number.MAX_SAFE_INTEGER),
+    settings: sharedSettings(config),
+    slowFollowers,
+    hasRefusedCallers: streamMemory.hasRefusedRecently,
+    freeDiskBytes,
+  };
+}
+
+const waitMsFor = (nodeId: number, { running, waitMs }: ReportRequest): number =>
+  running.includes(nodeId) ? waitMs : Math.min(waitMs, SUSPECTED_WAIT_MS);
+
+async function probeAddresses(
+  { self, clock, metadata: { image }, listenerInspector }: NodeContext,
+  request: ReportRequest,
+): Promise<NodeReport['probes']> {
+  if (listenerInspector === undefined) return [];
+  const { running, suspected } = request;
+  const probes = image
+    .brokers()
+    .filter(({ id }) => proberIds(image, id, running).includes(self))
+    .flatMap(({ id }) =>
+      probedEndpoints(image, id)
+        .filter(({ name }) => running.includes(id) || (name === 'PEER' && suspected.includes(id)))
+        .map(async (endpoint) => ({
+          nodeId: id,
+          listener: endpoint.name,
+          result: await withTimeout(
+            clock,
+            waitMsFor(id, request),
+            () => listenerInspector.probe(id, endpoint),
+            () => NO_RESPONSE,
+          ),
+        })),
+    );
+  return Promise.all(probes);
+}
+
+/** A disk that hangs or fails is reported in other ways, and each call to it would block another thread. */
+async function readFreeDiskBytes(
+  { clock, disk, logDirSpace }: NodeContext,
+  { waitMs }: ReportRequest,
+): Promise<number | undefined> {
+  if (logDirSpace === undefined || disk?.problem !== undefined) return undefined;
+  const space = await withTimeout(
+    clock,
+    waitMs,
+    () => logDirSpace().catch(() => undefined),
+    () => undefined,
+  );
+  return space && Math.min(space.usableBytes, Number.MAX_SAFE_INTEGER);
+}

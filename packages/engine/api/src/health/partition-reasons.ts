@@ -1,0 +1,89 @@
+// Reports partitions that are unavailable or lack replicas, and replicas that are faulty.
+
+import type { MetadataImage, ReportedReplica } from '@tidemark/controller';
+import { partitionName } from '@tidemark/core';
+import { counted, listed, MAX_NAMED, named, type HealthInputs, type HealthReason } from './health-reason.ts';
+import type { PartitionHealth, UnhealthyPartitionCount } from './partition-health.ts';
+
+/** Replicas on unavailable nodes are reported with those nodes, as long as their partitions work. */
+export function partitionReasons(
+  { image, unopened = [], damaged = [] }: HealthInputs,
+  { offline, underMinIsr, lagging, laggingBrokerIds }: PartitionHealth,
+): HealthReason[] {
+  const reasons = [
+    ...reportedReasons(image, unopened, 'cannot be opened', {
+      what: 'unopened-replicas',
+      remedy: 'fix the cause; after a full disk or missing permissions, no restart is needed',
+    }),
+    ...reportedReasons(image, damaged, 'with a damaged batch', {
+      what: 'damaged-replicas',
+      remedy: 'check the disk; a replica is copied again automatically if an intact one is in sync',
+    }),
+  ];
+  const add = (
+    found: UnhealthyPartitionCount,
+    reason: Omit<HealthReason, 'detail' | 'command'>,
+    verb: string,
+  ): void => {
+    const [first] = found.first;
+    if (first === undefined) return;
+    const command = `tidemark topic describe ${first.slice(0, first.lastIndexOf('-'))}`;
+    const detail = `${counted(found.count, 'partition')} ${verb}: ${named(found.first, found.count)}`;
+    reasons.push({ ...reason, detail, command });
+  };
+  add(
+    offline,
+    {
+      severity: 'critical',
+      what: 'offline-partitions',
+      remedy: 'start the brokers that have their replicas, and fix the cause if a replica cannot be opened',
+    },
+    'without an available leader, which cannot be written or read',
+  );
+  add(
+    underMinIsr,
+    {
+      severity: 'critical',
+      what: 'under-min-isr-partitions',
+      remedy: 'restart the brokers that are missing from their in-sync replicas',
+    },
+    'below min.insync.replicas, which reject writes with acks=all',
+  );
+  add(
+    lagging,
+    {
+      severity: 'warning',
+      what: 'under-replicated-partitions',
+      remedy: 'wait while the replicas catch up; if they do not, check the network and the disk there',
+    },
+    `with a replica that is out of sync on ${listed('broker', laggingBrokerIds)}`,
+  );
+  return reasons;
+}
+
+/** Gives the cause of only the first replica on each broker, because a cause such as a full disk usually applies to all of them. */
+function reportedReasons(
+  image: MetadataImage,
+  replicas: readonly ReportedReplica[],
+  problem: string,
+  reason: Pick<HealthReason, 'what' | 'remedy'>,
+): HealthReason[] {
+  const nameOf = ({ topicId, partition }: ReportedReplica): string =>
+    partitionName(image.topicById(topicId)?.name ?? topicId, partition);
+  const [first] = replicas;
+  if (first === undefined) return [];
+  const firstOfBroker = replicas.filter(
+    ({ brokerId }, at) => replicas.findIndex((each) => each.brokerId === brokerId) === at,
+  );
+  const reported = firstOfBroker
+    .slice(0, MAX_NAMED)
+    .map((each) => `${nameOf(each)} on broker ${each.brokerId} (${each.cause || 'see its log'})`);
+  return [
+    {
+      severity: 'warning',
+      ...reason,
+      detail: `${counted(replicas.length, 'replica')} ${problem}: ${named(reported, replicas.length)}`,
+      command: `tidemark partition explain ${image.topicById(first.topicId)?.name ?? ''}:${first.partition}`,
+    },
+  ];
+}

@@ -1,0 +1,84 @@
+// Reports nodes whose disk, memory or connection limit keeps them from serving clients.
+
+import type { NodeId } from '@tidemark/core';
+import { counted, listed, named, type HealthInputs, type HealthReason } from './health-reason.ts';
+
+/** A write fails when it does not fit, so a full disk rarely has no free byte at all. */
+const FULL_DISK_MIB = 4;
+
+export function resourceReasons(inputs: HealthInputs): HealthReason[] {
+  return [
+    ...diskReasons(inputs),
+    ...spaceReasons(inputs),
+    ...memoryReasons(inputs),
+    ...connectionReasons(inputs),
+  ];
+}
+
+function diskReasons({ image, quorum, hanging = [] }: HealthInputs): HealthReason[] {
+  if (hanging.length === 0) return [];
+  const isNeeded = (id: NodeId): boolean =>
+    id === quorum.leader?.nodeId || image.broker(id)?.fenced === false;
+  const nodes = named(hanging);
+  return [
+    {
+      severity: hanging.some(isNeeded) ? 'critical' : 'warning',
+      what: 'hanging-disks',
+      detail: `${counted(hanging.length, 'node')} with a disk that does not respond: ${nodes}`,
+      remedy: 'check the storage; the node returns without a restart when its disk works again',
+      command: 'tidemark cluster info',
+    },
+  ];
+}
+
+function memoryReasons({ reports = [] }: HealthInputs): HealthReason[] {
+  const refusing = reports.filter(({ hasRefusedCallers }) => hasRefusedCallers).map(({ nodeId }) => nodeId);
+  if (refusing.length === 0) return [];
+  const brokers = named(refusing);
+  return [
+    {
+      severity: 'warning',
+      what: 'refused-callers',
+      detail: `${counted(refusing.length, 'broker')} refused gRPC calls for lack of memory in the last minute: ${brokers}`,
+      remedy:
+        'close unused streams, spread the clients over more brokers, or raise record.streams.max.bytes (docs/operations/memory.md)',
+      command: 'tidemark connection list',
+    },
+  ];
+}
+
+function spaceReasons({ image, reports = [] }: HealthInputs): HealthReason[] {
+  const full = reports
+    .filter(({ freeDiskBytes = Infinity }) => freeDiskBytes < FULL_DISK_MIB * 2 ** 20)
+    .map(({ nodeId }) => nodeId);
+  if (full.length === 0) return [];
+  return [
+    {
+      severity: full.some((id) => image.broker(id)?.fenced === false) ? 'critical' : 'warning',
+      what: 'full-disks',
+      detail: `less than ${FULL_DISK_MIB} MiB of disk space are free on ${listed('node', full)}`,
+      remedy: 'free space or enlarge the disk; no restart is needed (docs/operations/disk-failures.md)',
+      command: 'tidemark disk',
+    },
+  ];
+}
+
+function connectionReasons({ reports = [] }: HealthInputs): HealthReason[] {
+  const full = reports.flatMap(({ nodeId, listeners, maxConnections }) =>
+    listeners
+      .filter(
+        ({ name, connectionCount }) => /^(CLIENT|KAFKA)/.test(name) && connectionCount >= maxConnections,
+      )
+      .map(({ name, connectionCount }) => `${name} of node ${nodeId} has ${connectionCount}`),
+  );
+  if (full.length === 0) return [];
+  return [
+    {
+      severity: 'critical',
+      what: 'refused-connections',
+      detail: `new connections are refused because max.connections is reached: ${named(full)}`,
+      remedy: 'close unused connections, or raise max.connections',
+      command: 'tidemark connection list',
+    },
+  ];
+}

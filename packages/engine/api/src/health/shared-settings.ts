@@ -1,0 +1,109 @@
+// Finds settings and clocks that differ between nodes. A client then gets another result from each broker,
+// or after each failover.
+
+import type { BrokerConfig } from '@tidemark/config';
+import { grouped, listed, type HealthInputs, type HealthReason } from './health-reason.ts';
+import type { NodeReport } from './node-report.ts';
+
+/** Paths and memory limits are left out, because they may depend on the machine. Secrets are never sent. */
+const SHARED_SETTINGS = [
+  'authorizer.class.name',
+  'allow.everyone.if.no.acl.found',
+  'super.users',
+  'sasl.enabled.mechanisms',
+  'sasl.oauthbearer.expected.audience',
+  'sasl.oauthbearer.expected.issuer',
+  'sasl.oauthbearer.sub.claim.name',
+  'ssl.client.auth',
+  'ssl.principal.mapping.rules',
+  'auto.create.topics.enable',
+  'delete.topic.enable',
+  'num.partitions',
+  'default.replication.factor',
+  'min.insync.replicas',
+  'unclean.leader.election.enable',
+  'flush.policy',
+  'message.max.bytes',
+  'compression.type',
+  'log.cleanup.policy',
+  'log.retention.ms',
+  'log.retention.bytes',
+  'log.message.timestamp.type',
+  'log.message.timestamp.before.max.ms',
+  'log.message.timestamp.after.max.ms',
+  'producer.id.expiration.ms',
+  'offsets.retention.minutes',
+  'group.min.session.timeout.ms',
+  'group.max.session.timeout.ms',
+  'group.share.delivery.count.limit',
+  'group.share.record.lock.duration.ms',
+  'transaction.max.timeout.ms',
+  'transaction.two.phase.commit.enable',
+  'remote.log.storage.url',
+  'broker.session.timeout.ms',
+] as const;
+
+const MAX_CLOCK_OFFSET_MS = 2_000;
+
+export function sharedSettings(config: BrokerConfig): NodeReport['settings'] {
+  return SHARED_SETTINGS.map((name) => {
+    // Without a value, this setting depends on the number of replicas of each partition.
+    if (name === 'min.insync.replicas' && !config.isSet(name)) return { name, value: '' };
+    return { name, value: [config.get(name)].flat().map(String).sort().join() };
+  });
+}
+
+/**
+ * Compares brokers with brokers, and the other nodes with each other. The values are not shown, because
+ * reading them needs another permission than reading the health.
+ */
+export function settingReasons({ image, reports = [] }: HealthInputs): HealthReason[] {
+  const byRole = grouped(reports, ({ nodeId }) => image.broker(nodeId) !== undefined);
+  return [...byRole.values()].flatMap((peers) => {
+    const settings = peers.flatMap((report) =>
+      [
+        ...report.settings,
+        ...report.listeners
+          .filter(({ name }) => name !== 'CONSOLE')
+          .map(({ name, securityProtocol }) => ({
+            name: `the security protocol of ${name}`,
+            value: securityProtocol,
+          })),
+      ].map((setting) => ({ ...setting, nodeId: report.nodeId })),
+    );
+    const differences = [...grouped(settings, ({ name }) => name)].flatMap(([name, all]) => {
+      const [usual = [], ...others] = [...grouped(all, ({ value }) => value).values()]
+        .map((same) => same.map(({ nodeId }) => nodeId))
+        .sort((one, other) => other.length - one.length);
+      return others.length === 0 ? [] : [{ name, usual, odd: others.flat() }];
+    });
+    return [...grouped(differences, ({ odd }) => odd.join()).values()].map((found): HealthReason => {
+      const [{ usual, odd }] = found;
+      return {
+        severity: 'warning',
+        what: 'differing-settings',
+        detail: `settings that must agree differ between ${listed('node', odd)} and ${listed('node', usual)}: ${found.map(({ name }) => name).join(', ')}`,
+        remedy:
+          'compare the values on these nodes; until they are the same, the result of a request depends on the node that serves it',
+        command: 'tidemark server --print-config',
+      };
+    });
+  });
+}
+
+/** Compares with the median, because the wrong clock may be that of this node. */
+export function clockReasons({ clockOffsetsMs }: HealthInputs): HealthReason[] {
+  const sorted = [...(clockOffsetsMs ?? [])].sort(([, one], [, other]) => one - other);
+  return sorted.flatMap(([nodeId, offsetMs]) => {
+    const [medianId, medianMs] = sorted[(sorted.length - 1) >> 1]!;
+    const distanceMs = Math.abs(offsetMs - medianMs);
+    if (distanceMs <= MAX_CLOCK_OFFSET_MS) return [];
+    return {
+      severity: 'warning',
+      what: 'clock-offset',
+      detail: `the clock of node ${nodeId} is ${Math.round(distanceMs / 1_000)} s ${offsetMs > medianMs ? 'ahead of' : 'behind'} that of node ${medianId}, so delays, retention and tokens end at the wrong time`,
+      remedy: 'synchronize the clocks of all hosts, for example with NTP',
+      command: '',
+    };
+  });
+}

@@ -1,0 +1,93 @@
+// Reports problems with the object store, backups and restores.
+
+import { counted, MAX_NAMED, named, type HealthInputs, type HealthReason } from './health-reason.ts';
+
+const TIERING_REASONS = [
+  {
+    activity: 'ownership',
+    what: 'doubtful-objects',
+    summary: () => 'the bucket has objects that another cluster may need',
+    remedy:
+      'make sure that no copy of this cluster uses the bucket; until the conflict is resolved, these objects are not deleted (docs/operations/restore.md)',
+  },
+  {
+    activity: 'inventory',
+    what: 'missing-objects',
+    summary: (count: number) => `objects of ${counted(count, 'partition')} have disappeared from the bucket`,
+    remedy:
+      'find out what deletes them, such as a lifecycle rule; brokers upload the records again that are still on their disks (docs/operations/tiered-storage.md)',
+  },
+  {
+    activity: 'upload',
+    what: 'overdue-uploads',
+    summary: (count: number) => `${counted(count, 'partition')} with overdue uploads`,
+    remedy:
+      'check the object store, the settings remote.log.storage.* and the upload quota; until then, records stay on the disks and can fill them',
+  },
+  {
+    activity: 'backup',
+    what: 'overdue-backup',
+    summary: () => 'the backup of the cluster is overdue',
+    remedy:
+      'a backup needs the object store, a leader for every partition, and the end of older transactions; until then, a restore uses the previous one',
+  },
+  {
+    activity: 'credentials',
+    what: 'users-not-backed-up',
+    summary: () => 'backups leave out the passwords of users',
+    remedy: 'set remote.backup.secret on all brokers, and keep a copy of it outside of the cluster',
+  },
+  {
+    activity: 'restore',
+    what: 'awaited-restore',
+    summary: () => 'no topic can be created, and Kafka clients are disconnected',
+    remedy: 'restore the cluster (docs/operations/restore.md)',
+  },
+  {
+    activity: 'read',
+    what: 'failed-remote-reads',
+    summary: () => 'reads from the object store have failed in the last minute',
+    remedy:
+      'check the object store; consumers continue when it is back. Only a missing or damaged object needs a repair (docs/operations/tiered-storage.md)',
+  },
+  {
+    activity: 'deletion',
+    what: 'failed-remote-deletions',
+    summary: () => 'objects that are no longer needed cannot be deleted',
+    remedy: 'check the object store, and the permissions to list and delete objects; brokers keep retrying',
+  },
+] as const;
+
+/** Only warnings, because writes and local reads continue. */
+export function tieringReasons({ tiering = [] }: HealthInputs): HealthReason[] {
+  return TIERING_REASONS.flatMap(({ activity, summary, ...reason }) => {
+    const reports = tiering.filter((each) => each.activity === activity);
+    const [first] = reports;
+    if (first === undefined) return [];
+    const count = reports.reduce((sum, each) => sum + each.count, 0);
+    const brokers = named(
+      reports.slice(0, MAX_NAMED).map(({ brokerId }) => String(brokerId)),
+      reports.length,
+    );
+    const describe = first.topic === '' ? 'tidemark cluster info' : `tidemark topic describe ${first.topic}`;
+    return {
+      severity: 'warning',
+      ...reason,
+      detail: `${summary(count)} on ${reports.length === 1 ? 'broker' : 'brokers'} ${brokers}: ${first.cause}`,
+      command: activity === 'ownership' ? 'tidemark objects list-doubtful' : describe,
+    };
+  });
+}
+
+export function restoreReasons({ image: { clusterRestore } }: HealthInputs): HealthReason[] {
+  if (clusterRestore?.isRunning !== true) return [];
+  return [
+    {
+      severity: 'critical',
+      what: 'unfinished-restore',
+      detail: `groups, transactions, queues and schedules wait for the restore of ${clusterRestore.prefix}`,
+      remedy: 'if the restore was interrupted, run it again',
+      command: `tidemark restore --from-cluster=${clusterRestore.prefix.split('/')[0]}`,
+    },
+  ];
+}

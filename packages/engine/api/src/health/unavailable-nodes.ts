@@ -1,0 +1,123 @@
+// Reports the nodes that do not serve as a single problem, with the consequence of losing another one, and
+// the links that are broken between running nodes.
+
+import { majorityOf } from '@tidemark/raft';
+import { counted, grouped, listed, named, type HealthInputs, type HealthReason } from './health-reason.ts';
+import type { PartitionHealth } from './partition-health.ts';
+import { silentVoterIds } from './quorum-reasons.ts';
+
+const ownReport = ({ self, reports }: HealthInputs) => reports?.find(({ nodeId }) => nodeId === self.nodeId);
+
+const isReached = (nodeId: number, { self, reports = [] }: HealthInputs): boolean =>
+  nodeId === self.nodeId || reports.some(({ reached }) => reached.includes(nodeId));
+
+/** Without an active controller, a dead broker is not fenced, so the pings count too. */
+export function unavailableNodeIds(inputs: HealthInputs): readonly number[] {
+  const fenced = inputs.image.brokers().flatMap((broker) => (broker.fenced ? [broker.id] : []));
+  const unreached = ownReport(inputs)?.unreached.filter((id) => !isReached(id, inputs)) ?? [];
+  return [...new Set([...fenced, ...silentVoterIds(inputs), ...unreached])].sort((one, other) => one - other);
+}
+
+export function unavailableNodeReasons(
+  inputs: HealthInputs,
+  ids: readonly number[],
+  partitions: PartitionHealth,
+): HealthReason[] {
+  if (ids.length === 0) return [];
+  const { voters, leader } = inputs.quorum;
+  const silent = silentVoterIds(inputs);
+  // A fenced broker that responds still votes.
+  const voting = voters.filter(
+    ({ nodeId }) => !silent.includes(nodeId) && (!ids.includes(nodeId) || isReached(nodeId, inputs)),
+  );
+  const spareVoters = voting.length - majorityOf(voters.length);
+  const sentences = [named(ids.map((id) => `node ${id} ${nodeState(id, inputs)}`))];
+  if (leader !== undefined && spareVoters >= 0) {
+    const { count } = partitions.underReplicated;
+    if (count > 0)
+      sentences.push(`${counted(count, 'partition')} can still be written and read, with fewer replicas`);
+    if (spareVoters === 0 && voting.length < voters.length) {
+      // A leader stops accepting records when it has had no active controller for a session timeout.
+      sentences.push(
+        `If node ${voting.map(({ nodeId }) => nodeId).join(' or ')} fails too, the controllers lose their majority, and all writes stop`,
+      );
+    } else if (partitions.atMinIsr.count > 0) {
+      sentences.push(
+        `If another broker fails, writes with acks=all stop in up to ${counted(partitions.atMinIsr.count, 'partition')}`,
+      );
+    }
+  }
+  return [
+    {
+      severity: spareVoters < 0 ? 'critical' : 'warning',
+      what: 'unavailable-nodes',
+      detail: sentences.join('. '),
+      ...nextStep(ids, inputs),
+    },
+  ];
+}
+
+function nodeState(id: number, inputs: HealthInputs): string {
+  const { image, reports = [] } = inputs;
+  if (isReached(id, inputs))
+    return image.broker(id)?.fenced === true ? 'runs, but is fenced' : 'runs, but does not vote';
+  if (image.broker(id)?.inControlledShutdown === true) return 'was stopped';
+  const probe = reports
+    .flatMap(({ probes }) => probes)
+    .find(({ nodeId, listener }) => nodeId === id && listener === 'PEER');
+  const cause = probe?.result.cause ?? '';
+  return cause === '' || cause === 'no response' ? 'does not respond' : `does not respond (${cause})`;
+}
+
+function nextStep(ids: readonly number[], inputs: HealthInputs): Pick<HealthReason, 'remedy' | 'command'> {
+  const { image, quorum } = inputs;
+  const down = ids.filter((id) => !isReached(id, inputs));
+  if (down.length === 0)
+    return {
+      remedy: 'wait if the node is starting; otherwise its log and /readyz have the cause',
+      command: 'tidemark cluster info',
+    };
+  const start = `start ${listed('node', down)}, or check the log and the network there`;
+  const unused = image
+    .brokers()
+    .find(
+      ({ id }) =>
+        down.includes(id) &&
+        image.replicaCounts(id).replicas === 0 &&
+        !quorum.voters.some(({ nodeId }) => nodeId === (id as number)),
+    );
+  if (unused === undefined)
+    return {
+      remedy: `${start}; replace a disk or a host that is lost (docs/operations/quorum.md)`,
+      command: 'tidemark cluster info',
+    };
+  return {
+    remedy: `${start}; broker ${unused.id} has no replicas, so unregister it if it is permanently gone`,
+    command: `tidemark cluster unregister --id ${unused.id}`,
+  };
+}
+
+/** Returns the pairs of running nodes of which one gets no response from the other. */
+export function brokenLinks(inputs: HealthInputs): readonly (readonly [number, number])[] {
+  const links = (inputs.reports ?? []).flatMap(({ nodeId, unreached }) =>
+    unreached
+      .filter((id) => isReached(id, inputs))
+      .map((id) => [Math.min(nodeId, id), Math.max(nodeId, id)] as const),
+  );
+  return [...grouped(links, String).values()].map(([link]) => link);
+}
+
+export function brokenLinkReasons(inputs: HealthInputs): HealthReason[] {
+  const links = brokenLinks(inputs);
+  if (links.length === 0) return [];
+  return [
+    {
+      severity: 'warning',
+      what: 'broken-links',
+      detail: `the link is cut or congested ${named(links.map(([one, other]) => `between node ${one} and node ${other}`))}. Writes with acks=all wait until a follower that cannot reach its leader has left the in-sync replicas`,
+      remedy:
+        'check the firewall, routes, DNS and certificates for the PEER listeners in both directions; the logs of these nodes have the cause',
+      command: 'tidemark cluster info -o wide',
+    },
+  ];
+}
