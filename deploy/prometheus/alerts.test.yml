@@ -160,3 +160,147 @@ tests:
               description: 'Renew it; no restart is needed. If it has been renewed, the log of the node says why the new files were not loaded.'
       - eval_time: 30m
         alertname: TidemarkCertificateExpires
+  # Node a and queue a have lasting problems. Node b and queue b only go through a restart or a single failure.
+  - interval: 1m
+    input_series:
+      - series: 'tidemark_isr_unplanned_shrinks_total{instance="a"}'
+        values: '0+1x30'
+      - series: 'tidemark_isr_unplanned_shrinks_total{instance="b"}'
+        values: '0x21 50x8'
+      - series: 'tidemark_request_errors_total{instance="a",rpc="Produce"}'
+        values: '0+1x30'
+      - series: 'tidemark_request_errors_total{instance="b",rpc="Produce"}'
+        values: '0x24 1 2 3x3'
+      - series: 'tidemark_request_latency_seconds_count{instance="a",rpc="Produce"}'
+        values: '0+1x30'
+      - series: 'tidemark_request_latency_seconds_count{instance="b",rpc="Produce"}'
+        values: '0+1x30'
+      - series: 'tidemark_queue_oldest_waiting_job_age_seconds{group="a"}'
+        values: '0+60x30'
+      - series: 'tidemark_queue_oldest_waiting_job_age_seconds{group="b"}'
+        values: '20x30'
+      - series: 'tidemark_queue_jobs{group="a",state="dead"}'
+        values: '0x20 2x9'
+      - series: 'tidemark_queue_jobs{group="b",state="dead"}'
+        values: '9x9 6x5 9x12 12 12'
+      - series: 'tidemark_share_backlog_usage_ratio{group="a",limit="records"}'
+        values: '1x30'
+      - series: 'tidemark_share_backlog_usage_ratio{group="b",limit="records"}'
+        values: '0.5x29 1'
+      - series: 'tidemark_share_dead_letters_paused{group="a"}'
+        values: '1x30'
+      - series: 'tidemark_share_dead_letters_paused{group="b"}'
+        values: '0x29 1'
+      - series: 'tidemark_scheduled_records_overdue_seconds{instance="a"}'
+        values: '0+60x30'
+      - series: 'tidemark_scheduled_records_overdue_seconds{instance="b"}'
+        values: '0x29 70'
+      - series: 'tidemark_partitions_with_late_transactions{instance="a"}'
+        values: '2x30'
+      - series: 'tidemark_partitions_with_late_transactions{instance="b"}'
+        values: '0x30'
+      - series: 'tidemark_oldest_prepared_transaction_seconds{instance="a"}'
+        values: '0+60x30'
+      - series: 'tidemark_oldest_prepared_transaction_seconds{instance="b"}'
+        values: '1x30'
+      - series: 'tidemark_prepared_transactions_abandoned{instance="a"}'
+        values: '0x20 1x9'
+      - series: 'tidemark_prepared_transactions_abandoned{instance="b"}'
+        values: '1x20 0x9'
+      - series: 'tidemark_stream_memory_bytes{instance="a"}'
+        values: '95x30'
+      - series: 'tidemark_stream_memory_bytes{instance="b"}'
+        values: '50x29 95'
+      - series: 'tidemark_stream_memory_limit_bytes{instance="a"}'
+        values: '100x30'
+      - series: 'tidemark_stream_memory_limit_bytes{instance="b"}'
+        values: '100x30'
+      - series: 'tidemark_authority_expiry_timestamp_seconds{instance="a"}'
+        values: '1729800x30'
+      - series: 'tidemark_authority_expiry_timestamp_seconds{instance="b"}'
+        values: '7776000x30'
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: TidemarkIsrFlaps
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: 'in-sync replicas of what a leads come and go'
+              description: 'A follower or the network between is overloaded: compare fsync, event-loop delay and follower lag of the nodes.'
+      - eval_time: 30m
+        alertname: TidemarkRequestErrors
+        exp_alerts:
+          - exp_labels: { instance: a, rpc: Produce, severity: warning }
+            exp_annotations:
+              summary: '100% of Produce on a fail'
+              description: "The client's errors say which; `tidemark cluster health` says why."
+      - eval_time: 30m
+        alertname: TidemarkJobsWait
+        exp_alerts:
+          - exp_labels: { group: a, severity: warning }
+            exp_annotations:
+              summary: 'a job of a has waited for 30m 0s'
+              description: 'The queue is paused, or its workers are missing or too slow. `tidemark group explain` shows which.'
+      - eval_time: 30m
+        alertname: TidemarkJobsDie
+        exp_alerts:
+          - exp_labels: { group: a, severity: warning }
+            exp_annotations:
+              summary: 'a has 2 new dead jobs'
+              description: 'Look at their errors in the console, and then retry or discard them.'
+      - eval_time: 30m
+        alertname: TidemarkQueueFull
+        exp_alerts:
+          - exp_labels: { group: a, limit: records, severity: warning }
+            exp_annotations:
+              summary: 'a has reached 100% of its backlog limit'
+              description: 'At the limit, jobs are rejected or become dead letters. Add workers, or raise the limit.'
+      - eval_time: 30m
+        alertname: TidemarkDeadLettersPaused
+        exp_alerts:
+          - exp_labels: { group: a, severity: warning }
+            exp_annotations:
+              summary: 'dead letters of a cannot be written'
+              description: '`tidemark group explain` has the cause (docs/reference/queues.md#dead-letters).'
+      - eval_time: 30m
+        alertname: TidemarkSchedulesOverdue
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: 'delayed jobs or records on a are late'
+              description: 'Check that their topics can be written. `tidemark schedule list` shows them.'
+      - eval_time: 30m
+        alertname: TidemarkTransactionHangs
+        exp_alerts:
+          - exp_labels: { instance: a, severity: critical }
+            exp_annotations:
+              summary: 'a transaction blocks 2 partitions of a'
+              description: 'Consumers with read_committed cannot continue (docs/operations/troubleshooting.md#a-transaction-blocks-consumers).'
+      - eval_time: 30m
+        alertname: TidemarkPreparedTransactionWaits
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 'a prepared transaction has waited for 30m 0s'
+              description: 'Start its application, which must commit or abort it. `tidemark transaction list` names it.'
+      - eval_time: 30m
+        alertname: TidemarkPreparedTransactionAbandoned
+        exp_alerts:
+          - exp_labels: { instance: a, severity: critical }
+            exp_annotations:
+              summary: 'a has aborted a prepared transaction because of its age'
+              description: 'Its application may have committed its own part, so compare its database with the topics.'
+      - eval_time: 30m
+        alertname: TidemarkStreamMemoryFull
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: 'a has almost no memory left for gRPC streams'
+              description: 'Close unused streams, add brokers, or raise record.streams.max.bytes (docs/operations/memory.md).'
+      - eval_time: 30m
+        alertname: TidemarkAuthorityExpires
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 'a certificate authority expires in 20d 0h 0m 0s'
+              description: 'Add a new one to the truststores of all nodes and clients, and then renew the certificates with it.'

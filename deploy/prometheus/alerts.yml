@@ -60,8 +60,9 @@ groups:
           description: 'They are registered but not heard: start them, or drain and remove them for good (docs/operations/maintenance.md).'
   - name: tidemark-replication
     rules:
+      # Counts occasions instead of partitions, because one failure shrinks the ISRs of many partitions at once.
       - alert: TidemarkIsrFlaps
-        expr: sum by (instance) (increase(tidemark_isr_shrinks_total[10m])) > 10
+        expr: changes(tidemark_isr_unplanned_shrinks_total[15m]) >= 3
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -101,6 +102,67 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot serve {{ $value }} partitions of __consumer_offsets'
           description: 'Groups kept there can neither join nor commit; the log of the node says why.'
+  - name: tidemark-queues
+    rules:
+      - alert: TidemarkJobsWait
+        expr: 'max by (group) (tidemark_queue_oldest_waiting_job_age_seconds) > 600'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'a job of {{ $labels.group }} has waited for {{ $value | humanizeDuration }}'
+          description: 'The queue is paused, or its workers are missing or too slow. `tidemark group explain` shows which.'
+      # The earlier maximum and the duration cover a change of leaders, during which the sum is briefly wrong.
+      - alert: TidemarkJobsDie
+        expr: 'sum by (group) (tidemark_queue_jobs{state="dead"}) - max_over_time(sum by (group) (tidemark_queue_jobs{state="dead"})[10m:1m] offset 15m) > 0'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.group }} has {{ $value }} new dead jobs'
+          description: 'Look at their errors in the console, and then retry or discard them.'
+      - alert: TidemarkQueueFull
+        expr: 'sum by (group, limit) (tidemark_share_backlog_usage_ratio) > 0.9'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.group }} has reached {{ $value | humanizePercentage }} of its backlog limit'
+          description: 'At the limit, jobs are rejected or become dead letters. Add workers, or raise the limit.'
+      - alert: TidemarkDeadLettersPaused
+        expr: 'sum by (group) (tidemark_share_dead_letters_paused) > 0'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'dead letters of {{ $labels.group }} cannot be written'
+          description: '`tidemark group explain` has the cause (docs/reference/queues.md#dead-letters).'
+      - alert: TidemarkSchedulesOverdue
+        expr: 'max by (instance) (tidemark_scheduled_records_overdue_seconds) > 60'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'delayed jobs or records on {{ $labels.instance }} are late'
+          description: 'Check that their topics can be written. `tidemark schedule list` shows them.'
+  - name: tidemark-transactions
+    rules:
+      - alert: TidemarkTransactionHangs
+        expr: 'tidemark_partitions_with_late_transactions > 0'
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'a transaction blocks {{ $value }} partitions of {{ $labels.instance }}'
+          description: 'Consumers with read_committed cannot continue (docs/operations/troubleshooting.md#a-transaction-blocks-consumers).'
+      - alert: TidemarkPreparedTransactionWaits
+        expr: 'max(tidemark_oldest_prepared_transaction_seconds) > 300'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'a prepared transaction has waited for {{ $value | humanizeDuration }}'
+          description: 'Start its application, which must commit or abort it. `tidemark transaction list` names it.'
+      - alert: TidemarkPreparedTransactionAbandoned
+        expr: 'increase(tidemark_prepared_transactions_abandoned[1h]) > 0'
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} has aborted a prepared transaction because of its age'
+          description: 'Its application may have committed its own part, so compare its database with the topics.'
   - name: tidemark-quorum
     rules:
       - alert: TidemarkElections
@@ -147,8 +209,11 @@ groups:
         annotations:
           summary: 'the event loop of {{ $labels.instance }} is {{ $value }} s late'
           description: 'The process is short of CPU, or something blocks it.'
+      # The errors must continue, because a few during a restart dominate a rare call for the whole five minutes.
       - alert: TidemarkRequestErrors
-        expr: sum by (instance, rpc) (rate(tidemark_request_errors_total[5m])) / sum by (instance, rpc) (rate(tidemark_request_latency_seconds_count[5m])) > 0.05
+        expr: >-
+          sum by (instance, rpc) (rate(tidemark_request_errors_total[5m])) / sum by (instance, rpc) (rate(tidemark_request_latency_seconds_count[5m])) > 0.05
+          and sum by (instance, rpc) (rate(tidemark_request_errors_total[2m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -170,6 +235,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has its fetch memory full'
           description: 'Consumers that read too slowly hold it.'
+      - alert: TidemarkStreamMemoryFull
+        expr: 'tidemark_stream_memory_bytes / tidemark_stream_memory_limit_bytes > 0.9'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has almost no memory left for gRPC streams'
+          description: 'Close unused streams, add brokers, or raise record.streams.max.bytes (docs/operations/memory.md).'
       - alert: TidemarkCallersRefused
         expr: increase(tidemark_stream_memory_rejections[5m]) > 0
         labels: { severity: warning }
@@ -232,12 +304,19 @@ groups:
           summary: '{{ $labels.instance }} has {{ $value }} partitions with another history in the store'
           description: 'They delete no objects, and may have stopped their uploads. `tidemark cluster health` has the next step (docs/operations/restore.md).'
       - alert: TidemarkCertificateExpires
-        expr: min by (instance) (tidemark_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+        expr: min by (instance) (tidemark_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'a certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
           description: 'Renew it; no restart is needed. If it has been renewed, the log of the node says why the new files were not loaded.'
+      - alert: TidemarkAuthorityExpires
+        expr: 'min(tidemark_authority_expiry_timestamp_seconds) - time() < 21 * 86400'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'a certificate authority expires in {{ $value | humanizeDuration }}'
+          description: 'Add a new one to the truststores of all nodes and clients, and then renew the certificates with it.'
       - alert: TidemarkFilesLow
         expr: process_open_fds / process_max_fds > 0.8
         for: 5m

@@ -1,11 +1,12 @@
 // `make suite NAME=monitoring`: a real Prometheus scrapes three real servers under load and evaluates the alerts. Every query of every dashboard panel
-// must return data. Then a node is killed: the corresponding alerts must fire, and must resolve when it is back. Requires `prometheus` and
+// must return data, and a rolling restart must fire no alert. Then a node is killed:
+// the corresponding alerts must fire, and must resolve when it is back. Requires `prometheus` and
 // `promtool` (Debian package: prometheus), otherwise the test is skipped.
 import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Consumer } from '@tidemark/client';
+import { connect, Consumer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { defineScenario, requirePrograms } from '@tidemark/harness';
 import { cliOf, freePorts, LocalCluster } from '@tidemark/launcher';
@@ -40,6 +41,7 @@ async function testMonitoring(_values, { folder, signal: stop, defer }) {
   });
   let load;
   let group;
+  let application;
 
   async function send(path, parameters = {}) {
     const url = `http://127.0.0.1:${prometheusPort}/api/v1/${path}?${new URLSearchParams(parameters)}`;
@@ -82,6 +84,7 @@ async function testMonitoring(_values, { folder, signal: stop, defer }) {
     load = new Load(brokers, TOPIC, PER_SECOND);
     group = new Consumer({ brokers, groupId: 'watchers', config: { 'auto.commit.interval.ms': 1_000 } });
     group.subscribe([TOPIC]);
+    application = startApplication(brokers);
     writeFileSync(join(folder, 'alerts.yml'), hastyRules());
     const targets = nodes.map(({ listeners }) => `'${listeners.HTTP}'`);
     writeFileSync(
@@ -150,6 +153,32 @@ scrape_configs:
     if (names.length > 0) throw new Error(`${names.join(', ')} fired on a healthy cluster`);
     return `${rules.length} rules`;
   });
+  await step(
+    'restart each node, check that no alert fires or stays pending',
+    300_000,
+    stop,
+    async (signal) => {
+      for (const node of nodes) {
+        await node.stop();
+        await node.start();
+        await until(
+          'the node is ready',
+          signal,
+          async () => (await fetch(`http://${node.listeners.HTTP}/readyz`, { signal })).ok,
+        );
+        await pause(2_000 * SCRAPE_SECONDS, signal);
+      }
+      // A pending alert would fire later. The forecast for the disk depends on other programs on this machine.
+      await until('no alert is pending', signal, async () =>
+        (await send('alerts')).alerts.every(({ labels }) => labels.alertname === 'TidemarkDiskFills'),
+      );
+      for (const series of ['ALERTS{alertstate="firing"}', 'tidemark_isr_unplanned_shrinks_total']) {
+        const { result } = await send('query', { query: `max_over_time(${series}[10m]) > 0` });
+        if (result.length > 0) throw new Error(`the restart has caused ${series}: ${JSON.stringify(result)}`);
+      }
+    },
+  );
+  await application.close();
   await step('kill node 3, wait for its alerts', 120_000, stop, async (signal) => {
     await nodes[2].kill();
     await until(`${EXPECTED.join(' and ')} fire`, signal, async () => {
@@ -171,6 +200,25 @@ scrape_configs:
   await load.stop();
   if (load.errors.length > 0) throw new Error(`the producer got ${load.errors[0]}`);
   return { passed: true };
+}
+
+/** Uses a queue and transactions, so that their panels have data. */
+function startApplication(brokers) {
+  const onError = (error) => say(`    application: ${error.message}`);
+  const tidemark = connect(brokers, { onError });
+  const mails = tidemark.queue('mails');
+  mails.process(() => undefined);
+  const timer = setInterval(
+    () => tidemark.transaction((transaction) => mails.add('mail', { transaction })).catch(onError),
+    500,
+  );
+  timer.unref();
+  return {
+    close() {
+      clearInterval(timer);
+      return tidemark.close();
+    },
+  };
 }
 
 /** The alert rules with shorter durations, to speed up the test. */

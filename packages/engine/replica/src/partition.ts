@@ -340,7 +340,10 @@ export class Partition implements WatchablePartition {
   #observeIsr(before: readonly BrokerId[], now: readonly BrokerId[]): void {
     const { observer } = this.#context;
     if (observer === undefined || before === now) return;
-    if (before.some((id) => !now.includes(id))) observer.isrChanged('shrunk');
+    const removed = before.filter((id) => !now.includes(id));
+    const isPlanned = (id: BrokerId): boolean =>
+      this.#context.brokers(id)?.inControlledShutdown === true || !this.#image.replicas.includes(id);
+    if (removed.length > 0) observer.isrChanged(removed.every(isPlanned) ? 'shrunk-as-planned' : 'shrunk');
     if (now.some((id) => !before.includes(id))) observer.isrChanged('expanded');
   }
 

@@ -10,7 +10,8 @@ import type { BrokerId } from '@tidemark/core';
  * Failed writes are not reported. The last two stages are reported only for committed batches.
  */
 export type ProduceStage = 'append' | 'replicate' | 'high_watermark';
-export type IsrChange = 'shrunk' | 'expanded';
+/** A shrink is planned if the broker shuts down, or if a reassignment has removed the replica. */
+export type IsrChange = 'shrunk' | 'shrunk-as-planned' | 'expanded';
 
 export interface ReplicaObserver {
   staged(stage: ProduceStage, durationMs: number): void;

@@ -15,7 +15,7 @@ export class ReplicationMetrics implements ReplicaObserver {
   readonly #followed = new LatencyHistogram();
   #followedBytes = 0;
   #damages = 0;
-  readonly #changes: Record<IsrChange, number> = { shrunk: 0, expanded: 0 };
+  readonly #changes: Record<IsrChange, number> = { shrunk: 0, 'shrunk-as-planned': 0, expanded: 0 };
   readonly #redirects = { leader: 0, follower: 0 };
   readonly #rackBytes = { same: 0, other: 0 };
 
@@ -94,6 +94,11 @@ export class ReplicationMetrics implements ReplicaObserver {
     counter(
       'tidemark_isr_shrinks_total',
       'Number of ISR shrinks of partitions that this node leads.',
+      shrunk + this.#changes['shrunk-as-planned'],
+    );
+    counter(
+      'tidemark_isr_unplanned_shrinks_total',
+      'Number of ISR shrinks of partitions that this node leads, except those for a controlled shutdown or a reassignment.',
       shrunk,
     );
     counter(

@@ -1,4 +1,4 @@
-// Prepared transactions that this broker coordinates.
+// The open and prepared transactions that this broker coordinates.
 
 import { isBrokerContext, type NodeContext } from '@tidemark/api';
 import { singleSample, type AddGauge } from './gauge.ts';
@@ -11,6 +11,15 @@ export function addTransactionGauges(add: AddGauge, context: NodeContext): void 
       .list()
       .transactions.filter(({ transaction }) => transaction.state === 'Prepared')
       .map(({ transaction }) => transaction.updateTimestampMs);
+  add(
+    'tidemark_open_transactions',
+    'Number of transactions that have begun, and are neither prepared nor ending.',
+    [],
+    () =>
+      singleSample(
+        transactions.list().transactions.filter(({ transaction }) => transaction.state === 'Ongoing').length,
+      ),
+  );
   add(
     'tidemark_prepared_transactions',
     'Number of prepared transactions that wait for their outcome.',
