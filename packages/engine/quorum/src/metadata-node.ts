@@ -142,6 +142,7 @@ export class MetadataNode {
       this.#active.sessions,
     );
     this.reachability = this.#reachabilityBy(router.channel(peerChannels.roundTrip));
+    router.onArriving((from) => this.reachability.messageArriving(from));
     this.#state.onImage((image) => checkImage(options, image));
     this.#requests = new PeerRequests({
       requests: router.channel(peerChannels.request),

@@ -228,6 +228,7 @@ describe('a follower that subscribes again during a read', () => {
     const replica = {
       offsets,
       onFollowerFetch: () => ({ type: 'accepted' }),
+      isCatchingUp: () => false,
       servedBy: (end: unknown) => ends.add(end),
       notServedBy: (end: unknown) => ends.delete(end),
       read: () => new Promise<ReadResult>((resolve) => reads.push(resolve)),

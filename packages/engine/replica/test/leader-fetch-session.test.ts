@@ -39,6 +39,7 @@ function fixture() {
     },
     onFollowerFetch: () => ({ type: 'accepted' }),
     followerAcknowledged: () => undefined,
+    isCatchingUp: () => false,
     isThrottledFor: () => true,
     servedBy: () => undefined,
     notServedBy: () => undefined,

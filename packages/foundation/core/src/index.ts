@@ -15,6 +15,7 @@ export * from './invariant.ts';
 export * from './metadata-version.ts';
 export * from './isolation-level.ts';
 export * from './join-bytes.ts';
+export * from './link-window.ts';
 export * from './namespace-names.ts';
 export * from './queue-names.ts';
 export * from './recent-map.ts';

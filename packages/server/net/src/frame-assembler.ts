@@ -63,6 +63,10 @@ export class FrameAssembler {
     return this.#filled;
   }
 
+  get firstByte(): number | undefined {
+    return this.#bytes[0];
+  }
+
   /** Includes the unused end of a pooled buffer. */
   get occupiedBytes(): number {
     return occupiedBytesOf(this.#bytes);

@@ -67,6 +67,16 @@ describe('TcpNetwork', () => {
     await sendUntilHeard(a, b, 2);
   });
 
+  it('reports the parts of a message that is still incomplete', async () => {
+    const [, b] = (await start()).nodes;
+    const arriving = new Promise((resolve) => b.onArriving((...reported) => resolve(reported)));
+    const socket = connect(three.portOf(2), '127.0.0.1');
+    socket.write(helloFrom(1, 2));
+    socket.once('data', () => socket.write(Buffer.concat([lengthOf(100), Buffer.of(7, 8)])));
+    expect(await arriving).to.deep.equal([1, 7]);
+    socket.destroy();
+  });
+
   it('reports the queued bytes and the dropped messages of each peer', async () => {
     const [a, b] = (await start()).nodes;
     expect(a.queues()).to.deep.equal([]);

@@ -1,7 +1,7 @@
 // Handles the leader's messages: appends entries, truncates conflicting ones, installs snapshots and acknowledges what is on disk. An
 // acknowledged entry is truncated only if a newer leader's log conflicts with it.
 
-import { invariant, type Offset } from '@tidemark/core';
+import { invariant, type NodeId, type Offset } from '@tidemark/core';
 import type { DiskWrites } from './disk-writes.ts';
 import type { Entry, LogPosition } from './entry.ts';
 import type { AppendRequest, AppendResponse, SnapshotRequest } from './message.ts';
@@ -47,6 +47,20 @@ export class Follower {
     }
   }
 
+  /**
+   * Heartbeats wait behind a large entry, so its parts take their place. The response keeps the leader from
+   * resigning, but confirms no entry and no read, because the term of the message is still unknown.
+   */
+  onMessageArriving(peer: NodeId, nowMs: number): void {
+    const state = this.#state;
+    const { leader, heardLeader } = state;
+    if (leader?.nodeId !== peer || state.isLeading || heardLeader?.term !== state.term) return;
+    if (nowMs - heardLeader.atMs < state.options.timing.heartbeatIntervalMs) return;
+    this.#follow(leader, nowMs);
+    state.outbox.messages.push(this.#respond({ from: leader, round: 0 }, 0 as Offset));
+    state.isDirty = true;
+  }
+
   /** Fails only if voters have lost or forgotten what they acknowledged, for example after a restore from copies of different age. */
   #checkCommitted({ endOffset, term }: LogPosition): void {
     const { log } = this.#state;
@@ -58,7 +72,7 @@ export class Follower {
   }
 
   #respond(
-    { from: to, round }: AppendRequest,
+    { from: to, round }: Pick<AppendRequest, 'from' | 'round'>,
     matchOffset: Offset | undefined,
     rejection?: AppendResponse['rejection'],
   ): AppendResponse {

@@ -57,6 +57,8 @@ export interface ReplicaStatus {
 const OBSERVER_TIMES = 3;
 /** Time between two attempts to transfer leadership to the preferred leader, in election timeouts. */
 const PREFERENCE_TIMES = 10;
+/** A probe is repeated with every heartbeat, so larger entries wait until one was accepted. */
+const MAX_PROBE_BYTES = 4 * 1024;
 
 interface Transfer {
   readonly to: ReplicaKey;
@@ -241,7 +243,7 @@ export class Leadership {
     if (progress === undefined) return;
     progress.confirmedRound = Math.max(progress.confirmedRound, message.round);
     const { matchOffset, rejection } = message;
-    if (matchOffset !== undefined) this.#accepted(progress, matchOffset);
+    if (matchOffset !== undefined) this.#accepted(progress, matchOffset, nowMs);
     else if (rejection !== undefined) this.#onRejected(progress, rejection.previous, rejection.conflict);
     this.#confirmReads();
   }
@@ -256,7 +258,7 @@ export class Leadership {
     if (message.snapshot.endOffset !== snapshot.id.endOffset || message.snapshot.term !== snapshot.id.term)
       return;
     if (message.nextPosition === undefined) {
-      progress.acknowledged(snapshot.id.endOffset);
+      progress.acknowledged(snapshot.id.endOffset, nowMs);
       progress.become('probing', snapshot.id.endOffset);
       return;
     }
@@ -264,6 +266,7 @@ export class Leadership {
     if (snapshot.sent?.round !== message.round) return;
     const expected = snapshot.position + snapshot.sent.bytes;
     snapshot.sent = undefined;
+    progress.window.confirmed(message.round, nowMs);
     if (message.nextPosition === expected) snapshot.position = message.nextPosition;
     // The follower has lost earlier pieces or expects another position: send the newest snapshot from its beginning.
     else progress.beginSnapshot();
@@ -286,12 +289,12 @@ export class Leadership {
     }
   }
 
-  entriesRead(to: ReplicaKey, from: Offset, entries: readonly Entry[]): void {
+  entriesRead(to: ReplicaKey, from: Offset, entries: readonly Entry[], nowMs: number): void {
     const progress = this.#progress.get(replicaName(to));
     if (progress?.isReading !== true) return;
     progress.isReading = false;
     if (progress.nextOffset !== from || progress.state === 'snapshot') return;
-    if (entries.length > 0) this.#sendEntries(progress, entries);
+    if (entries.length > 0) this.#sendEntries(progress, entries, nowMs);
     // Retry at the next heartbeat.
     else progress.isProbeSent = true;
   }
@@ -313,6 +316,8 @@ export class Leadership {
     snapshot.id = chunk.snapshot;
     // Each piece has its own round, which distinguishes its response from a response to an earlier piece.
     snapshot.sent = { atMs: nowMs, round: ++this.#round, bytes: chunk.bytes.length };
+    progress.window.clear();
+    progress.window.sent(this.#round, chunk.bytes.length, nowMs);
     outbox.messages.push({ type: 'snapshot', from: self, to, term, round: this.#round, ...chunk });
   }
 
@@ -341,7 +346,8 @@ export class Leadership {
     if (known !== undefined) return known;
     const { nodeId, directoryId } = key;
     const lastContactMs = directoryId === VACANT_DIRECTORY ? -Infinity : nowMs;
-    const progress = new Progress({ nodeId, directoryId }, nextOffset, lastContactMs);
+    const { heartbeatIntervalMs } = this.#context.timing;
+    const progress = new Progress({ nodeId, directoryId }, nextOffset, lastContactMs, heartbeatIntervalMs);
     this.#progress.set(name, progress);
     this.#voterProgress = undefined;
     return progress;
@@ -376,10 +382,10 @@ export class Leadership {
     return progress;
   }
 
-  #accepted(progress: Progress, matchOffset: Offset): void {
+  #accepted(progress: Progress, matchOffset: Offset, nowMs: number): void {
     if (progress.state === 'snapshot') return;
     const isFound = progress.state === 'probing' && matchOffset >= progress.nextOffset;
-    progress.acknowledged(matchOffset);
+    progress.acknowledged(matchOffset, nowMs);
     if (isFound) progress.become('replicating', matchOffset);
     this.advanceCommit();
   }
@@ -415,24 +421,25 @@ export class Leadership {
       }
       if (nextOffset >= this.#released) {
         const isNew = progress.sentCommitOffset < log.commitOffset || progress.state === 'probing';
-        if (isNew) this.#sendEntries(progress, []);
+        if (isNew) this.#sendEntries(progress, [], nowMs);
         return;
       }
-      if (!progress.hasSpace(limits.maxInFlightBytes, limits.maxInFlightMessages)) return;
-      const entries = log.slice(nextOffset, this.#released, limits.maxMessageBytes);
+      if (!progress.hasSpace(limits.maxInFlightBytes, limits.maxInFlightMessages, nowMs)) return;
+      const maxBytes = Math.min(limits.maxMessageBytes, Math.ceil(progress.window.limitBytes(nowMs) / 2));
+      const entries = log.slice(nextOffset, this.#released, maxBytes);
       if (entries === 'onDisk') {
         progress.isReading = true;
         const { key: to } = progress;
         // Read only up to the first cached entry. Entries in memory may not be on disk yet, or the disk may still hold conflicting ones.
-        const read = { to, from: nextOffset, upTo: log.cachedFrom, maxBytes: limits.maxMessageBytes };
+        const read = { to, from: nextOffset, upTo: log.cachedFrom, maxBytes };
         this.#context.outbox.reads.push(read);
         return;
       }
-      this.#sendEntries(progress, entries);
+      this.#sendEntries(progress, entries, nowMs);
     }
   }
 
-  #sendEntries(progress: Progress, entries: readonly Entry[]): void {
+  #sendEntries(progress: Progress, entries: readonly Entry[], nowMs: number): void {
     const { log } = this.#context;
     // An entry that contains the next offset is sent whole, so `previous` is the position before that entry.
     const previousEnd = entries[0]?.baseOffset ?? progress.nextOffset;
@@ -442,15 +449,13 @@ export class Leadership {
       return;
     }
     if (progress.state === 'probing') progress.nextOffset = previousEnd;
-    this.#sendAppend(progress, { endOffset: previousEnd, term: previousTerm }, entries);
+    const bytes = entries.reduce((sum, { payload }) => sum + payload.length, 0);
+    const sent = progress.state === 'probing' && bytes > MAX_PROBE_BYTES ? [] : entries;
+    this.#sendAppend(progress, { endOffset: previousEnd, term: previousTerm }, sent);
     progress.sentCommitOffset = log.commitOffset;
-    const last = entries.at(-1);
-    if (last !== undefined) {
-      progress.sent(
-        last.endOffset,
-        entries.reduce((sum, { payload }) => sum + payload.length, 0),
-      );
-    } else if (progress.state === 'probing') progress.isProbeSent = true;
+    const last = sent.at(-1);
+    if (last !== undefined) progress.sent(last.endOffset, bytes, nowMs);
+    else if (progress.state === 'probing') progress.isProbeSent = true;
   }
 
   #sendAppend({ key: to }: Progress, previous: LogPosition, entries: readonly Entry[]): void {
@@ -473,19 +478,20 @@ export class Leadership {
     });
   }
 
-  #requestChunk({ key: to, snapshot, lastContactMs }: Progress, nowMs: number): void {
+  #requestChunk({ key: to, snapshot, confirmedRound, window }: Progress, nowMs: number): void {
     if (snapshot === undefined || snapshot.isReading) return;
     const { timing, limits, outbox } = this.#context;
     const { sent } = snapshot;
     if (sent !== undefined && nowMs - sent.atMs < timing.electionTimeoutMs) return;
-    // Do not resend to a silent replica. It responds to heartbeats when it returns, and meanwhile the snapshot kept for it may be deleted.
-    if (sent !== undefined && lastContactMs < sent.atMs) return;
+    // The piece is lost only if the replica has responded to a heartbeat that followed it. Until then, the link may
+    // be slow, or the replica is away and the snapshot kept for it may be deleted.
+    if (sent !== undefined && confirmedRound < sent.round) return;
     snapshot.isReading = true;
     outbox.snapshotReads.push({
       to,
       snapshot: snapshot.id,
       position: snapshot.position,
-      maxBytes: limits.maxSnapshotPieceBytes,
+      maxBytes: Math.min(limits.maxSnapshotPieceBytes, window.limitBytes(nowMs)),
     });
   }
 

@@ -4,16 +4,11 @@
 //   replicating  the logs match up to `matchOffset`: messages are pipelined within the window
 //   snapshot     the log no longer has the entries it needs: snapshot pieces, one at a time
 
-import type { Offset } from '@tidemark/core';
+import { LinkWindow, type Offset } from '@tidemark/core';
 import type { SnapshotId } from './message.ts';
 import type { ReplicaKey } from './replica.ts';
 
 export type ProgressState = 'probing' | 'replicating' | 'snapshot';
-
-interface Window {
-  readonly endOffset: Offset;
-  readonly bytes: number;
-}
 
 export interface SnapshotProgress {
   /** Undefined until the driver has chosen the snapshot. */
@@ -43,37 +38,39 @@ export class Progress {
   /** The driver is reading entries for it. */
   isReading = false;
   snapshot: SnapshotProgress | undefined;
-  readonly #inFlight: Window[] = [];
-  #inFlightBytes = 0;
+  /** The entries in flight by their end offset, or the piece of a snapshot by its round. */
+  readonly window: LinkWindow;
 
-  constructor(key: ReplicaKey, nextOffset: Offset, nowMs: number) {
+  /** `queueMs` is how long a heartbeat may wait behind the messages in flight. */
+  constructor(key: ReplicaKey, nextOffset: Offset, nowMs: number, queueMs: number) {
+    this.window = new LinkWindow(queueMs);
     this.key = key;
     this.nextOffset = nextOffset;
     this.lastContactMs = nowMs;
   }
 
   /** Whether the window has capacity for another message. */
-  hasSpace(maxBytes: number, maxMessages: number): boolean {
-    return this.#inFlight.length < maxMessages && this.#inFlightBytes < maxBytes;
+  hasSpace(maxBytes: number, maxMessages: number, nowMs: number): boolean {
+    const { window } = this;
+    return (
+      window.flightCount < maxMessages && window.flightBytes < Math.min(maxBytes, window.limitBytes(nowMs))
+    );
   }
 
   /** While probing, `nextOffset` does not advance, because a rejection must name it to count. */
-  sent(endOffset: Offset, bytes: number): void {
+  sent(endOffset: Offset, bytes: number, nowMs: number): void {
     if (this.state === 'probing') {
       this.isProbeSent = true;
       return;
     }
     this.nextOffset = endOffset;
-    this.#inFlight.push({ endOffset, bytes });
-    this.#inFlightBytes += bytes;
+    this.window.sent(endOffset, bytes, nowMs);
   }
 
-  acknowledged(matchOffset: Offset): void {
+  acknowledged(matchOffset: Offset, nowMs: number): void {
     if (matchOffset > this.matchOffset) this.matchOffset = matchOffset;
     if (matchOffset > this.nextOffset) this.nextOffset = matchOffset;
-    while (this.#inFlight.length > 0 && this.#inFlight[0]!.endOffset <= matchOffset) {
-      this.#inFlightBytes -= this.#inFlight.shift()!.bytes;
-    }
+    if (this.state === 'replicating') this.window.confirmed(matchOffset, nowMs);
   }
 
   /** The replica may have lost log entries that it had confirmed. */
@@ -87,8 +84,7 @@ export class Progress {
     this.nextOffset = nextOffset;
     this.isProbeSent = false;
     this.isReading = false;
-    this.#inFlight.length = 0;
-    this.#inFlightBytes = 0;
+    this.window.clear();
     this.snapshot = undefined;
     if (state === 'snapshot') this.beginSnapshot();
   }

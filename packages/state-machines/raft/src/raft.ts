@@ -161,6 +161,11 @@ export class Raft {
     if (this.#state.leader?.nodeId === peer) this.#state.leaderGone(nowMs);
   }
 
+  /** A part of a large message from `peer` has arrived. */
+  onMessageArriving(peer: NodeId, nowMs: number): void {
+    this.#follower.onMessageArriving(peer, nowMs);
+  }
+
   /**
    * An operator has replaced the quorum by one whose log starts with a snapshot of `term`. Until this replica has that snapshot, its voters
    * are those of the old quorum, so it must not lead or campaign. Does nothing if its log already ends in `term` or later.
@@ -219,7 +224,7 @@ export class Raft {
   /** The result of an `EntryRead`. Pass no entries if they could not be read. */
   entriesRead(to: ReplicaKey, from: Offset, entries: readonly Entry[]): void {
     this.#state.isDirty = true;
-    this.#leadership?.entriesRead(to, from, entries);
+    this.#leadership?.entriesRead(to, from, entries, this.#nowMs);
   }
 
   /** The result of a `SnapshotRead`. Pass undefined if that snapshot no longer exists. */

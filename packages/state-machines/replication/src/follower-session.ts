@@ -5,11 +5,12 @@
 // Contract: the cost depends on the number of changes, not of partitions, except once when a session is lost. At most `windowBytes` plus
 // one read of the leader wait here to be appended.
 
-import { invariant, type BrokerEpoch, type Offset } from '@tidemark/core';
+import { invariant, totalByteLength, type BrokerEpoch, type Offset } from '@tidemark/core';
 import type { RequestedPosition } from './partition-follower.ts';
 import {
   MAX_MESSAGE_ENTRIES,
   type FollowerMessage,
+  type LeaderEntry,
   type LeaderMessage,
   type ResetMessage,
   type SessionId,
@@ -51,6 +52,8 @@ interface Slot<P> {
   readonly partition: P;
   readonly requested: RequestedPosition;
   readonly subscription: FollowerSubscription;
+  /** The received pieces of the leader's current read. */
+  readonly pieces: Uint8Array[];
   isSent: boolean;
   /** The latest offsets, sent or not. */
   acknowledged: Offset;
@@ -73,6 +76,7 @@ export class FollowerSession<P> {
   #acknowledged = new Set<Slot<P>>();
   #logStarts = new Set<Slot<P>>();
   #gone: number[] = [];
+  #receipt: number | undefined;
   /** Batch bytes received in this session. */
   #receivedBytes = 0;
   /** Batch bytes received in any session that are not consumed yet. */
@@ -100,7 +104,15 @@ export class FollowerSession<P> {
       acknowledged,
       fetchOffset,
     });
-    const slot = { partition, requested: position, subscription, isSent: false, acknowledged, logStart };
+    const slot = {
+      partition,
+      requested: position,
+      subscription,
+      pieces: [],
+      isSent: false,
+      acknowledged,
+      logStart,
+    };
     this.#slots.set(subscription.slot, slot);
     this.#byPartition.set(partition, slot);
     this.#fresh.add(slot);
@@ -147,17 +159,24 @@ export class FollowerSession<P> {
     if (message.sequence > this.#expected) return { responses: [], lost: this.#restart(nowMs) };
     this.#expected += 1;
     this.#lastHeardMs = nowMs;
+    if (message.wantsReceipt === true) this.#receipt = message.sequence;
     const responses: PartitionResponse<P>[] = [];
     for (const { slot: number, response } of message.responses) {
       const slot = this.#slots.get(number);
-      if (response.type === 'batches') this.#receivedBytes += response.sizeBytes;
+      if ('parts' in response) this.#receivedBytes += response.sizeBytes;
       if (slot === undefined) continue;
-      if (response.type === 'batches') this.#waitingBytes += response.sizeBytes;
+      if ('parts' in response) this.#waitingBytes += response.sizeBytes;
       else if (response.type !== 'progress') this.#drop(slot);
       const { partition, requested } = slot;
-      responses.push({ partition, requested, response });
+      const whole = assemble(slot.pieces, response);
+      if (whole !== undefined) responses.push({ partition, requested, response: whole });
     }
     return { responses, lost: [] };
+  }
+
+  /** Called when the link is busy with other bytes, behind which the messages of this session may wait. */
+  linkBusy(nowMs: number): void {
+    this.#lastHeardMs = nowMs;
   }
 
   /** Opens a new session if the leader was silent for too long. Returns the partitions to subscribe again. */
@@ -174,7 +193,7 @@ export class FollowerSession<P> {
   /** Whether `takeMessage` would return a message. */
   hasMessage(nowMs: number): boolean {
     const unreported = this.#fresh.size + this.#acknowledged.size + this.#logStarts.size + this.#gone.length;
-    if (unreported > 0) return true;
+    if (unreported > 0 || this.#receipt !== undefined) return true;
     const { windowBytes, keepAliveMs } = this.#options;
     if (this.#credit() - this.#reportedCredit >= windowBytes * CREDIT_SLACK) return true;
     return nowMs - this.#lastSentMs >= keepAliveMs;
@@ -186,7 +205,9 @@ export class FollowerSession<P> {
     const credit = this.#credit();
     this.#lastSentMs = nowMs;
     this.#reportedCredit = credit;
-    return {
+    const receipt = this.#receipt;
+    this.#receipt = undefined;
+    const message: FollowerMessage = {
       type: 'follower',
       session: this.id,
       sequence: this.#sequence++,
@@ -205,6 +226,7 @@ export class FollowerSession<P> {
         logStartOffset,
       })),
     };
+    return receipt === undefined ? message : { ...message, receipt };
   }
 
   #credit(): number {
@@ -212,6 +234,7 @@ export class FollowerSession<P> {
   }
 
   #drop(slot: Slot<P>): void {
+    this.consumed(totalByteLength(slot.pieces));
     this.#slots.delete(slot.subscription.slot);
     this.#byPartition.delete(slot.partition);
     invariant(this.#slots.size === this.#byPartition.size, 'each followed partition has one slot');
@@ -225,6 +248,8 @@ export class FollowerSession<P> {
     this.#number += 1;
     this.#sequence = 0;
     this.#expected = 0;
+    this.#receipt = undefined;
+    for (const { pieces } of this.#slots.values()) this.consumed(totalByteLength(pieces));
     this.#slots.clear();
     this.#byPartition.clear();
     this.#fresh.clear();
@@ -238,6 +263,18 @@ export class FollowerSession<P> {
     this.#lastHeardMs = nowMs;
     return lost;
   }
+}
+
+/** Collects pieces, and puts them before the batches that complete them. */
+function assemble(pieces: Uint8Array[], response: LeaderEntry['response']): SlotResponse | undefined {
+  if (response.type === 'piece') {
+    // The message is only borrowed.
+    for (const part of response.parts) pieces.push(new Uint8Array(part));
+    return undefined;
+  }
+  if (response.type !== 'batches' || pieces.length === 0) return response;
+  const parts = [...pieces.splice(0), ...response.parts];
+  return { ...response, parts, sizeBytes: totalByteLength(parts) };
 }
 
 function take<S, T>(slots: Set<S>, map: (slot: S) => T): readonly T[] {

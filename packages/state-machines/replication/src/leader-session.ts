@@ -3,21 +3,25 @@
 //
 // Contract: the cost depends on the number of partitions with something to send, not of all partitions. Each partition gets one read per
 // turn. A read returns at least one batch, so the credit can be exceeded by the reads in progress, but not by more.
+// Partitions that catch up take about half of the credit at most, and their reads pass through a `CatchUpQueue`.
 
 import { invariant, totalByteLength, type BrokerEpoch, type LeaderEpoch, type Offset } from '@tidemark/core';
+import { CatchUpQueue, type Piece } from './catch-up-queue.ts';
 import {
   compareSessions,
   MAX_MESSAGE_ENTRIES,
   type FollowerMessage,
+  type LeaderEntry,
   type LeaderMessage,
   type ResetMessage,
   type SessionId,
-  type SlotResponse,
   type SlotEnd,
   type FollowerSubscription,
 } from './session-message.ts';
 
-export interface LeaderSessionOptions {
+export interface LeaderSessionOptions<P> {
+  /** Whether the high watermark of the partition advances without this follower. */
+  readonly isCatchingUp: (partition: P) => boolean;
   /** Maximum size of one read in bytes, unless a single batch is larger (`replica.fetch.max.bytes`). */
   readonly maxReadBytes: number;
   /** A message is complete when it contains this many bytes of batches (`replica.fetch.response.max.bytes`). */
@@ -66,6 +70,7 @@ export interface LogReadRequest<P> {
   readonly offset: Offset;
   /** Return at least one batch, regardless of its size. */
   readonly maxBytes: number;
+  readonly isCatchUp: boolean;
 }
 
 interface Slot<P> {
@@ -74,11 +79,13 @@ interface Slot<P> {
   readonly leaderEpoch: LeaderEpoch;
   readonly hasConsumers: boolean;
   nextOffset: Offset;
+  /** Where the latest read ends. `nextOffset` follows when all of it is in the outbox. */
+  readEndOffset: Offset;
   offsets: ReplicaOffsets;
   /** The offsets last sent to the follower. */
   reportedHighWatermark: number;
   reportedLogStart: number;
-  state: 'resting' | 'waiting' | 'reading';
+  state: 'resting' | 'waiting' | 'reading' | 'sending';
 }
 
 interface Session<P> {
@@ -86,30 +93,39 @@ interface Session<P> {
   readonly slots: Map<number, Slot<P>>;
   /** Slots with data to read, in round-robin order. */
   readonly waiting: Set<Slot<P>>;
+  /** Like `waiting`, for partitions that catch up. The two sets take turns. */
+  readonly behind: Set<Slot<P>>;
+  readonly catchUp: CatchUpQueue<Slot<P>>;
   /** Slots with a new high watermark or log start offset to send. */
   readonly moved: Set<Slot<P>>;
-  readonly outbox: { readonly slot: number; readonly response: SlotResponse }[];
+  readonly outbox: LeaderEntry[];
   expected: number;
   sequence: number;
   creditBytes: number;
   sentBytes: number;
   /** Credit reserved for reads in progress. */
   reservedBytes: number;
+  reservedCatchUpBytes: number;
+  isCatchUpTurn: boolean;
+  promotedMs: number;
   lastSentMs: number;
   lastHeardMs: number;
   /** Time since when a slot in `moved` is waiting; undefined if none is. */
   movedSinceMs: number | undefined;
 }
 
+/** How often the partitions that catch up are checked for having joined the in-sync replicas, in ms. */
+const PROMOTION_INTERVAL_MS = 100;
+
 const NOTHING = { reset: undefined, subscriptions: [], acknowledged: [], logStarts: [], ended: [] } as const;
 
 export class LeaderSession<P> {
-  readonly #options: LeaderSessionOptions;
+  readonly #options: LeaderSessionOptions<P>;
   #session: Session<P> | undefined;
   readonly #byPartition = new Map<P, Slot<P>>();
   readonly #orders = new Map<LogReadRequest<P>, Session<P>>();
 
-  constructor(options: LeaderSessionOptions) {
+  constructor(options: LeaderSessionOptions<P>) {
     this.#options = options;
   }
 
@@ -135,8 +151,15 @@ export class LeaderSession<P> {
     session.expected += 1;
     session.lastHeardMs = nowMs;
     session.creditBytes = Math.max(session.creditBytes, message.creditBytes);
+    if (message.receipt !== undefined) session.catchUp.onReceipt(message.receipt, nowMs);
+    if (nowMs - session.promotedMs >= PROMOTION_INTERVAL_MS) this.#promote(session, nowMs);
     const updates = this.#collectUpdates(session, message);
     return age > 0 ? { ...updates, ended } : updates;
+  }
+
+  /** See `FollowerSession.linkBusy`. */
+  linkBusy(nowMs: number): void {
+    if (this.#session !== undefined) this.#session.lastHeardMs = nowMs;
   }
 
   /** Called when the subscription's position was accepted. Sends the partition from there on. */
@@ -156,6 +179,7 @@ export class LeaderSession<P> {
       leaderEpoch,
       hasConsumers: hasConsumers === true,
       nextOffset: fetchOffset,
+      readEndOffset: fetchOffset,
       offsets,
       ...reported,
       state: 'resting',
@@ -209,11 +233,14 @@ export class LeaderSession<P> {
   nextRead(mayRead: (partition: P) => boolean = always): LogReadRequest<P> | undefined {
     const session = this.#session;
     if (session === undefined) return undefined;
-    const freeBytes = session.creditBytes - session.sentBytes - session.reservedBytes;
+    const freeBytes =
+      session.creditBytes - session.sentBytes - session.reservedBytes - session.catchUp.unsentBytes;
     if (freeBytes <= 0) return undefined;
-    const slot = firstOf(session.waiting, mayRead);
+    const slot = nextSlot(session, freeBytes, mayRead);
     if (slot === undefined) return undefined;
     session.waiting.delete(slot);
+    const isCatchUp = session.behind.delete(slot);
+    session.isCatchUpTurn = !isCatchUp;
     invariant(slot.state === 'waiting', 'a partition has one read at a time', { state: slot.state });
     slot.state = 'reading';
     const { partition, number, nextOffset: offset } = slot;
@@ -221,9 +248,11 @@ export class LeaderSession<P> {
       partition,
       slot: number,
       offset,
-      maxBytes: Math.min(this.#options.maxReadBytes, freeBytes),
+      maxBytes: Math.min(this.#options.maxReadBytes, isCatchUp ? Math.ceil(freeBytes / 2) : freeBytes),
+      isCatchUp,
     };
     session.reservedBytes += order.maxBytes;
+    if (isCatchUp) session.reservedCatchUpBytes += order.maxBytes;
     this.#orders.set(order, session);
     return order;
   }
@@ -237,28 +266,15 @@ export class LeaderSession<P> {
     if (found === undefined) return;
     const { session, slot } = found;
     slot.state = 'resting';
-    const sizeBytes = totalByteLength(parts);
-    if (sizeBytes === 0) return;
+    if (totalByteLength(parts) === 0) return;
     invariant(endOffset > order.offset, 'batches end above the offset of their read', {
       offset: order.offset,
       endOffset,
     });
-    const { highWatermark, logStartOffset } = slot.offsets;
-    session.outbox.push({
-      slot: slot.number,
-      response: {
-        type: 'batches',
-        baseOffset: order.offset,
-        highWatermark,
-        logStartOffset,
-        parts,
-        sizeBytes,
-      },
-    });
-    session.sentBytes += sizeBytes;
-    slot.nextOffset = endOffset;
-    this.#markReported(session, slot);
-    this.#queue(session, slot);
+    slot.state = 'sending';
+    slot.readEndOffset = endOffset;
+    if (this.#options.isCatchingUp(slot.partition)) session.catchUp.add(slot, parts);
+    else this.#send(session, { key: slot, parts, isLast: true });
   }
 
   /**
@@ -274,20 +290,24 @@ export class LeaderSession<P> {
   /** Whether there is anything to read or send. */
   get hasUpdates(): boolean {
     const session = this.#session;
-    return session !== undefined && session.waiting.size + session.moved.size + session.outbox.length > 0;
+    if (session === undefined) return false;
+    const { waiting, behind, catchUp, moved, outbox } = session;
+    return waiting.size + behind.size + catchUp.unsentBytes + moved.size + outbox.length > 0;
   }
 
-  /** Returns the next message, or undefined if there is nothing to send. Call it until then and send the messages in order. */
+  /** Returns the next message, or undefined if there is nothing to send. Call it until then, and send each message before the next call. */
   takeMessage(nowMs: number): LeaderMessage | undefined {
     const session = this.#session;
     if (session === undefined) return undefined;
+    if (session.outbox.length === 0) this.#continueCatchUp(session, nowMs);
     const isKeepAliveDue = nowMs - session.lastSentMs >= this.#options.keepAliveMs;
     if (session.outbox.length === 0 && !isKeepAliveDue && !this.#isProgressDue(session, nowMs))
       return undefined;
     const responses = this.#takeResponses(session);
     if (session.moved.size === 0) session.movedSinceMs = undefined;
     session.lastSentMs = nowMs;
-    return { type: 'leader', session: session.id, sequence: session.sequence++, responses };
+    const message = { type: 'leader', session: session.id, sequence: session.sequence++, responses } as const;
+    return session.catchUp.sent(message.sequence, nowMs) ? { ...message, wantsReceipt: true } : message;
   }
 
   /** Ends the session if the follower was silent for too long. Returns the partitions that are no longer followed. */
@@ -310,6 +330,7 @@ export class LeaderSession<P> {
   close(): readonly P[] {
     const ended = [...this.#byPartition.keys()];
     this.#byPartition.clear();
+    this.#session?.catchUp.close();
     this.#session = undefined;
     return ended;
   }
@@ -342,6 +363,45 @@ export class LeaderSession<P> {
     return { reset: undefined, subscriptions: subscribed, acknowledged: updates, logStarts: started, ended };
   }
 
+  /** Requires an empty outbox, because that shows that the previous pieces were sent. */
+  #continueCatchUp(session: Session<P>, nowMs: number): void {
+    const { catchUp } = session;
+    catchUp.releaseTaken();
+    if (catchUp.unsentBytes === 0) return;
+    for (const piece of catchUp.take(this.#options.maxMessageBytes, MAX_MESSAGE_ENTRIES, nowMs))
+      this.#send(session, piece);
+  }
+
+  /** A partition can join the in-sync replicas while it waits for its turn. Its producers would then wait, too. */
+  #promote(session: Session<P>, nowMs: number): void {
+    const { waiting, behind, catchUp } = session;
+    session.promotedMs = nowMs;
+    for (const slot of [...behind, ...catchUp.keys()]) {
+      if (this.#options.isCatchingUp(slot.partition)) continue;
+      if (behind.delete(slot)) waiting.add(slot);
+      else this.#send(session, catchUp.cut(slot, Infinity));
+    }
+  }
+
+  #send(session: Session<P>, { key: slot, parts, isLast }: Piece<Slot<P>>): void {
+    const sizeBytes = totalByteLength(parts);
+    session.sentBytes += sizeBytes;
+    if (!isLast) {
+      session.outbox.push({ slot: slot.number, response: { type: 'piece', parts, sizeBytes } });
+      return;
+    }
+    const { highWatermark, logStartOffset } = slot.offsets;
+    const baseOffset = slot.nextOffset;
+    session.outbox.push({
+      slot: slot.number,
+      response: { type: 'batches', baseOffset, highWatermark, logStartOffset, parts, sizeBytes },
+    });
+    slot.nextOffset = slot.readEndOffset;
+    slot.state = 'resting';
+    this.#markReported(session, slot);
+    this.#queue(session, slot);
+  }
+
   #isProgressDue(session: Session<P>, nowMs: number): boolean {
     if (session.moved.size === 0) return false;
     session.movedSinceMs ??= nowMs;
@@ -353,7 +413,7 @@ export class LeaderSession<P> {
     let length = 0;
     for (const { response } of session.outbox) {
       if (bytes >= this.#options.maxMessageBytes || length >= MAX_MESSAGE_ENTRIES) break;
-      if (response.type === 'batches') bytes += response.sizeBytes;
+      if ('parts' in response) bytes += response.sizeBytes;
       else if (response.type === 'outOfRange') bytes += response.producers?.length ?? 0;
       length += 1;
     }
@@ -376,7 +436,7 @@ export class LeaderSession<P> {
   #queue(session: Session<P>, slot: Slot<P>): void {
     if (slot.state !== 'resting' || slot.nextOffset >= slot.offsets.logEndOffset) return;
     slot.state = 'waiting';
-    session.waiting.add(slot);
+    (this.#options.isCatchingUp(slot.partition) ? session.behind : session.waiting).add(slot);
   }
 
   /** Returns the slot of the read, unless it has ended in the meantime. */
@@ -385,6 +445,7 @@ export class LeaderSession<P> {
     this.#orders.delete(order);
     if (session === undefined) return undefined;
     session.reservedBytes -= order.maxBytes;
+    if (order.isCatchUp) session.reservedCatchUpBytes -= order.maxBytes;
     invariant(session.reservedBytes >= 0, 'a read releases the credit that it has reserved');
     const slot = session === this.#session ? session.slots.get(order.slot) : undefined;
     return slot === undefined ? undefined : { session, slot };
@@ -393,6 +454,8 @@ export class LeaderSession<P> {
   #drop(slot: Slot<P>): void {
     const session = this.#session!;
     session.slots.delete(slot.number);
+    session.behind.delete(slot);
+    session.catchUp.delete(slot);
     session.waiting.delete(slot);
     session.moved.delete(slot);
     if (session.moved.size === 0) session.movedSinceMs = undefined;
@@ -401,6 +464,18 @@ export class LeaderSession<P> {
 }
 
 const always = (): boolean => true;
+
+function nextSlot<P>(
+  session: Session<P>,
+  freeBytes: number,
+  mayRead: (partition: P) => boolean,
+): Slot<P> | undefined {
+  const { waiting, behind, catchUp, reservedCatchUpBytes, isCatchUpTurn } = session;
+  if (behind.size === 0 || catchUp.sizeBytes + reservedCatchUpBytes >= freeBytes)
+    return firstOf(waiting, mayRead);
+  const [first, second] = isCatchUpTurn ? [behind, waiting] : [waiting, behind];
+  return firstOf(first, mayRead) ?? firstOf(second, mayRead);
+}
 
 function firstOf<P>(slots: Iterable<Slot<P>>, mayRead: (partition: P) => boolean): Slot<P> | undefined {
   for (const slot of slots) if (mayRead(slot.partition)) return slot;
@@ -412,6 +487,8 @@ function newSession<P>(id: SessionId, nowMs: number): Session<P> {
     id,
     slots: new Map(),
     waiting: new Set(),
+    behind: new Set(),
+    catchUp: new CatchUpQueue(),
     moved: new Set(),
     outbox: [],
     expected: 0,
@@ -419,6 +496,9 @@ function newSession<P>(id: SessionId, nowMs: number): Session<P> {
     creditBytes: 0,
     sentBytes: 0,
     reservedBytes: 0,
+    reservedCatchUpBytes: 0,
+    isCatchUpTurn: false,
+    promotedMs: nowMs,
     // The first message confirms the session.
     lastSentMs: -Infinity,
     lastHeardMs: nowMs,

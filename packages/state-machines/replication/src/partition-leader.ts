@@ -139,6 +139,12 @@ export class PartitionLeader {
     return this.#isr.committed;
   }
 
+  /** Whether the high watermark advances without this follower. */
+  isCatchingUp(broker: BrokerId, nowMs: number): boolean {
+    if (this.#isr.holdsBack(broker)) return false;
+    return !this.#followers.some((follower) => follower.id === broker && this.#isWaitedFor(follower, nowMs));
+  }
+
   get partitionEpoch(): PartitionEpoch {
     return this.#isr.partitionEpoch;
   }

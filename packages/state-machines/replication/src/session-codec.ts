@@ -29,18 +29,18 @@ import {
 import type { DivergingEpoch, FetchOutOfRange, FetchRejected } from './fetch-decision.ts';
 import type {
   FollowerMessage,
+  LeaderEntry,
   LeaderMessage,
   SessionId,
   SessionMessage,
   SlotAcknowledgement,
-  SlotResponse,
   SlotBatches,
   SlotLogStart,
   SlotProgress,
   FollowerSubscription,
 } from './session-message.ts';
 
-const VERSION = 2;
+const VERSION = 3;
 const MAX_INT32 = 2 ** 31 - 1;
 const SMALL_MESSAGE_BYTES = 128;
 /** The usual size of a partition's response without its batches. */
@@ -79,7 +79,7 @@ const outOfRangeCodec = struct<Omit<FetchOutOfRange, 'type' | 'producers'>>({
 });
 const rejectedCodec = struct<Omit<FetchRejected, 'type'>>({ failure: failureCodec });
 
-const response: FieldCodec<SlotResponse> = {
+const response: FieldCodec<LeaderEntry['response']> = {
   write: (writer, value) => {
     switch (value.type) {
       case 'batches':
@@ -87,6 +87,10 @@ const response: FieldCodec<SlotResponse> = {
         writer.unsigned(value.baseOffset);
         writeProgress(writer, value);
         // `writeLeader` adds the batches.
+        writer.unsigned(value.sizeBytes);
+        break;
+      case 'piece':
+        writer.byte(8);
         writer.unsigned(value.sizeBytes);
         break;
       case 'progress':
@@ -134,6 +138,10 @@ const response: FieldCodec<SlotResponse> = {
         };
       case 7:
         return { type: 'copyAgain' };
+      case 8: {
+        const bytes = byteString.read(reader);
+        return { type: 'piece', parts: [bytes], sizeBytes: bytes.length };
+      }
       default:
         throw new MalformedRecord('has a response of an unknown kind');
     }
@@ -193,6 +201,7 @@ function writeFollower(writer: FieldWriter, message: FollowerMessage): void {
   writeSession(writer, message.session);
   writer.unsigned(message.sequence);
   writer.unsigned(message.creditBytes);
+  writer.unsigned((message.receipt ?? -1) + 1);
   slotList.write(writer, message.unsubscribed);
   subscriptionList.write(writer, message.subscribed);
   writer.unsigned(message.acknowledged.length);
@@ -214,6 +223,7 @@ function readFollower(reader: FieldReader): FollowerMessage {
   const session = readSession(reader);
   const sequence = reader.unsigned();
   const creditBytes = reader.unsigned();
+  const receipt = reader.unsigned() - 1;
   const unsubscribed = slotList.read(reader);
   const subscribed = subscriptionList.read(reader);
   const acknowledged: SlotAcknowledgement[] = [];
@@ -222,7 +232,7 @@ function readFollower(reader: FieldReader): FollowerMessage {
     acknowledged.push({ slot, endOffset: readOffset(reader) });
   }
   const logStarts = logStartList.read(reader);
-  return {
+  const message: FollowerMessage = {
     type: 'follower',
     session,
     sequence,
@@ -232,6 +242,7 @@ function readFollower(reader: FieldReader): FollowerMessage {
     acknowledged,
     logStarts,
   };
+  return receipt < 0 ? message : { ...message, receipt };
 }
 
 function markConsumers(
@@ -257,7 +268,7 @@ function writeLeader(writer: FieldWriter, message: LeaderMessage, insertions: In
   for (const { slot, response: each } of message.responses) {
     writer.unsigned(slot);
     response.write(writer, each);
-    if (each.type !== 'batches') continue;
+    if (!('parts' in each)) continue;
     for (const part of each.parts) {
       if (isCopied(part)) writer.bytes(part);
       else insertions.push({ at: writer.sizeBytes, part });
@@ -268,7 +279,7 @@ function writeLeader(writer: FieldWriter, message: LeaderMessage, insertions: In
 function readLeader(reader: FieldReader): LeaderMessage {
   const session = readSession(reader);
   const sequence = reader.unsigned();
-  const responses: { readonly slot: number; readonly response: SlotResponse }[] = [];
+  const responses: LeaderEntry[] = [];
   for (let left = reader.count(); left > 0; left--) {
     const slot = reader.unsigned();
     responses.push({ slot, response: response.read(reader) });
@@ -295,7 +306,7 @@ export function encodeSessionMessage(
       writeFollower(writer, message);
       break;
     case 'leader':
-      writer.byte(2);
+      writer.byte(message.wantsReceipt === true ? 4 : 2);
       writeLeader(writer, message, insertions);
       break;
     case 'reset':
@@ -327,7 +338,7 @@ function capacityFor(message: SessionMessage): number {
   let bytes = SMALL_MESSAGE_BYTES;
   for (const { response: each } of message.responses) {
     bytes += SMALL_RESPONSE_BYTES;
-    if (each.type === 'batches') for (const part of each.parts) if (isCopied(part)) bytes += part.length;
+    if ('parts' in each) for (const part of each.parts) if (isCopied(part)) bytes += part.length;
   }
   return bytes;
 }
@@ -357,6 +368,8 @@ function readMessage(reader: FieldReader): SessionMessage | undefined {
       return readLeader(reader);
     case 3:
       return { type: 'reset', session: readSession(reader) };
+    case 4:
+      return { ...readLeader(reader), wantsReceipt: true };
     default:
       return undefined;
   }

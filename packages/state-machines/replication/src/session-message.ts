@@ -51,6 +51,8 @@ export interface FollowerMessage {
   readonly sequence: number;
   /** Total number of batch bytes that the leader may send in this session. */
   readonly creditBytes: number;
+  /** The `sequence` of the latest message with `wantsReceipt`, if that was not reported yet. */
+  readonly receipt?: number;
   /** The lists are processed in this order. */
   readonly unsubscribed: readonly number[];
   readonly subscribed: readonly FollowerSubscription[];
@@ -63,9 +65,14 @@ export interface SlotBatches {
   readonly baseOffset: Offset;
   readonly highWatermark: Offset;
   readonly logStartOffset: Offset;
-  /** Complete batches. A decoded message has one part. */
+  /** Complete batches, together with the preceding pieces. A decoded message has one part. */
   readonly parts: readonly Uint8Array[];
   readonly sizeBytes: number;
+}
+
+/** Bytes that precede those of the slot's next `SlotBatches`. A piece can end within a batch. */
+export interface SlotPiece extends Pick<SlotBatches, 'parts' | 'sizeBytes'> {
+  readonly type: 'piece';
 }
 
 export interface SlotProgress {
@@ -79,11 +86,18 @@ export type SlotEnd = FullResyncRequired | DivergingEpoch | FetchOutOfRange | Fe
 
 export type SlotResponse = SlotBatches | SlotProgress | SlotEnd;
 
+export interface LeaderEntry {
+  readonly slot: number;
+  readonly response: SlotResponse | SlotPiece;
+}
+
 export interface LeaderMessage {
   readonly type: 'leader';
   readonly session: SessionId;
   readonly sequence: number;
-  readonly responses: readonly { readonly slot: number; readonly response: SlotResponse }[];
+  /** The leader measures the link with this message, so the follower reports its arrival at once. */
+  readonly wantsReceipt?: true;
+  readonly responses: readonly LeaderEntry[];
 }
 
 /** The leader does not know this session, or has missed one of its messages. */

@@ -189,7 +189,7 @@ describe('encoded fetch session messages', () => {
       session: { brokerEpoch: 1 as BrokerEpoch, number: 1 },
     });
     for (const [at, value] of [
-      [0, 3],
+      [0, 2],
       [1, 9],
     ] as const) {
       const changed = Uint8Array.from(encoded);

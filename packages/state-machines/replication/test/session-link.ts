@@ -18,6 +18,7 @@ const TOPIC = 'AAAAAAAAAAAAAAAAAAAAAA' as TopicId;
 /** The state of a partition on both sides. */
 export interface Shared {
   readonly index: number;
+  isCatchingUp?: boolean;
   leaderSession: number;
   highWatermark: number;
   logStart: number;
@@ -72,6 +73,7 @@ export class SessionLink {
   newLeader(): LeaderSession<Shared> {
     const { maxReadBytes = 100, maxMessageBytes = 1000 } = this.options;
     return new LeaderSession({
+      isCatchingUp: ({ isCatchingUp = false }) => isCatchingUp,
       maxReadBytes,
       maxMessageBytes,
       keepAliveMs: KEEP_ALIVE_MS,
@@ -179,7 +181,7 @@ export class SessionLink {
     for (const { partition, response } of responses) {
       if (response.type === 'batches') {
         if (response.baseOffset !== partition.copy.length) throw new Error('a gap, or a repetition');
-        partition.copy.push(...response.parts[0]!);
+        for (const part of response.parts) for (const byte of part) partition.copy.push(byte);
         this.backlog += response.sizeBytes;
         this.follower.acknowledged(partition, at(partition.copy.length));
       }

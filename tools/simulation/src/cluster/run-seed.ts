@@ -20,6 +20,7 @@ import {
   reachabilityFaults,
   type ReachabilityFault,
 } from './faults/reachability-trial.ts';
+import { runSlowLinkTrial } from './faults/slow-link-trial.ts';
 import { CleanupLoad } from './loads/cleanup-load.ts';
 import { GroupLoad } from './loads/group-load.ts';
 import { MetadataLoad } from './loads/metadata-load.ts';
@@ -27,6 +28,7 @@ import { OutageLoad } from './loads/outage-load.ts';
 import { randomProfileSchedule, type Profile, untieredProfile, withProfile } from './loads/profiles.ts';
 import { RecordLoad } from './loads/record-load.ts';
 import { type ClientWorkloadSelection, randomWorkloads, type Workloads } from './loads/workloads.ts';
+import { clusterVariantOf } from './nodes/production-variant.ts';
 import { SimWorld } from './nodes/sim-world.ts';
 import type { NodeFactory, SimulatedNode } from './nodes/simulated-node.ts';
 import type { RunStats } from './run-stats.ts';
@@ -46,7 +48,7 @@ export type KafkaLoadFactory = (
   prng: SimPrng,
 ) => KafkaLoad;
 
-type Trial = ReachabilityFault | 'hanging-disk' | 'host-replacement';
+type Trial = ReachabilityFault | 'hanging-disk' | 'host-replacement' | 'slow-link';
 
 export interface SeedOptions {
   readonly seed: number;
@@ -64,7 +66,7 @@ export interface SeedOptions {
   readonly minEvents?: number;
   /**
    * Ends the run with a trial. By default, one in `TRIAL_ONE_IN` seeds has a `ReachabilityTrial`, with alternating troubles, one a
-   * `HostReplacementTrial`, and two a `HangingDiskTrial`.
+   * `HostReplacementTrial` or a slow link, and two a `HangingDiskTrial`.
    */
   readonly trial?: Trial;
 }
@@ -263,6 +265,12 @@ class SeedRun {
     if (trial === undefined || this.#world.violations.first !== undefined) return;
     if (!this.#nodes().every(({ node }) => node.holdsRecords)) return;
     if (trial === 'hanging-disk') await new HangingDiskTrial(this.#world, records, prng.fork('trial')).run();
+    else if (trial === 'slow-link')
+      await runSlowLinkTrial(
+        this.#world,
+        prng.fork('trial'),
+        clusterVariantOf(this.#options.seed, loads).replication,
+      );
     else if (trial === 'host-replacement') {
       await new HostReplacementTrial(this.#world, prng.fork('trial')).run();
       replicas.observe();
@@ -354,6 +362,7 @@ function trialOf(seed: number, loads: Workloads): Trial | undefined {
   if (seed % TRIAL_ONE_IN === 1)
     return reachabilityFaults[Math.floor(seed / TRIAL_ONE_IN) % reachabilityFaults.length];
   if (seed % TRIAL_ONE_IN !== 0) return 'hanging-disk';
+  if (seed % (2 * TRIAL_ONE_IN) !== 0) return 'slow-link';
   // The networks of these clients know only the first machine of each node.
   return loads.clients === undefined && loads.kafka === undefined ? 'host-replacement' : undefined;
 }

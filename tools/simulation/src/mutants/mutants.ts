@@ -28,6 +28,7 @@ import { backupMutants } from './backup-mutants.ts';
 import { restoreMutants } from './restore-mutants.ts';
 import { routingMutants } from './routing-mutants.ts';
 import { scheduleMutants } from './schedule-mutants.ts';
+import { slowLinkMutants } from './slow-link-mutants.ts';
 import { tieringMutants } from './tiering-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 
@@ -145,6 +146,7 @@ export const mutants: readonly Mutant[] = [
   ...gatewayReadMutants,
   ...groupMutants,
   ...reachabilityMutants,
+  ...slowLinkMutants,
   ...hangingDiskMutants,
   ...cleanupMutants,
   ...outageMutants,

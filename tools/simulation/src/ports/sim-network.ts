@@ -6,6 +6,7 @@
 import {
   joinBytes,
   totalByteLength,
+  type BulkLane,
   type NetworkLane,
   type Network,
   type NetworkMessage,
@@ -43,6 +44,8 @@ export interface LinkQuality {
   readonly lostLane?: NetworkLane;
   /** Bandwidth in bytes per millisecond. Infinity: unlimited. */
   readonly bytesPerMs: number;
+  /** One in this many packets is lost. TCP sends it again after a timeout, and the rest of its lane waits. */
+  readonly retransmitOneIn?: number;
   /** Replaces the network's faults on this link. */
   readonly faults: NetworkFaults | undefined;
 }
@@ -59,6 +62,16 @@ const REFUSAL_MISSED_ONE_IN = 3;
  */
 const MAX_PACKED_BYTES = 96;
 const REFUSAL_HEARD_WITHIN_MS = 300;
+const PACKET_BYTES = 1460;
+/** Linux waits this long plus a round trip before it sends a packet again, and doubles the time with each attempt. */
+const MIN_RETRANSMIT_MS = 200;
+/**
+ * A message waits at most this long for other lanes, because connections share only the queue of a router. Messages
+ * that it overtakes keep their time, so two busy lanes together exceed the bandwidth.
+ */
+const SHARED_QUEUE_MS = 40;
+/** The parts of a slow message are reported at most this often. */
+const ARRIVAL_INTERVAL_MS = 20;
 
 interface Link {
   readonly from: NodeId;
@@ -68,6 +81,8 @@ interface Link {
   readonly lastArrivalMs: Record<NetworkLane, number>;
   /** When the latest message has left the sender. */
   busyUntilMs: number;
+  readonly laneBusyUntilMs: Record<NetworkLane, number>;
+  readonly sentBytes: Record<NetworkLane, number>;
   isBlocked: boolean;
   quality: LinkQuality;
 }
@@ -127,6 +142,11 @@ export class SimNetwork {
     this.#options.clock.trace.note('link', from, to, quality.delayFactor, quality.bytesPerMs);
   }
 
+  /** The bytes that one direction has carried in a lane so far. */
+  sentBytes(from: NodeId, to: NodeId, lane: NetworkLane): number {
+    return this.#link(from, to).sentBytes[lane];
+  }
+
   /** Holds back messages to the node, like the sockets of a stopped process. No messages are lost. */
   pause(id: NodeId): void {
     const node = this.#nodes.get(id);
@@ -172,9 +192,23 @@ export class SimNetwork {
       return true;
     }
     const nowMs = clock.monotonicMs();
-    link.busyUntilMs = Math.max(link.busyUntilMs, nowMs) + copy.length / bytesPerMs;
+    const transferMs = copy.length / bytesPerMs;
+    const startMs = Math.max(
+      nowMs,
+      link.laneBusyUntilMs[lane],
+      Math.min(link.busyUntilMs, nowMs + SHARED_QUEUE_MS),
+    );
+    link.busyUntilMs = Math.max(link.busyUntilMs, nowMs) + transferMs;
+    link.laneBusyUntilMs[lane] = startMs + transferMs;
+    link.sentBytes[lane] += copy.length;
     const distanceMs = from === to ? 0 : this.roundTripMs / 2;
-    const delay = this.#draw() * delayFactor + link.busyUntilMs - nowMs + distanceMs;
+    const delay =
+      this.#draw() * delayFactor +
+      link.laneBusyUntilMs[lane] -
+      nowMs +
+      distanceMs +
+      this.#retransmitMs(link, copy.length);
+    if (transferMs > ARRIVAL_INTERVAL_MS) this.#reportParts(link, copy, delay - transferMs, delay);
     if (prng.chance(faults.duplicateOneIn)) this.#deliver(link, copy, delay + this.#late());
     if (prng.chance(faults.reorderOneIn)) this.#deliver(link, copy, delay + this.#late());
     else {
@@ -183,6 +217,27 @@ export class SimNetwork {
     }
     return true;
   };
+
+  #retransmitMs({ quality: { retransmitOneIn } }: Link, bytes: number): number {
+    if (retransmitOneIn === undefined) return 0;
+    let delayMs = 0;
+    for (let at = 0; at < bytes; at += PACKET_BYTES) {
+      for (let factor = 1; this.#options.prng.chance(retransmitOneIn); factor *= 2)
+        delayMs += factor * (MIN_RETRANSMIT_MS + this.roundTripMs);
+    }
+    return delayMs;
+  }
+
+  /** The first and the last byte of the message arrive after these delays. */
+  #reportParts(link: Link, payload: Uint8Array, firstMs: number, lastMs: number): void {
+    const receiver = this.#nodes.get(link.to);
+    const stepMs = Math.max(ARRIVAL_INTERVAL_MS, PACKET_BYTES / link.quality.bytesPerMs);
+    for (let delayMs = firstMs + stepMs; delayMs < lastMs; delayMs += stepMs) {
+      this.#options.clock.after(delayMs, () => {
+        if (!link.isBlocked) receiver?.receivePart(link.from, payload[0]!);
+      });
+    }
+  }
 
   #deliver(link: Link, payload: Uint8Array, delayMs: number): void {
     // Deliver only to this incarnation. A node that joins later with the same id has new connections.
@@ -238,7 +293,9 @@ export class SimNetwork {
         from,
         to,
         queuedBytes: 0,
-        lastArrivalMs: { control: 0, bulk: 0 },
+        lastArrivalMs: { control: 0, bulk: 0, calls: 0 },
+        laneBusyUntilMs: { control: 0, bulk: 0, calls: 0 },
+        sentBytes: { control: 0, bulk: 0, calls: 0 },
         busyUntilMs: 0,
         isBlocked: false,
         quality: GOOD_LINK,
@@ -257,6 +314,7 @@ class SimNode implements Network {
   readonly #send: (from: NodeId, to: NodeId, payload: Uint8Array, lane: NetworkLane) => boolean;
   readonly #leave: () => void;
   refusalListener: ((peer: NodeId) => void) | undefined;
+  #arrivalListener: ((from: NodeId, firstByte: number) => void) | undefined;
   #receiver: ((message: NetworkMessage) => void) | undefined;
 
   constructor(
@@ -273,12 +331,20 @@ class SimNode implements Network {
     return !this.closed && this.#send(this.self, to, payload, 'control');
   }
 
-  sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean {
-    return !this.closed && this.#send(this.self, to, joinBytes(parts, totalByteLength(parts)), 'bulk');
+  sendBulk(to: NodeId, parts: readonly Uint8Array[], lane: BulkLane = 'bulk'): boolean {
+    return !this.closed && this.#send(this.self, to, joinBytes(parts, totalByteLength(parts)), lane);
   }
 
   onMessage(receiver: (message: NetworkMessage) => void): void {
     this.#receiver = receiver;
+  }
+
+  onArriving(listener: (from: NodeId, firstByte: number) => void): void {
+    this.#arrivalListener = listener;
+  }
+
+  receivePart(from: NodeId, firstByte: number): void {
+    if (!this.closed && this.held === undefined) this.#arrivalListener?.(from, firstByte);
   }
 
   onRefused(listener: (peer: NodeId) => void): void {

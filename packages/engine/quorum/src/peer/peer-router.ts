@@ -16,6 +16,9 @@ export const peerChannels = {
   recoveredRaft: 40,
 } as const;
 
+/** Larger requests and responses take a lane of their own, so that Raft and probes do not wait behind them. */
+const MAX_CONTROL_CALL_BYTES = 16 * 1024;
+
 export interface PeerChannel {
   /** Node id of the sender. */
   readonly self: NodeId;
@@ -23,6 +26,7 @@ export interface PeerChannel {
   send(to: NodeId, payload: Uint8Array): boolean;
   /**
    * Like `Network.send`, without the copy. The caller leaves the first byte of `message` free for the channel number. The payload follows.
+   * A request or response must not be changed afterwards.
    */
   sendPrefixed(to: NodeId, message: Uint8Array): boolean;
   /** Like `Network.sendBulk`. The caller leaves the first byte free, as for `sendPrefixed`. */
@@ -32,17 +36,24 @@ export interface PeerChannel {
    * `replica` channel are borrowed, all others may be kept.
    */
   onMessage(receiver: (message: NetworkMessage) => void): void;
+  /** Like `Network.onArriving`, for the messages of this channel. */
+  onArriving(listener: (from: NodeId) => void): void;
 }
 
 export class PeerRouter {
   readonly #network: Network;
   readonly #channels = new Map<number, Channel>();
+  #arrivalListener: ((from: NodeId) => void) | undefined;
   #dropped = 0;
 
   /** Registers itself as the network's receiver. The caller closes the network. */
   constructor(network: Network) {
     this.#network = network;
     network.onMessage((message) => this.#route(message));
+    network.onArriving?.((from, kind) => {
+      this.#channels.get(kind)?.arrivalListener?.(from);
+      this.#arrivalListener?.(from);
+    });
   }
 
   get self(): NodeId {
@@ -65,6 +76,11 @@ export class PeerRouter {
     return channel;
   }
 
+  /** Like `Network.onArriving`, for the messages of all channels. */
+  onArriving(listener: (from: NodeId) => void): void {
+    this.#arrivalListener = listener;
+  }
+
   #route({ from, payload }: NetworkMessage): void {
     const receiver = payload.length === 0 ? undefined : this.#channels.get(payload[0]!)?.receiver;
     if (payload[0] !== peerChannels.replica) unpoolBytes(payload);
@@ -75,6 +91,7 @@ export class PeerRouter {
 
 class Channel implements PeerChannel {
   receiver: ((message: NetworkMessage) => void) | undefined;
+  arrivalListener: ((from: NodeId) => void) | undefined;
   readonly #kind: number;
   readonly #network: Network;
 
@@ -95,6 +112,9 @@ class Channel implements PeerChannel {
 
   sendPrefixed(to: NodeId, message: Uint8Array): boolean {
     this.#prefix(message);
+    const isCall = this.#kind === peerChannels.request || this.#kind === peerChannels.response;
+    if (isCall && message.length > MAX_CONTROL_CALL_BYTES)
+      return this.#network.sendBulk(to, [message], 'calls');
     return this.#network.send(to, message);
   }
 
@@ -110,5 +130,9 @@ class Channel implements PeerChannel {
 
   onMessage(receiver: (message: NetworkMessage) => void): void {
     this.receiver = receiver;
+  }
+
+  onArriving(listener: (from: NodeId) => void): void {
+    this.arrivalListener = listener;
   }
 }

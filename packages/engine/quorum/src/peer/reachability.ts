@@ -136,6 +136,14 @@ export class Reachability {
     this.#report();
   }
 
+  /**
+   * A part of a large message counts as a response to a probe, which may wait behind it. It also shows that the node
+   * receives, because TCP stops sending without acknowledgements.
+   */
+  messageArriving(from: NodeId): void {
+    this.#failureDetector.onResponse(from);
+  }
+
   #receive(from: NodeId, payload: Uint8Array): void {
     const message = decodeReachabilityMessage(payload);
     if (message === undefined) return;

@@ -49,7 +49,7 @@ export interface RaftQuorumOptions {
   readonly log: MetadataLog;
   readonly store: MetadataStore;
   readonly diskSpace: Pick<DiskSpaceGuard, 'persist' | 'isFull'>;
-  readonly channel: Pick<PeerChannel, 'onMessage' | 'sendPrefixed'>;
+  readonly channel: Pick<PeerChannel, 'onArriving' | 'onMessage' | 'sendPrefixed'>;
   readonly clock: Clock;
   readonly listener: QuorumListener;
   /** Called when a replica announced its own address. */

@@ -87,6 +87,11 @@ export class RaftQuorum {
     this.#options = options;
     this.#raft = new Raft(options.raft, options.clock.monotonicMs());
     options.channel.onMessage(({ from, payload }) => this.#receive(from, payload));
+    options.channel.onArriving((from) => {
+      if (this.#isClosed || this.#isSilenced) return;
+      this.#raft.onMessageArriving(from, this.#now());
+      if (this.#raft.hasReady) this.#kick();
+    });
   }
 
   /** Starts to participate in the quorum. */

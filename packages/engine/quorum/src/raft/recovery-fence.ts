@@ -87,6 +87,10 @@ export class RecoveryFence {
     this.#receiver = receiver;
   }
 
+  onArriving(listener: (from: NodeId) => void): void {
+    for (const channel of [this.#plain, this.#recovered]) channel.onArriving(listener);
+  }
+
   /** See `PeerChannel.sendPrefixed`. */
   sendPrefixed(to: NodeId, message: Uint8Array): boolean {
     if (this.#isBlocked) return false;

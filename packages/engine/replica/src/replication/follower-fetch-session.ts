@@ -95,6 +95,10 @@ export class FollowerFetchSession {
     this.#wake();
   }
 
+  linkBusy(): void {
+    if (this.#followed.size > 0) this.#session.linkBusy(this.#now);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer.cancel();

@@ -44,6 +44,7 @@ export interface SessionLeaderReplica {
   servedBy(session: LeaderFetchSession): void;
   notServedBy(session: LeaderFetchSession): void;
   isThrottledFor(follower: BrokerId): boolean;
+  isCatchingUp(follower: BrokerId, nowMs: number): boolean;
   producersAtStart(): Uint8Array | undefined;
   read(
     offset: Offset,
@@ -109,6 +110,7 @@ export class LeaderFetchSession {
     this.#timer = new DeadlineTimer(options.clock, () => this.#due());
     const { fetchMaxBytes, responseMaxBytes, keepAliveMs } = options.settings;
     this.#session = new LeaderSession({
+      isCatchingUp: (replica) => replica.isCatchingUp(options.peer, this.#now),
       maxReadBytes: fetchMaxBytes,
       maxMessageBytes: responseMaxBytes,
       keepAliveMs,
@@ -123,7 +125,8 @@ export class LeaderFetchSession {
 
   receive(message: FollowerMessage): void {
     if (this.#isClosed) return;
-    if (message.acknowledged.length > 0 || message.subscribed.length > 0) this.#heldUntilMs = -Infinity;
+    if (message.acknowledged.length > 0 || message.subscribed.length > 0 || message.receipt !== undefined)
+      this.#heldUntilMs = -Infinity;
     const before = this.#session.id;
     const received = this.#session.receive(message, this.#now);
     const { id } = this.#session;
@@ -172,6 +175,10 @@ export class LeaderFetchSession {
       this.#isFlushing = false;
       this.#flush();
     });
+  }
+
+  linkBusy(): void {
+    this.#session.linkBusy(this.#now);
   }
 
   close(): void {

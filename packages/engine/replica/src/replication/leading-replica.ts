@@ -264,6 +264,10 @@ export class LeadingReplica implements IsrProposer, Tickable {
     return this.#isThrottled() && !this.#machine.inSyncReplicas.includes(follower);
   }
 
+  isCatchingUp(follower: BrokerId, nowMs: number): boolean {
+    return this.#machine.isCatchingUp(follower, nowMs);
+  }
+
   /** Reads for a follower, up to the log end offset. */
   read(
     offset: Offset,

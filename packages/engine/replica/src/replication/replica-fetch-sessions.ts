@@ -45,6 +45,7 @@ export class ReplicaFetchSessions {
   constructor(options: ReplicaFetchSessionsOptions) {
     this.#options = options;
     options.channel.onMessage(({ from, payload }) => this.#receive(from as number as BrokerId, payload));
+    options.channel.onArriving((from) => this.#linkBusy(from as number as BrokerId));
   }
 
   /** Number of unreadable messages from other brokers. */
@@ -82,8 +83,18 @@ export class ReplicaFetchSessions {
       return;
     }
     const { message } = decoded;
+    if (isReplicating(message)) this.#linkBusy(from);
     if (message.type === 'follower') this.#leaderSession(from).receive(message);
     else this.#followerSessions.get(from)?.receive(message);
+  }
+
+  /**
+   * Both sessions with a broker share its connections, so their keep-alive messages wait behind the batches of either.
+   * A new session would only send the same batches again. A lost message still shows as a gap.
+   */
+  #linkBusy(peer: BrokerId): void {
+    this.#followerSessions.get(peer)?.linkBusy();
+    this.#leaderSessions.get(peer)?.linkBusy();
   }
 
   #leaderSession(follower: BrokerId): LeaderFetchSession {
@@ -118,4 +129,10 @@ export class ReplicaFetchSessions {
       onError,
     };
   }
+}
+
+/** Whether the message shows that batches are moving, in either direction. */
+function isReplicating(message: SessionMessage): boolean {
+  if (message.type === 'leader') return message.responses.some(({ response }) => 'parts' in response);
+  return message.type === 'follower' && message.acknowledged.length > 0;
 }

@@ -7,9 +7,11 @@ import type { Brand } from '../ids.ts';
 export type NodeId = Brand<number, 'NodeId'>;
 
 /**
- * `control` is for small, urgent messages, `bulk` for large ones. The lanes do not block each other, and there is no order between them.
+ * `control` is for small, urgent messages, `bulk` for replication, and `calls` for large requests and responses.
+ * The lanes do not block each other, and there is no order between them.
  */
-export type NetworkLane = 'control' | 'bulk';
+export type NetworkLane = 'control' | BulkLane;
+export type BulkLane = 'bulk' | 'calls';
 
 export interface NetworkMessage {
   readonly from: NodeId;
@@ -25,8 +27,11 @@ export interface Network {
    * immediately (unknown peer, or the lane's queue for the peer would exceed its limit). The sender may reuse its buffer immediately.
    */
   send(to: NodeId, payload: Uint8Array): boolean;
-  /** Like `send` in the `bulk` lane, for a message that consists of these parts. The sender must not change them afterwards, but may release them. */
-  sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean;
+  /**
+   * Like `send`, by default in the `bulk` lane, for a message that consists of these parts. The sender must not
+   * change them afterwards, but may release them.
+   */
+  sendBulk(to: NodeId, parts: readonly Uint8Array[], lane?: BulkLane): boolean;
   /**
    * Like `send`, but to the process at `endpoint`, wherever the node's other messages go. It is for rare
    * messages. A network that finds nodes without addresses does not have it.
@@ -34,6 +39,11 @@ export interface Network {
   sendAt?(to: NodeId, endpoint: PeerEndpoint, payload: Uint8Array): boolean;
   /** Sets the receiver of this node's messages. Called in arrival order, never during `send`. */
   onMessage(receiver: (message: NetworkMessage) => void): void;
+  /**
+   * Sets the listener for parts of a message that is still incomplete. On a slow link, one message can take longer
+   * than a timeout, and its sender's keep-alive messages wait behind it. The message may still be lost.
+   */
+  onArriving?(listener: (from: NodeId, firstByte: number) => void): void;
   /**
    * Sets the listener for refused connections. A host refuses connections when the peer's process has ended. The listener is called for
    * every attempt, so repeatedly while messages are sent to that peer. Slow, frozen or partitioned peers do not refuse connections, and not

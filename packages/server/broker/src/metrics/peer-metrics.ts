@@ -11,7 +11,7 @@ export function writePeerMetrics(page: PrometheusWriter, network: Pick<TcpNetwor
   page.family(
     queued,
     'gauge',
-    'Size of messages that wait to be sent to a node. Lane control has votes and requests, lane bulk has records.',
+    'Size of messages that wait to be sent to a node. Lane control has votes and requests, bulk has records, and calls has large requests.',
     rows(queued, ({ queuedBytes }) => queuedBytes),
   );
   const dropped = 'tidemark_peer_messages_dropped_total';

@@ -35,6 +35,11 @@ export class FrameReader {
     return this.#message?.target;
   }
 
+  /** The first byte of the incomplete message, if there is one. */
+  get firstByte(): number | undefined {
+    return this.#message?.firstByte;
+  }
+
   /** Ignores all further data, including the rest of the current chunk. */
   stop(): void {
     this.#isStopped = true;

@@ -29,6 +29,8 @@ export interface IncomingConnectionOptions {
   /** Memory for incomplete messages, shared by all connections. */
   readonly received: ReceiveMemory;
   readonly onMessage: (from: NodeId, payload: Buffer) => void;
+  /** See `Network.onArriving`. */
+  readonly onArriving: (from: NodeId, firstByte: number) => void;
   /** The connection is closed because of what the other side sent. */
   readonly onRefused: (remoteAddress: string, reason: string) => void;
   /** Takes over the connection if the node makes gRPC calls on it; see `PeerCalls`. */
@@ -124,6 +126,8 @@ export class IncomingConnection implements ReceiveAllocation {
       receive: (next) => {
         this.#heartbeat?.heard();
         frames.read(next);
+        const { firstByte } = frames;
+        if (firstByte !== undefined) this.#options.onArriving(hello.from, firstByte);
       },
     });
     frames.read(chunk, taken);

@@ -1,5 +1,5 @@
 // Implements core's Network with TCP connections, one for each peer and lane, opened on the first send. A connection carries messages in one
-// direction: a pair of nodes that talk to each other has four.
+// direction: a pair of nodes that talk to each other has up to six.
 //
 // Messages are lost when a connection breaks, and are never resent. The protocols above tolerate this. Each queue has its own limit in
 // bytes, so that a stuck peer or lane does not delay others. All messages to a peer from one turn of the event loop are written together.
@@ -8,7 +8,15 @@
 // once a second while it has messages to send. A peer whose host refuses connections is reported immediately.
 
 import type { Socket } from 'node:net';
-import type { Clock, NetworkLane, Network, NetworkMessage, NodeId, PeerEndpoint } from '@tidemark/core';
+import type {
+  BulkLane,
+  Clock,
+  NetworkLane,
+  Network,
+  NetworkMessage,
+  NodeId,
+  PeerEndpoint,
+} from '@tidemark/core';
 import type { ReceiveMemory } from '../receive-memory.ts';
 import { HostResolver, type ResolveHost } from './host-resolver.ts';
 import { IncomingConnection } from './incoming-connection.ts';
@@ -61,12 +69,14 @@ export class TcpNetwork implements Network {
   readonly #links: Readonly<Record<LinkKind, Map<NodeId, PeerLink>>> = {
     control: new Map(),
     bulk: new Map(),
+    calls: new Map(),
     direct: new Map(),
   };
   readonly #incoming = new Set<IncomingConnection>();
   /** Links with messages from this turn of the event loop. */
   #scheduled: PeerLink[] = [];
   #receiver: ((message: NetworkMessage) => void) | undefined;
+  #arrivalListener: ((from: NodeId, firstByte: number) => void) | undefined;
   #refusalListener: ((peer: NodeId) => void) | undefined;
   #closed = false;
 
@@ -81,8 +91,8 @@ export class TcpNetwork implements Network {
     return this.#send(to, [payload], 'control');
   }
 
-  sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean {
-    return this.#send(to, parts, 'bulk');
+  sendBulk(to: NodeId, parts: readonly Uint8Array[], lane: BulkLane = 'bulk'): boolean {
+    return this.#send(to, parts, lane);
   }
 
   sendAt(to: NodeId, endpoint: PeerEndpoint, payload: Uint8Array): boolean {
@@ -95,11 +105,15 @@ export class TcpNetwork implements Network {
     const known = this.#links[lane].get(to);
     // The address is checked once for all messages of a turn.
     const link = known?.isScheduled === true ? known : this.#linkTo(to, lane, this.#options.addressOf(to));
-    return link?.send(parts, lane === 'bulk') ?? false;
+    return link?.send(parts, lane !== 'control') ?? false;
   }
 
   onMessage(receiver: (message: NetworkMessage) => void): void {
     this.#receiver = receiver;
+  }
+
+  onArriving(listener: (from: NodeId, firstByte: number) => void): void {
+    this.#arrivalListener = listener;
   }
 
   onRefused(listener: (peer: NodeId) => void): void {
@@ -122,6 +136,7 @@ export class TcpNetwork implements Network {
       maxMessageBytes,
       onCalls,
       onMessage: (from, payload) => this.#receiver?.({ from, payload }),
+      onArriving: (from, firstByte) => this.#arrivalListener?.(from, firstByte),
       onRefused: onRejected,
     });
     this.#incoming.add(connection);
@@ -129,7 +144,7 @@ export class TcpNetwork implements Network {
   }
 
   queues(): readonly PeerQueueStats[] {
-    return (['control', 'bulk'] as const).flatMap((lane) =>
+    return (['control', 'bulk', 'calls'] as const).flatMap((lane) =>
       [...this.#links[lane]].map(([peer, { queuedBytes, dropped }]) => ({
         peer,
         lane,

@@ -56,6 +56,8 @@ export const checkerNames = [
   'unreachable-leader',
   /** A node whose disk hangs kept a role or stopped the others, or did not return when its disk worked again. */
   'hanging-disk',
+  /** A follower on a slow link got the same bytes repeatedly, did not catch up, or delayed a partition that was in sync. */
+  'slow-link',
   /** A broker was fenced although it was only slow, or unreachable for only one other broker. */
   'healthy-broker-fenced',
   /** Compaction or retention did not remove records, readers still get them, a lookup by time stops at one, or the bucket has leftovers. */

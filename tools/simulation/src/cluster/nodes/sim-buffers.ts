@@ -16,9 +16,9 @@ export function pooledNetwork(network: Network, buffers: BufferPool): Network {
   let count = 0;
   return {
     ...network,
-    sendBulk: (to, parts) => {
+    sendBulk: (to, parts, lane) => {
       for (const part of parts) if (retainBytes(part)) releaseBytes(part);
-      return network.sendBulk(to, parts);
+      return network.sendBulk(to, parts, lane);
     },
     onMessage: (receiver) =>
       network.onMessage((message) => {

@@ -380,15 +380,23 @@ export class SimHost {
         this.#noteVote(incarnation.key, payload);
         return joined.send(to, payload);
       },
-      sendBulk: (to, parts) => {
+      sendBulk: (to, parts, lane) => {
         if (!incarnation.isAlive) return false;
         this.#world.work.messages++;
-        return joined.sendBulk(to, parts);
+        return joined.sendBulk(to, parts, lane);
       },
       onMessage: (receiver) =>
         joined.onMessage((message: NetworkMessage) => {
           try {
             receiver(message);
+          } catch (cause) {
+            this.#threw(incarnation, cause);
+          }
+        }),
+      onArriving: (listener) =>
+        joined.onArriving?.((from, firstByte) => {
+          try {
+            listener(from, firstByte);
           } catch (cause) {
             this.#threw(incarnation, cause);
           }

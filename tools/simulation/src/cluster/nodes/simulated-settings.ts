@@ -16,6 +16,7 @@ import { topicSettings, type TopicSettings } from '@tidemark/replica';
 import { STUCK_JOB_GROUP, STUCK_JOB_LIMITS } from '../../clients/stuck-job-group.ts';
 import { TIERED_TOPIC, tieringIntervals } from '../../tiering/tiering-options.ts';
 import { JOB_TOPIC, JOB_GROUP, SCHEDULE_TOPIC_PREFIX } from '../checkers/client-history.ts';
+import { SLOW_LINK_TOPIC } from '../faults/slow-link-trial.ts';
 import { cleanupConfig, cleanupIntervals } from '../loads/cleanup-load.ts';
 import { outageExpiry, outageLogConfig } from '../loads/outage-load.ts';
 import type { ClusterVariant } from './production-variant.ts';
@@ -186,6 +187,7 @@ function topicSettingsOf(
     settings = topicSettings(topicConfigOf(config, overrides), PRODUCER_ID_EXPIRATION_MS);
     variant.settings.set(key, settings);
   }
+  if (topic === SLOW_LINK_TOPIC) return settings;
   // The checkers of the other workloads only expect removals by DeleteRecords, so disable retention and compaction.
   const segmentBytes = isInternalTopic(topic)
     ? Math.max(variant.recordSegmentBytes, MIN_COORDINATOR_SEGMENT_BYTES)
