@@ -10,6 +10,7 @@ import type {
   JobEventStreamRequest,
   JobEventStreamResponseOutput,
 } from '@tidemark/messages';
+import { watchDownload } from '../connection/download-watch.ts';
 import type { CallStream } from '../connection/transport.ts';
 import type { AdminContext } from './admin-context.ts';
 
@@ -36,6 +37,7 @@ interface OpenStream {
   readonly leaderId: number;
   readonly unsent: Set<number>;
   readonly cancelled: number[];
+  readonly isArriving: () => boolean;
   hasSent: boolean;
   hasResponded: boolean;
   /** Ticks since the last response. */
@@ -142,6 +144,7 @@ export class JobEventReader {
       leaderId,
       unsent,
       cancelled: [],
+      isArriving: watchDownload(stream),
       hasSent: false,
       hasResponded: false,
       silentTicks: 0,
@@ -238,6 +241,7 @@ export class JobEventReader {
       return;
     }
     if (open === undefined || this.#stopWatching !== undefined) return;
+    if (open.silentTicks >= TICKS.probe && open.isArriving()) return;
     open.silentTicks += 1;
     if (open.silentTicks === TICKS.probe) this.#sendSoon();
     else if (open.silentTicks >= TICKS.reconnect) {

@@ -23,6 +23,8 @@ export interface CallStream<Request, Response> {
   write(message: Request, taken?: () => void): unknown;
   /** Ends the request side. Responses still arrive. */
   end(): unknown;
+  /** Returns the bytes that the stream's connection has received so far, including incomplete messages. */
+  connectionBytes?(): number;
   /** Ends the stream at once. */
   cancel(): void;
 }

@@ -9,6 +9,7 @@ import type {
   FetchStreamRequest,
   FetchStreamResponseOutput,
 } from '@tidemark/messages';
+import { watchDownload } from '../connection/download-watch.ts';
 import type { CallStream, Connection } from '../connection/transport.ts';
 import { wireIsolationLevel } from '../metadata/offset-lookup.ts';
 
@@ -173,8 +174,9 @@ export class FetchConnection {
     // Do not send another probe while one is outstanding.
     if (this.#probedMs <= this.#heardMs) this.#stream?.write({ probe: true });
     this.#probedMs = clock.monotonicMs();
+    const isArriving = watchDownload(this.#stream);
     this.#timer = clock.setTimer(PROBE_RESPONSE_MS, () => {
-      if (this.#heardMs >= this.#probedMs) {
+      if (this.#heardMs >= this.#probedMs || isArriving()) {
         this.#listen();
         return;
       }

@@ -5,6 +5,7 @@ import { backoffMs } from '@tidemark/async';
 import type { Clock, Timer } from '@tidemark/core';
 import { clusterService, type CallDefinition, type RequestOf, type ResponseOf } from '@tidemark/grpc';
 import type { Connections } from '../connection/connections.ts';
+import { setResponseTimer, watchDownload } from '../connection/download-watch.ts';
 import type { CallStream } from '../connection/transport.ts';
 
 type WatchRequest = RequestOf<typeof clusterService.WatchMetadata>;
@@ -150,7 +151,7 @@ export class MetadataWatch {
       onMetadata(metadata, all);
     });
     stream.write(all ? { allTopics: true } : { topics: topics().map((name) => ({ name })) });
-    this.#timer = clock.setTimer(FIRST_RESPONSE_MS, ended);
+    this.#timer = setResponseTimer(clock, FIRST_RESPONSE_MS, watchDownload(stream), ended);
   }
 
   /** Tries the next address at once. Backs off when all addresses have failed. */

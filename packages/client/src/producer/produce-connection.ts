@@ -106,9 +106,9 @@ export class ProduceConnection<Request> {
     request: Request,
     expectResponse: boolean,
   ): void {
-    const { clock, requestTimeoutMs } = this.#options;
+    const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    const deadlineMs = nowMs + requestTimeoutMs;
+    const deadlineMs = nowMs + this.#window.timeoutMs(message.length);
     this.#flightBytes += message.length;
     this.#pending.set(correlationId, {
       request,
@@ -196,7 +196,7 @@ export class ProduceConnection<Request> {
     if (this.#timer !== undefined) return;
     const [oldest] = this.#pending.values();
     if (oldest === undefined) return;
-    const { clock, requestTimeoutMs, channel, onSlow } = this.#options;
+    const { clock, channel, onSlow } = this.#options;
     const dueMs = Math.min(oldest.slowMs, oldest.deadlineMs);
     const delayMs = Math.max(0, Math.ceil(dueMs - clock.monotonicMs()));
     this.#timer = clock.setTimer(delayMs, () => {
@@ -205,7 +205,7 @@ export class ProduceConnection<Request> {
       if (first === undefined) return;
       const nowMs = clock.monotonicMs();
       if (first.deadlineMs <= nowMs) {
-        const text = `${channel.address} did not respond within ${requestTimeoutMs} ms`;
+        const text = `${channel.address} did not respond within ${Math.round(first.deadlineMs - first.sentMs)} ms`;
         this.#window.onTimeout();
         this.#break(new TidemarkError('REQUEST_TIMED_OUT', text));
         return;

@@ -1,8 +1,8 @@
 // Limits the bytes in flight on a produce stream to what its link carries well within `request.timeout.ms`.
 // A batch that was sent can only be repeated as a whole, so one that is too large for the link would never arrive.
 
-/** Until a response says more, the link is assumed to carry 64 kbit/s. */
-const FIRST_BYTES_PER_MS = 8;
+import { SLOW_LINK_BYTES_PER_MS } from '@tidemark/core';
+
 /** Five batches of the default size. */
 const MIN_BYTES = 80 * 1024;
 /** A full window takes this share of the timeout. The rest is a margin, also for other streams on the link. */
@@ -16,11 +16,17 @@ export class SendWindow {
 
   constructor(requestTimeoutMs: number) {
     this.#timeoutMs = requestTimeoutMs;
-    this.#bytes = FIRST_BYTES_PER_MS * requestTimeoutMs;
+    // Until a response says more, the link is assumed to be slow.
+    this.#bytes = SLOW_LINK_BYTES_PER_MS * requestTimeoutMs;
   }
 
   get bytes(): number {
     return Math.max(MIN_BYTES, this.#bytes);
+  }
+
+  /** A single record can exceed the window. Its request gets the time that a slow link needs for the excess. */
+  timeoutMs(requestBytes: number): number {
+    return this.#timeoutMs + Math.ceil(Math.max(0, requestBytes - this.bytes) / SLOW_LINK_BYTES_PER_MS);
   }
 
   /** `bytes` counts this request and the requests that were in flight when it was sent. */

@@ -17,6 +17,7 @@ import type {
   ShareStreamResponseOutput,
 } from '@tidemark/messages';
 import type { Connections } from '../connection/connections.ts';
+import { setResponseTimer, watchDownload } from '../connection/download-watch.ts';
 import type { CallStream } from '../connection/transport.ts';
 
 type Stream = CallStream<ShareStreamRequest, ShareStreamResponseOutput>;
@@ -32,7 +33,8 @@ interface OpenStream {
   readonly address: string;
   readonly stream: Stream;
   readonly pending: Map<number, Pending>;
-  hasResponded: boolean;
+  /** When the last message arrived, if any did. */
+  heardMs: number | undefined;
   /** The message that is sent at the end of the turn. */
   next: NextMessage | undefined;
 }
@@ -136,7 +138,11 @@ export class ShareCalls {
     return new Promise((resolve, reject) => {
       const open = this.#streams.get(address) ?? this.#open(address);
       const correlationId = ++this.#lastId;
-      const timer = this.#clock.setTimer(timeoutMs, () => {
+      const hasProgressed = watchDownload(open.stream);
+      // While other responses complete, their bytes are no reason to wait for this one.
+      const isArriving = (): boolean =>
+        hasProgressed() && this.#clock.monotonicMs() - (open.heardMs ?? -Infinity) > timeoutMs / 2;
+      const timer = setResponseTimer(this.#clock, timeoutMs, isArriving, () => {
         open.pending.delete(correlationId);
         const text = `${address} did not respond within ${timeoutMs} ms`;
         reject(new TidemarkError('REQUEST_TIMED_OUT', text));
@@ -161,11 +167,11 @@ export class ShareCalls {
   /** Throws NETWORK_EXCEPTION if the consumer is closed. */
   #open(address: string): OpenStream {
     const stream: Stream = this.#connections.channel(address).stream(logService.ShareStream);
-    const open: OpenStream = { address, stream, pending: new Map(), hasResponded: false, next: undefined };
+    const open: OpenStream = { address, stream, pending: new Map(), heardMs: undefined, next: undefined };
     this.#streams.set(address, open);
     stream.on('data', ({ results, cancelled, fenced, paused }) => {
       if (this.#onFenced !== undefined && (fenced || results.some(isFenced))) this.#onFenced();
-      open.hasResponded = true;
+      open.heardMs = this.#clock.monotonicMs();
       if (cancelled !== null) this.#onCancelled?.(cancelled);
       // The records of an earlier message of this turn have not reached the consumer yet.
       if (paused && this.#onPaused !== undefined) this.#clock.setTimer(0, this.#onPaused);
@@ -179,7 +185,7 @@ export class ShareCalls {
     stream.on('error', (cause) => {
       const error = errorFromStatus(cause, address);
       // The session has expired. The next stream logs in again, and fails with this error if it cannot.
-      const isExpired = open.hasResponded && error.error === 'SASL_AUTHENTICATION_FAILED';
+      const isExpired = open.heardMs !== undefined && error.error === 'SASL_AUTHENTICATION_FAILED';
       this.#end(open, isExpired ? new TidemarkError('NETWORK_EXCEPTION', error.detail, { cause }) : error);
     });
     stream.on('end', () =>

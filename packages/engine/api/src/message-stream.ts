@@ -17,6 +17,8 @@ export interface MessageStream<Received, Sent> {
   onMessage(listener: (message: Received) => void): void;
   /** Calls `listener` when the client sends no more messages. Everything it sent has been received. */
   onHalfClose(listener: () => void): void;
+  /** Calls `listener` repeatedly while a large message arrives. The client's heartbeats wait behind it. */
+  onArriving?(listener: () => void): void;
   /** Stops and resumes receiving. While paused, the client's messages stay with the client. Idempotent. */
   pause(): void;
   resume(): void;

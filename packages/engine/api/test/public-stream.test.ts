@@ -27,6 +27,7 @@ class FakeTransport implements Stream {
   isBehind = false;
   status: string | undefined;
   receive: (message: Message) => void = () => undefined;
+  receivePart: () => void = () => undefined;
   halfClose: () => void = () => undefined;
 
   get isClosed(): boolean {
@@ -35,6 +36,7 @@ class FakeTransport implements Stream {
 
   onMessage = (listener: (message: Message) => void) => void (this.receive = listener);
   onHalfClose = (listener: () => void) => void (this.halfClose = listener);
+  onArriving = (listener: () => void) => void (this.receivePart = listener);
   pause = () => undefined;
   resume = () => undefined;
   send = (message: Message) => void this.messages.push(message);
@@ -95,6 +97,15 @@ describe('a public stream', () => {
     silent.push(open().transport);
     expect(silent[0]!.status).to.include('before this stream sent its first request');
     expect([started.transport, ...silent].filter(({ isClosed }) => isClosed)).to.have.length(1);
+  });
+
+  it('waits for a client while its large message arrives', async () => {
+    const { transport, start } = open();
+    start(0, 1_000);
+    for (let part = 0; part < 5; part++) await clock.advance(900).then(transport.receivePart);
+    expect(transport.status).to.equal(undefined);
+    await clock.advance(1_200);
+    expect(transport.status).to.include('has sent nothing');
   });
 
   it('sends heartbeats only while it is idle and its client reads', async () => {

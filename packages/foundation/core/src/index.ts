@@ -20,6 +20,7 @@ export * from './namespace-names.ts';
 export * from './queue-names.ts';
 export * from './recent-map.ts';
 export * from './shared-capacity.ts';
+export * from './slow-link.ts';
 export * from './suggested-commands.ts';
 export * from './ports/cipher.ts';
 export * from './ports/clock.ts';

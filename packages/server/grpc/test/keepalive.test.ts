@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import { defaultGrpcLimits, GrpcListener } from '@tidemark/grpc';
 import { SimClock } from '@tidemark/simulation';
 import { keepAlive } from '../src/server/keepalive.ts';
+import { uploadPings } from '../src/server/upload-pings.ts';
 
 class Peer extends EventEmitter {
   readonly clock = new SimClock();
@@ -53,6 +54,18 @@ describe('the keepalive of a server', () => {
       peer.bytesWritten += 1e6;
     }
     expect(await peer.survives(40_000)).to.equal(false);
+  });
+
+  it('pings during an upload, but leaves room for its own ping', async () => {
+    const clock = new SimClock();
+    const seconds: number[] = [];
+    const session = { destroyed: false, ping: () => seconds.push(clock.monotonicMs() / 1_000) };
+    const onUpload = uploadPings(clock);
+    for (let second = 0; second < 60; second++) {
+      onUpload(session);
+      await clock.advance(1_000);
+    }
+    expect(seconds).to.deep.equal([3, 6, 9, 12, 15, 18, 21, 24, 27]);
   });
 
   it('waits longer for a peer without flow control that has data to read', async () => {

@@ -51,6 +51,7 @@ export class ServerCall extends EventEmitter {
         this.on('data', listener);
       },
       onHalfClose: (listener) => void this.on('end', listener),
+      onArriving: () => undefined,
       setWaiting: () => undefined,
       pause: () => {
         this.#isPaused = true;

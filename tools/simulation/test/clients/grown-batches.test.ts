@@ -66,6 +66,17 @@ describe('the backlog of a producer @extended', () => {
     );
   }
 
+  it(
+    'sends a record once that takes longer than request.timeout.ms on its link',
+    atDistance(async (fixture) => {
+      await fixture.admin.topics.create({ name: topic, partitions: 1 });
+      const config = { 'request.timeout.ms': 3_000, 'delivery.timeout.ms': 12_000 };
+      const producer = new Producer({ ...fixture.main.options, transport: slowUplink(fixture, 50), config });
+      await producer.send({ topic, value: '0'.padEnd(250_000) });
+      expect(producer.metrics.batchesRetried).to.equal(0);
+    }),
+  );
+
   for (const isTransactional of [false, true]) {
     it(
       `is not refused batch by batch for max.message.bytes${isTransactional ? ' in a transaction' : ''}`,

@@ -83,6 +83,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
     this.#findLiveness = findLiveness;
     this.#liveness = new StreamLiveness(context.clock, this);
     context.publicCalls.add(this);
+    transport.onArriving?.(() => this.#heard());
     transport.onHalfClose(() => {
       this.#isHalfClosed = true;
       this.#liveness.excuseClient();
@@ -119,7 +120,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
       this.#attempt(() => {
         const isHeartbeat = 'kind' in message && message.kind === 'heartbeat';
         if (!isHeartbeat) this.#configure(message);
-        if (this.#findLiveness === undefined && !this.#isPaused) this.#liveness.expectClient();
+        this.#heard();
         if (!isHeartbeat) listener(message);
       });
     });
@@ -205,6 +206,10 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
       withdraw?.();
       release();
     };
+  }
+
+  #heard(): void {
+    if (this.#findLiveness === undefined && !this.#isPaused) this.#liveness.expectClient();
   }
 
   #attempt(work: () => unknown): void {

@@ -78,6 +78,10 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
     this.#requests?.onHalfClose(listener);
   }
 
+  onArriving(listener: () => void): void {
+    this.#requests?.onArriving(listener);
+  }
+
   pause(): void {
     this.#requests?.pause();
   }

@@ -17,6 +17,7 @@ import {
 } from '@grpc/grpc-js';
 import { MAX_TIMER_MS, TidemarkError, VERSION, type Clock, type Timer } from '@tidemark/core';
 import { secureConnection, type TlsConnectionOptions } from '@tidemark/net';
+import { onClientSocket } from '../grpc-internals/client-sockets.ts';
 import { ConnectorCredentials } from '../grpc-internals/connector-credentials.ts';
 import { allowPreframedMessages } from '../grpc-internals/preframed-messages.ts';
 import { WithoutIpServerName } from '../grpc-internals/server-name.ts';
@@ -25,6 +26,7 @@ import type { BearerTokens } from './bearer-tokens.ts';
 import type { CallDefinition } from './call-definition.ts';
 import { ChannelIdentity, type ScramLogin } from './channel-identity.ts';
 import { nodeClock } from './node-clock.ts';
+import { closeWhenSilent } from './silent-server.ts';
 import { errorFromStatus } from './status-error.ts';
 
 export interface ChannelOptions {
@@ -36,6 +38,8 @@ export interface ChannelOptions {
   readonly connectTimeoutMs?: number;
   /** Maximum delay between two connection attempts, in ms. Default: 1,000. The first delay is 50 ms. */
   readonly maxReconnectBackoffMs?: number;
+  /** The connection is closed after this time without a byte from the server, in ms. Default: 15,000. */
+  readonly silenceMs?: number;
   /** HTTP/2 flow control window for data from the server, in bytes. Default: 1 MiB. */
   readonly flowControlWindowBytes?: number;
   /** Default: plaintext. */
@@ -59,10 +63,9 @@ export type CallHeaders = Readonly<Record<string, string>>;
 const MIB = 1024 * 1024;
 const MAX_PORT = 65_535;
 const MAX_RECONNECT_BACKOFF_MS = 1000;
-/** Time without traffic until a ping is sent while a call is open, in ms. */
-const KEEPALIVE_MS = 10_000;
-/** Time to wait for the response to a ping before the connection is closed, in ms. */
-const KEEPALIVE_TIMEOUT_MS = 5000;
+const SILENCE_MS = 15_000;
+/** The time between two pings, as a share of `silenceMs`. */
+const PING_SHARE = 2 / 3;
 
 /**
  * The grpc-js options for all channels. Retries, proxies and service configs are disabled. Callers retry themselves, because only they know
@@ -76,8 +79,10 @@ function grpcOptions(options: ChannelOptions): Record<string, number | string> {
   );
   return {
     'grpc.primary_user_agent': `tidemark-js/${VERSION}`,
-    'grpc.keepalive_time_ms': KEEPALIVE_MS,
-    'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
+    'grpc.keepalive_time_ms': Math.round(PING_SHARE * (options.silenceMs ?? SILENCE_MS)),
+    'grpc.keepalive_permit_without_calls': 1,
+    // `closeWhenSilent` replaces this timeout.
+    'grpc.keepalive_timeout_ms': MAX_TIMER_MS,
     'grpc.initial_reconnect_backoff_ms': Math.min(50, maxReconnectBackoffMs),
     'grpc.max_reconnect_backoff_ms': maxReconnectBackoffMs,
     // A fetch limits its own response, but must get the first batch, however large the brokers allow it to be.
@@ -111,6 +116,8 @@ export class Channel {
   /** When `#client` was created, on the monotonic clock. */
   #clientSinceMs = 0;
   #watchdog: Timer | undefined;
+  /** The socket of the latest connection. */
+  #socket: Socket | undefined;
   /** See `preconnect`. */
   #trialSocket: Socket | undefined;
   #closed = false;
@@ -193,7 +200,7 @@ export class Channel {
   stream<Request, Response>(
     method: CallDefinition<Request, Response>,
     headers?: CallHeaders,
-  ): ClientDuplexStream<Request, Response> {
+  ): ClientDuplexStream<Request, Response> & { connectionBytes(): number } {
     if (this.#closed) throw this.#closedError();
     this.#watch();
     const call = this.#client.makeBidiStreamRequest(
@@ -206,7 +213,7 @@ export class Channel {
     const forget = (): void => void this.#calls.delete(call);
     call.on('error', forget);
     call.on('end', forget);
-    return call;
+    return Object.assign(call, { connectionBytes: () => this.#socket?.bytesRead ?? 0 });
   }
 
   /**
@@ -241,6 +248,10 @@ export class Channel {
 
   #connect(): Client {
     const secured = new WithoutIpServerName(this.#options.credentials ?? credentials.createInsecure());
+    onClientSocket(secured, (socket) => {
+      this.#socket = socket;
+      closeWhenSilent(socket, this.#options.silenceMs ?? SILENCE_MS);
+    });
     const client = new Client(this.address, secured, {
       ...grpcOptions(this.#options),
       ...this.#interceptors(),

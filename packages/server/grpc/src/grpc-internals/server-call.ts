@@ -18,6 +18,8 @@ export interface RequestSource {
   /** Starts reading. With `borrows`, the bytes of a message are pooled, and only valid until the listener returns. It must not throw. */
   onMessage(listener: (message: unknown) => void, borrows: boolean): void;
   onHalfClose(listener: () => void): void;
+  /** Calls the listener repeatedly while a large message arrives. */
+  onArriving(listener: () => void): void;
   /** Both are idempotent. A paused call reads nothing from its client. */
   pause(): void;
   resume(): void;

@@ -28,7 +28,7 @@ export interface CallLimits extends KeepaliveLimits {
    * message is read.
    */
   readonly maxRequestBytes: number;
-  /** Time limit in ms for the start of HTTP/2 on a connection, and for the complete request of a unary call. */
+  /** Time limit in ms for the start of HTTP/2 on a connection, and for progress of the request of a unary call. */
   readonly beginTimeoutMs: number;
   /** Maximum number of concurrent calls on one connection, sent to the client in SETTINGS. HTTP/2 rejects further ones. */
   readonly maxStreamsPerConnection: number;

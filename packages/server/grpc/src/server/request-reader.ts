@@ -3,8 +3,16 @@
 // listener's memory. RESOURCE_EXHAUSTED tells a client to repeat its call, so it is returned only if that is safe and can help.
 
 import { status, type ServerMethodDefinition } from '@grpc/grpc-js';
-import { BufferPool, releaseBytes, TidemarkError, unpoolBytes } from '@tidemark/core';
+import {
+  BufferPool,
+  MessageProgress,
+  PROGRESS_BYTES,
+  releaseBytes,
+  TidemarkError,
+  unpoolBytes,
+} from '@tidemark/core';
 import type { ReceiveAllocation, ReceiveMemory, ReceiveWindow } from '@tidemark/net';
+import { nodeClock } from '../client/node-clock.ts';
 import { logService, queueService, recordService } from '../definitions.ts';
 import type { BaseCall, CallStatus, RequestSource } from '../grpc-internals/server-call.ts';
 import { abortSession } from './abort-session.ts';
@@ -13,6 +21,7 @@ import { inflateMessage } from './inflate-message.ts';
 import { MessageAssembler, type AssembledMessage } from './message-assembler.ts';
 import { EncodedRequest } from './single-request.ts';
 import { UnreadData } from './unread-data.ts';
+import { uploadPings, type OnUpload } from './upload-pings.ts';
 
 /**
  * Decoded requests take much more memory than their encoded form, and keep it until the call ends: a long poll with 10,000 partitions takes
@@ -36,11 +45,13 @@ export function requestReaders(
   { maxRequestBytes, beginTimeoutMs }: { readonly maxRequestBytes: number; readonly beginTimeoutMs: number },
 ): (method: ServerMethodDefinition<unknown, unknown>, call: BaseCall) => RequestSource {
   const unpooled = new BufferPool({ maxIdleBytes: 0 });
+  const onUpload = uploadPings(nodeClock);
   return (method, call) =>
     new RequestReader(call, {
       memory,
       windows,
       unpooled,
+      onUpload,
       maxBytes: maxRequestBytes,
       decode: method.requestDeserialize,
       timeoutMs: beginTimeoutMs,
@@ -54,11 +65,12 @@ interface RequestReaderOptions {
   readonly windows: WeakMap<object, ReceiveWindow>;
   /** Never reuses a buffer, so that messages stay valid unless their handler borrows them. */
   readonly unpooled: BufferPool;
+  readonly onUpload: OnUpload;
   readonly maxBytes: number;
   readonly decode: (bytes: Buffer) => unknown;
   /** The call has a single request message, which the handler receives only after the end of the request stream. */
   readonly isSingle: boolean;
-  /** The time for a single request and the end of its stream, for which grpc-js would wait without a limit. */
+  /** A single request must make progress or end its stream within this time. grpc-js would wait without a limit. */
   readonly timeoutMs: number;
   /** The message counts with this multiple of its size until the call ends. */
   readonly keptFactor: number;
@@ -74,6 +86,8 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   readonly #unread: UnreadData;
   /** Complete messages that were not passed on yet, in order. */
   readonly #queue: AssembledMessage[] = [];
+  readonly #progress = new MessageProgress();
+  #onArriving: (() => void) | undefined;
   #onMessage: (message: unknown) => void = () => undefined;
   #onHalfClose: () => void = () => undefined;
   /** How many messages may be passed on. grpc-js asks for one at a time, and a handler that reads directly takes all until it pauses. */
@@ -144,6 +158,10 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#onHalfClose = listener;
   }
 
+  onArriving(listener: () => void): void {
+    this.#onArriving = listener;
+  }
+
   pause(): void {
     this.#isPaused = true;
     this.#wanted = 0;
@@ -180,6 +198,11 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   #onData(data: Buffer): void {
     if (this.#isDone) return;
     this.#unread.read(data);
+    if (this.#progress.add(data.length)) {
+      this.#deadline?.refresh();
+      this.#onArriving?.();
+      this.#options.onUpload(this.#call.stream.session);
+    }
     try {
       for (const message of this.#assembler.write(data)) {
         this.#queue.push(message);
@@ -276,7 +299,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   }
 
   #onTimeout(): void {
-    const details = `the request did not arrive within ${this.#options.timeoutMs} ms`;
+    const details = `the request is incomplete, and fewer than ${PROGRESS_BYTES} bytes of it arrived within ${this.#options.timeoutMs} ms; check the network`;
     this.#fail({ code: status.DEADLINE_EXCEEDED, details });
   }
 

@@ -5,7 +5,7 @@
 
 import { runRequest, type BrokerContext, type ApiCall, type Caller, type OnDenied } from '@tidemark/api';
 import { ProtocolError, WireReader, skipTaggedFields, WireWriter } from '@tidemark/codec';
-import { releaseBytes, TidemarkError, unpoolBytes, writeInt32 } from '@tidemark/core';
+import { MessageProgress, releaseBytes, TidemarkError, unpoolBytes, writeInt32 } from '@tidemark/core';
 import {
   errorDetail,
   MalformedRequest,
@@ -127,8 +127,10 @@ export class Connection implements ReceiveAllocation {
     this.address = options.caller.host;
     this.#frames = new FrameDecoder(options.maxRequestBytes, options.received.buffers);
     this.#activeAtMs = options.context.clock.monotonicMs();
+    const progress = new MessageProgress();
     this.#stream.onData(
       (chunk) => {
+        if (progress.add(chunk.length)) this.#activeAtMs = options.context.clock.monotonicMs();
         this.#frames.add(chunk, this.#mustWait);
         this.#proceed();
       },
@@ -149,7 +151,7 @@ export class Connection implements ReceiveAllocation {
     return this.#isClosed;
   }
 
-  /** Time since the last complete request or response, in ms. 0 while a request is being handled. */
+  /** Time since the last request, response or progress of a large request, in ms. 0 while a request is being handled. */
   idleMs(nowMs: number): number {
     return this.#isBusy || this.#slots.length > 0 ? 0 : nowMs - this.#activeAtMs;
   }

@@ -4,6 +4,7 @@ import {
   failure,
   releaseBytes,
   retainBytes,
+  SLOW_LINK_BYTES_PER_MS,
   unpoolBytes,
   type Clock,
   type Failure,
@@ -32,7 +33,10 @@ export type OnResult = (result: ForwardedResult) => void;
 const MESSAGE_BYTES = 512 * 1024;
 /** An upper bound for the numbers, tags and topic ID that accompany a batch. */
 const FIELD_BYTES = 128;
-/** The link is closed if no result arrives in an interval of this length, although batches wait for one. */
+/**
+ * The link is closed if no result arrives in an interval of this length, although batches wait for one. A large
+ * message gets the time that a slow link needs. The connection's keepalive finds a dead leader sooner.
+ */
 const SILENCE_MS = 15_000;
 
 /** Returns an upper bound for the size of the batch in a message. A character takes up to three bytes. */
@@ -129,11 +133,22 @@ export class LeaderLink {
     pending.onResult(result);
   }
 
+  /** Returns an upper bound for the batches in the oldest message without a result. */
+  #oldestMessageBytes(): number {
+    let bytes = 0;
+    for (const { batch } of this.#pending.values()) {
+      bytes += batch.batch.length;
+      if (bytes >= this.#messageBytes) break;
+    }
+    return bytes;
+  }
+
   #watch(): void {
     this.#hasHeard = false;
-    this.#watchdog = this.#clock.setTimer(SILENCE_MS, () => {
+    const silenceMs = Math.max(SILENCE_MS, Math.ceil(this.#oldestMessageBytes() / SLOW_LINK_BYTES_PER_MS));
+    this.#watchdog = this.#clock.setTimer(silenceMs, () => {
       this.#watchdog = undefined;
-      if (!this.#hasHeard) this.close(`it was silent for ${SILENCE_MS} ms`);
+      if (!this.#hasHeard) this.close(`it was silent for ${silenceMs} ms`);
       else if (this.#pending.size > 0) this.#watch();
     });
   }

@@ -1,0 +1,22 @@
+import { expect } from 'chai';
+import { SimClock } from '@tidemark/simulation';
+import { setResponseTimer, watchDownload } from '../src/connection/download-watch.ts';
+
+describe('the timer for a response', () => {
+  it('waits while a large message arrives, but not for pings', async () => {
+    const clock = new SimClock();
+    let bytes = 1_000_000;
+    let endedMs: number | undefined;
+    setResponseTimer(
+      clock,
+      1_000,
+      watchDownload({ connectionBytes: () => bytes }),
+      () => (endedMs = clock.monotonicMs()),
+    );
+    for (const arrived of [10_000, 10_000, 17, 17]) {
+      bytes += arrived;
+      await clock.advance(1_000);
+    }
+    expect(endedMs).to.equal(3_000);
+  });
+});
