@@ -31,6 +31,7 @@ describe('the console over time', () => {
           return { principal: 'User:ann', isValid: () => true };
         },
       },
+      isMajorityLost: () => false,
       namespaceOf: () => undefined,
       connect: () => ({ brokers: ['127.0.0.1:1'] }),
     });

@@ -37,6 +37,8 @@ export interface ConsoleOptions {
   readonly advertisedHost: string;
   readonly authentication: ConsoleAuthentication;
   readonly namespaceOf: (principal: string) => string | undefined;
+  /** Whether this node knows no active controller, and too few voters respond to elect one. */
+  readonly isMajorityLost: () => boolean;
   /** Options for clients that have the ACLs and quotas of this user. */
   readonly connect: (caller: ConsoleUser & { readonly clientId: string }) => ClientOptions;
 }

@@ -17,6 +17,13 @@ const MAX_REQUESTS = { total: 64, perCaller: 16, workName: 'requests', callerNam
 const MAX_KEPT_CLIENTS = 64;
 /** A person is waiting. */
 const ADMIN_CONFIG = { 'request.timeout.ms': 5_000, 'default.api.timeout.ms': 10_000 };
+/** Without a majority of the controllers, no broker takes over from a dead one, so waiting does not help. */
+const OUTAGE_CONFIG = {
+  'request.timeout.ms': 1_000,
+  'default.api.timeout.ms': 1_000,
+  'retry.backoff.ms': 10,
+  'retry.backoff.max.ms': 30,
+};
 
 interface UserClient {
   readonly admin: Admin;
@@ -52,7 +59,8 @@ export class UserClients {
     work: (context: EndpointContext) => Promise<void>,
   ): Promise<void> {
     const { clock, config, connect, namespaceOf } = this.#options;
-    const key = `${user.host} ${user.principal}`;
+    const isOutage = this.#options.isMajorityLost();
+    const key = `${isOutage} ${user.host} ${user.principal}`;
     const known = this.#clients.get(key);
     if (this.#isClosed)
       throw new HttpError(
@@ -63,7 +71,11 @@ export class UserClients {
     const connection = connect({ ...user, clientId: CLIENT_ID });
     const client: UserClient = known ?? {
       // The client refreshes the topics that it has used, which must not bring back a deleted one.
-      admin: new Admin({ ...connection, config: ADMIN_CONFIG, skipTopicCreation: true }),
+      admin: new Admin({
+        ...connection,
+        config: isOutage ? OUTAGE_CONFIG : ADMIN_CONFIG,
+        skipTopicCreation: true,
+      }),
       requests: 0,
     };
     this.#clients.set(key, client);
@@ -72,8 +84,12 @@ export class UserClients {
     try {
       await work({
         admin: client.admin,
-        brokerTimeoutMs: RESPONSE_TIMEOUT_MS,
-        clientOptions: (defaults, required) => ({ ...connection, config: { ...defaults, ...required } }),
+        brokerTimeoutMs: isOutage ? OUTAGE_CONFIG['request.timeout.ms'] : RESPONSE_TIMEOUT_MS,
+        clientOptions: (defaults, required) => {
+          // A producer has its own time limit, and no default.api.timeout.ms.
+          const limits = isOutage && !('delivery.timeout.ms' in defaults) ? OUTAGE_CONFIG : {};
+          return { ...connection, config: { ...defaults, ...limits, ...required } };
+        },
         namespace: namespaceOf(user.principal),
         clock,
         config,

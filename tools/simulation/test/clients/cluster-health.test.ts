@@ -1,6 +1,8 @@
 // Faults that clients feel, although the metadata shows nothing.
 import { expect } from 'chai';
 import { Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
+import { TidemarkError } from '@tidemark/core';
 import { ClientFixture } from './client-fixture.ts';
 
 const findings = async ({ admin }: ClientFixture, timeoutMs = 5_000): Promise<string> =>
@@ -61,6 +63,31 @@ describe('the health of a simulated cluster', () => {
       expect(await findings(fixture)).to.match(
         new RegExp(`^unreachable-brokers: broker ${controller.id} runs.*$`),
       );
+    }));
+
+  it('tells a load balancer from a broker that advertises addresses of another network', () =>
+    ClientFixture.run(async ({ main: { options }, network }) => {
+      const healthThrough = (targets: readonly string[]) => {
+        const connections = targets.map((target) => options.transport!(target));
+        let calls = 0;
+        const next = () => connections[calls++ % connections.length]!;
+        const unreachable = () => Promise.reject(new TidemarkError('NETWORK_EXCEPTION', 'no route'));
+        return new Admin({
+          ...options,
+          brokers: ['entry:443'],
+          transport: (address) => ({
+            address,
+            unary: (...call) => (address === 'entry:443' ? next().unary(...call) : unreachable()),
+            stream: (method) => next().stream(method),
+            close: () => undefined,
+          }),
+        }).cluster.health({ timeoutMs: 5_000 });
+      };
+      const balanced = await healthThrough(network.addresses);
+      expect(balanced.reasons).to.deep.equal([]);
+      expect(balanced.notes.join()).to.contain('load balancer at entry:443');
+      const { reasons } = await healthThrough(network.addresses.slice(0, 1));
+      expect(reasons.map(({ what }) => what)).to.deep.equal(Array(3).fill('unreachable-brokers'));
     }));
 
   it('has one warning for a dead node, and does not wait for it', () =>

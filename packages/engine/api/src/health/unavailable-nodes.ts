@@ -36,7 +36,9 @@ export function unavailableNodeReasons(
     const { count } = partitions.underReplicated;
     if (count > 0)
       sentences.push(`${counted(count, 'partition')} can still be written and read, with fewer replicas`);
-    if (spareVoters === 0 && voting.length < voters.length) {
+    // A voter that is only cut off from the leader may still form a majority with others.
+    const hasDeadVoter = voters.some(({ nodeId }) => ids.includes(nodeId) && !isReached(nodeId, inputs));
+    if (spareVoters === 0 && hasDeadVoter) {
       // A leader stops accepting records when it has had no active controller for a session timeout.
       sentences.push(
         `If node ${voting.map(({ nodeId }) => nodeId).join(' or ')} fails too, the controllers lose their majority, and all writes stop`,

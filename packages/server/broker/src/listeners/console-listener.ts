@@ -27,6 +27,11 @@ export async function serveConsole(
     advertisedHost: listener.host,
     authentication: sasl === undefined ? { principalOf } : loginWith(sasl),
     namespaceOf: (principal) => metadata.image.access.namespaceUsers.get(principal)?.namespace ?? undefined,
+    isMajorityLost: () => {
+      const { leader, voters } = metadata.quorum;
+      const down = voters.filter(({ nodeId }) => metadata.reachability.isDown(nodeId));
+      return leader === undefined && 2 * down.length >= voters.length;
+    },
     connect: (caller) => {
       const access = gateway.connect(caller);
       return { ...access, transport: failFastTransport(access.transport, metadata) };
