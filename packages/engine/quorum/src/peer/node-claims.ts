@@ -67,6 +67,8 @@ export class NodeClaims {
     const committed = node.committed();
     const voters = node.hasLeader() ? [] : [...committed.voters, ...configuredVoters];
     const peers = new Set([...voters.map(({ nodeId }) => nodeId), ...node.reachability.silentNodes]);
+    // The leader may have become a voter after this node's file was written.
+    if (!node.hasLeader() && directory.hintedLeader !== undefined) peers.add(directory.hintedLeader);
     peers.delete(self.nodeId);
     if (peers.size === 0) return;
     const { voter, broker } = findHosts(committed, self.nodeId);

@@ -94,6 +94,10 @@ export class PeerDirectory {
     return (voter ?? broker)?.endpoint ?? this.#configured.get(node);
   }
 
+  get hintedLeader(): NodeId | undefined {
+    return this.#hintedLeader;
+  }
+
   hasRoute(node: NodeId): boolean {
     return this.#routes.has(node);
   }
