@@ -35,6 +35,7 @@ import { decodeMetadataBatches } from './metadata-batch.ts';
 import { MetadataCompaction } from './metadata-compaction.ts';
 import type { MetadataNodeOptions, QuorumStatus } from './metadata-node-options.ts';
 import { BrokerProbe } from './peer/broker-probe.ts';
+import { brokerRequests } from './peer/broker-requests.ts';
 import { LeaderCaller, type CallOrigin } from './peer/leader-caller.ts';
 import {
   serveForwardedRequests,
@@ -61,6 +62,8 @@ export class MetadataNode {
   readonly #router: PeerRouter;
   readonly #requests: PeerRequests;
   readonly #parts: Pick<MetadataStorage, 'claims' | 'fence' | 'quorumBootstrap'>;
+  /** Requests to other nodes. Their kinds are in `leader-requests.ts`. */
+  readonly peerRequests: Pick<PeerRequests, 'call' | 'serve'>;
   readonly #quorum: RaftQuorum;
   readonly #state: MetadataState;
   readonly #snapshots: SnapshotSender;
@@ -152,6 +155,7 @@ export class MetadataNode {
       limits: defaultPeerRequestLimits,
       onFatal,
     });
+    this.peerRequests = brokerRequests(this.#requests, options.self.nodeId, this.#state);
     this.#barriers = new AppliedOffsetWaiters(clock, () => this.appliedOffset);
     this.#leader = new LeaderCaller({
       self: options.self.nodeId,
@@ -272,11 +276,6 @@ export class MetadataNode {
   /** A channel for another protocol between the nodes, over the same network. */
   peerChannel(kind: number): PeerChannel {
     return this.#router.channel(kind);
-  }
-
-  /** Requests to other nodes. Their kinds are in `leader-requests.ts`. */
-  get peerRequests(): Pick<PeerRequests, 'call' | 'serve'> {
-    return this.#requests;
   }
 
   addressOf(node: NodeId): PeerEndpoint | undefined {

@@ -238,7 +238,15 @@ describe('an invalid request between nodes', () => {
         Uint8Array.of(1, 2),
       ].entries()) {
         const sequence = 1 + at * 3 + turn;
-        const frame = { kind, incarnation: 1, sequence, sentAtMs: 1, timeoutMs: 1_000, body };
+        const frame = {
+          kind,
+          incarnation: 1,
+          sequence,
+          sentAtMs: 1,
+          timeoutMs: 1_000,
+          unfencedAtOffset: -1,
+          body,
+        };
         requests.sendPrefixed(leader as NodeId, encodeRequestFrame(frame));
       }
     }

@@ -97,6 +97,27 @@ describe('PeerRequests', () => {
     expect(clock.monotonicMs(), 'no timer remains').to.be.below(20);
   });
 
+  it('ends the calls to a fenced broker, but not those to the controller in its process', async () => {
+    const { a } = byHand();
+    const toBroker = a.call(B, ECHO, bytesOf(1), 1000, 7);
+    void a.call(B, ECHO, bytesOf(2), 1000);
+    a.peerFenced(B);
+    expect(outcome(await toBroker)).to.equal('REQUEST_TIMED_OUT');
+    expect(a.waitingCalls).to.equal(1);
+  });
+
+  it('does not execute a request that was sent before the broker was fenced', async () => {
+    const { clock, a, b } = cluster();
+    b.serve(ECHO, (_from, body) => Promise.resolve(body));
+    const calls = [7, 9, -1].map((offset) => a.call(B, ECHO, bytesOf(1), 1000, offset));
+    b.selfFenced(8);
+    expect((await clock.settle(Promise.all(calls))).map(outcome)).to.deep.equal([
+      'NETWORK_EXCEPTION',
+      'ok 1',
+      'ok 1',
+    ]);
+  });
+
   it('returns the error of a rejected handler', async () => {
     const { clock, a, b } = cluster();
     b.serve(ECHO, () => Promise.reject(new TidemarkError('NOT_CONTROLLER', 'ask node 3')));
@@ -378,6 +399,7 @@ describe('peer request frames', () => {
       incarnation: count,
       sequence: count,
       sentAtMs: count,
+      unfencedAtOffset: count,
       timeoutMs: fc.integer({ min: 0, max: 2 ** 31 - 1 }),
       body,
     });

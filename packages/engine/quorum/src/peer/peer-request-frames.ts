@@ -1,7 +1,7 @@
 // Binary encoding of PeerRequests messages. The first byte is reserved for the channel, so that a frame is sent without copying it.
 // Contract: an invalid frame decodes to undefined. Bodies are views, not copies.
 //
-//     request   channel 1, kind 1, incarnation 8, sequence 8, sent at 8, time left 4, body
+//     request   channel 1, kind 1, incarnation 8, sequence 8, sent at 8, time left 4, unfenced at 8, body
 //     response  channel 1, error code 2 (0: none), incarnation 8, sequence 8, body (after an error its message in UTF-8)
 
 import {
@@ -29,6 +29,8 @@ export interface RequestFrame {
   readonly sentAtMs: number;
   /** How long the caller waits after `sentAtMs`, in ms. */
   readonly timeoutMs: number;
+  /** See `PeerRequests.call`. */
+  readonly unfencedAtOffset: number;
   readonly body: Uint8Array;
 }
 
@@ -40,7 +42,7 @@ export interface ResponseFrame {
 
 export type PeerResponse = { readonly ok: true; readonly body: Uint8Array } | Failure;
 
-const REQUEST_HEADER_BYTES = 30;
+const REQUEST_HEADER_BYTES = 38;
 const RESPONSE_HEADER_BYTES = 19;
 
 /** Leaves the first byte free for the channel. */
@@ -51,6 +53,7 @@ export function encodeRequestFrame(frame: RequestFrame): Uint8Array {
   writeInt64(bytes, 10, frame.sequence);
   writeInt64(bytes, 18, frame.sentAtMs);
   writeInt32(bytes, 26, frame.timeoutMs);
+  writeInt64(bytes, 30, frame.unfencedAtOffset);
   bytes.set(frame.body, REQUEST_HEADER_BYTES);
   return bytes;
 }
@@ -63,8 +66,9 @@ export function decodeRequestFrame(payload: Uint8Array): RequestFrame | undefine
   const sentAtMs = readInt64(payload, 17);
   if (!isCount(incarnation) || !isCount(sequence) || !isCount(sentAtMs)) return undefined;
   const timeoutMs = readUint32(payload, 25);
+  const unfencedAtOffset = readInt64(payload, 29);
   const body = payload.subarray(REQUEST_HEADER_BYTES - 1);
-  return { kind: payload[0]!, incarnation, sequence, sentAtMs, timeoutMs, body };
+  return { kind: payload[0]!, incarnation, sequence, sentAtMs, timeoutMs, unfencedAtOffset, body };
 }
 
 /** Leaves the first byte free for the channel. */

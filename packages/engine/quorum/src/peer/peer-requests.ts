@@ -69,6 +69,7 @@ export type PeerRequestHandler = (
 
 interface WaitingCall {
   readonly bytes: number;
+  readonly endsWhenFenced: boolean;
   readonly timer: Timer;
   readonly settle: (response: PeerResponse) => void;
 }
@@ -93,6 +94,7 @@ export class PeerRequests {
   #served = 0;
   #servedBytes = 0;
   #ignored = 0;
+  #fencedAtOffset = -1;
   #closed = false;
 
   constructor(options: PeerRequestsOptions) {
@@ -122,8 +124,17 @@ export class PeerRequests {
    * Sends a request to `to`. `timeoutMs` is an integer up to 2^31 - 1. Besides the handler's errors: NETWORK_EXCEPTION and
    * THROTTLING_QUOTA_EXCEEDED (nothing happened), UNSUPPORTED_VERSION (the node has no handler for this kind), REQUEST_TIMED_OUT (no response
    * before the deadline or `close`; the outcome is unknown).
+   *
+   * `unfencedAtOffset` is a metadata offset at which `to` is an unfenced broker. The call then also ends, with
+   * REQUEST_TIMED_OUT, when that broker is fenced.
    */
-  call(to: NodeId, kind: number, body: Uint8Array, timeoutMs: number): Promise<PeerResponse> {
+  call(
+    to: NodeId,
+    kind: number,
+    body: Uint8Array,
+    timeoutMs: number,
+    unfencedAtOffset = -1,
+  ): Promise<PeerResponse> {
     invariant(Number.isInteger(kind) && kind >= 0 && kind <= 255, 'a kind is a byte', { kind });
     if (this.#closed) return Promise.resolve(failure('NETWORK_EXCEPTION', 'This node is shutting down.'));
     const error = this.#tooManyCalls(body.length);
@@ -138,6 +149,7 @@ export class PeerRequests {
       sequence,
       sentAtMs: Math.floor(clock.monotonicMs()),
       timeoutMs: boundedMs,
+      unfencedAtOffset,
       body,
     });
     if (!requests.sendPrefixed(to, frame)) {
@@ -151,7 +163,12 @@ export class PeerRequests {
           failure('REQUEST_TIMED_OUT', `Node ${to} did not respond within ${boundedMs} ms.`),
         ),
       );
-      server.waiting.set(sequence, { bytes: body.length, timer, settle });
+      server.waiting.set(sequence, {
+        bytes: body.length,
+        endsWhenFenced: unfencedAtOffset >= 0,
+        timer,
+        settle,
+      });
       this.#calls += 1;
       this.#callBytes += body.length;
     });
@@ -161,6 +178,22 @@ export class PeerRequests {
   serve(kind: number, handler: PeerRequestHandler): void {
     invariant(!this.#handlers.has(kind), 'one handler serves a kind', { kind });
     this.#handlers.set(kind, handler);
+  }
+
+  peerFenced(node: NodeId): void {
+    const server = this.#server(node);
+    const cause = failure('REQUEST_TIMED_OUT', `Broker ${node} was fenced before it responded.`);
+    for (const [sequence, { endsWhenFenced }] of server.waiting)
+      if (endsWhenFenced) this.#settle(server, sequence, cause);
+  }
+
+  /**
+   * Rejects the requests that their callers give up in `peerFenced`. Otherwise: 1. A write to this broker is delayed.
+   * 2. The broker is fenced, and the caller sends this write and later ones to the successor. 3. This broker takes
+   * over again. 4. The first write arrives before its deadline, and replaces the later ones.
+   */
+  selfFenced(metadataOffset: number): void {
+    this.#fencedAtOffset = metadataOffset;
   }
 
   /** Fails all waiting calls and stops sending and responding. Does not wait for requests being served. Idempotent. */
@@ -227,7 +260,9 @@ export class PeerRequests {
     const leftMs = frame.timeoutMs - window.lateMs(frame.sentAtMs, nowMs);
     const handler = this.#handlers.get(frame.kind);
     if (leftMs <= 0) this.#ignored += 1;
-    else if (handler === undefined) {
+    else if (frame.unfencedAtOffset >= 0 && frame.unfencedAtOffset < this.#fencedAtOffset) {
+      this.#reply(from, frame, failure('NETWORK_EXCEPTION', 'The broker was fenced meanwhile. Try again.'));
+    } else if (handler === undefined) {
       const unknown = failure(
         'UNSUPPORTED_VERSION',
         `This node does not support requests of kind ${frame.kind}.`,
