@@ -44,6 +44,8 @@ export interface AcknowledgerOptions {
   readonly calls: ShareCalls;
   readonly metadata: ClusterMetadata;
   readonly deletedTopics: Pick<DeletedTopics, 'has'>;
+  /** Called if a release may not have been stored. */
+  readonly onReleaseLost?: (records: LockedRecords) => void;
 }
 
 interface Acknowledgement {
@@ -86,7 +88,7 @@ export class Acknowledger {
   /** Looks for missing leaders again. */
   readonly #retryTimer: DeadlineTimer;
   #isScheduled = false;
-  #openCount = 0;
+  readonly #open = new Set<Acknowledgement>();
 
   constructor(options: AcknowledgerOptions) {
     this.#options = options;
@@ -101,13 +103,14 @@ export class Acknowledger {
   ): Promise<TidemarkError | undefined> {
     if (type !== 'renew' && type !== 'start' && type !== 'report') records.hasResult = true;
     return new Promise((resolve) => {
-      this.#openCount += 1;
       const settle = (error?: TidemarkError): void => {
-        this.#openCount -= 1;
+        this.#open.delete(acknowledgement);
         resolve(error);
-        if (this.#openCount === 0) for (const listener of [...this.#idleListeners]) listener();
+        if (this.#open.size === 0) for (const listener of [...this.#idleListeners]) listener();
       };
-      this.#waitingFor(records).push({ records, type, details, settle });
+      const acknowledgement = { records, type, details, settle };
+      this.#open.add(acknowledgement);
+      this.#waitingFor(records).push(acknowledgement);
       this.#schedule();
     });
   }
@@ -152,13 +155,18 @@ export class Acknowledger {
     });
   }
 
+  /** The records whose acknowledgements are not settled. */
+  get unsettled(): readonly LockedRecords[] {
+    return [...this.#open].map(({ records }) => records);
+  }
+
   get isIdle(): boolean {
-    return this.#openCount === 0;
+    return this.#open.size === 0;
   }
 
   /** Resolves when all acknowledgements are settled, or after `timeoutMs`. */
   idle(timeoutMs: number): Promise<void> {
-    if (this.#openCount === 0) return Promise.resolve();
+    if (this.#open.size === 0) return Promise.resolve();
     return new Promise((resolve) => {
       const end = (): void => {
         timer.cancel();
@@ -331,6 +339,7 @@ export class Acknowledger {
       else {
         const text = `${formatLockedRecords(records)}: ${error.detail}`;
         settle(new TidemarkError(error.error, text, { cause: error }));
+        if (each.type === 'release' && error.retriable) this.#options.onReleaseLost?.(records);
       }
     }
     if (repeated.length > 0) this.#waitingFor(repeated[0]!.records).unshift(...repeated);

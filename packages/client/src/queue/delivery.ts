@@ -62,6 +62,16 @@ export class ShareDelivery<K, V> {
     return this.sizeBytes + this.#inflatedBytes;
   }
 
+  /** The records that are still to be read. */
+  get unread(): readonly LockedRecords[] {
+    const { acquired, locked } = this.#options;
+    return acquired
+      .slice(this.#at)
+      .map(({ firstOffset, lastOffset, deliveryCount }) =>
+        lockedRecords(locked, Math.max(firstOffset, this.#next), lastOffset, deliveryCount),
+      );
+  }
+
   get receivedAtMs(): number {
     return this.#options.receivedAtMs;
   }

@@ -62,6 +62,10 @@ export class JobStartReporter<K, V> {
     return this.#starting === undefined ? 0 : 1;
   }
 
+  get kept(): readonly LockedRecords[] {
+    return this.#starting === undefined ? [] : [this.#starting.suspect.locked];
+  }
+
   /** The application has requested a job and is about to get a suspect. If it got another job first, the suspect would count without running. */
   get isConfirming(): boolean {
     return this.#starting?.isConfirmed === false && this.#nowMs < this.#starting.untilMs;

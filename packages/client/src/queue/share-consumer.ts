@@ -138,7 +138,10 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     const parts = { settings: this.#settings, ...this.#wiring, calls: this.#calls };
     this.#cancelled = new CancelledJobs({ ...parts, running: this.#open });
     const acknowledging = { ...parts, deletedTopics: new DeletedTopics(this.#wiring) };
-    this.#acknowledger = new Acknowledger(acknowledging);
+    this.#acknowledger = new Acknowledger({
+      ...acknowledging,
+      onReleaseLost: (records) => this.#fetcher.inventories.failed(records, -1),
+    });
     const { remote } = options;
     this.#takeover = remote?.resume && this.#createTakeover(acknowledging, remote.memberId, remote.resume);
     const slots = (): number => remote?.demand.slots ?? this.#settings.maxRecords;

@@ -17,6 +17,7 @@ import type { Acknowledger } from './acknowledger.ts';
 import { ShareDelivery, type DeliveredRecord } from './delivery.ts';
 import { MAX_PREFETCH_BYTES, NEAR_PREFETCH_WAIT_MS, type JobPrefetchWindow } from './job-prefetch-window.ts';
 import { isSuspect, JobStartReporter } from './job-start-reporter.ts';
+import { LockInventories, type HeldRange, type MemberPartition } from './lock-inventories.ts';
 import type { LockedRecords, RecordLock } from './locked-records.ts';
 import type { ShareCalls } from './share-calls.ts';
 
@@ -81,6 +82,7 @@ const RETRIABLE_FOR_FETCH: ReadonlySet<string> = new Set(['FENCED_STATE_EPOCH', 
 const SCARCE_FETCH_BYTES = 32 * 1024;
 
 export class ShareFetcher<K, V> {
+  readonly inventories: LockInventories;
   readonly #options: ShareFetcherOptions<K, V>;
   readonly #deliveries = new Set<ShareDelivery<K, V>>();
   readonly #starts: JobStartReporter<K, V>;
@@ -108,6 +110,12 @@ export class ShareFetcher<K, V> {
     this.#options = options;
     this.#backoff = new Backoff(options.settings.retryBackoff, options.random);
     this.#starts = new JobStartReporter(options);
+    this.inventories = new LockInventories({
+      ...options,
+      held: (at) => this.#held(at),
+      fetchedFrom: (at) => this.#fetchedFrom(at),
+      onChange: () => this.#repoll(),
+    });
     this.#stopListening = options.metadata.onChange(() => this.#repoll());
     this.#timer = new DeadlineTimer(options.clock, () => this.#tick());
   }
@@ -208,6 +216,24 @@ export class ShareFetcher<K, V> {
     return records;
   }
 
+  #held({ topicId, partition }: MemberPartition): HeldRange[] {
+    const { acknowledger, offsetsInProgress } = this.#options;
+    const unread = [...this.#deliveries].flatMap((delivery) => delivery.unread);
+    return [...unread, ...this.#starts.kept, ...acknowledger.unsettled]
+      .filter((records) => records.topicId === topicId && records.partition === partition)
+      .map(({ firstOffset, lastOffset }) => ({ firstOffset, lastOffset }))
+      .concat(
+        offsetsInProgress(topicId, partition).map((offset) => ({ firstOffset: offset, lastOffset: offset })),
+      );
+  }
+
+  #fetchedFrom({ topic, partition }: TopicPartition): readonly number[] {
+    const isIt = (each: TopicPartition): boolean => each.topic === topic && each.partition === partition;
+    return [...this.#polls.values()].flatMap(({ leader }) =>
+      leader.partitions.some(isIt) ? [leader.id] : [],
+    );
+  }
+
   #isLow(): boolean {
     return this.#recordCount * 2 <= this.#options.settings.maxRecords;
   }
@@ -216,6 +242,7 @@ export class ShareFetcher<K, V> {
   async close(): Promise<void> {
     this.#closing.abort();
     this.#stopListening();
+    this.inventories.close();
     this.#timer.cancel();
     this.#starts.flush();
     // An aborted request could leave records locked that the broker has just sent.
@@ -243,6 +270,7 @@ export class ShareFetcher<K, V> {
 
   /** Starts a long poll to each broker that has none and from which more records are wanted. */
   #poll(): void {
+    this.inventories.sendDue();
     if (this.#isPaused || this.#closing.signal.aborted) return;
     const leaders = this.#leaders();
     this.#leaderCount = leaders.length;
@@ -276,6 +304,7 @@ export class ShareFetcher<K, V> {
     const leaders = new Map<number, Leader & { readonly partitions: AssignedPartition[] }>();
     for (const at of this.#partitions) {
       if ((this.#pausedUntilMs.get(partitionName(at.topic, at.partition)) ?? 0) > nowMs) continue;
+      if (this.inventories.isDue(at)) continue;
       const found = metadata.leader(at.topic, at.partition);
       if (found === undefined) metadata.refreshSoon();
       else {
@@ -337,6 +366,8 @@ export class ShareFetcher<K, V> {
       reportsStarts: true,
       ...wanted,
     };
+    const epochs = named.map((at) => this.inventories.leaderEpoch(at));
+    const failed = (at: number): void => this.inventories.failed({ ...named[at]!, memberId }, epochs[at]!);
     try {
       const timeoutMs = maxWaitMs + requestTimeoutMs;
       const sentMs = clock.monotonicMs();
@@ -351,9 +382,11 @@ export class ShareFetcher<K, V> {
       if (response.results.some(({ acquired }) => acquired.length > 0))
         prefetch?.fetched(clock.monotonicMs() - sentMs - waitedMs, response.prefetchLimited);
       for (const result of response.results) this.#received(id, result, lock);
+      for (const at of named.keys()) if (response.results[at]?.error?.retriable === true) failed(at);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
       if (isStaleMetadataError(error.error)) metadata.refreshSoon();
+      if (error.retriable) for (const at of named.keys()) failed(at);
       // The heartbeats find out whether the group has removed the member.
       await sleep(clock, this.#backoff.next(), this.#closing.signal).catch(() => undefined);
     }

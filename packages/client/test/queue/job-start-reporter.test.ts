@@ -33,7 +33,12 @@ class Fixture {
     const results = [{ topic: 'jobs', topicId: 'id', partition: 0, acquired, batches: batchOf([...rules]) }];
     const responses = [{ lockDurationMs: 30_000, waitedMs: 0, results }];
     const parts = {
-      metadata: { leader: () => ({ id: 1 }), topic: () => ({ id: 'id' }), onChange: () => () => undefined },
+      metadata: {
+        leader: () => ({ id: 1 }),
+        partition: () => ({ leaderEpoch: 0 }),
+        topic: () => ({ id: 'id' }),
+        onChange: () => () => undefined,
+      },
       calls: {
         fetch: (_address: string, { maxRecords }: { maxRecords: number }) => {
           this.requested.push(maxRecords);

@@ -26,6 +26,7 @@ class Fixture {
     const config = { 'max.poll.records': maxRecords, 'share.acquire.mode': 'record_limit' } as const;
     const metadata = {
       leader: (_topic: string, partition: number) => ({ id: partition, address: `broker-${partition}` }),
+      partition: () => ({ leaderEpoch: 0 }),
       topic: () => ({ id: 'id' }),
       onChange: () => () => undefined,
     };

@@ -12,6 +12,8 @@ export interface AcquisitionLock {
   readonly deadlineMs: number;
   /** A transaction is completing its record. Neither the deadline nor the departure of the member ends it. */
   readonly isPinned: boolean;
+  /** The hold comes from the stored state, so an earlier leader has created it. */
+  isInherited: boolean;
   /** The first and last offsets of all ranges, one after the other. */
   readonly ranges: number[];
   /** Number of records that have not left. */
@@ -117,7 +119,15 @@ export class AcquisitionLocks {
   #open(member: string | undefined, deadlineMs: number, isPinned = false): AcquisitionLock {
     do this.#lastId = (this.#lastId % MAX_ID) + 1;
     while (this.#byId.has(this.#lastId));
-    const hold: AcquisitionLock = { id: this.#lastId, member, deadlineMs, isPinned, ranges: [], size: 0 };
+    const hold: AcquisitionLock = {
+      id: this.#lastId,
+      member,
+      deadlineMs,
+      isPinned,
+      isInherited: false,
+      ranges: [],
+      size: 0,
+    };
     this.#byId.set(hold.id, hold);
     if (isPinned) this.#pins.add(hold);
     else this.#deadlines.set(String(hold.id), deadlineMs);

@@ -101,6 +101,7 @@ export class RecordTransitions {
         const deadlineMs = time.nowMs + waitMs;
         const held =
           member === undefined ? this.#locks.retry(deadlineMs) : this.#locks.lock(member, deadlineMs);
+        held.isInherited = true;
         this.#states.change(run, member === undefined ? WAITING : ACQUIRED, deliveryCount, held.id, marks);
         this.#locks.add(held, run.first, run.last);
       } else if (deliveryCount >= this.#policies.deliveryLimit(run.first)) {

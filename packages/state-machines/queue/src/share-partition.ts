@@ -40,6 +40,7 @@ import { hasNoHistory, type ShareSeek } from './share-seek.ts';
 import { SkippedRecords } from './skipped-records.ts';
 import { allStateBatches, type PagedState } from './state/paged-state.ts';
 import type { ShareStateChange } from './state/share-state.ts';
+import { unreceivedRecords } from './unreceived-records.ts';
 
 /** Numbers of records. */
 export interface SharePartitionStatus {
@@ -352,6 +353,11 @@ export class SharePartition {
       });
     }
     this.window.advance();
+  }
+
+  /** Undoes the deliveries of earlier leaders that are not among the records that the member has. */
+  takeBackUnreceived(member: string, held: readonly OffsetRange[], { nowMs }: ShardTime): void {
+    this.takeBack(member, unreceivedRecords(this.#states, this.#locks, member, held, nowMs));
   }
 
   /** Returns the members that hold locks and pass the test. */

@@ -8,6 +8,7 @@ import {
   DEFAULT_PRIORITY,
   type Acknowledgement,
   type MemberLeaveReason,
+  type OffsetRange,
   type SharePartitionStatus,
 } from '@tidemark/queue';
 import { checkReadable, type Partition, type PartitionWatcher } from '@tidemark/replica';
@@ -246,6 +247,25 @@ export class SharePartitionLeader implements PartitionWatcher {
    */
   async #onceFinal(failed: Failure | undefined): Promise<Failure | undefined> {
     return failed?.error === 'INVALID_RECORD_STATE' ? ((await this.#state.store.stored()) ?? failed) : failed;
+  }
+
+  /** See `SharePartition.takeBackUnreceived`. A list for another leader epoch may omit records that the member has got since. */
+  async takeBackUnreceived(
+    member: string,
+    leaderEpoch: number,
+    held: readonly OffsetRange[],
+  ): Promise<Failure | undefined> {
+    const state = this.#state;
+    const current = this.#options.leading.leaderEpoch;
+    if (leaderEpoch !== current) {
+      const error = leaderEpoch < current ? 'FENCED_LEADER_EPOCH' : 'UNKNOWN_LEADER_EPOCH';
+      return failure(error, `the leader epoch is ${current}, not ${leaderEpoch}; refresh the metadata`);
+    }
+    const failed = (await state.check()) ?? state.ended ?? this.transfers.check(member);
+    if (failed !== undefined) return failed;
+    state.records!.takeBackUnreceived(member, held, state.time);
+    state.unlocked();
+    return undefined;
   }
 
   /** See `RecordCancellations.notify`. */

@@ -5036,6 +5036,7 @@ export interface ShareAcknowledgePartition {
   'partition'?: (number);
   'acknowledgements'?: (ShareAcknowledgement)[];
   'transfer'?: (ShareLockTransfer | null);
+  'inventory'?: (ShareLockInventory | null);
 }
 
 export interface ShareAcknowledgePartitionOutput {
@@ -5044,6 +5045,7 @@ export interface ShareAcknowledgePartitionOutput {
   'partition': (number);
   'acknowledgements': (ShareAcknowledgementOutput)[];
   'transfer': (ShareLockTransferOutput | null);
+  'inventory': (ShareLockInventoryOutput | null);
 }
 
 export interface ShareAcknowledgeRequest {
@@ -5424,6 +5426,16 @@ export interface ShareGroupTopicResultOutput {
   'error': (ErrorDetailOutput | null);
 }
 
+export interface ShareHeldRange {
+  'firstOffset'?: (number);
+  'lastOffset'?: (number);
+}
+
+export interface ShareHeldRangeOutput {
+  'firstOffset': (number);
+  'lastOffset': (number);
+}
+
 export interface ShareKeptRecord {
   'offset'?: (number);
   'deliveryCount'?: (number);
@@ -5434,6 +5446,16 @@ export interface ShareKeptRecordOutput {
   'offset': (number);
   'deliveryCount': (number);
   'timestampMs': (number);
+}
+
+export interface ShareLockInventory {
+  'leaderEpoch'?: (number);
+  'held'?: (ShareHeldRange)[];
+}
+
+export interface ShareLockInventoryOutput {
+  'leaderEpoch': (number);
+  'held': (ShareHeldRangeOutput)[];
 }
 
 export interface ShareLockTransfer {

@@ -27,6 +27,7 @@ interface Accepted {
   readonly acknowledgements: readonly Acknowledgement[];
   /** These records are set for a transfer of locks. */
   readonly kept: readonly KeptRecord[] | undefined;
+  readonly inventory: ShareAcknowledgePartitionOutput['inventory'];
 }
 
 /** Upper limit for `retry_delay_ms`, as for the delays of a group. */
@@ -73,18 +74,26 @@ export const shareAcknowledge = defineRequest({
       partitions,
       (wire, address): Accepted | Failure => {
         const acknowledgements =
-          permission(wire) ?? checkTransfer(wire) ?? acknowledgementsOf(wire.acknowledgements, sender);
+          permission(wire) ??
+          checkTransfer(wire) ??
+          checkInventory(wire) ??
+          acknowledgementsOf(wire.acknowledgements, sender);
         return isFailure(acknowledgements)
           ? acknowledgements
-          : { address, acknowledgements, kept: wire.transfer?.records };
+          : { address, acknowledgements, kept: wire.transfer?.records, inventory: wire.inventory };
       },
       (accepted) =>
         Promise.all(
-          accepted.map(({ address, acknowledgements, kept }) =>
-            kept !== undefined
-              ? context.sharePartitions.transfer(groupId, memberId, address, kept)
-              : context.sharePartitions.acknowledge(groupId, memberId, address, acknowledgements, mayLinger),
-          ),
+          accepted.map(({ address, acknowledgements, kept, inventory }) => {
+            const { sharePartitions } = context;
+            if (kept !== undefined) return sharePartitions.transfer(groupId, memberId, address, kept);
+            if (inventory === null)
+              return sharePartitions.acknowledge(groupId, memberId, address, acknowledgements, mayLinger);
+            const leader = sharePartitions.find(groupId, address);
+            return isFailure(leader)
+              ? Promise.resolve(leader)
+              : leader.takeBackUnreceived(memberId, inventory.leaderEpoch, inventory.held);
+          }),
         ),
       (wire, outcome) => {
         const response = toSharePartitionResponse(context, wire, outcome);
@@ -105,6 +114,22 @@ function checkTransfer({ transfer, acknowledgements }: ShareAcknowledgePartition
   return failure(
     'INVALID_REQUEST',
     `a transfer has up to ${MAX_WORKER_DELIVERIES} records, each with a delivery count, and no acknowledgements`,
+  );
+}
+
+function checkInventory({
+  inventory,
+  transfer,
+  acknowledgements,
+}: ShareAcknowledgePartitionOutput): Failure | undefined {
+  if (inventory === null) return undefined;
+  const isValid = inventory.held.every(
+    ({ firstOffset, lastOffset }) => 0 <= firstOffset && firstOffset <= lastOffset,
+  );
+  if (isValid && transfer === null && acknowledgements.length === 0) return undefined;
+  return failure(
+    'INVALID_REQUEST',
+    'an inventory has ranges with 0 <= first_offset <= last_offset, and no transfer or acknowledgements',
   );
 }
 

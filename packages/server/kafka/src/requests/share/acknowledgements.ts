@@ -74,7 +74,7 @@ export function acknowledgedPartitions({
           types: isValid ? acknowledgeTypes.map((code) => TYPES[code]!) : [],
         }),
       );
-      return [{ topic: '', topicId, partition, acknowledgements, transfer: null }];
+      return [{ topic: '', topicId, partition, acknowledgements, transfer: null, inventory: null }];
     }),
   );
   return dedupeKeepingLast(named, partitionKey);

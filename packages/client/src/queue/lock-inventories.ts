@@ -1,0 +1,123 @@
+// Tells a new leader which records of a partition this member has, so that it releases the member's other locks.
+// Otherwise: 1. A leader stores a lock, and fails before its response is sent. 2. The next leader keeps the lock.
+// 3. The record waits until the lock expires. The same happens if a release is lost.
+//
+// Contract: a partition must not be fetched while its inventory `isDue`, because that would omit records on their way.
+import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
+import { throwFromDetail } from '@tidemark/grpc';
+import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
+import { LeaderBackoff } from '../metadata/leader-backoff.ts';
+import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
+import type { AcknowledgerOptions } from './acknowledger.ts';
+import type { LockedRecords } from './locked-records.ts';
+
+export type MemberPartition = Pick<LockedRecords, 'topic' | 'topicId' | 'partition' | 'memberId'>;
+export type HeldRange = Pick<LockedRecords, 'firstOffset' | 'lastOffset'>;
+
+export interface LockInventoriesOptions extends Omit<AcknowledgerOptions, 'deletedTopics'> {
+  /** Returns the records that wait, run, or have an acknowledgement without a response. */
+  readonly held: (at: MemberPartition) => HeldRange[];
+  /** Returns the IDs of the brokers with a pending fetch of the partition. */
+  readonly fetchedFrom: (at: TopicPartition) => readonly number[];
+  /** Must call `sendDue`, and fetch the partitions that are not due. */
+  readonly onChange: () => void;
+}
+
+interface Doubt extends MemberPartition {
+  /** Leaders after this epoch may have locks that the member does not know of. */
+  readonly failedEpoch: number;
+  readonly backoff: LeaderBackoff;
+  /** The leader epoch of the pending request. */
+  sentEpoch?: number | undefined;
+}
+
+export class LockInventories {
+  readonly #options: LockInventoriesOptions;
+  readonly #doubts = new Map<string, Doubt>();
+  readonly #timer: DeadlineTimer;
+  #isClosed = false;
+
+  constructor(options: LockInventoriesOptions) {
+    this.#options = options;
+    this.#timer = new DeadlineTimer(options.clock, options.onChange);
+  }
+
+  leaderEpoch({ topic, partition }: TopicPartition): number {
+    return this.#options.metadata.partition(topic, partition)?.leaderEpoch ?? -1;
+  }
+
+  /** A fetch or a release has failed at the leader of this epoch, which is -1 if it is unknown. */
+  failed({ topic, topicId, partition, memberId }: MemberPartition, epoch: number): void {
+    if (this.#isClosed) return;
+    const name = partitionName(topic, partition);
+    const failedEpoch = Math.min(epoch, this.#doubts.get(name)?.failedEpoch ?? epoch);
+    this.#doubts.set(name, {
+      topic,
+      topicId,
+      partition,
+      memberId,
+      failedEpoch,
+      backoff: new LeaderBackoff(),
+    });
+    this.#timer.setAt(this.#options.clock.monotonicMs());
+  }
+
+  isDue({ topic, partition }: TopicPartition): boolean {
+    const doubt = this.#doubts.size === 0 ? undefined : this.#doubts.get(partitionName(topic, partition));
+    return doubt !== undefined && this.#dueAt(doubt) !== undefined;
+  }
+
+  sendDue(): void {
+    const { calls, clock, metadata, fetchedFrom } = this.#options;
+    for (const [name, doubt] of this.#doubts) {
+      const { topic, topicId, partition } = doubt;
+      if (metadata.topic(topic)?.id !== topicId) {
+        this.#doubts.delete(name);
+        continue;
+      }
+      const leader = this.#dueAt(doubt);
+      if (leader === undefined || doubt.sentEpoch === this.leaderEpoch(doubt)) continue;
+      const retryAtMs = doubt.backoff.endsAt(clock.monotonicMs(), metadata.learnedAt(topic, partition));
+      if (retryAtMs !== undefined) this.#timer.setAt(retryAtMs);
+      else if (fetchedFrom(doubt).length > 0) calls.endWaits(leader.address);
+      else void this.#send(name, doubt, leader);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#doubts.clear();
+    this.#timer.cancel();
+  }
+
+  /** A fetch from an earlier leader can hang for long. It postpones the inventory, but not other fetches. */
+  #dueAt(doubt: Doubt): Leader | undefined {
+    const { metadata, fetchedFrom } = this.#options;
+    if (this.leaderEpoch(doubt) <= doubt.failedEpoch) return undefined;
+    const leader = metadata.leader(doubt.topic, doubt.partition);
+    return fetchedFrom(doubt).every((id) => id === leader?.id) ? leader : undefined;
+  }
+
+  async #send(name: string, doubt: Doubt, { address }: Leader): Promise<void> {
+    const { calls, metadata, settings, held, onChange } = this.#options;
+    const { topic, topicId, partition, memberId } = doubt;
+    const leaderEpoch = (doubt.sentEpoch = this.leaderEpoch(doubt));
+    const partitions = [{ topic, topicId, partition, inventory: { leaderEpoch, held: held(doubt) } }];
+    let isDone = true;
+    try {
+      const request = { groupId: settings.groupId, memberId, partitions };
+      const response = await calls.acknowledge(address, request, settings.requestTimeoutMs);
+      throwFromDetail(response.error ?? response.results[0]!.error);
+    } catch (error) {
+      if (!(error instanceof TidemarkError)) throw error;
+      if (isStaleMetadataError(error.error)) metadata.refreshSoon();
+      // The next fetch reports a final error.
+      isDone = !error.retriable;
+    }
+    if (this.#doubts.get(name) !== doubt || doubt.sentEpoch !== leaderEpoch) return;
+    doubt.sentEpoch = undefined;
+    if (isDone) this.#doubts.delete(name);
+    else doubt.backoff.begin(settings.retryBackoff, this.#options);
+    onChange();
+  }
+}

@@ -1,0 +1,47 @@
+// Finds the records that an earlier leader has locked for a member, but that the member does not have.
+//
+// Contract: locks of this leader are never included, so a delayed inventory cannot end a later delivery.
+
+import type { AcquisitionLocks } from './acquisition-locks.ts';
+import type { AcquiredRange, OffsetRange } from './acquisition.ts';
+import { ACQUIRED, UNSTARTED_MARK, type RecordStates } from './record-states.ts';
+
+/** The `held` ranges may overlap, and be in any order. */
+export function unreceivedRecords(
+  states: RecordStates,
+  locks: AcquisitionLocks,
+  member: string,
+  held: readonly OffsetRange[],
+  nowMs: number,
+): readonly AcquiredRange[] {
+  const inherited: AcquiredRange[] = [];
+  for (const { id, ranges, isInherited, deadlineMs } of locks.ofMember(member)) {
+    // A member omits a job whose lock has expired, but can still acknowledge it late. A release would prevent that.
+    if (!isInherited || deadlineMs <= nowMs) continue;
+    for (let at = 0; at < ranges.length; at += 2) {
+      states.eachRun(ranges[at]!, ranges[at + 1]!, ({ first, last, state, hold, count, marks }) => {
+        if (state === ACQUIRED && hold === id && (marks & UNSTARTED_MARK) !== 0)
+          inherited.push({ firstOffset: first, lastOffset: last, deliveryCount: count });
+      });
+    }
+  }
+  return subtract(inherited.sort(byOffset), [...held].sort(byOffset));
+}
+
+const byOffset = (one: OffsetRange, other: OffsetRange): number => one.firstOffset - other.firstOffset;
+
+function subtract(ranges: readonly AcquiredRange[], removed: readonly OffsetRange[]): AcquiredRange[] {
+  const rest: AcquiredRange[] = [];
+  let [at, firstOffset] = [0, 0];
+  for (const range of ranges) {
+    firstOffset = Math.max(firstOffset, range.firstOffset);
+    for (; at < removed.length && removed[at]!.firstOffset <= range.lastOffset; at++) {
+      const gap = removed[at]!;
+      if (gap.firstOffset > firstOffset)
+        rest.push({ ...range, firstOffset, lastOffset: gap.firstOffset - 1 });
+      firstOffset = Math.max(firstOffset, gap.lastOffset + 1);
+    }
+    if (firstOffset <= range.lastOffset) rest.push({ ...range, firstOffset });
+  }
+  return rest;
+}
