@@ -1,5 +1,6 @@
 // The entry point `@tidemark/client/internal`, for other packages of this repository. It is not published.
 export { jobStates, storedJobStates } from './admin/job-types.ts';
+export { AbortableConnection, type ConnectionObserver } from './connection/abortable-connection.ts';
 export type { CallStream, Connection, Transport } from './connection/transport.ts';
 export {
   addFlowWith,
@@ -38,9 +39,9 @@ export { ConsumerMembership } from './group/consumer-membership.ts';
 export { CoordinatorCalls, transportOf } from './group/coordinator-calls.ts';
 export { MEMBER_REMOVED_ERRORS, newMemberId } from './group/member-identity.ts';
 export { Subscription } from './group/subscription.ts';
+export { fencedAddresses } from './metadata/broker-addresses.ts';
 export { LeaderCalls } from './metadata/leader-calls.ts';
 export { lookUpOffsets, type LookupSpec } from './metadata/offset-lookup.ts';
-export { whileLeader } from './metadata/while-leader.ts';
 export { createWiring, type Wiring } from './settings/client-settings.ts';
 export { consumerSettings, type ConsumerSettings } from './settings/consumer-settings.ts';
 export { requiredInSyncReplicas } from './admin/partition-status.ts';

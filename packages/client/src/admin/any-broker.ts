@@ -4,10 +4,10 @@
 // unknown after a broken connection.
 import { Backoff, Sleeper } from '@tidemark/async';
 import { hostAndPort } from '@tidemark/config';
-import { errorTable, TidemarkError, type Timer } from '@tidemark/core';
+import { errorTable, TidemarkError } from '@tidemark/core';
 import { clusterService, type CallDefinition } from '@tidemark/grpc';
 import type { ErrorDetailOutput } from '@tidemark/messages';
-import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
+import { askAnyBroker } from '../metadata/ask-any-broker.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 
@@ -74,13 +74,13 @@ export class AnyBroker {
     const sleeper = new Sleeper(clock);
     const backoff = new Backoff(this.#settings.retryBackoff, random);
     for (;;) {
-      const address: string = hinted ?? metadata.anyAddress();
+      let address: string = hinted ?? metadata.anyAddress();
       const pauseMs = backoff.next();
       const late = (): boolean => clock.monotonicMs() + pauseMs >= deadlineMs;
       let isChangeSent = false;
       try {
         if (mode === 'change') {
-          await this.#reach(address, deadlineMs);
+          address = await this.#reach(address, deadlineMs);
           isChangeSent = true;
         }
         const sentMs = clock.monotonicMs();
@@ -112,49 +112,19 @@ export class AnyBroker {
     }
   }
 
-  /**
-   * Resolves with the first successful response. Queries one more address every `SLOW_RESPONSE_MS` until then. Errors count only when no request
-   * is pending, so that a slow controller takes precedence over another node's NOT_CONTROLLER.
-   */
+  /** A slow controller takes precedence over another node's NOT_CONTROLLER. */
   #readFrom<Request, Response>(
     first: string,
     method: CallDefinition<Request, Response>,
     request: Request,
     deadlineMs: number,
   ): Promise<BrokerResponse<Response>> {
-    const { clock, metadata } = this.#wiring;
-    const rest = new AbortController();
-    const requested = new Set<string>();
-    let open = 0;
-    let late: Timer | undefined;
-    return new Promise((resolve) => {
-      const end = (outcome: Promise<BrokerResponse<Response>>): void => {
-        late?.cancel();
-        resolve(outcome);
-        rest.abort();
-      };
-      const send = (address: string): void => {
-        requested.add(address);
-        open += 1;
-        late = clock.setTimer(SLOW_RESPONSE_MS, () => {
-          metadata.avoid(address);
-          const next = metadata.anyAddress();
-          if (!requested.has(next)) send(next);
-        });
-        const sent = this.#send('read', address, method, request, deadlineMs, rest.signal);
-        sent.then(
-          (responded) => {
-            open -= 1;
-            if (open === 0 || errorIn('read', responded.response) === undefined) end(sent);
-          },
-          () => {
-            open -= 1;
-            if (open === 0) end(sent);
-          },
-        );
-      };
-      send(first);
-    });
+    const { clock, metadata: brokers } = this.#wiring;
+    const isFinal = ({ response }: BrokerResponse<Response>): boolean =>
+      errorIn('read', response) === undefined;
+    return askAnyBroker({ clock, brokers, first, isFinal }, (address, signal) =>
+      this.#send('read', address, method, request, deadlineMs, signal),
+    );
   }
 
   async #send<Request, Response>(
@@ -179,9 +149,10 @@ export class AnyBroker {
     if (unreachable !== undefined) throw unreachable;
   }
 
-  /** Rejects unless the broker responds. */
-  async #reach(address: string, deadlineMs: number): Promise<void> {
-    await this.#send('read', address, clusterService.DescribeCluster, { allowStale: true }, deadlineMs);
+  /** Returns the address of a broker that responds. */
+  async #reach(first: string, deadlineMs: number): Promise<string> {
+    return (await this.#readFrom(first, clusterService.DescribeCluster, { allowStale: true }, deadlineMs))
+      .address;
   }
 
   #passes(error: unknown): error is TidemarkError {

@@ -85,7 +85,12 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
   requireInteger('sendTimeout in ms', sendTimeoutMs, 100, 2 ** 31 - 1);
   const addresses = typeof brokers === 'string' ? brokers.split(',').map((each) => each.trim()) : brokers;
   // A broker would create a deleted topic without its partitions and settings.
-  const clientOptions = { ...shared, brokers: addresses, skipTopicCreation: true };
+  const clientOptions = {
+    ...shared,
+    brokers: addresses,
+    skipTopicCreation: true,
+    suspects: new Map<string, number>(),
+  };
   return new Tidemark(new SharedClients(clientOptions, transactionPrefix, guarded(onError), sendTimeoutMs));
 }
 

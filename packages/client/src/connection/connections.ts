@@ -2,8 +2,9 @@
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { CallDefinition, CallOptions } from '@tidemark/grpc';
 import { namespaceTransport } from '../namespace/namespace-transport.ts';
+import { AbortableConnection, type ConnectionObserver } from './abortable-connection.ts';
 import { FirstContact } from './first-contact.ts';
-import type { Connection, Transport } from './transport.ts';
+import type { CallStream, Connection, Transport } from './transport.ts';
 
 /**
  * If a broker has not responded after this time, the client also queries others. Longer than an append on several disks takes, but shorter than
@@ -22,6 +23,8 @@ export interface ConnectionsOptions {
   /** `bootstrap.timeout.ms` */
   readonly bootstrapTimeoutMs: number;
   readonly namespace?: string | undefined;
+  /** Returns the observer of all connections that their transport does not monitor. */
+  readonly observer: () => ConnectionObserver;
 }
 
 export class Connections {
@@ -75,10 +78,24 @@ export class Connections {
     if (this.#closed) throw new TidemarkError('NETWORK_EXCEPTION', 'the client is closed');
     let connection = this.#connections.get(address);
     if (connection === undefined) {
-      connection = this.#transport(address);
+      const connect = (): Connection => this.#transport(address);
+      connection = connect();
+      if (connection.isMonitored !== true)
+        connection = new AbortableConnection(connection, connect, this.#options.observer());
       this.#connections.set(address, connection);
     }
     return connection;
+  }
+
+  /** See `AbortableConnection.unobservedStream`. */
+  unobservedStream<Request, Response>(
+    address: string,
+    method: CallDefinition<Request, Response>,
+  ): CallStream<Request, Response> {
+    const connection = this.channel(address);
+    return connection instanceof AbortableConnection
+      ? connection.unobservedStream(method)
+      : connection.stream(method);
   }
 
   /**

@@ -33,7 +33,7 @@ export interface Connection {
   /** `host:port`. */
   readonly address: string;
   /**
-   * True inside a broker. Its connections have no proxies, so their keepalive finds a dead peer, and metadata
+   * True inside a broker. It ends the calls to a fenced peer itself, and metadata
    * watches cost no messages. An idle stream then watches the metadata instead of probing its leader.
    */
   readonly isMonitored?: boolean;

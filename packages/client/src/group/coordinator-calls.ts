@@ -4,12 +4,11 @@ import { type BackoffRange, retryOnThrow } from '@tidemark/async';
 import { TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
 import { errorFromDetail, groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
 import type { CoordinatorOutput, ErrorDetailOutput } from '@tidemark/messages';
+import { askAnyBroker, type BrokerChoice } from '../metadata/ask-any-broker.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 
 /** Sends requests to an address. */
-export interface GroupTransport {
-  /** The address of any broker. Rotates with each call. */
-  anyAddress(): string;
+export interface GroupTransport extends BrokerChoice {
   unary<Request, Response>(
     address: string,
     method: CallDefinition<Request, Response>,
@@ -26,6 +25,7 @@ export interface GroupTransport {
 export function transportOf({ connections, metadata }: Wiring): GroupTransport {
   return {
     anyAddress: () => metadata.anyAddress(),
+    avoid: (address) => metadata.avoid(address),
     unary: (address, method, request, call) => connections.ask(address, method, request, call),
     unreachableSince: (startedMs) => connections.firstContact.failureSince(startedMs),
   };
@@ -165,13 +165,14 @@ export class CoordinatorCalls {
   }
 
   async #find(signal: AbortSignal | undefined, timeoutMs: number): Promise<Coordinator> {
-    const { groupId, transport, onFound, find = findGroupCoordinator } = this.#options;
-    const address = transport.anyAddress();
-    const response = await find(transport, address, groupId, { timeoutMs, signal });
+    const { clock, groupId, transport, onFound, find = findGroupCoordinator } = this.#options;
+    const response = await askAnyBroker({ clock, brokers: transport, signal }, (address, ended) =>
+      find(transport, address, groupId, { timeoutMs, signal: ended }),
+    );
     const error = errorFromDetail(response?.error);
     if (error !== undefined) throw error;
     if (response === undefined)
-      throw new TidemarkError('UNKNOWN_SERVER_ERROR', `${address}: the response is empty`);
+      throw new TidemarkError('UNKNOWN_SERVER_ERROR', `the response names no coordinator for ${groupId}`);
     const { nodeId, host, port } = response;
     const found = { nodeId, address: `${host.includes(':') ? `[${host}]` : host}:${port}` };
     onFound?.(found);

@@ -1,19 +1,23 @@
 // The addresses of brokers, in the order in which to query them. Brokers that recently failed to respond are queried last.
+import { hostAndPort } from '@tidemark/config';
 import type { Clock } from '@tidemark/core';
 import type { BrokerInfo } from './cluster-info.ts';
 
 /** How long a broker that failed to respond is queried only after all others. */
 const SUSPECT_MS = 10_000;
 
+/** By address: the monotonic time until which other brokers are preferred. */
+export type Suspects = Map<string, number>;
+
 export class BrokerAddresses {
   readonly #bootstrap: readonly string[];
   readonly #clock: Clock;
   #brokers: ReadonlyMap<number, BrokerInfo> = new Map();
   #nextIndex = 0;
-  /** By address: the time until which other brokers are preferred. */
-  readonly #suspectedUntil = new Map<string, number>();
+  readonly #suspectedUntil: Suspects;
 
-  constructor(bootstrap: readonly string[], clock: Clock) {
+  constructor(bootstrap: readonly string[], clock: Clock, suspects: Suspects = new Map()) {
+    this.#suspectedUntil = suspects;
     this.#bootstrap = bootstrap;
     this.#clock = clock;
   }
@@ -24,14 +28,23 @@ export class BrokerAddresses {
 
   /** The addresses of all brokers that are not fenced, and the bootstrap addresses. */
   get all(): readonly string[] {
-    const known = this.brokers.filter(({ fenced }) => !fenced).map(addressOf);
+    const known = this.brokers.filter(({ fenced }) => !fenced).map(brokerAddress);
     return [...new Set([...known, ...this.#bootstrap])];
   }
 
-  /** Without brokers that recently failed to respond. */
+  /** Without brokers that are fenced or recently failed to respond. */
   get trusted(): readonly string[] {
     const nowMs = this.#clock.monotonicMs();
-    return this.all.filter((address) => (this.#suspectedUntil.get(address) ?? -Infinity) <= nowMs);
+    const fenced = fencedAddresses(this.brokers);
+    return this.all.filter(
+      (address) => !fenced.has(address) && (this.#suspectedUntil.get(address) ?? -Infinity) <= nowMs,
+    );
+  }
+
+  /** The bootstrap addresses that no broker advertises. Each may lead to any broker. */
+  get aliases(): readonly string[] {
+    const advertised = this.brokers.map(brokerAddress);
+    return advertised.length === 0 ? [] : this.#bootstrap.filter((address) => !advertised.includes(address));
   }
 
   learn(brokers: readonly BrokerInfo[]): void {
@@ -40,7 +53,7 @@ export class BrokerAddresses {
 
   of(brokerId: number): string | undefined {
     const broker = this.#brokers.get(brokerId);
-    return broker === undefined ? undefined : addressOf(broker);
+    return broker === undefined ? undefined : brokerAddress(broker);
   }
 
   avoid(address: string): void {
@@ -63,4 +76,13 @@ export class BrokerAddresses {
   }
 }
 
-const addressOf = ({ host, port }: BrokerInfo): string => `${host}:${port}`;
+type ListedBroker = Pick<BrokerInfo, 'host' | 'port' | 'fenced'>;
+
+export const brokerAddress = ({ host, port }: ListedBroker): string => hostAndPort(host, port);
+
+/** Leaves out an address that a running broker has taken over. */
+export function fencedAddresses(brokers: readonly ListedBroker[]): ReadonlySet<string> {
+  const addresses = new Set(brokers.filter(({ fenced }) => fenced).map(brokerAddress));
+  for (const broker of brokers) if (!broker.fenced) addresses.delete(brokerAddress(broker));
+  return addresses;
+}

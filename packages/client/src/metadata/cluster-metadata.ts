@@ -6,7 +6,8 @@ import { backoffMs, type BackoffRange } from '@tidemark/async';
 import { type Clock, partitionName, TidemarkError, type Timer, withNamespaceFlag } from '@tidemark/core';
 import { clusterService, errorFromDetail, type RequestOf, type ResponseOf } from '@tidemark/grpc';
 import { SLOW_RESPONSE_MS, type Connections } from '../connection/connections.ts';
-import { BrokerAddresses } from './broker-addresses.ts';
+import { BrokerAddresses, type Suspects } from './broker-addresses.ts';
+import { BrokerMonitor } from './broker-monitor.ts';
 import {
   checkPartitionNumber,
   type BrokerInfo,
@@ -38,6 +39,7 @@ export interface MetadataOptions {
   readonly requestTimeoutMs: number;
   readonly retryBackoff: BackoffRange;
   readonly skipTopicCreation?: boolean | undefined;
+  readonly suspects?: Suspects | undefined;
 }
 
 interface Waiter {
@@ -75,6 +77,7 @@ export class ClusterMetadata {
   readonly #listeners = new Set<() => void>();
   readonly #waiters = new Set<Waiter>();
   readonly #watch: MetadataWatch;
+  #monitor: BrokerMonitor | undefined;
   /** `metadataOffset` of the last response to `#watch`. */
   #watchedOffset = -1;
   #clusterId = '';
@@ -93,9 +96,10 @@ export class ClusterMetadata {
   constructor(options: MetadataOptions) {
     this.#options = options;
     const { connections, clock, random } = options;
-    this.#addresses = new BrokerAddresses(options.bootstrap, clock);
+    this.#addresses = new BrokerAddresses(options.bootstrap, clock, options.suspects);
     this.#watch = new MetadataWatch({
-      connections,
+      open: (address, method) =>
+        connections.closed ? undefined : connections.channel(address).stream(method),
       clock,
       random,
       nextAddress: () => this.anyAddress(),
@@ -108,6 +112,15 @@ export class ClusterMetadata {
     });
     this.#tracked.keep(() => [...this.#waiters].map(({ topic }) => topic));
     connections.firstContact.onUnreachable((error) => this.#failWaiters(error));
+  }
+
+  /** It is created on first use, because the many clients inside a broker need none. */
+  get monitor(): BrokerMonitor {
+    return (this.#monitor ??= new BrokerMonitor({
+      ...this.#options,
+      addresses: this.#addresses,
+      onFenced: (address) => this.#leave([address, ...this.#addresses.aliases]),
+    }));
   }
 
   get clusterId(): string {
@@ -352,11 +365,14 @@ export class ClusterMetadata {
   /** The broker does not respond. Query others for the current leaders and watch another broker. */
   doubt(brokerId: number): void {
     const address = this.address(brokerId);
-    if (address !== undefined) {
-      this.avoid(address);
-      if (!this.#closed && this.#addresses.trusted.length > 0) this.#watch.leave(address);
-    }
+    if (address !== undefined) this.#leave([address]);
     this.refreshSoon();
+  }
+
+  #leave(addresses: readonly string[]): void {
+    for (const address of addresses) this.avoid(address);
+    if (this.#closed || this.#addresses.trusted.length === 0) return;
+    for (const address of addresses) this.#watch.leave(address);
   }
 
   /** The address does not respond. Prefer other brokers for some time. */
@@ -378,6 +394,7 @@ export class ClusterMetadata {
   close(): void {
     this.#closed = true;
     this.#watch.close();
+    this.#monitor?.close();
     this.#timer?.cancel();
     for (const waiter of this.#waiters) {
       this.#endWait(waiter);
@@ -470,7 +487,12 @@ export class ClusterMetadata {
           return;
         }
         open += 1;
-        if (addresses.length > 0) late = clock.setTimer(SLOW_RESPONSE_MS, next);
+        if (addresses.length > 0) {
+          late = clock.setTimer(SLOW_RESPONSE_MS, () => {
+            this.avoid(address);
+            next();
+          });
+        }
         connections
           .ask(address, clusterService.GetMetadata, request, {
             timeoutMs: requestTimeoutMs,

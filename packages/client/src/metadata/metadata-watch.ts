@@ -4,7 +4,6 @@
 import { backoffMs } from '@tidemark/async';
 import type { Clock, Timer } from '@tidemark/core';
 import { clusterService, type CallDefinition, type RequestOf, type ResponseOf } from '@tidemark/grpc';
-import type { Connections } from '../connection/connections.ts';
 import { setResponseTimer, watchDownload } from '../connection/download-watch.ts';
 import type { CallStream } from '../connection/transport.ts';
 
@@ -13,11 +12,15 @@ type WatchResponse = ResponseOf<typeof clusterService.WatchMetadata>;
 export type WatchedMetadata = NonNullable<WatchResponse['metadata']>;
 
 export interface MetadataWatchOptions {
-  readonly connections: Connections;
+  /** Returns undefined if the client is closed. */
+  readonly open: (
+    address: string,
+    call: typeof method,
+  ) => CallStream<WatchRequest, WatchResponse> | undefined;
   readonly clock: Clock;
   readonly random: () => number;
-  /** Returns a different address with each call. */
-  readonly nextAddress: () => string;
+  /** Returns a different address with each call, or undefined if there is none at the moment. */
+  readonly nextAddress: () => string | undefined;
   /** Number of known addresses. */
   readonly addressCount: () => number;
   readonly topics: () => readonly string[];
@@ -52,6 +55,11 @@ export class MetadataWatch {
 
   constructor(options: MetadataWatchOptions) {
     this.#options = options;
+  }
+
+  /** The address of the watched broker, while there is a stream. */
+  get address(): string | undefined {
+    return this.#stream && this.#address;
   }
 
   /** The stream has delivered metadata, so changes known to the broker arrive at once. */
@@ -129,12 +137,15 @@ export class MetadataWatch {
   }
 
   #open(): void {
-    const { connections, nextAddress, topics, clock, onMetadata } = this.#options;
-    // The client was closed.
-    if (connections.closed) return;
+    const { open, nextAddress, topics, clock, onMetadata } = this.#options;
     const all = this.#holdersOfAll > 0;
     this.#address = nextAddress();
-    const stream = connections.channel(this.#address).stream(method);
+    if (this.#address === undefined) {
+      this.#failed();
+      return;
+    }
+    const stream = open(this.#address, method);
+    if (stream === undefined) return;
     this.#stream = stream;
     const ended = (): void => {
       if (stream === this.#stream) this.#failed();

@@ -4,6 +4,7 @@ import { backoffMs, type BackoffRange } from '@tidemark/async';
 import { TidemarkError, type Clock, type ErrorName, type Timer } from '@tidemark/core';
 import { errorFromDetail, logService } from '@tidemark/grpc';
 import { SLOW_RESPONSE_MS, type Connections } from '../connection/connections.ts';
+import { askAnyBroker } from '../metadata/ask-any-broker.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 
 export interface ProducerId {
@@ -99,10 +100,10 @@ export class ProducerIdentity implements ProducerIdSource {
     this.#timer?.cancel();
   }
 
-  async #requestFrom(address: string, timeoutMs: number): Promise<void> {
+  async #requestFrom(address: string, timeoutMs: number, signal?: AbortSignal): Promise<void> {
     const response = await this.#options.connections
       .channel(address)
-      .unary(logService.InitProducerId, {}, { timeoutMs });
+      .unary(logService.InitProducerId, {}, { timeoutMs, signal });
     const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
     this.#current ??= { producerId: response.producerId, producerEpoch: response.producerEpoch };
@@ -116,7 +117,9 @@ export class ProducerIdentity implements ProducerIdSource {
     this.#pending = true;
     let rejection: TidemarkError | undefined;
     try {
-      await this.#requestFrom(metadata.anyAddress(), requestTimeoutMs);
+      await askAnyBroker({ clock, brokers: metadata }, (address, signal) =>
+        this.#requestFrom(address, requestTimeoutMs, signal),
+      );
     } catch (error) {
       const failed = TidemarkError.wrap(error);
       this.#lastError = failed;

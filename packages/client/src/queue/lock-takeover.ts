@@ -4,12 +4,11 @@
 // Contract: each partition is retried on its own, so one without a leader delays no other. A partition must not be
 // fetched before it `isDone`, or else a running job whose lock has expired could be delivered a second time.
 import { setMaxListeners } from 'node:events';
-import { Backoff, sleep, unlessAborted } from '@tidemark/async';
+import { Backoff, sleep } from '@tidemark/async';
 import { partitionName, TidemarkError } from '@tidemark/core';
 import { throwFromDetail } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
-import { whileLeader } from '../metadata/while-leader.ts';
 import type { AcknowledgerOptions } from './acknowledger.ts';
 import { lockedRecords, type LockedRecords } from './locked-records.ts';
 
@@ -112,16 +111,10 @@ export class LockTakeover {
       throw new TidemarkError('LEADER_NOT_AVAILABLE', `${partitionName(topic, partition)} has no leader`);
     const partitions = [{ topic, topicId, partition, transfer: { records: [...records] } }];
     const sentMs = clock.monotonicMs();
-    const requested = calls.acknowledge(
+    const response = await calls.acknowledge(
       leader.address,
       { groupId: settings.groupId, memberId, partitions },
       settings.requestTimeoutMs,
-    );
-    const findLeader = () => metadata.leader(topic, partition)?.id;
-    // The broker that the worker has lost may be the leader. If its host is dead, the request outlasts the locks.
-    const response = await whileLeader(
-      { topic, partition, findLeader, onChange: (listener) => metadata.onChange(listener) },
-      (replaced) => unlessAborted(requested, replaced),
     );
     throwFromDetail(response.error ?? response.results[0]!.error);
     if (this.#closing.signal.aborted) return;

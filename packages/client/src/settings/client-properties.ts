@@ -39,6 +39,7 @@ const properties = {
   prefetchesShortJobs: true,
   checksPartitions: true,
   freesBuffers: true,
+  suspects: true,
   isolatesTopics: true,
   maxThrottledAttempts: true,
   skipTopicCreation: true,

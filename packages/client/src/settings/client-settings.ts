@@ -6,6 +6,7 @@ import { channelIdentity } from '../connection/channel-identity.ts';
 import { Connections } from '../connection/connections.ts';
 import { grpcTransport, type Transport } from '../connection/transport.ts';
 import type { ClientConfigOptions } from '../generated/client-config.ts';
+import type { Suspects } from '../metadata/broker-addresses.ts';
 import { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { requireClientProperties } from './client-properties.ts';
 import { resolveClientConfig } from './config-values.ts';
@@ -37,6 +38,8 @@ export interface ClientOptions extends MisplacedSettings {
   readonly transport?: Transport | undefined;
   /** Producers keep no unused buffers. A broker sets it, because it has a client for each caller. @internal */
   readonly freesBuffers?: boolean | undefined;
+  /** The clients of one `connect()` share this map, so that only the first one waits for a dead address. @internal */
+  readonly suspects?: Suspects | undefined;
   /** Metadata refreshes create no topics, even with `auto.create.topics.enable`. Default: false. */
   readonly skipTopicCreation?: boolean | undefined;
 }
@@ -69,6 +72,7 @@ export function sharedOptions(options: ClientOptions): ClientOptions {
     channel,
     transport,
     skipTopicCreation,
+    suspects: options.suspects,
     config: Object.fromEntries(config),
   };
 }
@@ -99,14 +103,16 @@ export function createWiring(options: ClientOptions): Wiring {
     bootstrap,
     bootstrapTimeoutMs,
     namespace: options.namespace,
+    observer: () => metadata.monitor,
   });
-  const metadata = new ClusterMetadata({
+  const metadata: ClusterMetadata = new ClusterMetadata({
     connections,
     bootstrap,
     clock,
     random,
     requestTimeoutMs,
     skipTopicCreation: options.skipTopicCreation,
+    suspects: options.suspects,
     maxAgeMs: config.getInt('metadata.max.age.ms'),
     unknownTopicTimeoutMs: config.getInt('unknown.topic.timeout.ms'),
     retryBackoff: {

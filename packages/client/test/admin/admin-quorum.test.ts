@@ -41,6 +41,8 @@ class FakeNode {
           else void Promise.resolve(response).then((later) => callback(null, later));
         };
       }
+      // A client that waits for a response also watches the list of brokers.
+      implementation['WatchMetadata'] = () => undefined;
       this.server.addService(service, implementation);
     }
     this.port = await new Promise((resolve, reject) => {

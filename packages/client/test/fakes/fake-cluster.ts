@@ -431,7 +431,8 @@ export class FakeBroker {
         topics: [...(call.request?.topics ?? []), ...topics],
         allTopics: call.request?.allTopics === true || allTopics,
       };
-      this.watches.add(call);
+      // The list of brokers never changes here, so a watch without topics needs only its first response.
+      if (call.request.allTopics || call.request.topics.length > 0) this.watches.add(call);
       this.#notify(call);
     });
   }

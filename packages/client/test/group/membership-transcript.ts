@@ -333,6 +333,7 @@ export class MembershipTranscript {
 
   #transport(say: (line: string) => void): GroupTransport {
     return {
+      avoid: () => undefined,
       anyAddress: () => 'broker-1:9290',
       unary: async <Request, Response>(
         address: string,

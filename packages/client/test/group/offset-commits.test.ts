@@ -30,7 +30,7 @@ function betweenGenerations(isClosing: boolean): {
   };
   const calls = new CoordinatorCalls({
     groupId: 'billing',
-    transport: { anyAddress: () => 'broker:9290', unary },
+    transport: { avoid: () => undefined, anyAddress: () => 'broker:9290', unary },
     clock,
     random: () => 0.5,
     requestTimeoutMs: 30_000,
@@ -103,7 +103,7 @@ describe('a pending commit of a member that loses its partitions', () => {
     };
     const calls = new CoordinatorCalls({
       groupId: 'billing',
-      transport: { anyAddress: () => 'broker:9290', unary },
+      transport: { avoid: () => undefined, anyAddress: () => 'broker:9290', unary },
       clock,
       random: () => 0.5,
       requestTimeoutMs: 30_000,

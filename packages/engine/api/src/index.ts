@@ -46,8 +46,8 @@ export * as streams from './generated/streams.ts';
 export { forwardedRequests, requestOfRpc } from './request-table.ts';
 export { runRequest, type OnDenied } from './run-request.ts';
 export { TrafficMeter, type TrafficTotals } from './traffic/traffic-meter.ts';
-export { IN_PROCESS_ENDPOINT } from './requests/cluster/metadata-responses.ts';
 export { partitionHealth, type PartitionHealth } from './health/partition-health.ts';
+export { clientEndpoint, IN_PROCESS_ENDPOINT } from './requests/cluster/metadata-responses.ts';
 export { checkDuplicates } from './requests/duplicate-limit.ts';
 export { mayRepeatPartition } from './requests/partition-validation.ts';
 export {

@@ -39,6 +39,7 @@ import { recordActivity } from './metrics/broker-activity.ts';
 import { callerTransport } from './network/caller-transport.ts';
 import type { LocalNode } from './network/local-connection.ts';
 import type { PeerCalls } from './network/peer-calls.ts';
+import { PeerMonitor } from './network/peer-monitor.ts';
 import { canonicalAddress } from './security/callers.ts';
 import { authorizerOf, NodeSecurity, type ServiceListeners } from './security/node-security.ts';
 import type { TokenVerifier } from './security/token-verifier.ts';
@@ -60,19 +61,24 @@ export type ServingProcess = Pick<
 };
 
 /** How the gateway reaches the nodes of the cluster, and serves the gateways of the others. */
-export type GatewayPeers = Pick<PeerCalls, 'access' | 'defer' | 'serve'> & Pick<LocalNode, 'observeCall'>;
+export type GatewayPeers = Pick<PeerCalls, 'access' | 'defer' | 'reconnect' | 'serve'> &
+  Pick<LocalNode, 'observeCall'>;
 
 export class RequestServer {
   readonly context: ServerContext;
   readonly #closing = new AbortController();
   readonly security: NodeSecurity;
   readonly #peerCalls: GatewayPeers | undefined;
+  readonly #peers: PeerMonitor;
   #localNode: LocalNode | undefined;
 
   /** `verifyToken` is undefined if OAUTHBEARER is not enabled. */
   constructor(node: ServingNode, process: ServingProcess, verifyToken?: TokenVerifier) {
     setMaxListeners(0, this.#closing.signal);
     this.#peerCalls = process.peerCalls;
+    this.#peers = new PeerMonitor(process.clock, node.metadata, (address) =>
+      this.#peerCalls?.reconnect(address),
+    );
     const gateway = {
       connect: (caller: Caller) => this.#connect(caller),
       brokerCount: () => node.metadata.image.brokers().length,
@@ -118,7 +124,10 @@ export class RequestServer {
       defer: this.#peerCalls.defer,
       observeCall: this.#peerCalls.observeCall,
     };
-    return { ...access, transport: callerTransport(this.#localNode, caller, access.transport) };
+    return {
+      ...access,
+      transport: callerTransport(this.#localNode, caller, this.#peers.monitor(access.transport)),
+    };
   }
 }
 

@@ -66,6 +66,8 @@ export class SimListener implements ClientFacingServer {
     const metrics = new RequestMetrics();
     const peerCalls: GatewayPeers = {
       access,
+      // Simulated clients share no connections.
+      reconnect: () => undefined,
       defer: (work) => void clock.after(0, work),
       serve: (services) => this.#register('forwarded', services),
       observeCall: (path, request) => {

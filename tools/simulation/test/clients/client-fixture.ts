@@ -24,6 +24,8 @@ export interface FixtureOptions {
   readonly hasOutages?: boolean;
   /** Each broker is in its own rack; see `rackOfNode`. */
   readonly hasRacks?: boolean;
+  /** Nodes have the timeouts and sizes of a server. */
+  readonly hasDefaultTimeouts?: boolean;
   /** The cluster has a bucket. */
   readonly hasStore?: boolean;
   /** `remote.backup.secret` */
@@ -54,6 +56,7 @@ export class ClientFixture {
       hasCleanup,
       hasOutages,
       hasRacks,
+      hasDefaultTimeouts: options.hasDefaultTimeouts,
       backupSecret,
       tiering: options.hasStore === true || predecessor !== undefined ? STORE : undefined,
     });

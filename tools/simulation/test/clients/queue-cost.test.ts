@@ -128,6 +128,8 @@ describe('the cost of a queue', () => {
     ClientFixture.run(async (fixture) => {
       const application = new Application(fixture);
       const [first, second] = await application.startQueues(2);
+      // The producer begins to watch the list of brokers.
+      await fixture.pause(2_000);
       await first!.close();
       await application.tidemark.queue('queue-1').add(2);
       await fixture.until(async () => {

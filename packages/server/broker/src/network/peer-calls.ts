@@ -76,6 +76,11 @@ export class PeerCalls {
     else this.#server.accept(socket, { remoteAddress, certificate: undefined });
   }
 
+  /** Fails all calls to the broker that advertises this address. Later calls use a new connection. */
+  reconnect(address: string): void {
+    this.#channels.get(this.#route(address))?.reconnect();
+  }
+
   close(): void {
     for (const channel of this.#channels.values()) channel.close();
     this.#server?.close();

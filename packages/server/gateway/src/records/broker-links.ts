@@ -1,5 +1,5 @@
-// The connections of one stream of records to the brokers. They use what this broker knows and a remote client does
-// not: it has the metadata itself, and it learns at once when the controller fences another broker.
+// The connections of one stream of records to the brokers. They take the metadata from this broker, and notice when it
+// cannot reach another one that is not fenced.
 
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import { TidemarkError, type Clock } from '@tidemark/core';
@@ -47,9 +47,9 @@ export class BrokerLinks {
     return address === own ? link : new SplitConnection(link, this.connect(own), LOCAL_PATHS);
   }
 
-  /** Fails the calls that wait for a broker, which may be frozen, so that they go to its successors. */
+  /** The failures so far say nothing about the links of this broker. */
   onFenced(address: string): void {
-    this.#links.get(address)?.abandonCalls();
+    this.#links.get(address)?.forgetFailures();
   }
 
   close(): void {
@@ -62,8 +62,6 @@ class BrokerLink implements Connection {
   readonly isMonitored = true;
   readonly #links: BrokerLinks;
   readonly #connection: Connection;
-  /** These functions reject the unary calls in flight. */
-  readonly #calls = new Set<(error: TidemarkError) => void>();
   /** The fetcher has at most one stream to a broker at a time. */
   #fetchStream: SharingFetchStream | undefined;
   #outage: { readonly sinceMs: number; lastMs: number; failures: number } | undefined;
@@ -79,20 +77,16 @@ class BrokerLink implements Connection {
     request: Request,
     options?: CallOptions,
   ): Promise<Response> {
-    return new Promise((resolve, reject) => {
-      this.#calls.add(reject);
-      this.#connection.unary(method, request, options).then(
-        (response) => {
-          this.#calls.delete(reject);
-          this.#outage = undefined;
-          resolve(response);
-        },
-        (thrown: unknown) => {
-          if (this.#calls.delete(reject) && thrown instanceof TidemarkError) this.#onFailure();
-          reject(thrown instanceof Error ? thrown : TidemarkError.wrap(thrown));
-        },
-      );
-    });
+    return this.#connection.unary(method, request, options).then(
+      (response) => {
+        this.#outage = undefined;
+        return response;
+      },
+      (thrown: unknown) => {
+        if (thrown instanceof TidemarkError) this.#onFailure();
+        throw thrown;
+      },
+    );
   }
 
   stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
@@ -111,11 +105,7 @@ class BrokerLink implements Connection {
     };
   }
 
-  /** Streams stay open, because the fetcher moves them when it learns of the new leaders. */
-  abandonCalls(): void {
-    for (const reject of this.#calls)
-      reject(new TidemarkError('NETWORK_EXCEPTION', `the broker at ${this.address} is fenced`));
-    this.#calls.clear();
+  forgetFailures(): void {
     this.#outage = undefined;
   }
 

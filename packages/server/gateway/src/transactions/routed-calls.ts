@@ -3,7 +3,6 @@
 
 import { peerAddress, type Caller, type RecordsContext } from '@tidemark/api';
 import { retryOnThrow } from '@tidemark/async';
-import { whileLeader } from '@tidemark/client/internal';
 import { coordinatorPartitionFor, partitionName, TidemarkError, type BrokerId } from '@tidemark/core';
 import { throwFromDetail, type CallDefinition } from '@tidemark/grpc';
 import type { ErrorDetailOutput } from '@tidemark/messages';
@@ -66,17 +65,12 @@ export class RoutedCalls {
     isRetriable: (error: unknown) => boolean = isRetriableError,
   ): Promise<Response> {
     const { clock, metadata } = this.#context;
-    const findLeader = () => metadata.image.topicByName(route.topic)?.partitions[route.partition]?.leader;
-    const onChange = (listener: () => void) => metadata.onImage(listener);
     return retryOnThrow(clock, { ...BACKOFF, ...limits, isRetriable }, async () => {
       const name = partitionName(route.topic, route.partition);
-      const leader = findLeader();
+      const leader = metadata.image.topicByName(route.topic)?.partitions[route.partition]?.leader;
       if (leader === undefined || leader < 0)
         throw new TidemarkError('LEADER_NOT_AVAILABLE', `${name} has no leader`);
-      const response = await whileLeader({ ...route, findLeader, onChange }, (replaced) => {
-        const signal = limits.signal ? AbortSignal.any([replaced, limits.signal]) : replaced;
-        return this.callBroker(leader, method, request, { ...limits, signal });
-      });
+      const response = await this.callBroker(leader, method, request, limits);
       for (const { error } of [response, ...(response.results ?? [])]) throwFromDetail(error);
       return response;
     });

@@ -237,6 +237,15 @@ export class Channel {
     return probeAddress(this.address, { credentials: this.#options.credentials, clock: this.#clock });
   }
 
+  /** Cancels all calls. The next one opens a new connection. */
+  reconnect(): void {
+    if (this.#closed) return;
+    this.#watchdog?.cancel();
+    this.#watchdog = undefined;
+    this.#drop();
+    this.#client = this.#connect();
+  }
+
   /** Cancels all calls and closes the connection. Idempotent. */
   close(): void {
     if (this.#closed) return;

@@ -45,6 +45,8 @@ export interface ClusterVariant {
   readonly hasJobRetention: boolean;
   /** Whether brokers advertise a Kafka listener. */
   readonly hasKafkaListener: boolean;
+  /** Whether nodes have the timeouts of a server, for tests of how long a failure lasts. */
+  readonly hasDefaultTimeouts?: boolean | undefined;
   /** Whether brokers have a `broker.rack`. */
   readonly hasRacks: boolean;
   /** Whether everything expires as quickly as `OutageLoad` needs it. */

@@ -33,6 +33,7 @@ const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
 
 export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSettings {
   const usual = withSmallReserve(nodeSettings(configOf(env, variant)));
+  if (variant.hasDefaultTimeouts === true) return usual;
   const expiry = variant.hasOutages ? outageExpiry : undefined;
   return {
     ...usual,
@@ -134,7 +135,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
 /** Enforces ACLs. Resources without ACLs are open to everyone. */
 function configOf(
   { self, initialVoters }: NodeEnv,
-  { unreachableMs, configs, later, hasRacks, tiering }: ClusterVariant,
+  { unreachableMs, configs, later, hasDefaultTimeouts, hasRacks, tiering }: ClusterVariant,
 ): BrokerConfig {
   let config = configs.get(self.nodeId);
   if (config !== undefined) return config;
@@ -143,7 +144,7 @@ function configOf(
     `node.id=${self.nodeId}`,
     'cluster.id=simulated',
     `controller.quorum.voters=${voters.join(',')}`,
-    `broker.unreachable.timeout.ms=${unreachableMs}`,
+    ...(hasDefaultTimeouts === true ? [] : [`broker.unreachable.timeout.ms=${unreachableMs}`]),
     'authorizer.class.name=StandardAuthorizer',
     'allow.everyone.if.no.acl.found=true',
     // A share fetch reserves this much, so it has to be less than `maxResponseBytes`.

@@ -1,0 +1,135 @@
+// A connection whose calls can be failed from outside. A host that loses power closes no connection, so its calls
+// would otherwise wait for their timeouts.
+//
+// Contract: to a caller, `abort` looks like a broken connection. The outcome of its requests is unknown.
+import { TidemarkError, type Clock } from '@tidemark/core';
+import type { CallDefinition, CallOptions } from '@tidemark/grpc';
+import type { CallStream, Connection } from './transport.ts';
+
+export interface ConnectionObserver {
+  readonly clock: Clock;
+  /** The connection has its first open call. This function must not abort it synchronously. */
+  onBusy(connection: AbortableConnection): void;
+  /** Its last call has ended. */
+  onIdle(connection: AbortableConnection): void;
+}
+
+type FailCall = (error: TidemarkError) => void;
+
+export class AbortableConnection implements Connection {
+  readonly address: string;
+  readonly probe?: NonNullable<Connection['probe']>;
+  readonly #connect: () => Connection;
+  readonly #observer: ConnectionObserver;
+  readonly #calls = new Set<FailCall>();
+  #connection: Connection;
+  #heardMs = 0;
+
+  /** `connect` creates the successor of `connection` after an abort. */
+  constructor(connection: Connection, connect: () => Connection, observer: ConnectionObserver) {
+    this.address = connection.address;
+    this.#connection = connection;
+    this.#connect = connect;
+    this.#observer = observer;
+    if (connection.probe !== undefined) this.probe = () => this.#connection.probe!();
+  }
+
+  /** The monotonic time of the last response, or of becoming busy if that was later. */
+  get heardMs(): number {
+    return this.#heardMs;
+  }
+
+  unary<Request, Response>(
+    method: CallDefinition<Request, Response>,
+    request: Request,
+    options?: CallOptions,
+  ): Promise<Response> {
+    return new Promise((resolve, reject) => {
+      this.#connection.unary(method, request, options).then(
+        (response) => {
+          this.#heard();
+          this.#remove(reject);
+          resolve(response);
+        },
+        (error: Error) => {
+          this.#remove(reject);
+          reject(error);
+        },
+      );
+      this.#add(reject);
+    });
+  }
+
+  stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
+    const connection = this.#connection;
+    const stream = connection.stream(method);
+    const listeners: { readonly event: string; readonly listener: (value: never) => void }[] = [];
+    const emit = (name: string, value: unknown): void => {
+      for (const { event, listener } of listeners) if (event === name) listener(value as never);
+    };
+    const fail: FailCall = (error) => emit('error', error);
+    const forward = (event: string) => (value?: unknown) => {
+      // After an abort, the caller has had its last event.
+      if (connection !== this.#connection) return;
+      if (event === 'data') this.#heard();
+      else this.#remove(fail);
+      emit(event, value);
+    };
+    stream.on('data', forward('data'));
+    stream.on('error', forward('error'));
+    stream.on('end', forward('end'));
+    this.#add(fail);
+    return {
+      on: (event: string, listener: (value: never) => void) => listeners.push({ event, listener }),
+      write: (message, taken) => stream.write(message, taken),
+      end: () => stream.end(),
+      connectionBytes: () => stream.connectionBytes?.() ?? 0,
+      cancel: () => {
+        this.#remove(fail);
+        stream.cancel();
+      },
+    };
+  }
+
+  /** Opens a stream that does not make the connection busy. An abort may end it without an event. */
+  unobservedStream<Request, Response>(
+    method: CallDefinition<Request, Response>,
+  ): CallStream<Request, Response> {
+    return this.#connection.stream(method);
+  }
+
+  preconnect(): void {
+    this.#connection.preconnect?.();
+  }
+
+  /** Fails the open calls. Later calls get a new connection, because this one may stay stuck after the host returns. */
+  abort(): void {
+    if (this.#calls.size === 0) return;
+    const [calls, aborted] = [[...this.#calls], this.#connection];
+    this.#connection = this.#connect();
+    for (const call of calls) this.#remove(call);
+    aborted.close();
+    const text = `the broker at ${this.address} has not responded, and the controller has fenced it`;
+    const error = new TidemarkError('NETWORK_EXCEPTION', text);
+    for (const fail of calls) fail(error);
+  }
+
+  close(): void {
+    for (const call of this.#calls) this.#remove(call);
+    this.#connection.close();
+  }
+
+  #heard(): void {
+    this.#heardMs = this.#observer.clock.monotonicMs();
+  }
+
+  #add(call: FailCall): void {
+    if (this.#calls.add(call).size > 1) return;
+    this.#heard();
+    this.#observer.onBusy(this);
+  }
+
+  #remove(call: FailCall): void {
+    if (this.#calls.delete(call) && this.#calls.size === 0) this.#observer.onIdle(this);
+  }
+}

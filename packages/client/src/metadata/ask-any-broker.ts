@@ -1,0 +1,57 @@
+// Sends a request that any broker can serve, and that is safe to repeat. A bootstrap address may belong to a dead
+// host without the metadata saying so, so the request also goes to another address every `SLOW_RESPONSE_MS`.
+import type { Clock, Timer } from '@tidemark/core';
+import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
+
+export interface BrokerChoice {
+  /** The address of any broker. Rotates with each call. */
+  anyAddress(): string;
+  /** The address does not respond, so `anyAddress` prefers others for some time. */
+  avoid(address: string): void;
+}
+
+interface AnyBrokerRequest<T> {
+  readonly clock: Clock;
+  readonly brokers: BrokerChoice;
+  /** Default: any address. */
+  readonly first?: string;
+  readonly signal?: AbortSignal | undefined;
+  /** Other responses are treated like errors. Default: all responses are final. */
+  readonly isFinal?: (response: T) => boolean;
+}
+
+/** Resolves with the first final response. A slow broker keeps its chance: errors count only when no request is pending. */
+export function askAnyBroker<T>(
+  { clock, brokers, first = brokers.anyAddress(), signal, isFinal = () => true }: AnyBrokerRequest<T>,
+  send: (address: string, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const rest = new AbortController();
+  const ended = signal === undefined ? rest.signal : AbortSignal.any([signal, rest.signal]);
+  const requested = new Set<string>();
+  let open = 0;
+  let late: Timer | undefined;
+  return new Promise((resolve) => {
+    const ask = (address: string): void => {
+      requested.add(address);
+      open += 1;
+      late = clock.setTimer(SLOW_RESPONSE_MS, () => {
+        brokers.avoid(address);
+        const next = brokers.anyAddress();
+        if (!requested.has(next)) ask(next);
+      });
+      const sent = send(address, ended);
+      const settled = (isDecisive: boolean): void => {
+        open -= 1;
+        if (open > 0 && !isDecisive) return;
+        late?.cancel();
+        resolve(sent);
+        if (open > 0) rest.abort();
+      };
+      sent.then(
+        (response) => settled(isFinal(response)),
+        () => settled(false),
+      );
+    };
+    ask(first);
+  });
+}
