@@ -1,7 +1,8 @@
-// Records the effect of every fault on the writers: acknowledgements during the fault, and the longest pause of each partition. Checks two
+// Records the effect of every fault on clients: acknowledgements, the longest pause of each partition, and the delays of handlers. Checks two
 // liveness rules: the loss of a minority does not stop the others, and all partitions continue after the fault has ended.
 import type { AckWatch } from './ack-watch.ts';
 import type { Fault, FaultContext } from './faults.ts';
+import type { DelaysMs, HandlerDelays } from './handler-delays.ts';
 import type { RecordedHistory } from './recorded-history.ts';
 
 /**
@@ -22,6 +23,8 @@ export interface Strike {
   readonly isPromised: boolean;
   /** Longest time without an acknowledgement by partition. */
   readonly pausesMs: ReadonlyMap<string, number>;
+  /** The longest times from a send to its handler. */
+  readonly delaysMs: DelaysMs;
 }
 
 export function worstPause(pausesMs: ReadonlyMap<string, number>): readonly [tp: string, ms: number] {
@@ -34,6 +37,7 @@ export class FaultLog {
   longestBetweenMs = 0;
   readonly #history: RecordedHistory;
   readonly #watch: AckWatch;
+  readonly #delays: Pick<HandlerDelays, 'take'>;
   readonly #silentMs: number;
   readonly #say: (line: string) => void;
   readonly #beganMs = performance.now();
@@ -42,11 +46,13 @@ export class FaultLog {
   constructor(options: {
     readonly history: RecordedHistory;
     readonly watch: AckWatch;
+    readonly delays: Pick<HandlerDelays, 'take'>;
     readonly silentMs: number;
     readonly say: (line: string) => void;
   }) {
     this.#history = options.history;
     this.#watch = options.watch;
+    this.#delays = options.delays;
     this.#silentMs = options.silentMs;
     this.#say = options.say;
   }
@@ -84,8 +90,9 @@ export class FaultLog {
     this.#history.record('faultHealed');
     const silent = await watch.silent(this.#silentMs);
     const pausesMs = watch.pauses();
+    const delaysMs = await this.#delays.take(this.#silentMs);
     const isPromised = isWhole && fault.promise === 'progress';
-    this.strikes.push({ name, number, atMs, lastedMs, acknowledged, isPromised, pausesMs });
+    this.strikes.push({ name, number, atMs, lastedMs, acknowledged, isPromised, pausesMs, delaysMs });
     const [tp, pauseMs] = worstPause(pausesMs);
     if (isPromised && acknowledged < MIN_PROGRESS) {
       const what = `${title}: ${acknowledged} acknowledged in ${lastedMs} ms, not ${MIN_PROGRESS}; ${tp} paused ${pauseMs} ms`;
@@ -97,7 +104,7 @@ export class FaultLog {
     }
     const hurried = isWhole ? '' : '; began before all replicas were in sync';
     this.#notify(
-      `${title} ended after ${lastedMs} ms, ${acknowledged} acknowledged during it; longest pause ${pauseMs} ms, ${tp}${hurried}`,
+      `${title} ended after ${lastedMs} ms, ${acknowledged} acknowledged during it; longest pause ${pauseMs} ms, ${tp}; send to handler ${delaysMs.record} ms for records, ${delaysMs.job} ms for jobs${hurried}`,
     );
   }
 

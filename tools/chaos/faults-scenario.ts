@@ -12,6 +12,7 @@ import {
 } from '@tidemark/harness';
 import type { HistoryReport } from '@tidemark/simulation';
 import { worstPause, type Strike } from './fault-log.ts';
+import { DELIVERY_KINDS } from './handler-delays.ts';
 import { profileOf, profileOption } from './profile.ts';
 import { runChaos } from './run-chaos.ts';
 
@@ -81,13 +82,20 @@ async function run(values: Options, { folder, defer }: RunContext): Promise<Verd
 function printFaults(made: readonly Strike[]): void {
   for (const name of new Set(made.map((strike) => strike.name))) {
     const own = made.filter((strike) => strike.name === name);
-    const pauses = own.map(({ pausesMs }) => worstPause(pausesMs)[1]).sort((a, b) => a - b);
-    const median = pauses[Math.ceil(pauses.length / 2) - 1]!;
+    const pauses = summarize(own.map(({ pausesMs }) => worstPause(pausesMs)[1]));
+    const delays = DELIVERY_KINDS.map(
+      (kind) => `${kind} ${summarize(own.map(({ delaysMs }) => delaysMs[kind]))}`,
+    );
     const fewest = Math.min(...own.map(({ acknowledged }) => acknowledged));
     print(
-      `${name.padEnd(20)} n=${own.length}  pause p50=${median} max=${pauses.at(-1)!} ms  acknowledged during the fault min=${fewest}`,
+      `${name.padEnd(20)} n=${own.length}  pause ${pauses}  send to handler: ${delays.join(', ')}  acknowledged during the fault min=${fewest}`,
     );
   }
+}
+
+function summarize(timesMs: readonly number[]): string {
+  const sorted = [...timesMs].sort((a, b) => a - b);
+  return `p50=${sorted[Math.ceil(sorted.length / 2) - 1]!} max=${sorted.at(-1)!} ms`;
 }
 
 function printPauses(made: readonly Strike[]): void {

@@ -15,6 +15,7 @@ import { AckWatch } from './ack-watch.ts';
 import { ChaosClients, readAll, type Workload } from './clients.ts';
 import { FaultLog, type Strike } from './fault-log.ts';
 import { faults, type Fault, type FaultContext } from './faults.ts';
+import { HandlerDelays } from './handler-delays.ts';
 import { hangingDiskEnvironment } from './hanging-disk.ts';
 import { committedToTheEnd, fullIsr, notInSync } from './in-sync.ts';
 import type { Profile } from './profile.ts';
@@ -87,6 +88,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     options.only?.includes('hang-disk') === false ? 'not chosen' : hangingDiskEnvironment(folder);
   let cluster: Cluster | undefined;
   let clients: ChaosClients | undefined;
+  let delays: HandlerDelays | undefined;
   let storeFaults: StoreFaults | undefined;
   const dataOf = (node: ClusterNode): string =>
     node.id === DISK_NODE && typeof small !== 'string' ? small.path : node.server.dataDirectory;
@@ -116,6 +118,9 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       acks: options.acks ?? 'all',
       plantedLosses: options.plantedLosses ?? 0,
     };
+    delays = new HandlerDelays(load.brokers);
+    // The first deliveries wait for the creation of their topics.
+    await delays.take(ISR_MS);
     const watch = new AckWatch(NAMES);
     clients = new ChaosClients(load, history, watch);
     clients.start();
@@ -142,7 +147,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     const made = chosen.filter((fault) => fault.skipped?.(context()) === undefined);
     if (made.length === 0) throw new Error(`no fault is possible: ${skipped.join('; ')}`);
 
-    const log = new FaultLog({ history, watch, silentMs: SILENT_MS, say });
+    const log = new FaultLog({ history, watch, delays, silentMs: SILENT_MS, say });
     const sync = new InSyncWatch(admin, history);
     let round: Fault[] = [];
     let unhealed = 0;
@@ -163,6 +168,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     links.heal();
     await storeFaults?.stop();
     await inSync(admin, history);
+    await delays.close();
     await clients.settle();
     await committedToTheEnd(admin, TOPICS, NODES.length, ISR_MS);
     await clients.finish(UNSEEN_MS);
@@ -181,10 +187,11 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       longestBetweenMs: log.longestBetweenMs,
       tookMs,
       skipped,
-      clientErrors: clients.errors,
+      clientErrors: [...clients.errors, ...delays.errors],
     };
   } finally {
     await storeFaults?.stop();
+    await delays?.close();
     await clients?.close();
     history.close();
     if (!hasPassed && cluster !== undefined) await keep(cluster, dataOf, folder);

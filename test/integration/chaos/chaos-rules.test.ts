@@ -40,7 +40,8 @@ describe('chaos test tools', () => {
     const checker = new HistoryChecker({ minAcknowledged: 0 });
     const history = new RecordedHistory(join(folder, `history-${acks}-${promise}-${isWhole}`), checker);
     const watch = new AckWatch(['t-0', 't-1']);
-    const log = new FaultLog({ history, watch, silentMs: 100, say: () => undefined });
+    const delays = { take: () => Promise.resolve({ record: 0, job: 0 }) };
+    const log = new FaultLog({ history, watch, delays, silentMs: 100, say: () => undefined });
     let goingOn: NodeJS.Immediate | undefined;
     const goOn = (): void => {
       for (const tp of goesOn) watch.acked(tp);
