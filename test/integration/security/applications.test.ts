@@ -11,6 +11,7 @@ import { connect, Producer, type Tidemark } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { parseProperties } from '@tidemark/config';
 import { queueService, recordService } from '@tidemark/grpc';
+import type { ProcessJobsRequest, ProcessJobsResponseOutput } from '@tidemark/messages';
 import { temporaryFolder, TestStream } from '../../../packages/server/broker/test/harness.ts';
 import { SecuredBroker, TestCaller } from '../../../packages/server/broker/test/security-harness.ts';
 import { until } from '../../eventually.ts';
@@ -157,7 +158,7 @@ describe('app create', () => {
       jobs: ['parent', 'child'].map((id) => ({ queue: 'images', job: { id, data } })),
     });
     const { path, requestSerialize, responseDeserialize } = queueService.ProcessJobs;
-    const worker = new TestStream(
+    const worker = new TestStream<ProcessJobsRequest, ProcessJobsResponseOutput>(
       sink.client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize),
     );
     worker.send({ start: { queue: 'images' } });
