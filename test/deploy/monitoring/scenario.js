@@ -3,9 +3,10 @@
 // the corresponding alerts must fire, and must resolve when it is back. Requires `prometheus` and
 // `promtool` (Debian package: prometheus), otherwise the test is skipped.
 import { spawn } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { clearInterval, setInterval } from 'node:timers';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { connect, Consumer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { defineScenario, requirePrograms } from '@tidemark/harness';
@@ -33,11 +34,18 @@ export const scenario = defineScenario({
 async function testMonitoring(_values, { folder, signal: stop, defer }) {
   requirePrograms('prometheus', 'promtool');
   const [prometheusPort] = await freePorts(1);
+  // Only a cluster with a bucket reports the age of its backup.
+  const bucket = join(folder, 'bucket');
+  mkdirSync(bucket);
   const { nodes } = await LocalCluster.create({
     command: [cliOf(REPOSITORY)],
     nodes: 3,
     listeners: ['CLIENT', 'PEER', 'HTTP'],
-    settings: { 'logging.level': 'error', 'offsets.topic.num.partitions': '3' },
+    settings: {
+      'logging.level': 'error',
+      'offsets.topic.num.partitions': '3',
+      'remote.log.storage.url': pathToFileURL(bucket).href,
+    },
   });
   let load;
   let group;
