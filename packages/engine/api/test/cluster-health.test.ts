@@ -177,6 +177,7 @@ describe('quorum health', () => {
     const quorum = quorumOf({ voterIds: [1, 2, 3], replicas: [progress(2, 110, 5), progress(3, 50, 2_001)] });
     const found = reasons(allUp, quorum);
     expect(whats(found)).to.deep.equal(['warning unavailable-nodes']);
+    expect(found[0]?.remedy).to.contain('start node 3 on host-3');
     expect(found[0]?.detail).to.equal(
       'node 3 does not respond. If node 1 or 2 fails too, the controllers lose their majority, and all writes stop',
     );

@@ -2,7 +2,7 @@
 // the links that are broken between running nodes.
 
 import { majorityOf } from '@tidemark/raft';
-import { counted, grouped, listed, named, type HealthInputs, type HealthReason } from './health-reason.ts';
+import { counted, grouped, named, type HealthInputs, type HealthReason } from './health-reason.ts';
 import type { PartitionHealth } from './partition-health.ts';
 import { silentVoterIds } from './quorum-reasons.ts';
 
@@ -71,6 +71,13 @@ function nodeState(id: number, inputs: HealthInputs): string {
   return cause === '' || cause === 'no response' ? 'does not respond' : `does not respond (${cause})`;
 }
 
+function nodeWithHost(id: number, { image, quorum }: HealthInputs): string {
+  const endpoint =
+    quorum.voters.find(({ nodeId }) => nodeId === id)?.endpoint ??
+    image.broker(id)?.endpoints.find(({ name }) => name === 'PEER');
+  return endpoint === undefined ? `node ${id}` : `node ${id} on ${endpoint.host}`;
+}
+
 function nextStep(ids: readonly number[], inputs: HealthInputs): Pick<HealthReason, 'remedy' | 'command'> {
   const { image, quorum } = inputs;
   const down = ids.filter((id) => !isReached(id, inputs));
@@ -79,7 +86,7 @@ function nextStep(ids: readonly number[], inputs: HealthInputs): Pick<HealthReas
       remedy: 'wait if the node is starting; otherwise its log and /readyz have the cause',
       command: 'tidemark cluster info',
     };
-  const start = `start ${listed('node', down)}, or check the log and the network there`;
+  const start = `start ${named(down.map((id) => nodeWithHost(id, inputs)))}, or check the log and the network there`;
   const unused = image
     .brokers()
     .find(

@@ -23,7 +23,7 @@ import { logDirSpace, NodeDisk } from '../disk/node-disk.ts';
 import { PUBLIC_SERVICES } from '../grpc/services.ts';
 import { serveConsole } from '../listeners/console-listener.ts';
 import { createListenerInspector } from '../listeners/listener-inspector.ts';
-import { Listeners } from '../listeners/listeners.ts';
+import { Listeners, type ListenersOptions } from '../listeners/listeners.ts';
 import { ReadinessMonitor } from '../listeners/readiness-monitor.ts';
 import { Readiness } from '../listeners/readiness.ts';
 import { MetricsPage } from '../metrics/metrics-page.ts';
@@ -132,11 +132,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     clock,
     log,
     metrics: requests.security,
-    http: {
-      readiness,
-      metrics: () => page?.render() ?? Promise.resolve({ contentType: 'text/plain', text: '# starting\n' }),
-      onError: (cause) => log.error({ err: cause }, 'an HTTP request failed'),
-    },
+    http: httpOptions(readiness, log, () => page),
   });
   const failure = new FailureSignal(log);
   if (options.onFailure !== undefined) void failure.raised.then(options.onFailure);
@@ -229,6 +225,16 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     throw thrown;
   }
 }
+
+const httpOptions = (
+  readiness: Readiness,
+  log: Logger,
+  page: () => MetricsPage | undefined,
+): ListenersOptions['http'] => ({
+  readiness,
+  metrics: () => page()?.render() ?? Promise.resolve({ contentType: 'text/plain', text: '# starting\n' }),
+  onError: (cause) => log.error({ err: cause }, 'an HTTP request failed'),
+});
 
 const startBatchWorker = (clock: Clock, log: Logger): ThreadBatchWorker =>
   new ThreadBatchWorker(clock, (cause) => log.error({ err: cause }, 'the thread for large batches failed'));
