@@ -305,6 +305,8 @@ describe('TcpNetwork', () => {
     await sendUntilHeard(a, b, 2);
     expect(elsewhere.connectionCount).to.equal(1);
     three.move(2, undefined);
+    // The address is looked up once in a turn, and this turn may have sent a message already.
+    await new Promise(setImmediate);
     expect(a.send(b.self, new Uint8Array(1))).to.equal(false);
   });
 
