@@ -96,6 +96,7 @@ describe('a public stream', () => {
     await clock.advance(1_000);
     silent.push(open().transport);
     expect(silent[0]!.status).to.include('before this stream sent its first request');
+    expect(streamMemory.usage[0]).to.include({ part: 'streams', rejections: 2 });
     expect([started.transport, ...silent].filter(({ isClosed }) => isClosed)).to.have.length(1);
   });
 

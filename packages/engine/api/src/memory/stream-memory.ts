@@ -147,10 +147,15 @@ export class StreamMemory {
     return this.#parts[use].waiterCount > 0;
   }
 
-  #refuse(caller: Caller, bytes: number, part: MemoryPartName, maxBytes: number): TidemarkError {
-    const namespace = this.#findNamespace(caller);
+  /** Shows in the metrics and the health check that a caller has got an error for lack of memory. */
+  countRejection(part: MemoryPartName): void {
     this.#rejections[part] += 1;
     this.#lastRejectionMs = this.#clock.monotonicMs();
+  }
+
+  #refuse(caller: Caller, bytes: number, part: MemoryPartName, maxBytes: number): TidemarkError {
+    const namespace = this.#findNamespace(caller);
+    this.countRejection(part);
     const subject =
       namespace === undefined ? 'this broker has used up' : `namespace ${namespace} has used up its share of`;
     const isHeap = part === 'streams' && this.#heapBytes < this.#parts.streams.maxBytes;

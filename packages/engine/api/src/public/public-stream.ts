@@ -194,6 +194,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
     const { clock, streamMemory } = this.#context;
     const release = streamMemory.admit(this.caller, STREAM_BYTES, 'write');
     const giveWay = (): void => {
+      streamMemory.countRejection('streams');
       const text =
         'record.streams.max.bytes was reached before this stream sent its first request; open it again, and send that request at once';
       this.fail(new TidemarkError('THROTTLING_QUOTA_EXCEEDED', text));
