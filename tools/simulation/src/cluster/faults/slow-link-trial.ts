@@ -90,7 +90,9 @@ class SlowLinkTrial {
   }
 
   get #isInSync(): boolean {
-    return this.#leader.node?.partitionsOf(SLOW_LINK_TOPIC)[LARGE]?.isr.includes(this.#follower.id) === true;
+    return (
+      this.#leader.node?.partitionsOf(SLOW_LINK_TOPIC).at(LARGE)?.isr.includes(this.#follower.id) === true
+    );
   }
 
   get #followerEndOffset(): number {
