@@ -7,7 +7,8 @@ import tls from 'node:tls';
 import { pause } from '../compose/steps.js';
 
 const TIMEOUT_MS = 2_000;
-const INTERVAL_MS = 500;
+/** A listener that is down is called more often, so that its first moments are covered. */
+const INTERVAL_MS = { down: 300, up: 3_000 };
 /** UNAVAILABLE while a node starts or stops, and UNAUTHENTICATED. A denial by an ACL would come too late. */
 const GRPC_REFUSALS = ['14', '16'];
 const HTTP_REFUSALS = [401, 503];
@@ -106,7 +107,7 @@ export class AnonymousProbes {
       const { served, fingerprint } = await probe(host, listener, { isPlain });
       if (served !== undefined) this.served.add(`${target}: ${served}`);
       if (fingerprint !== undefined) this.reached.set(target, this.reached.get(target) + 1);
-      await pause(INTERVAL_MS);
+      await pause(fingerprint === undefined ? INTERVAL_MS.down : INTERVAL_MS.up);
     }
   }
 

@@ -2,7 +2,8 @@
 // processes records. Every record must be stored once and processed, and no anonymous call may ever be served.
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
-import { X509Certificate } from 'node:crypto';
+import { randomUUID, X509Certificate } from 'node:crypto';
+import { Kafka, logLevel } from 'kafkajs';
 import { defineScenario, option, Skipped } from '@tidemark/harness';
 import { missingEngine } from '../compose/engine.js';
 import { pause, REPOSITORY, run, say, step, until } from '../compose/steps.js';
@@ -16,7 +17,7 @@ const RETURN_MS = 10_000;
 
 export const scenario = defineScenario({
   summary:
-    'A secure cluster from `cluster init`, through updates and the loss of a host (needs Docker on Linux)',
+    'A secure cluster from `cluster init`, through updates and the loss of a host (needs Docker and curl on Linux)',
   options: { image: option.text('name', 'use this image instead of building one') },
   run: testHosts,
 });
@@ -97,6 +98,27 @@ const ACTIONS = {
       );
     }
     assert.equal((await probe(host, 'PEER', identity('admin'))).served, undefined);
+  },
+
+  async 'log in with a Kafka client and to the console'(hosts, signal, { config }) {
+    const [host] = hosts.addresses;
+    const admin = new Kafka({
+      brokers: [`${host}:9092`],
+      ssl: { ca: hosts.read('ca.pem') },
+      sasl: { mechanism: 'scram-sha-256', username: 'shop', password: config['sasl.password'] },
+      logLevel: logLevel.NOTHING,
+    }).admin();
+    await admin.connect();
+    assert.equal((await admin.fetchTopicOffsets('orders').finally(() => admin.disconnect())).length, 3);
+
+    const login = { method: 'password', user: 'superuser', password: randomUUID() };
+    await hosts.shell('./tidemark user create superuser --password-file -', {
+      signal,
+      input: login.password,
+    });
+    const curl = `curl -fsS --noproxy '*' --cacert ca.pem -b cookies -c cookies https://${host}:9293/api`;
+    const requests = `${curl}/session -H content-type:application/json -d @-; ${curl}/topics`;
+    assert.match(await hosts.shell(requests, { signal, input: JSON.stringify(login) }), /"orders"/);
   },
 
   async 'renew the certificates without a restart'(hosts, signal) {

@@ -49,6 +49,8 @@ done
 tidemark=$(type -P tidemark || echo ./tidemark)
 unset TIDEMARK_BROKERS TIDEMARK_COMMAND_CONFIG # They could name another cluster.
 
+# The image must work on this machine before it is written into the files, because ./tidemark then runs it.
+if [ -n "$image" ] && [ "$tidemark" = ./tidemark ]; then docker run --rm "$image" --version; fi
 [ -z "$image" ] || for host in "\${hosts[@]}"; do
   text=$(sed "s|\\(image: &image\\) .*|\\1 $image|" "hosts/$host/compose.yaml")
   [[ $text == *"&image $image"* ]] || refuse "hosts/$host/compose.yaml has no line with 'image: &image'"
