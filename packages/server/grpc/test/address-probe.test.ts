@@ -143,6 +143,26 @@ describe('probeAddress', () => {
     expect(found.cause).to.match(/^speaks another protocol than gRPC over TLS/);
   });
 
+  it('tells a node that is still starting from one that requires a client certificate', async () => {
+    const tls = { key: selfSigned.key, cert: selfSigned.certificate, ALPNProtocols: ['h2'] };
+    const close = (socket: Socket) =>
+      socket.on('error', () => undefined).once('data', () => socket.destroy());
+    for (const [server, credentials] of [
+      [createTlsServer(tls, close), overTls],
+      [createServer(close), undefined],
+      // Docker accepts connections at a published port before the node listens.
+      [createServer(close), overTls],
+    ] as const) {
+      const found = await probeAddress(await listen(server), { credentials });
+      expect(found.state).to.equal('unreachable');
+      expect(found.cause).to.contain('may be starting');
+    }
+    const strict = await listen(createTlsServer({ ...tls, requestCert: true }));
+    expect((await probeAddress(strict, { credentials: overTls })).cause).to.contain(
+      'may require a client certificate',
+    );
+  });
+
   it('detects a Kafka broker', async () => {
     for (const credentials of [undefined, overTls]) {
       const found = await probeAddress(await listen(kafka()), { credentials });

@@ -62,7 +62,7 @@ const CONNECT_ERRORS: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'connection timed out',
 };
 
-type Greeted = 'http2' | 'tls' | 'kafka' | 'silent' | 'other' | `HTTP/${string}`;
+type Greeted = 'http2' | 'tls' | 'kafka' | 'silent' | 'closed' | 'other' | `HTTP/${string}`;
 
 /** `address` is `host:port`. Besides DNS lookups it takes up to 7 s, but less than 2 s if a server is listening there. Never rejects. */
 export function probeAddress(address: string, options: ProbeOptions = {}): Promise<AddressFinding> {
@@ -71,6 +71,10 @@ export function probeAddress(address: string, options: ProbeOptions = {}): Promi
 }
 
 const SILENT: AddressFinding = { state: 'silent', cause: 'accepts connections, but does not respond' };
+
+/** A node closes all connections until it can serve them, so a client must keep trying. */
+const STARTING =
+  'closes connections without a response: the node may be starting or waiting for the other voters, see its log';
 
 const mismatch = (cause: string): AddressFinding => ({ state: 'mismatch', cause });
 
@@ -105,9 +109,10 @@ class Probe {
     const socket = await this.#open();
     // The first connection reached a server that was just stopping, which says nothing about its protocol.
     if (!(socket instanceof Socket)) return socket;
-    const isKafka = (await greet(this.#clock, socket, KAFKA_REQUEST, kafkaResponse)) === 'kafka';
+    const asKafka = await greet(this.#clock, socket, KAFKA_REQUEST, kafkaResponse);
+    if (greeted === 'closed' && asKafka === 'closed') return { state: 'unreachable', cause: STARTING };
     return mismatch(
-      isKafka
+      asKafka === 'kafka'
         ? `is a Kafka broker, or a listener of Tidemark for Kafka clients: ${WRONG_LISTENER_HINT}`
         : `speaks neither gRPC nor HTTP, so it is not a Tidemark broker: ${WRONG_LISTENER_HINT}`,
     );
@@ -126,8 +131,13 @@ class Probe {
     const greeted = await greet(this.#clock, secured);
     if (greeted === 'http2') return { state: 'http2', cause: 'answers over TLS' };
     if (greeted === 'silent') return SILENT;
-    if (greeted !== 'other') return mismatch(`speaks ${greeted} over TLS, not gRPC: ${WRONG_LISTENER_HINT}`);
+    if (greeted !== 'other' && greeted !== 'closed')
+      return mismatch(`speaks ${greeted} over TLS, not gRPC: ${WRONG_LISTENER_HINT}`);
     if (!speaksHttp2) return mismatch(`speaks another protocol than gRPC over TLS: ${WRONG_LISTENER_HINT}`);
+    // A missing client certificate causes an alert, but one from an unknown authority does not.
+    if (greeted === 'closed') {
+      return { state: 'unreachable', cause: `${STARTING}; or it does not trust the client certificate` };
+    }
     // With TLS 1.3, a server rejects the client's certificate only after the handshake.
     return mismatch(
       'closes the connection after the TLS handshake: it may require a client certificate (ssl.keystore.location)',
@@ -219,8 +229,11 @@ function greet(clock: Clock, socket: Socket, greeting = GREETING, protocol = pro
       const found = protocol(received);
       if (found !== undefined) done(found);
     });
-    socket.on('error', () => done('other'));
-    socket.on('close', () => done('other'));
+    const onClosed = (): void => done(received.length === 0 ? 'closed' : 'other');
+    socket.on('error', ({ code = '' }: NodeJS.ErrnoException) =>
+      code.includes('ALERT') ? done('other') : onClosed(),
+    );
+    socket.on('close', onClosed);
     socket.write(greeting);
   });
 }
