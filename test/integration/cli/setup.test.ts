@@ -191,6 +191,16 @@ describe('the files of a cluster on several hosts', () => {
     await expectRefused(`renew-certificates ${option}`, 'super.users is');
   });
 
+  it('explain that the command from the image cannot see other folders', async () => {
+    await cluster('init --hosts a,b,c');
+    fs.writeFileSync(join(folder, 'docker'), '#!/bin/sh\n', { mode: 0o755 });
+    const env = { PATH: `${folder}:${process.env['PATH']!}` };
+    const warning = (file: string) =>
+      spawnSync(join(folder, 'tidemark'), [`--password-file=${file}`], { env, encoding: 'utf8' }).stderr;
+    expect(warning(process.execPath)).to.contain('sees only its own folder');
+    expect(warning('ca.pem')).to.equal('');
+  });
+
   it('update one host at a time, and stop at the first failure', async () => {
     await cluster('init --hosts a,b,c');
     const bin = fs.mkdtempSync(join(root, 'bin-'));

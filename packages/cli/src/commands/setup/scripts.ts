@@ -10,6 +10,12 @@ const RUN_FROM_IMAGE = `#!/bin/sh
 set -eu
 cd "$(dirname "$0")"
 image=$(sed -n 's/^ *image: &image //p' hosts/*/compose.yaml | head -n 1)
+for argument; do
+  file=\${argument#--*=}
+  case $file in /* | ../*)
+    [ ! -f "$file" ] || echo "$0 sees only its own folder. Copy $file there and use a relative path, or pass it on stdin as -." >&2
+  esac
+done
 streams=-i
 if [ -t 0 ] && [ -t 1 ]; then streams=-it; fi
 exec docker run --rm $streams --init --no-healthcheck --log-driver none --network host \\
