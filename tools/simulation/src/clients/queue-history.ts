@@ -25,6 +25,8 @@ interface Lock {
 
 interface Job {
   readonly name: string;
+  readonly partition: number;
+  readonly offset: number;
   deliveries: number;
   /** When a response first had the record, by delivery count. */
   readonly sentMs: number[];
@@ -86,6 +88,8 @@ export class QueueHistory implements RequestObserver {
   /** Acknowledged records, by partition and key, in the order of their acknowledgements. */
   readonly #keys = new Map<string, { readonly offset: number; readonly job: Job }[]>();
   readonly #values = new Map<string, { readonly value: string; readonly job: Job }>();
+  /** When the last inventory has arrived, by member and partition. */
+  readonly #inventoriesMs = new Map<string, number>();
   /** The acknowledged records, as `partition:offset`. */
   readonly positions = new Set<string>();
   deliveries = 0;
@@ -123,6 +127,7 @@ export class QueueHistory implements RequestObserver {
     if (!path.endsWith('/ShareAcknowledge')) return undefined;
     const acknowledgement = request as ShareAcknowledgeRequestOutput;
     this.#onAcknowledgeRequest(acknowledgement);
+    this.#onInventories(acknowledgement);
     const events = new Map<Job, number>();
     this.#each(acknowledgement.partitions, (job) => events.set(job, ++job.events));
     return (response) =>
@@ -176,6 +181,8 @@ export class QueueHistory implements RequestObserver {
     if (job === undefined) {
       job = {
         name,
+        partition,
+        offset,
         deliveries: 0,
         attempts: 0,
         events: 0,
@@ -203,6 +210,8 @@ export class QueueHistory implements RequestObserver {
   ): void {
     const { topic } = this.#options;
     for (const { partition, acquired } of results.filter((result) => result.topic === topic)) {
+      // A member sends an inventory only after it has given up its earlier fetches, to which a frozen leader may still respond.
+      if (requestedMs < (this.#inventoriesMs.get(`${memberId} ${partition}`) ?? -Infinity)) continue;
       const untilMs = requestedMs + (waitedMs + lockDurationMs) * FAST;
       for (const { firstOffset, lastOffset, deliveryCount, start } of acquired) {
         const lock = { memberId, deliveryCount, untilMs };
@@ -301,6 +310,25 @@ export class QueueHistory implements RequestObserver {
     if (!leaving) return;
     for (const job of this.#jobs.values()) {
       if (job.lock?.memberId === memberId) job.lock = undefined;
+    }
+  }
+
+  /** A response that was sent may not have arrived. An inventory releases the unstarted records that it omits. */
+  #onInventories({ memberId, partitions }: ShareAcknowledgeRequestOutput): void {
+    for (const { topic, partition, inventory } of partitions) {
+      if (!inventory || topic !== this.#options.topic) continue;
+      this.#inventoriesMs.set(`${memberId} ${partition}`, this.#options.nowMs());
+      for (const job of this.#jobs.values()) {
+        const { lock, offset, counted, released } = job;
+        if (job.partition !== partition || lock?.memberId !== memberId) continue;
+        const isStarted = counted?.deliveryCount === lock.deliveryCount && !released.has(lock.deliveryCount);
+        const isHeld = inventory.held.some(
+          ({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset,
+        );
+        if (isStarted || isHeld) continue;
+        released.add(lock.deliveryCount);
+        job.lock = undefined;
+      }
     }
   }
 
