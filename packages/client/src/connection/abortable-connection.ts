@@ -45,17 +45,13 @@ export class AbortableConnection implements Connection {
     options?: CallOptions,
   ): Promise<Response> {
     return new Promise((resolve, reject) => {
-      this.#connection.unary(method, request, options).then(
-        (response) => {
-          this.#heard();
-          this.#remove(reject);
-          resolve(response);
-        },
-        (error: Error) => {
-          this.#remove(reject);
-          reject(error);
-        },
-      );
+      const sent = this.#connection.unary(method, request, options);
+      const remove = (): void => this.#remove(reject);
+      sent.then(() => {
+        this.#heard();
+        remove();
+      }, remove);
+      sent.then(resolve, reject);
       this.#add(reject);
     });
   }
