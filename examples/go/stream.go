@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	heartbeatMs = 2000
+	heartbeatMs = 1000
 	heartbeat   = heartbeatMs * time.Millisecond
 )
 

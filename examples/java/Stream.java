@@ -7,7 +7,7 @@ import tidemark.v1.Liveness;
 
 /** One call with streams and heartbeats in both directions. Closing it cancels the call. */
 final class Stream<Request, Response> extends ClientCall.Listener<Response> implements AutoCloseable {
-  private static final int HEARTBEAT_MS = 2000;
+  private static final int HEARTBEAT_MS = 1000;
   static final Liveness LIVENESS =
       Liveness.newBuilder().setHeartbeatIntervalMs(HEARTBEAT_MS).setClientTimeoutMs(10_000).build();
 

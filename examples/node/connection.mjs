@@ -5,7 +5,7 @@ import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 
 const PROTOS = `${import.meta.dirname}/proto`;
-const HEARTBEAT_MS = 2000;
+const HEARTBEAT_MS = 1000;
 export const liveness = { heartbeatIntervalMs: HEARTBEAT_MS, clientTimeoutMs: 10_000 };
 const PROXY_OUTAGES = ['INTERNAL', 'CANCELLED', 'UNKNOWN', 'UNIMPLEMENTED'];
 const RETRIABLE = new Set(['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'RESOURCE_EXHAUSTED', ...PROXY_OUTAGES]);
@@ -32,6 +32,7 @@ export function connect() {
     'grpc.max_reconnect_backoff_ms': 1000, // The default is two minutes.
     'grpc.keepalive_time_ms': 10_000, // Pings replace a dead connection, which new calls would reuse.
     'grpc.keepalive_timeout_ms': 5000,
+    'grpc.use_local_subchannel_pool': 1, // A new channel gets new connections.
   });
 }
 

@@ -2,7 +2,7 @@
 import { connect, liveness, retry, withStream } from './connection.mjs';
 
 /** Leaves the group when `signal` is aborted, so that other members take over at once. */
-async function consume(service, group, topic, handle, signal) {
+async function consume(group, topic, handle, signal) {
   const processed = new Map(); // The broker has not confirmed these acknowledgements yet.
   let resumeToken;
   let streamNumber = 0;
@@ -25,18 +25,14 @@ async function consume(service, group, topic, handle, signal) {
       }
     }
   }
-  await retry(() => withStream(service.consumeRecords(), attempt), signal);
+  await retry(() => {
+    // Each attempt has a new channel, because the old one may still use a dead host.
+    const service = connect();
+    return withStream(service.consumeRecords(), attempt).finally(() => service.close());
+  }, signal);
 }
 
 const stop = new AbortController();
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => stop.abort());
 const [group, topic] = process.argv.slice(2);
-const service = connect();
-await consume(
-  service,
-  group,
-  topic,
-  ({ key = '', value = '' }) => console.log(`${key} ${value}`),
-  stop.signal,
-);
-service.close();
+await consume(group, topic, ({ key = '', value = '' }) => console.log(`${key} ${value}`), stop.signal);

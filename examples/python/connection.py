@@ -12,13 +12,17 @@ from pathlib import Path
 import grpc
 from tidemark.v1.records_pb2_grpc import RecordServiceStub
 
-HEARTBEAT_SECONDS = 2
+HEARTBEAT_SECONDS = 1
 LIVENESS = {"heartbeat_interval_ms": HEARTBEAT_SECONDS * 1000, "client_timeout_ms": 10_000}
 RETRIABLE = {"UNAVAILABLE", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED"}
 RETRIABLE |= {"INTERNAL", "CANCELLED", "UNKNOWN", "UNIMPLEMENTED"}  # Proxies report outages with these.
 
 
 def connect():
+    return RecordServiceStub(open_channel())
+
+
+def open_channel():
     address = os.getenv("BROKER_ADDRESS", "127.0.0.1:9290")
     ca_file, user = os.getenv("BROKER_CA_FILE"), os.getenv("BROKER_USER")
     options = [
@@ -26,15 +30,16 @@ def connect():
         ("grpc.max_reconnect_backoff_ms", 1000),  # The default is two minutes.
         ("grpc.keepalive_time_ms", 10_000),  # Pings replace a dead connection, which new calls would reuse.
         ("grpc.keepalive_timeout_ms", 5000),
+        ("grpc.use_local_subchannel_pool", 1),  # A new channel gets new connections.
     ]
     if not ca_file and not user:
-        return RecordServiceStub(grpc.insecure_channel(address, options))
+        return grpc.insecure_channel(address, options)
     credentials = grpc.ssl_channel_credentials(Path(ca_file).read_bytes() if ca_file else None)
     if user:
         basic = "Basic " + base64.b64encode(f"{user}:{os.environ['BROKER_PASSWORD']}".encode()).decode()
         login = grpc.metadata_call_credentials(lambda _, done: done([("authorization", basic)], None))
         credentials = grpc.composite_channel_credentials(credentials, login)
-    return RecordServiceStub(grpc.secure_channel(address, credentials, options))
+    return grpc.secure_channel(address, credentials, options)
 
 
 class TryAgain(Exception):

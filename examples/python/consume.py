@@ -5,11 +5,12 @@ import signal
 import sys
 import threading
 
-from connection import LIVENESS, Stream, connect, retry
+from connection import LIVENESS, Stream, open_channel, retry
 from tidemark.v1.records_pb2 import ConsumeRecordsRequest as Request
+from tidemark.v1.records_pb2_grpc import RecordServiceStub
 
 
-def consume(service, group, topic, process, stop):
+def consume(group, topic, process, stop):
     token, number = b"", 0
     processed = set()  # The broker has not confirmed the acknowledgements of these records yet.
 
@@ -18,7 +19,8 @@ def consume(service, group, topic, process, stop):
         number += 1
         join = {"group": group, "topics": [topic], "liveness": LIVENESS}
         join.update(resume_token=token, stream_number=number, processed_delivery_ids=list(processed))
-        with Stream(service.ConsumeRecords, Request(join=join)) as stream:
+        # Each attempt has a new channel, because the old one may still use a dead host.
+        with open_channel() as channel, Stream(RecordServiceStub(channel).ConsumeRecords, Request(join=join)) as stream:
             while not stop.is_set():
                 response = stream.receive()
                 kind = response.WhichOneof("kind")
@@ -46,4 +48,4 @@ if __name__ == "__main__":
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.set())
-    consume(connect(), sys.argv[1], sys.argv[2], show, stop)
+    consume(sys.argv[1], sys.argv[2], show, stop)

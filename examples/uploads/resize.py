@@ -5,7 +5,7 @@ from tidemark.v1.queues_pb2 import ProcessJobsRequest
 from tidemark.v1.queues_pb2_grpc import QueueServiceStub
 
 FINAL = {"ABORTED", "FAILED_PRECONDITION", "INVALID_ARGUMENT", "NOT_FOUND", "PERMISSION_DENIED", "UNAUTHENTICATED"}
-LIVENESS = {"heartbeat_interval_ms": 2000, "client_timeout_ms": 15000}
+LIVENESS = {"heartbeat_interval_ms": 1000, "client_timeout_ms": 15000}
 
 lock = threading.Lock()  # guards the next two variables
 unconfirmed = {}  # maps a delivery ID to its result, or to None while the job runs
@@ -38,9 +38,9 @@ def run(job):
 
 
 def keep_alive(call, requests):
-    while call.is_active() and time.monotonic() - heard_at < 6:
+    while call.is_active() and time.monotonic() - heard_at < 3:
         requests.put({"heartbeat": {}})
-        time.sleep(1)
+        time.sleep(0.5)
     call.cancel()  # the broker is silent, or the call has ended
     requests.put(None)  # ends the thread that sends the requests
 
