@@ -157,11 +157,11 @@ describe('cluster health', () => {
   });
 
   it('reports brokers without a heartbeat, and suggests unregistering them only if they have no replicas', () => {
-    const [reason] = reasons({ brokers: [...allUp.brokers, { id: 4, fenced: true }] });
+    const [reason] = reasons({ brokers: [...allUp.brokers!, { id: 4, fenced: true }] });
     expect(reason).to.include({ what: 'unavailable-nodes', detail: 'node 4 does not respond' });
     expect(reason?.command, 'it has no replicas').to.equal('tidemark cluster unregister --id 4');
     const holds = {
-      brokers: [...allUp.brokers, { id: 4, fenced: true }],
+      brokers: [...allUp.brokers!, { id: 4, fenced: true }],
       topics: { orders: [{ replicas: [1, 2, 4], isr: [1, 2], leader: 1 }] },
     };
     const needed = reasons(holds).find(({ what }) => what === 'unavailable-nodes');
