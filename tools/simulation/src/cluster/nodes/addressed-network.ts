@@ -23,10 +23,12 @@ export function addressedNetwork(network: Network, peers: PeerDirectory): Networ
   return {
     self: nodeOnMachine(network.self),
     send: (to, payload) => withMachine(to, (machine) => network.send(machine, payload)),
-    sendBulk: (to, parts) => withMachine(to, (machine) => network.sendBulk(machine, parts)),
+    sendBulk: (to, parts, lane) => withMachine(to, (machine) => network.sendBulk(machine, parts, lane)),
     sendAt: (_, endpoint, payload) => network.send(machineAt(endpoint), payload),
     onMessage: (receiver) =>
       network.onMessage(({ from, payload }) => receiver({ from: nodeOnMachine(from), payload })),
+    onArriving: (listener) =>
+      network.onArriving?.((from, firstByte) => listener(nodeOnMachine(from), firstByte)),
     onRefused: (listener) =>
       network.onRefused?.((refusing) => {
         const node = nodeOnMachine(refusing);
