@@ -5,6 +5,7 @@ import { clientConfigs, saslLogin } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { jobHeaders } from '@tidemark/record';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
+import { SharedAddresses } from '../metadata/broker-addresses.ts';
 import type { ClientOptions } from '../settings/client-settings.ts';
 import { resolveClientConfig } from '../settings/config-values.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
@@ -89,7 +90,7 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
     ...shared,
     brokers: addresses,
     skipTopicCreation: true,
-    suspects: new Map<string, number>(),
+    sharedAddresses: new SharedAddresses(),
   };
   return new Tidemark(new SharedClients(clientOptions, transactionPrefix, guarded(onError), sendTimeoutMs));
 }

@@ -6,18 +6,26 @@ import type { BrokerInfo } from './cluster-info.ts';
 /** How long a broker that failed to respond is queried only after all others. */
 const SUSPECT_MS = 10_000;
 
-/** By address: the monotonic time until which other brokers are preferred. */
-export type Suspects = Map<string, number>;
+/**
+ * What the clients of one `connect()` tell each other. Only the first one then waits for a dead address, and one
+ * that is new or was idle finds the cluster even if all hosts that it knows have gone.
+ */
+export class SharedAddresses {
+  /** By address: the monotonic time until which other brokers are preferred. */
+  readonly suspectedUntil = new Map<string, number>();
+  /** From the latest metadata that any of the clients has received. */
+  brokers: readonly BrokerInfo[] = [];
+}
 
 export class BrokerAddresses {
   readonly #bootstrap: readonly string[];
   readonly #clock: Clock;
   #brokers: ReadonlyMap<number, BrokerInfo> = new Map();
   #nextIndex = 0;
-  readonly #suspectedUntil: Suspects;
+  readonly #shared: SharedAddresses;
 
-  constructor(bootstrap: readonly string[], clock: Clock, suspects: Suspects = new Map()) {
-    this.#suspectedUntil = suspects;
+  constructor(bootstrap: readonly string[], clock: Clock, shared = new SharedAddresses()) {
+    this.#shared = shared;
     this.#bootstrap = bootstrap;
     this.#clock = clock;
   }
@@ -28,16 +36,17 @@ export class BrokerAddresses {
 
   /** The addresses of all brokers that are not fenced, and the bootstrap addresses. */
   get all(): readonly string[] {
-    const known = this.brokers.filter(({ fenced }) => !fenced).map(brokerAddress);
-    return [...new Set([...known, ...this.#bootstrap])];
+    const unfenced = (brokers: readonly BrokerInfo[]) =>
+      brokers.filter(({ fenced }) => !fenced).map(brokerAddress);
+    return [...new Set([...unfenced(this.brokers), ...this.#bootstrap, ...unfenced(this.#shared.brokers)])];
   }
 
   /** Without brokers that are fenced or recently failed to respond. */
   get trusted(): readonly string[] {
     const nowMs = this.#clock.monotonicMs();
-    const fenced = fencedAddresses(this.brokers);
+    const fenced = fencedAddresses(this.#brokers.size > 0 ? this.brokers : this.#shared.brokers);
     return this.all.filter(
-      (address) => !fenced.has(address) && (this.#suspectedUntil.get(address) ?? -Infinity) <= nowMs,
+      (address) => !fenced.has(address) && (this.#shared.suspectedUntil.get(address) ?? -Infinity) <= nowMs,
     );
   }
 
@@ -51,13 +60,17 @@ export class BrokerAddresses {
     this.#brokers = new Map(brokers.map((broker) => [broker.id, broker]));
   }
 
+  share(): void {
+    if (this.#brokers.size > 0) this.#shared.brokers = this.brokers;
+  }
+
   of(brokerId: number): string | undefined {
     const broker = this.#brokers.get(brokerId);
     return broker === undefined ? undefined : brokerAddress(broker);
   }
 
   avoid(address: string): void {
-    this.#suspectedUntil.set(address, this.#clock.monotonicMs() + SUSPECT_MS);
+    this.#shared.suspectedUntil.set(address, this.#clock.monotonicMs() + SUSPECT_MS);
   }
 
   /** Rotates with each call. */

@@ -6,7 +6,7 @@ import { backoffMs, type BackoffRange } from '@tidemark/async';
 import { type Clock, partitionName, TidemarkError, type Timer, withNamespaceFlag } from '@tidemark/core';
 import { clusterService, errorFromDetail, type RequestOf, type ResponseOf } from '@tidemark/grpc';
 import { SLOW_RESPONSE_MS, type Connections } from '../connection/connections.ts';
-import { BrokerAddresses, type Suspects } from './broker-addresses.ts';
+import { BrokerAddresses, type SharedAddresses } from './broker-addresses.ts';
 import { BrokerMonitor } from './broker-monitor.ts';
 import {
   checkPartitionNumber,
@@ -39,7 +39,7 @@ export interface MetadataOptions {
   readonly requestTimeoutMs: number;
   readonly retryBackoff: BackoffRange;
   readonly skipTopicCreation?: boolean | undefined;
-  readonly suspects?: Suspects | undefined;
+  readonly sharedAddresses?: SharedAddresses | undefined;
 }
 
 interface Waiter {
@@ -96,7 +96,7 @@ export class ClusterMetadata {
   constructor(options: MetadataOptions) {
     this.#options = options;
     const { connections, clock, random } = options;
-    this.#addresses = new BrokerAddresses(options.bootstrap, clock, options.suspects);
+    this.#addresses = new BrokerAddresses(options.bootstrap, clock, options.sharedAddresses);
     this.#watch = new MetadataWatch({
       open: (address, method) =>
         connections.closed ? undefined : connections.channel(address).stream(method),
@@ -549,6 +549,8 @@ export class ClusterMetadata {
     this.#clusterId = response.clusterId;
     this.#controllerId = response.controllerId;
     this.#addresses.learn(response.brokers);
+    // Clients inside a broker cannot outlive their bootstrap address, which is that broker.
+    if (!this.#options.connections.isMonitored(this.#options.bootstrap[0]!)) this.#addresses.share();
     for (const topic of response.topics) {
       // Skip topics that were forgotten during the request. They are no longer refreshed, so their leaders would become stale.
       if (all || this.#tracked.has(topic.name)) this.#topics.learn(topic);

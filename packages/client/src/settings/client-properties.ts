@@ -39,7 +39,7 @@ const properties = {
   prefetchesShortJobs: true,
   checksPartitions: true,
   freesBuffers: true,
-  suspects: true,
+  sharedAddresses: true,
   isolatesTopics: true,
   maxThrottledAttempts: true,
   skipTopicCreation: true,

@@ -6,7 +6,7 @@ import { channelIdentity } from '../connection/channel-identity.ts';
 import { Connections } from '../connection/connections.ts';
 import { grpcTransport, type Transport } from '../connection/transport.ts';
 import type { ClientConfigOptions } from '../generated/client-config.ts';
-import type { Suspects } from '../metadata/broker-addresses.ts';
+import type { SharedAddresses } from '../metadata/broker-addresses.ts';
 import { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { requireClientProperties } from './client-properties.ts';
 import { resolveClientConfig } from './config-values.ts';
@@ -38,8 +38,8 @@ export interface ClientOptions extends MisplacedSettings {
   readonly transport?: Transport | undefined;
   /** Producers keep no unused buffers. A broker sets it, because it has a client for each caller. @internal */
   readonly freesBuffers?: boolean | undefined;
-  /** The clients of one `connect()` share this map, so that only the first one waits for a dead address. @internal */
-  readonly suspects?: Suspects | undefined;
+  /** The same object for all clients of one `connect()`. @internal */
+  readonly sharedAddresses?: SharedAddresses | undefined;
   /** Metadata refreshes create no topics, even with `auto.create.topics.enable`. Default: false. */
   readonly skipTopicCreation?: boolean | undefined;
 }
@@ -72,7 +72,7 @@ export function sharedOptions(options: ClientOptions): ClientOptions {
     channel,
     transport,
     skipTopicCreation,
-    suspects: options.suspects,
+    sharedAddresses: options.sharedAddresses,
     config: Object.fromEntries(config),
   };
 }
@@ -112,7 +112,7 @@ export function createWiring(options: ClientOptions): Wiring {
     random,
     requestTimeoutMs,
     skipTopicCreation: options.skipTopicCreation,
-    suspects: options.suspects,
+    sharedAddresses: options.sharedAddresses,
     maxAgeMs: config.getInt('metadata.max.age.ms'),
     unknownTopicTimeoutMs: config.getInt('unknown.topic.timeout.ms'),
     retryBackoff: {

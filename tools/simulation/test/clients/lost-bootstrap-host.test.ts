@@ -1,0 +1,23 @@
+// `connect()` creates its inner clients on first use, which can be long after its bootstrap addresses have gone.
+import { expect } from 'chai';
+import { connect } from '@tidemark/client';
+import { ClientFixture } from './client-fixture.ts';
+
+describe('an application whose only bootstrap host has died', () => {
+  it('starts to use further topics, groups, queues and transactions', () =>
+    ClientFixture.run(async (fixture) => {
+      const { clock, random, transport } = fixture.process('application').options;
+      const tidemark = connect(fixture.network.addresses[2]!, { clock, random, transport });
+      await tidemark.topic('first').send('record');
+      fixture.hosts[2]!.end('kill');
+      await fixture.pause(1_500);
+
+      const [orders, mails] = [tidemark.topic('orders'), tidemark.queue('mails')];
+      const seen = new Promise((resolve) => orders.process('billing', ({ data }) => resolve(data)));
+      mails.process(() => 'sent');
+      const committed = tidemark.transaction((transaction) => orders.send('order', { transaction }));
+      const results = Promise.all([committed.then(() => seen), mails.request('mail')]);
+      expect(await Promise.race([results, fixture.pause(5_000)])).to.deep.equal(['order', 'sent']);
+      await tidemark.close({ timeout: '1s' });
+    }));
+});
