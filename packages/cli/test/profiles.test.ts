@@ -74,6 +74,7 @@ describe('profiles', () => {
       (await clusterSettings(streams(), options)).clientConfig['sasl.username'];
     expect(await user({ brokers: '127.0.0.1:1' })).to.equal('ann');
     expect(await user({ brokers: '127.0.0.1:3' })).to.equal(undefined);
+    expect(await user({ brokers: '127.0.0.1:3,127.0.0.1:1' }).catch(String)).to.contain('lacks 127.0.0.1:3');
     expect(await user({ brokers: '127.0.0.1:3', profile: 'one' })).to.equal('ann');
   });
 

@@ -33,8 +33,15 @@ export function findProfile(
   const path = isProfileName(name) ? store.path(name) : resolve(directory, name);
   const profile = { name, path, ...readProfile(path) };
   if (named !== undefined) return profile;
+  const foreign = brokers?.filter((address) => !profile.brokers.includes(address)) ?? [];
   // The command is meant for another cluster, which must not get this login.
-  if (brokers?.some((address) => profile.brokers.includes(address)) === false) return undefined;
+  if (foreign.length === brokers?.length) return undefined;
+  if (foreign.length > 0) {
+    throw usageFailure(
+      `the profile ${name} has some of these brokers, but lacks ${foreign.join(', ')}, which would get its login too`,
+      `if they are one cluster, add --profile ${name}`,
+    );
+  }
   if (name === LOCAL_PROFILE) requirePrivate(path);
   return profile;
 }
