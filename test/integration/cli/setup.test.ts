@@ -132,6 +132,15 @@ describe('the files of a cluster on several hosts', () => {
     expect(read('tidemark.profile')).to.contain('=a:9294,b:9294,10.0.0.4:9294,e:9294\n');
   });
 
+  it('name the current voters on all hosts, because a node with a new disk knows no others', async () => {
+    await cluster('init --hosts a,b,c');
+    const before = read('hosts/a/compose.yaml');
+    await cluster('replace-host b d');
+    await cluster('replace-host c e');
+    expect(read('hosts/a/compose.yaml')).to.equal(before.replace('@b:', '@d:').replace('@c:', '@e:'));
+    expect(Object.values(snapshot())).to.include(before);
+  });
+
   it('keep the names, the authority and the old files when certificates are renewed', async () => {
     await cluster('init --hosts a,b,c --alt-names 10.0.0.9 --days 1');
     const before = snapshot();

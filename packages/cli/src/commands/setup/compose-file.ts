@@ -132,18 +132,24 @@ export class ComposeFile {
     if (this.#document.getIn(settingPath('node.id')) !== host.nodeId) {
       for (const setting of ['broker.rack', 'host.id']) copy.#document.deleteIn(settingPath(setting));
     }
-    const voters = hosts.filter(({ isController }) => isController);
     copy.#set('node.id', host.nodeId);
     copy.#set('process.roles', host.isController ? 'broker,controller' : 'broker');
-    copy.#set(
-      'controller.quorum.voters',
-      voters.map(({ nodeId, name }) => `${nodeId}@${name}:${PORTS.PEER}`).join(),
-    );
     copy.#set(
       'advertised.listeners',
       this.#get('advertised.listeners').replace(/\/\/[^:,]+:/g, `//${host.name}:`),
     );
-    return copy.#document.toString({ lineWidth: 0, flowCollectionPadding: false });
+    return copy.withVoters(hosts);
+  }
+
+  /** Returns the text of this file, with the controllers among `hosts` as the voters. */
+  withVoters(hosts: readonly Host[]): string {
+    const document = this.#document.clone();
+    const voters = hosts.filter(({ isController }) => isController);
+    document.setIn(
+      settingPath('controller.quorum.voters'),
+      voters.map(({ nodeId, name }) => `${nodeId}@${name}:${PORTS.PEER}`).join(),
+    );
+    return document.toString({ lineWidth: 0, flowCollectionPadding: false });
   }
 
   #get(setting: string): string {

@@ -1,5 +1,5 @@
-// Implements `tidemark cluster add-host` and `replace-host`. They only write the folder of the new host. The
-// other nodes learn of it when it starts, so they need neither new files nor a restart.
+// Implements `tidemark cluster add-host` and `replace-host`. They only write files in the cluster's folder. The
+// other nodes learn of the new host when it starts, so they need no restart.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CommandContext } from '../../command-context.ts';
@@ -63,13 +63,15 @@ export async function replaceHost(
     );
   }
   const host = { ...old.host, name: parseHostName(newName!, hostNames(files)) };
-  await writeHost(
-    options,
-    host,
-    old,
-    files.filter((file) => file !== old),
+  const peers = files.filter((file) => file !== old);
+  await writeHost(options, host, old, peers);
+  // A node that later starts with a new disk finds the cluster only through the voters in its file.
+  const hosts = files.map((file) => (file === old ? host : file.host));
+  const updated = Object.fromEntries(
+    host.isController ? peers.map((peer) => [composePath(peer.host), peer.withVoters(hosts)]) : [],
   );
-  const archived = archive(options.dir, [hostFolder(old.host)]);
+  const archived = archive(options.dir, [hostFolder(old.host), ...Object.keys(updated)]);
+  createFiles(options.dir, updated);
   return printNextSteps(
     context,
     [host],
