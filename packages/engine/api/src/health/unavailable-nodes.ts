@@ -123,9 +123,9 @@ export function brokenLinkReasons(inputs: HealthInputs): HealthReason[] {
     {
       severity: 'warning',
       what: 'broken-links',
-      detail: `the link is cut or congested ${named(links.map(([one, other]) => `between node ${one} and node ${other}`))}. Writes with acks=all wait until a follower that cannot reach its leader has left the in-sync replicas`,
+      detail: `the link is cut or congested ${named(links.map(([one, other]) => `between node ${one} and node ${other}`))}. Writes with acks=all wait until a follower that cannot reach its leader has left the in-sync replicas. Transactions, queues and delayed records stall while their partition is led on one side, and their coordinator is on the other`,
       remedy:
-        'check the firewall, routes, DNS and certificates for the PEER listeners in both directions; the logs of these nodes have the cause',
+        'check the firewall, routes, DNS and certificates for the PEER listeners in both directions; the logs of these nodes have the cause. If the repair takes time, stop one node of the link',
       command: 'tidemark cluster info -o wide',
     },
   ];
