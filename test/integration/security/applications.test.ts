@@ -9,7 +9,7 @@ import { expect } from 'chai';
 import { Kafka, logLevel } from 'kafkajs';
 import { connect, Producer, type Tidemark } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
-import { parseProperties } from '@tidemark/config';
+import { DEAD_LETTER_TOPIC_CONFIG, parseProperties } from '@tidemark/config';
 import { queueService, recordService } from '@tidemark/grpc';
 import type { ProcessJobsRequest, ProcessJobsResponseOutput } from '@tidemark/messages';
 import { temporaryFolder, TestStream } from '../../../packages/server/broker/test/harness.ts';
@@ -246,6 +246,22 @@ describe('app create', () => {
     for (const topic of ['first', 'second']) await tidemark.topic(topic).send(1);
   });
 
+  it('warns if a new user inherits the ACLs of a deleted one', async () => {
+    await create('reused --produce salaries');
+    await run('user delete reused -y');
+    expect(await run('app create reused --produce likes')).to.contain('existed before the user');
+  });
+
+  it('does not let a worker send its dead letters to another topic', async () => {
+    await run('topic create ledger');
+    const { brokers, config } = await create('worker --work tasks -p 1');
+    const admin = new Admin({ brokers, config });
+    cleanUp.push(() => admin.close());
+    const changes = { [DEAD_LETTER_TOPIC_CONFIG]: 'ledger' };
+    const altered = admin.configs.alter({ resource: { type: 'group', name: 'tasks' }, changes });
+    expect(await altered.catch(String)).to.contain(DEAD_LETTER_TOPIC_CONFIG);
+  });
+
   it('changes nothing in a dry run, or if the application would not work or get too much @extended', async () => {
     await run('topic create stream');
     await run('acl add --deny User:* --topic secret --operation all');
@@ -261,6 +277,7 @@ describe('app create', () => {
       'new --consume secret': 'denied by an ACL',
       'new --work stream': 'would become part of it',
       'new --work new --consume stream': 'belongs to the queue',
+      'tidemark-shop --consume stream': 'transactional IDs of the user shop',
       'new --group g': '--group needs --consume',
     })) {
       expect(await run(`app create ${line} --produce fresh`, 2)).to.contain(message);

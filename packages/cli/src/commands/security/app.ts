@@ -72,6 +72,7 @@ export async function createApp(
     }
     const listeners = await findPasswordListeners(admin);
     const [{ mechanism } = { mechanism: 'SCRAM-SHA-256' }] = await admin.security.describeCredentials([user]);
+    const earlierAcls = await admin.security.describeAcls({ principal: `User:${user}` });
     const { password, unenforced } = await setUpApplication(admin, application, plan, options.partitions);
     const login = { user, password, mechanism, authorityFile: authorityFile(cluster) };
     const { grpc, kafka } = listeners;
@@ -95,6 +96,12 @@ export async function createApp(
         ...connectionExamples(listeners, login, application),
       ]),
     );
+    // ACLs outlive their user, so these may be from another application that had this name.
+    if (password !== undefined && earlierAcls.length > 0) {
+      io.stderr.write(
+        `WARNING: ACLs for this name existed before the user, and apply too; review them with \`tidemark acl list --allow User:${user}\`\n`,
+      );
+    }
     if (unenforced) io.stderr.write(UNENFORCED_WARNING);
     if ((grpc ?? kafka) === undefined) {
       io.stderr.write(

@@ -75,7 +75,16 @@ function checkNames({ user, produce, consume, groups, addJobs, work }: Applicati
     if (isInternalTopic(topic))
       throw invalidInputError(`${topic} has the data of all users`, 'use `tidemark acl add` for it');
   }
-  for (const group of groups) requireName('group', group, deadLetterTopicName(''));
+  for (const group of groups) {
+    requireName('group', group, deadLetterTopicName(''));
+    const prefix = userTransactionPrefix('');
+    if (group.startsWith(prefix) && group !== prefix + user) {
+      throw invalidInputError(
+        `the group ${group} would get the transactional IDs of the user ${group.slice(prefix.length)}`,
+        `name a group that does not begin with ${prefix} with --group`,
+      );
+    }
+  }
   for (const queue of [...addJobs, ...work]) requireQueueName(queue);
 }
 
