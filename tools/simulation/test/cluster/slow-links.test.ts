@@ -1,6 +1,8 @@
 // Raft and the detection of failures on poor links, with the timeouts and message sizes of a server.
 import { expect } from 'chai';
+import type { BrokerId } from '@tidemark/core';
 import { defaultRaftLimits } from '@tidemark/raft';
+import { brokerCalls } from '@tidemark/replica';
 import { nodeFactoryFor } from '../../src/cluster/nodes/production-node.ts';
 import { clusterVariantOf } from '../../src/cluster/nodes/production-variant.ts';
 import type { SimHost } from '../../src/cluster/nodes/sim-host.ts';
@@ -11,6 +13,7 @@ import type { LinkQuality } from '../../src/ports/sim-network.ts';
 const BYTES_PER_MS = 30;
 const SETTING = Array.from({ length: 600 }, (_, partition) => `${partition}:1`).join();
 const TOPICS = 40;
+const UNUSED_KIND = 255;
 
 async function startCluster(retentionBytes = 1e9): Promise<SimWorld> {
   const variant = clusterVariantOf(1, scenarioForSeed(1).loads);
@@ -93,6 +96,45 @@ describe('a quorum on poor links @extended', () => {
     const world = await startCluster();
     setLinks(world, { bytesPerMs: BYTES_PER_MS });
     await expectNoFailover(world, () => createTopics(world, followerIn(world), 'large', TOPICS));
+  });
+
+  it('hears from a node that receives a large message, although the probes to it are lost', async () => {
+    const world = await startCluster();
+    const [sender, receiver] = world.hosts.filter((host) => host !== world.leader());
+    world.network.setLink(sender!.id, receiver!.id, { bytesPerMs: BYTES_PER_MS, lostLane: 'control' });
+    const { peerRequests, reachability } = metadataOn(sender!);
+    void peerRequests.call(receiver!.id, UNUSED_KIND, new Uint8Array(3_000 * BYTES_PER_MS), 5_000);
+    await world.clock.advance(2_500);
+    expect(reachability.silentNodes).to.deep.equal([]);
+    await world.clock.advance(2_500);
+    expect(reachability.silentNodes).to.deep.equal([receiver!.id]);
+  });
+
+  it('serves a repeated call between brokers that needs longer than its timeout to arrive', async () => {
+    const world = await startCluster();
+    const [calls] = world.hosts.map((host) => {
+      const { peerRequests: requests, image } = metadataOn(host);
+      return brokerCalls<Uint8Array, boolean>(
+        {
+          self: host.id as number as BrokerId,
+          clock: host.node!.serving!.env.clock,
+          requests,
+          image: () => image,
+        },
+        {
+          kind: UNUSED_KIND,
+          timeoutMs: 2_000,
+          request: { write: (writer, bytes) => writer.bytes(bytes), read: () => new Uint8Array() },
+          response: () => ({ write: () => undefined, read: () => true }),
+          handle: () => Promise.resolve(true),
+        },
+      );
+    });
+    setLinks(world, { bytesPerMs: BYTES_PER_MS });
+    const attempt = () =>
+      world.clock.settle(calls!.call(2 as BrokerId, new Uint8Array(2_500 * BYTES_PER_MS)));
+    expect(await attempt()).to.include({ error: 'REQUEST_TIMED_OUT' });
+    expect(await attempt()).to.equal(true);
   });
 
   it('keeps its leader and brokers for five minutes with a round trip of 80 ms and 1 % loss', async () => {

@@ -35,6 +35,8 @@ export interface ReachabilityOptions {
  * session timeout is not considered alive.
  */
 const PART_OF_SESSION = 1 / 3;
+/** A probe is overdue after this fraction of the timeout. */
+const OVERDUE_PART = 1 / 4;
 
 export class Reachability {
   readonly #options: ReachabilityOptions;
@@ -43,6 +45,8 @@ export class Reachability {
   readonly #unreachable: UnreachableBrokers;
   readonly #returnListeners = new Set<() => void>();
   readonly #excludedUntilMs = new Map<BrokerId, number>();
+  /** When each node that probes this one got its last response. */
+  readonly #respondedMs = new Map<NodeId, number>();
   #watched:
     | { readonly image: MetadataImage; readonly isActive: boolean; readonly leader: unknown }
     | undefined;
@@ -139,18 +143,28 @@ export class Reachability {
   /**
    * A part of a large message counts as a response to a probe, which may wait behind it. It also shows that the node
    * receives, because TCP stops sending without acknowledgements.
+   *
+   * It counts as a probe, too, because the message fills the link, on which the sender's probes are then lost.
    */
   messageArriving(from: NodeId): void {
     this.#failureDetector.onResponse(from);
+    const quietMs = this.#options.clock.monotonicMs() - (this.#respondedMs.get(from) ?? Infinity);
+    if (quietMs >= this.#timeoutMs * OVERDUE_PART) this.#respond(from);
+  }
+
+  #respond(to: NodeId): void {
+    const { clock, channel } = this.#options;
+    this.#respondedMs.set(to, clock.monotonicMs());
+    channel.sendPrefixed(to, encodeReachabilityMessage({ type: 'response' }));
   }
 
   #receive(from: NodeId, payload: Uint8Array): void {
     const message = decodeReachabilityMessage(payload);
     if (message === undefined) return;
-    const { clock, channel } = this.#options;
+    const { clock } = this.#options;
     switch (message.type) {
       case 'probe':
-        channel.sendPrefixed(from, encodeReachabilityMessage({ type: 'response' }));
+        this.#respond(from);
         return;
       case 'response':
         this.#failureDetector.onResponse(from);

@@ -19,6 +19,7 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import type { PeerRequests } from '@tidemark/quorum';
+import { withGrowingTimeouts } from './growing-timeouts.ts';
 
 /** What a part of a broker needs to call other brokers. */
 export interface CallContext {
@@ -32,7 +33,7 @@ export interface CallContext {
 export interface CallKind<Request, Response> {
   /** A number from `requestKinds`. */
   readonly kind: number;
-  /** How long to wait for another broker, in ms. */
+  /** How long to wait for another broker, in ms. A large request can get more time (`growing-timeouts.ts`). */
   readonly timeoutMs: number;
   readonly request: FieldCodec<Request>;
   readonly response: (request: Request) => FieldCodec<Response>;
@@ -93,15 +94,16 @@ export function brokerCalls<Request, Response>(
     if (isFailure(result)) throw TidemarkError.from(result);
     return encode(response(request), result);
   });
+  const peers = withGrowingTimeouts(requests, clock);
   const callSelf = async (request: Request) => handle(request, timeoutMs);
   return new BrokerCalls(context, (to, request) =>
-    to === self ? callSelf(request) : callPeer(requests, call, to, request),
+    to === self ? callSelf(request) : callPeer(peers, call, to, request),
   );
 }
 
 /** Calls another broker. The caller need not serve this kind of request. */
 export async function callPeer<Request, Response>(
-  requests: CallContext['requests'],
+  requests: Pick<PeerRequests, 'call'>,
   { kind, timeoutMs, request: codec, response }: Omit<CallKind<Request, Response>, 'handle'>,
   to: BrokerId,
   request: Request,
