@@ -31,9 +31,13 @@ interface Doubt extends MemberPartition {
   sentEpoch?: number | undefined;
 }
 
+/** An application may never acknowledge a job whose lock it has lost. Beyond this number, the oldest are forgotten. */
+const MAX_OVERDUE = 2_000;
+
 export class LockInventories {
   readonly #options: LockInventoriesOptions;
   readonly #doubts = new Map<string, Doubt>();
+  readonly #overdue = new Set<LockedRecords>();
   readonly #timer: DeadlineTimer;
   #isClosed = false;
 
@@ -60,6 +64,17 @@ export class LockInventories {
       backoff: new LeaderBackoff(),
     });
     this.#timer.setAt(this.#options.clock.monotonicMs());
+  }
+
+  /** The jobs that still run, although this member has given up their locks. */
+  get overdue(): readonly LockedRecords[] {
+    return [...this.#overdue].filter(({ hasResult }) => hasResult !== true);
+  }
+
+  /** The lock may last longer at the next leader. If an inventory released it, the late result would not count. */
+  lockLost(records: LockedRecords): void {
+    const [oldest] = this.#overdue.add(records);
+    if (this.#overdue.size > MAX_OVERDUE) this.#overdue.delete(oldest!);
   }
 
   isDue({ topic, partition }: TopicPartition): boolean {

@@ -176,6 +176,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       },
       onEnd: (job) => {
         this.#open.delete(job);
+        if (job.locked.hasResult !== true) this.#fetcher.inventories.lockLost(job.locked);
         this.#fetcher.jobEnded();
       },
     };

@@ -219,7 +219,7 @@ export class ShareFetcher<K, V> {
   #held({ topicId, partition }: MemberPartition): HeldRange[] {
     const { acknowledger, offsetsInProgress } = this.#options;
     const unread = [...this.#deliveries].flatMap((delivery) => delivery.unread);
-    return [...unread, ...this.#starts.kept, ...acknowledger.unsettled]
+    return [...unread, ...this.#starts.kept, ...acknowledger.unsettled, ...this.inventories.overdue]
       .filter((records) => records.topicId === topicId && records.partition === partition)
       .map(({ firstOffset, lastOffset }) => ({ firstOffset, lastOffset }))
       .concat(

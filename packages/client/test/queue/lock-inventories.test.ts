@@ -8,7 +8,7 @@ import { batchOf } from '../batches.ts';
 import { quiet, seededRandom, TestClock } from '../fakes/test-clock.ts';
 
 describe('the inventory of a share consumer', () => {
-  it('lists prefetched, acknowledged and running records, and precedes the next fetch', async () => {
+  it('lists prefetched, acknowledged, overdue and running records, and precedes the next fetch', async () => {
     const at = { topic: 'jobs', topicId: 'id', partition: 0 };
     const range = (offset: number) => ({ firstOffset: offset, lastOffset: offset });
     const results = [{ ...at, acquired: [{ ...range(0), deliveryCount: 1 }], batches: batchOf(['a']) }];
@@ -47,8 +47,10 @@ describe('the inventory of a share consumer', () => {
       offsetsInProgress: () => [7],
       onUpdate: () => undefined,
     } as unknown as ShareFetcherOptions<Uint8Array, Uint8Array>);
+    const lock = { memberId: 'me', deliveryCount: 1, deliveryLimit: 5, lockMs: 1, lockedUntilMs: 0 };
+    fetcher.inventories.lockLost({ ...at, ...range(9), ...lock });
     fetcher.assign('me', [at]);
     await quiet();
-    expect(sent.at(-1)).to.deep.equal({ leaderEpoch: 1, held: [0, 5, 7].map(range) });
+    expect(sent.at(-1)).to.deep.equal({ leaderEpoch: 1, held: [0, 5, 9, 7].map(range) });
   });
 });

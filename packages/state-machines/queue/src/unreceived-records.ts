@@ -16,7 +16,7 @@ export function unreceivedRecords(
 ): readonly AcquiredRange[] {
   const inherited: AcquiredRange[] = [];
   for (const { id, ranges, isInherited, deadlineMs } of locks.ofMember(member)) {
-    // A member omits a job whose lock has expired, but can still acknowledge it late. A release would prevent that.
+    // An expired lock makes its record a suspect, and allows a late acknowledgement. A release would prevent both.
     if (!isInherited || deadlineMs <= nowMs) continue;
     for (let at = 0; at < ranges.length; at += 2) {
       states.eachRun(ranges[at]!, ranges[at + 1]!, ({ first, last, state, hold, count, marks }) => {
