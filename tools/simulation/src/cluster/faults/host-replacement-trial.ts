@@ -49,8 +49,13 @@ export class HostReplacementTrial {
       await clock.advance(OUTAGE_MS);
     }
     network.heal();
+    // The first exit is that of the process that was cut off, and the second one follows a restart.
+    await this.#refuse(old, successor);
     await this.#refuse(old, successor);
 
+    // Without the old host's claims, only the metadata shows that its address is outdated.
+    if (!this.#prng.chance(3)) for (const { machine } of others) network.block(old.machine, machine);
+    for (const host of others) host.end('kill');
     this.#restartSome();
     await this.#until('restarted nodes to be ready', () => hosts.every(isReady));
     this.#checkOwner(successor);
