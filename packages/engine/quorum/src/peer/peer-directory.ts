@@ -88,7 +88,7 @@ export class PeerDirectory {
   }
 
   addressOf(node: NodeId): PeerEndpoint | undefined {
-    const endpoint = this.#routes.get(node) ?? this.#latest.get(node);
+    const endpoint = (this.hasRoute(node) ? this.#routes : this.#latest).get(node);
     if (endpoint !== undefined) return endpoint;
     const { voter, broker } = this.#hosts(node);
     return (voter ?? broker)?.endpoint ?? this.#configured.get(node);
@@ -98,8 +98,11 @@ export class PeerDirectory {
     return this.#hintedLeader;
   }
 
+  /** Only voters keep their former addresses. So a broker that was removed from them is reached like any other. */
   hasRoute(node: NodeId): boolean {
-    return this.#routes.has(node);
+    if (!this.#routes.has(node)) return false;
+    const { voter, broker } = this.#hosts(node);
+    return voter !== undefined || broker === undefined;
   }
 
   /** The configured address of a node, if it has moved away from there. */
