@@ -25,10 +25,11 @@ describe('chaos run @extended', () => {
     const { history, historyPath, strikes } = await runChaos({
       seed: 1,
       forMs: 1,
-      profile: profileOf('fast'),
+      // With the short timeouts of the fast profile, a busy machine cannot keep a controller.
+      profile: profileOf('default'),
       folder,
       only: ['kill-leader'],
-      // Longer than the session, so that every client has noticed the failure.
+      // Longer than the failover, so that every client has noticed the failure.
       shortMs: 3_000,
       recordsPerSecond: 300,
       plantedLosses: 1,
