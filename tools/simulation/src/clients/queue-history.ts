@@ -21,6 +21,8 @@ interface Lock {
   readonly memberId: string;
   readonly deliveryCount: number;
   untilMs: number;
+  /** The member's handler runs, which its broker may not know yet. */
+  isRunning?: boolean;
 }
 
 interface Job {
@@ -132,6 +134,14 @@ export class QueueHistory implements RequestObserver {
     this.#each(acknowledgement.partitions, (job) => events.set(job, ++job.events));
     return (response) =>
       this.#onResponse(acknowledgement, atMs, events, response as ShareAcknowledgeResponseOutput);
+  }
+
+  /** A handler has started. Until the returned function is called, no inventory may release its record. */
+  running(partition: number, offset: number): () => void {
+    const { lock } = this.#job(partition, offset);
+    if (lock === undefined) return () => undefined;
+    lock.isRunning = true;
+    return () => void (lock.isRunning = false);
   }
 
   /** A dead letter was read. `value` is null if it has no content. */
@@ -325,7 +335,7 @@ export class QueueHistory implements RequestObserver {
         const isHeld = inventory.held.some(
           ({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset,
         );
-        if (isStarted || isHeld) continue;
+        if (isStarted || isHeld || lock.isRunning === true) continue;
         released.add(lock.deliveryCount);
         job.lock = undefined;
       }

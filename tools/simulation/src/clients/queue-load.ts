@@ -238,6 +238,7 @@ export class QueueLoad {
       groupId: GROUP,
       topic: JOBS,
       hasShortJobs,
+      history: this.#history,
       starters: this.#starters,
       faultsStopped: () => this.#faultsStopped,
     };

@@ -5,12 +5,14 @@ import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { type ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
+import type { QueueHistory } from './queue-history.ts';
 
 export interface QueueWorkerOptions {
   readonly name: string;
   readonly groupId: string;
   readonly topic: string;
   readonly hasShortJobs: boolean;
+  readonly history: Pick<QueueHistory, 'running'>;
   /** By the position of a record: the worker that has last started it. All workers of the group share it. */
   readonly starters: Map<string, string>;
   /** All further jobs succeed. */
@@ -86,7 +88,7 @@ export class QueueWorker {
 
   async #work(job: ShareRecord<Uint8Array, string>): Promise<void> {
     const prng = this.#prng;
-    const { starters } = this.#options;
+    const { history, starters } = this.#options;
     const position = `${job.record.partition} ${job.record.offset}`;
     // A job that another worker has had often takes long, so that a late result of that worker meets the new lock.
     const isTakenOver = (starters.get(position) ?? this.name) !== this.name;
@@ -94,7 +96,9 @@ export class QueueWorker {
     // Long jobs end with the other faults. Otherwise, a single worker might not finish its backlog within the recovery time.
     const isLong = prng.chance(isTakenOver ? 2 : 20) && !this.#options.faultsStopped();
     const usualMs = this.#options.hasShortJobs ? 3 : 30;
+    const ended = history.running(job.record.partition, job.record.offset);
     await this.#process.pause(prng.below(isLong ? LONG_JOB_MS : usualMs));
+    ended();
     if (this.#options.faultsStopped()) return;
     switch (prng.below(16)) {
       case 0:

@@ -61,6 +61,22 @@ describe('QueueHistory with two records of the same key', () => {
     expect(found).deep.equal(['delivery-not-counted']);
   });
 
+  it('lets an inventory release a record, unless its handler runs', () => {
+    const acquired = [{ firstOffset: 0, lastOffset: 0, deliveryCount: 1 }];
+    const lock = () =>
+      send('ShareFetch', {}, { lockDurationMs: 60_000, results: [{ ...address, acquired }] })();
+    const partitions = [{ ...address, acknowledgements: [], inventory: { held: [] } }];
+    const omit = () => send('ShareAcknowledge', { partitions }, { results: [] })();
+    lock();
+    omit();
+    lock();
+    expect(found).deep.equal([]);
+    history.running(0, 0);
+    omit();
+    lock();
+    expect(found).deep.equal(['record-locked-twice']);
+  });
+
   it('accepts that the lock of the last attempt of the first one has expired', () => {
     say('START', 0, 4);
     fetch(1, 1)();
