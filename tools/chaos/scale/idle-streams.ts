@@ -68,7 +68,11 @@ async function run({
     ...COMPOSE_NODE,
     hasHttp: true,
     nodes: IDS.map((id) => ({ id })),
-    nodeOptions: [...COMPOSE_NODE.nodeOptions, '--expose-gc', `--import=${COLLECT_GARBAGE}`],
+    nodeOptions: [
+      ...COMPOSE_NODE.nodeOptions,
+      '--disable-warning=ExperimentalWarning',
+      `--import=${COLLECT_GARBAGE}`,
+    ],
   });
   const topic = (at: number): string => `topic-${at % topics}`;
   const queue = (at: number): string => `queue-${at % topics}`;

@@ -101,7 +101,7 @@ export async function startSoakCluster({ folder, signal }: RunContext): Promise<
       'super.users': 'User:CN=operator,O=Test',
     },
     nodeOptions: [
-      '--expose-gc',
+      '--disable-warning=ExperimentalWarning',
       `--import=${new URL('collect-garbage.js', import.meta.url).href}`,
       '--heapsnapshot-signal=SIGUSR2',
     ],
