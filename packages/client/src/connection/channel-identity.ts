@@ -47,7 +47,7 @@ function channelLogin(
       'a token is set, but would not be sent; set security.protocol=SASL_SSL and sasl.mechanism=OAUTHBEARER';
     throw new TidemarkError('INVALID_CONFIG', text);
   }
-  return mechanism === undefined ? {} : { login: { mechanism, ...saslLogin(config as never) } };
+  return mechanism === undefined ? {} : { login: { mechanism, ...saslLogin(config) } };
 }
 
 function openTokenFile(file: string): TokenProvider {
