@@ -11,6 +11,9 @@ const MIB = 1024 * 1024;
 const NEW_BUFFER_BYTES = 24 * MIB;
 const POLL_MS = 10;
 const MAX_IDLE_POLLS = 200;
+/** Polling costs over 1 % of a core, so it ends early if the buffers grow as little as those of an idle server. */
+const QUIET_POLLS = 10;
+const QUIET_BYTES = MIB / 4;
 /** While full collections are closer than this, the heap and its buffers may grow by at least the headroom. */
 const BUSY_INTERVAL_MS = 60_000;
 const BUSY_HEADROOM_BYTES = 96 * MIB;
@@ -54,10 +57,11 @@ class BufferWatch {
   #poll(): void {
     const bytes = bufferBytes();
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
-    if (bytes - this.#lowestBytes >= NEW_BUFFER_BYTES) {
+    const grownBytes = bytes - this.#lowestBytes;
+    if (grownBytes >= NEW_BUFFER_BYTES) {
       (this.#collect ??= exposeCollector())({ type: 'minor' });
       this.start();
-    } else if (++this.#idlePolls >= MAX_IDLE_POLLS) {
+    } else if (++this.#idlePolls >= (grownBytes < QUIET_BYTES ? QUIET_POLLS : MAX_IDLE_POLLS)) {
       clearInterval(this.#timer);
       this.#timer = undefined;
     }
