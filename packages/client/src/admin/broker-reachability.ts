@@ -1,10 +1,9 @@
 // Checks that this client reaches each running broker at its advertised address. The nodes cannot check that,
 // because the client may be in another network.
-import { hostAndPort } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { clusterService } from '@tidemark/grpc';
 import type { Connection } from '../connection/transport.ts';
-import type { BrokerInfo } from '../metadata/cluster-info.ts';
+import { brokerAddress } from '../metadata/broker-addresses.ts';
 import type { AdminContext } from './admin-context.ts';
 import { callAllBrokers } from './call-all-brokers.ts';
 import type { ClusterHealth } from './quorum-types.ts';
@@ -14,8 +13,6 @@ const TIMEOUT_MS = 5_000;
 const SEARCH_TIMEOUT_MS = 1_000;
 /** A load balancer that chooses among three brokers at random is missed once in 177,000 times. */
 const BALANCER_CALLS = 12;
-
-const address = ({ host, port }: BrokerInfo): string => hostAndPort(host, port);
 
 export async function checkReachability(
   { wiring: { connections }, any }: AdminContext,
@@ -36,7 +33,7 @@ export async function checkReachability(
       throw new TidemarkError('BROKER_NOT_AVAILABLE', `a node of the cluster ${clusterId} listens there`);
     if (nodeId !== brokerId) throw new TidemarkError('BROKER_NOT_AVAILABLE', `node ${nodeId} listens there`);
   });
-  const isShared = new Set([...brokers.values()].map(address)).size === 1;
+  const isShared = new Set([...brokers.values()].map(brokerAddress)).size === 1;
   if (failed.length > 0 && (failed.length === brokers.size || isShared)) {
     const entry =
       connections.bootstrap.find((each) => connections.hasResponded(each)) ?? connections.bootstrap[0]!;
@@ -55,7 +52,7 @@ export async function checkReachability(
     reasons: failed.map(({ brokerId, error }) => ({
       severity: 'critical',
       what: 'unreachable-brokers',
-      detail: `broker ${brokerId} runs, but this client cannot use its advertised address ${address(brokers.get(brokerId)!)}: ${error.message}`,
+      detail: `broker ${brokerId} runs, but this client cannot use its advertised address ${brokerAddress(brokers.get(brokerId)!)}: ${error.message}`,
       remedy: `correct advertised.listeners of broker ${brokerId}; if the address is right, check DNS, the firewall and the certificate from this machine`,
       command: 'tidemark cluster info -o wide',
     })),
