@@ -10,7 +10,7 @@ export interface ConnectionObserver {
   readonly clock: Clock;
   /** The connection has its first open call. This function must not abort it synchronously. */
   onBusy(connection: AbortableConnection): void;
-  /** Its last call has ended. */
+  /** The last open call of the connection has ended. */
   onIdle(connection: AbortableConnection): void;
 }
 

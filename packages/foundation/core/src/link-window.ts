@@ -12,7 +12,7 @@ const IDLE_MS = 1_000;
 interface Flight {
   readonly position: number;
   readonly bytes: number;
-  /** Its own bytes, and those that were ahead of it. */
+  /** All bytes that were in flight when this message was sent, including the message. */
   readonly totalBytes: number;
   readonly sentMs: number;
 }

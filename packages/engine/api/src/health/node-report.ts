@@ -54,7 +54,7 @@ export type SlowFollower = CodecValue<typeof slowFollowerCodec>;
 export const nodeReportCodec = struct({
   nodeId: wholeNumber,
   wallMs: wholeNumber,
-  /** The nodes that have responded to a ping, and those that have not. */
+  /** Each other node is in `reached` if it has responded to a ping, and otherwise in `unreached`. */
   reached: listOf(wholeNumber),
   unreached: listOf(wholeNumber),
   probes: listOf(struct({ nodeId: wholeNumber, listener: text, result: probeCodec })),

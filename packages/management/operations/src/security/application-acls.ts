@@ -17,7 +17,7 @@ export interface Application {
   readonly groups: readonly string[];
   /** The queues to which it adds jobs. */
   readonly addJobs: readonly string[];
-  /** Those of `addJobs` to which it also adds flows. The broker requires `read` for their children. */
+  /** The queues in `addJobs` that also get flows. The broker requires `read` for the children of a flow. */
   readonly addFlows: readonly string[];
   /** The queues whose jobs it runs. */
   readonly work: readonly string[];

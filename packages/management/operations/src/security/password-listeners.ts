@@ -13,7 +13,7 @@ import { TidemarkError } from '@tidemark/core';
 
 export interface PasswordListener {
   readonly protocol: SecurityProtocol;
-  /** `host:port` of each broker, including those that are down at the moment. */
+  /** `host:port` of each broker, even if it is down at the moment. */
   readonly addresses: readonly string[];
 }
 

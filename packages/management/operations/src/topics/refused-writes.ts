@@ -4,7 +4,7 @@ import { requiredInSyncReplicas } from '@tidemark/client/internal';
 
 export interface RefusedWrites {
   readonly partitionCount: number;
-  /** Of the first such partition. */
+  /** Why the first affected partition refuses writes. */
   readonly cause: string;
 }
 

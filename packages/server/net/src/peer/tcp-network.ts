@@ -182,7 +182,7 @@ export class TcpNetwork implements Network {
       hosts: this.#hosts,
       // Fetch sessions have already collected their messages for a turn.
       schedule: lane === 'bulk' ? (own) => process.nextTick(() => own.flush()) : this.#schedule,
-      // A refusal at another address says nothing about the process that has the node's ID.
+      // A refused connection to another address says nothing about the process that has the node's ID.
       onRefused: lane === 'direct' ? () => undefined : () => this.#refusalListener?.(to),
     });
     this.#links[lane].set(to, link);

@@ -54,7 +54,7 @@ const RESTART_MS = 100;
 
 export class SimHost {
   readonly id: NodeId;
-  /** Its number in the simulated network. */
+  /** The number of this host in the simulated network. */
   readonly machine: NodeId;
   readonly endpoint: PeerEndpoint;
   /** How often the cluster has made a process exit. */
