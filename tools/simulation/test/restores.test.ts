@@ -1,4 +1,9 @@
 import { expect } from 'chai';
+import { SimPrng } from '../src/ports/sim-prng.ts';
+import { FinalAudit } from '../src/restores/final-audit.ts';
+import { RestoreSteps } from '../src/restores/restore-steps.ts';
+import { RestoreWorld } from '../src/restores/restore-world.ts';
+import { RestoreCommands } from '../src/restores/restore-commands.ts';
 import { runRestores } from '../src/restores/restore-run.ts';
 import type { RestoreScenario, StepKind } from '../src/restores/restore-options.ts';
 
@@ -44,6 +49,29 @@ describe('simulated clusters that share a bucket', () => {
       expect(work.records).to.be.above(5);
     });
   }
+
+  it('leave a deleted topic to its copy in another cluster, until the operator has removed both', async () => {
+    const world = new RestoreWorld(scenarioOf(1, []));
+    const [{ bucket }, prng] = [world.contents, new SimPrng(1)];
+    const steps = new RestoreSteps(world, prng);
+    await steps.begin();
+    await steps.take({ kind: 'write', seed: 1, pauseMs: 700 });
+    const [source, copy] = [world.sites[0]!, world.startSite('copy', prng)];
+    const { prefix } = source.partitions[0]!.remote!;
+    await new RestoreCommands(world, copy, prng).restore(prefix, 't', false);
+    await world.clock.advance(700);
+
+    for (const { history } of source.partitions) history.release(() => true);
+    await world.clock.settle(source.submit({ type: 'deleteTopics', topics: [{ name: 't' }] }));
+    await new FinalAudit(world).run();
+    expect(world.violations.first?.what).to.equal(undefined);
+    expect(bucket.keys(`${prefix}0/segments/`)).not.to.deep.equal([]);
+
+    copy.crash('lost');
+    for (const key of bucket.keys('copy/')) bucket.delete(key);
+    await new RestoreCommands(world, source, prng).deleteDoubtful('t');
+    expect(bucket.keys(prefix)).to.deep.equal([]);
+  });
 
   it('produce the same trace for the same seed @extended', async () => {
     const [first, second] = [await runRestores(3), await runRestores(3)];

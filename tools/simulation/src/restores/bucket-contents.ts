@@ -14,10 +14,11 @@ export const isConflictMarker = (key: string): boolean => key.endsWith('/commits
 
 export class BucketContents {
   readonly bucket: SimBucket;
-  /** These three also keep deleted objects. */
+  /** These maps also keep deleted objects. */
   readonly #values = new Map<string, readonly string[]>();
   readonly #segments = new Map<string, Set<string>>();
   readonly #extents = new Map<string, readonly Extent[]>();
+  readonly #borrowedPrefixes = new Map<string, readonly string[]>();
 
   constructor(bucket: SimBucket) {
     this.bucket = bucket;
@@ -26,7 +27,11 @@ export class BucketContents {
   /** Call it after each PUT. */
   stored(key: string): void {
     const bytes = this.bucket.get(key)!;
-    if (key.includes('/manifests/')) this.#extents.set(key, decodeObject(manifestCodec, bytes).extents);
+    if (key.includes('/manifests/')) {
+      const { extents, topic } = decodeObject(manifestCodec, bytes);
+      this.#extents.set(key, extents);
+      this.#borrowedPrefixes.set(key, topic.borrowedPrefixes);
+    }
     if (key.includes('/pages/')) this.#extents.set(key, decodeObject(pageCodec, bytes));
     if (!key.includes('/segments/')) return;
     const values = Buffer.from(bytes).toString('latin1').match(VALUE) ?? [];
@@ -36,6 +41,12 @@ export class BucketContents {
 
   exists(key: string): boolean {
     return this.bucket.get(key) !== undefined;
+  }
+
+  /** Whether the object is a manifest of a topic that was restored from `prefix` under the same name. */
+  isManifestOfCopy(key: string, prefix: string): boolean {
+    const hasSameName = key.split('/')[1] === prefix.split('/')[1];
+    return hasSameName && this.#borrowedPrefixes.get(key)?.includes(prefix) === true;
   }
 
   /** Empty unless the object is a segment. */

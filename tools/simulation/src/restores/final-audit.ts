@@ -1,6 +1,8 @@
 // What must hold some time after the last step, when all sites run with a working store. A partition with one history must work, and
 // repair what it can. Any other partition must either work or report a problem.
 
+import { borrowedPrefixesOf } from '@tidemark/controller';
+import { isFailure } from '@tidemark/core';
 import { parseObjectKey, markerKey, takeOverCommits } from '@tidemark/tiering';
 import { HEALING_MS } from '../cluster/run-seed.ts';
 import { isConflictMarker, isMarker, partitionFolderOf, prefixOf } from './bucket-contents.ts';
@@ -8,7 +10,7 @@ import { fetchAndCheck } from './partition-clients.ts';
 import type { AcknowledgedRecord } from './partition-history.ts';
 import { CLEANUP_DELAY_MS } from './restore-options.ts';
 import type { RestoreWorld } from './restore-world.ts';
-import { leaderOf, type SitePartition } from './site.ts';
+import { leaderOf, type Site, type SitePartition } from './site.ts';
 
 const POLL_MS = 250;
 const READ_ATTEMPTS = 20;
@@ -38,6 +40,28 @@ export class FinalAudit {
       violations.report(this.#missing === undefined ? 'removed-record-kept' : 'liveness', what);
     }
     for (const partition of sites.flatMap(({ partitions }) => partitions)) await this.#readAll(partition);
+    for (const site of sites) if (violations.first === undefined) await this.#checkLeftToCopies(site);
+  }
+
+  /** The operator must be able to find the objects that a deleted topic has left to a copy, also after restarts. */
+  async #checkLeftToCopies(site: Site): Promise<void> {
+    const { checks, clock, contents, violations } = this.#world;
+    for (const { topicPrefix: prefix } of site.retired.values()) {
+      const isKept = checks.isLeftToCopy(site, prefix) && contents.bucket.keys(prefix).length > 0;
+      const isRestoredAgain = site.partitions.some(
+        ({ remote }) => remote && [...remote.adoptedPrefixes, ...borrowedPrefixesOf(remote)].includes(prefix),
+      );
+      if (!isKept || isRestoredAgain) continue;
+      const request = { storedTopic: prefix.split('/')[1]!, deleteIds: [] };
+      const listing = await clock.settle(
+        site.brokers[0]!.restores.resolveDoubtfulObjects('id', request, HEALING_MS),
+      );
+      if (isFailure(listing) || listing?.folders.some((each) => each.prefix === prefix) !== true)
+        violations.report(
+          'removed-record-kept',
+          `${site.name} keeps ${prefix}, but does not list it as doubtful`,
+        );
+    }
   }
 
   get #missing(): string | undefined {
@@ -94,9 +118,11 @@ export class FinalAudit {
           .at(-1)!;
         return keys.some((key) => isConflictMarker(key) && keys.includes(key.replace(/[^/]+$/, takeOver)));
       };
+      const leftToCopies = [...site.retired.keys()].filter((prefix) => checks.isLeftToCopy(site, prefix));
       const leftover = keys.find((key) => {
         const prefix = prefixOf(key);
         if (!site.owned.has(prefix) || !checks.hasOneHistory(prefix) || listed.has(key)) return false;
+        if (leftToCopies.includes(prefix)) return false;
         return !(isMarker(key) && markers.delete(partitionFolderOf(key))) && !isKeptForSource(prefix);
       });
       if (leftover !== undefined) return `the removal of ${leftover}`;

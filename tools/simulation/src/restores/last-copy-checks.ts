@@ -74,6 +74,11 @@ export class LastCopyChecks {
     );
   }
 
+  /** Whether the site has finished the deletion of a topic, and has left `prefix` to a copy in another cluster. */
+  isLeftToCopy(site: Site, prefix: string): boolean {
+    return !site.image.retiredPrefixes().includes(prefix) && this.#copyManifests(site, prefix).length > 0;
+  }
+
   /** Call it often, and before the volumes are copied. */
   observe(): void {
     for (const site of this.sites.filter(({ state }) => state !== 'lost')) {
@@ -108,8 +113,14 @@ export class LastCopyChecks {
     for (const partition of partitions) {
       const { site, name, history, manifest, remote } = partition;
       if (remote === undefined) continue;
-      // The owner of a borrowed prefix does not know its readers.
-      if (site !== deleter && borrowedPrefixesOf(remote).includes(prefixOf(key))) continue;
+      if (site !== deleter && borrowedPrefixesOf(remote).includes(prefixOf(key))) {
+        if (this.#mustSpareCopy(deleter, prefixOf(key), remote.prefix, sentMs))
+          this.#report(
+            'last-copy-deleted',
+            `${deleter.name} deleted ${key} with its topic, but ${name} borrows it`,
+          );
+        continue;
+      }
       const needed = history.kept.find(
         ({ value, offset }) =>
           offset < history.diskStart && this.#contents.pathTo(value, manifest)?.includes(key),
@@ -120,6 +131,33 @@ export class LastCopyChecks {
         `${deleter.name} deleted ${key}, which ${name} needs for offset ${needed.offset}`,
       );
     }
+  }
+
+  /** The manifests by which other clusters have shown, since `site` deleted a topic, that they have a copy of it. */
+  #copyManifests(site: Site, prefix: string): readonly Put[] {
+    const retired = site.retired.get(prefix);
+    if (retired === undefined) return [];
+    return this.#puts.filter(
+      ({ key }) =>
+        this.#contents.isManifestOfCopy(key, retired.topicPrefix) &&
+        !site.owned.has(prefixOf(key)) &&
+        (this.#deletedMs.get(key) ?? Infinity) > retired.atMs,
+    );
+  }
+
+  /**
+   * Retention ignores the copies of a topic. The removal of a deleted topic, which begins after the cleanup
+   * delay, must spare a copy that had a manifest at the deletion, unless an outsider has damaged that copy.
+   */
+  #mustSpareCopy(deleter: Site, prefix: string, copyPrefix: string, sentMs: number): boolean {
+    const deletedMs = deleter.retired.get(prefix)?.atMs ?? Infinity;
+    return (
+      sentMs >= deletedMs + CLEANUP_DELAY_MS &&
+      !this.lostKeys.some((key) => key.startsWith(copyPrefix)) &&
+      this.#copyManifests(deleter, prefix).some(
+        ({ key, atMs }) => key.startsWith(copyPrefix) && atMs < deletedMs,
+      )
+    );
   }
 
   /** The race in which a site is down or cut off during the cleanup delay of another one, and has left no marker since they parted. */

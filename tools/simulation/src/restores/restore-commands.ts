@@ -26,11 +26,11 @@ export class RestoreCommands {
   }
 
   /** The new topic must keep the acknowledged records that its first manifests list. */
-  async restore(prefix: string, topic: string): Promise<void> {
+  async restore(prefix: string, topic: string, takeOver = this.#prng.chance(3)): Promise<void> {
     const { contents, checks } = this.#world;
     const prng = this.#prng;
     const options = {
-      takeOver: prng.chance(3),
+      takeOver,
       allowIncomplete: prng.chance(2),
       finishUploads: prng.chance(2),
     };

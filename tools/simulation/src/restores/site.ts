@@ -67,6 +67,8 @@ export class Site {
   readonly topics: Map<string, readonly PartitionHistory[]>;
   /** Each prefix that the site has owned, and since when. For a copy, that is the time of its backup. */
   readonly owned = new Map<string, number>();
+  /** For each own or adopted prefix of a deleted topic: the topic's own prefix, and the time of the deletion. */
+  readonly retired = new Map<string, { readonly topicPrefix: string; readonly atMs: number }>();
   /** The newest one of the controller. */
   image = MetadataImage.empty();
   /** A paused site is down, but returns. */
@@ -216,6 +218,9 @@ export class Site {
     const prefixes = remotes.flatMap(({ prefix, adoptedPrefixes }) => [prefix, ...adoptedPrefixes]);
     for (const prefix of [...prefixes, ...image.retiredPrefixes()])
       if (!this.owned.has(prefix)) this.owned.set(prefix, sinceMs);
+    for (const { prefix: topicPrefix, adoptedPrefixes } of image.retiredTopics())
+      for (const prefix of [topicPrefix, ...adoptedPrefixes])
+        if (!this.retired.has(prefix)) this.retired.set(prefix, { topicPrefix, atMs: sinceMs });
   }
 }
 
