@@ -107,6 +107,8 @@ export const layers = {
       'record',
       'controller',
       'group',
+      'transaction',
+      'queue',
       'schedule',
       'async',
       'quorum',

@@ -3,7 +3,7 @@
 import type { Sleeper } from '@tidemark/async';
 import type { BrokerConfig } from '@tidemark/config';
 import type { ScheduleForwarder, TransactionCoordinator } from '@tidemark/coordinators';
-import type { Cipher } from '@tidemark/core';
+import type { Cipher, TopicId } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type { CallContext, ReplicaManager } from '@tidemark/replica';
 import type { RemoteLogManager, RestoreContext, TieredStorageSettings } from '@tidemark/tiering';
@@ -22,6 +22,8 @@ export interface BackupOptions extends RestoreContext {
   readonly remoteLogs: Pick<RemoteLogManager, 'uploadBelow' | 'uploadQuota'>;
   readonly transactions: Pick<TransactionCoordinator, 'list'>;
   readonly scheduleForwarder: Pick<ScheduleForwarder, 'neededFrom'>;
+  /** Returns `awaitedLogs` of a cut for an event log that this broker leads. */
+  readonly awaitedLogs: (logId: TopicId) => readonly TopicId[] | undefined;
   readonly onError: (cause: unknown, doing: string) => void;
   readonly onFatal: (cause: unknown) => void;
 }

@@ -1,5 +1,5 @@
 // The objects of a backup. The manifest is written last, and describes one moment of the cluster. State objects have the records of the internal topics.
-// A backup stores only facts. What follows from them is decided by the version that restores it.
+// Only the parts that depend on an offline partition have an earlier moment.
 
 import {
   byteString,
@@ -12,43 +12,89 @@ import {
   text,
   uuid,
   type CodecValue,
+  type FieldCodec,
+  type FieldsOf,
 } from '@tidemark/codec';
-import { imageEntriesCodec, internalBatchCodec, openTransactionCodec } from '@tidemark/controller';
+import { imageEntriesCodec, internalBatchCodec } from '@tidemark/controller';
 import {
   OFFSETS_TOPIC,
   SCHEDULES_TOPIC,
   SHARE_STATE_TOPIC,
+  TRANSACTIONS_TOPIC,
+  partitionName,
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
 
 export const MANIFEST_NAME = 'manifest';
 
-/** The internal topics that are stored. Transactions are not: a restore completes the decided ones, and rolls back the others. */
-export const STATE_TOPICS: readonly string[] = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, SCHEDULES_TOPIC];
+/** The internal topics that are stored, in the order of their chunks. Of the transactions, only the prepared ones are stored. */
+export const STATE_TOPICS: readonly string[] = [
+  OFFSETS_TOPIC,
+  SHARE_STATE_TOPIC,
+  SCHEDULES_TOPIC,
+  TRANSACTIONS_TOPIC,
+];
 
 export const unsigned = integer<number>(Number.MAX_SAFE_INTEGER);
 export const partitionId = { topicId: uuid<TopicId>(), partition: integer<PartitionIndex>(2 ** 31 - 1) };
+
+/** A restore commits an open transaction whose commit was decided, keeps a prepared one open, and rolls back the others. */
+export type TransactionOutcome = 'committing' | 'prepared' | 'undecided';
+export const outcomeCodec = text as FieldCodec<TransactionOutcome>;
 
 export const partitionCutFields = {
   ...partitionId,
   leaderEpoch: unsigned,
   startOffset: unsigned,
   highWatermark: unsigned,
-  open: listOf(openTransactionCodec),
+  open: listOf(struct({ producerId: unsigned, firstOffset: unsigned, outcome: outcomeCodec })),
   /** The first offset of a scheduled record that `__schedules` may have lacked, or the high watermark. */
   unscheduledOffset: unsigned,
   internalBatches: listOf(internalBatchCodec),
+  /** For the event log of a queue, those of the queues in which its parents have unfinished children. Undefined if that is not known. */
+  awaitedLogs: optional(listOf(uuid<TopicId>())),
 };
 
-export const producerFields = {
-  /** The producers whose commit was decided, but not yet written to all partitions. */
-  committingProducerIds: listOf(unsigned),
-};
+export type PartitionCut = FieldsOf<typeof partitionCutFields>;
 
-/** `isUploaded`: the bucket had all records below the high watermark. */
-const storedPartitionCodec = struct({ ...partitionCutFields, isUploaded: flag });
+const storedPartitionCodec = struct({
+  ...partitionCutFields,
+  /** The bucket had all records below the high watermark. */
+  isUploaded: flag,
+  /**
+   * Set if this entry was taken over from an earlier backup, because the partition `by` was offline. `takenMs` is the moment of
+   * that backup, or -1 if no backup has had the partition.
+   */
+  held: optional(struct({ by: struct(partitionId), takenMs: integer<number>(Number.MAX_SAFE_INTEGER, -1) })),
+});
 export type StoredPartition = CodecValue<typeof storedPartitionCodec>;
+
+/** The entry for a partition that a backup does not have. */
+export const EMPTY_CUT: Omit<StoredPartition, 'partition' | 'topicId'> = {
+  leaderEpoch: 0,
+  startOffset: 0,
+  highWatermark: 0,
+  open: [],
+  unscheduledOffset: 0,
+  internalBatches: [],
+  awaitedLogs: [],
+  isUploaded: true,
+};
+
+/** A part of the cluster is a partition or a group. An offline partition can hold it back at the moment of an earlier backup. */
+export const partitionPart = (id: { readonly topicId: TopicId; readonly partition: number }): string =>
+  partitionName(id.topicId, id.partition);
+export const groupPart = (groupId: string): string => `group ${groupId}`;
+
+const producerLinkCodec = struct({
+  producerId: unsigned,
+  /** The parts that its transactions have changed. */
+  written: listOf(text),
+  /** The partitions whose offsets they have committed, and the internal ones that store their state. */
+  needed: listOf(text),
+});
+export type ProducerLink = CodecValue<typeof producerLinkCodec>;
 
 export const backupManifestCodec = struct({
   /** In ms since the Unix epoch. */
@@ -62,7 +108,8 @@ export const backupManifestCodec = struct({
   /** The entries of their credentials, as an encrypted object. Undefined if the cluster had no secret. */
   credentials: optional(byteString),
   partitions: listOf(storedPartitionCodec),
-  ...producerFields,
+  /** The producers with transactions that the backup lacks, because they are held back. */
+  heldProducers: listOf(producerLinkCodec),
   /** In the order of their records. The names are relative to the prefix. */
   states: listOf(struct({ name: text, sizeBytes: unsigned })),
 });

@@ -34,4 +34,5 @@ export { cooperativeStickyAssignor, stickyAssignor } from './assignors/sticky.ts
 export { decodeStickyUserData, encodeStickyUserData } from './assignors/sticky-user-data.ts';
 export type { FetchedOffset, FetchedOffsets } from './handlers/fetch-offsets.ts';
 export { blockedByMembers } from './handlers/seek.ts';
-export { RestoredGroups } from './restored-groups.ts';
+export { restoredGroupRecord } from './restored-groups.ts';
+export { SettledOffsets } from './settled-offsets.ts';

@@ -59,9 +59,9 @@ export class StoredCuts {
   }
 
   #checkCut(key: string, { partitions }: BackupManifest): void {
-    const spans = partitions.flatMap(({ topicId, partition, highWatermark }) => {
+    const spans = partitions.flatMap(({ topicId, partition, highWatermark, held }) => {
       const advances = this.#advances.get(partitionName(topicId, partition));
-      if (advances === undefined) return [];
+      if (advances === undefined || held !== undefined) return [];
       // The first entry can be late, because a partition is led before its broker lists it.
       const from = advances.all.slice(1).find((each) => each.highWatermark === highWatermark)?.order ?? 0;
       const to = advances.all.find((each) => each.highWatermark > highWatermark)?.order ?? Infinity;

@@ -28,9 +28,9 @@ const mistakes: readonly Mutant[] = [
   },
   {
     name: 'backups: the offsets of decided transactions are dropped',
-    file: 'group/dist/restored-groups.js',
-    find: 'if (!this.#committing.has(record.producerId))',
-    replace: 'if (true)',
+    file: 'group/dist/settled-offsets.js',
+    find: "if (outcome === 'committing')",
+    replace: 'if (false)',
     expected: ['effect-repeated', 'finished-record-delivered'],
   },
   {

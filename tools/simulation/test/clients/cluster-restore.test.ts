@@ -168,9 +168,10 @@ describe('a restored cluster @extended', () => {
       backup = await cluster.firstBackup();
       await billing;
     });
-    const { committingProducerIds, partitions } = lost.manifest(backup);
-    expect(committingProducerIds).to.have.length(1);
-    expect(partitions.flatMap(({ open }) => open)).to.have.length(1);
+    const { partitions } = lost.manifest(backup);
+    expect(partitions.flatMap(({ open }) => open.map(({ outcome }) => outcome))).to.deep.equal([
+      'committing',
+    ]);
     await lost.restored(async (cluster) => {
       await bill(cluster, 1);
       for (const topic of ['debits', 'credits'])

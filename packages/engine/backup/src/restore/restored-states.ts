@@ -9,7 +9,7 @@ import {
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
-import { decodeGroupRecord, encodeGroupRecord, RestoredGroups } from '@tidemark/group';
+import { decodeGroupRecord, encodeGroupRecord, restoredGroupRecord } from '@tidemark/group';
 import { BatchBuilder, HELD_DUE_MS } from '@tidemark/record';
 import { decodeScheduleRecord } from '@tidemark/schedule';
 import { orThrow } from '@tidemark/tiering';
@@ -53,25 +53,18 @@ export class RestoredStates {
   /** Rejects with ObjectStoreError or TidemarkError. */
   async *batches(store: ObjectStore): AsyncGenerator<StateBatch> {
     let current: PartitionBatches | undefined;
-    let groups: RestoredGroups | undefined;
-    const finish = () => current?.add((groups?.finish() ?? []).map(encodeGroupRecord)) ?? [];
     for await (const chunk of stateChunks(store, this.#backup)) {
       const { name } = this.#source.topicById(chunk.topicId)!;
-      if (current?.topicId !== chunk.topicId || current.partition !== chunk.partition) {
-        yield* finish();
+      if (current?.topicId !== chunk.topicId || current.partition !== chunk.partition)
         current = new PartitionBatches(chunk, this.#nowMs);
-        const committing = new Set(this.#backup.manifest.committingProducerIds);
-        groups = name === OFFSETS_TOPIC ? new RestoredGroups(committing, this.#nowMs) : undefined;
-      }
-      if (groups !== undefined) yield* current.add(this.#groupRecords(chunk, groups));
+      if (name === OFFSETS_TOPIC) yield* current.add(this.#groupRecords(chunk));
       else yield* current.add(name === SCHEDULES_TOPIC ? this.#scheduleRecords(chunk) : chunk.records);
     }
-    yield* finish();
   }
 
-  #groupRecords({ records }: StateChunk, groups: RestoredGroups): readonly StateRecord[] {
+  #groupRecords({ records }: StateChunk): readonly StateRecord[] {
     return records.flatMap(({ key, value }) => {
-      const record = groups.restore(orThrow(decodeGroupRecord(key, value)).record);
+      const record = restoredGroupRecord(orThrow(decodeGroupRecord(key, value)).record, this.#nowMs);
       if (record?.type === 'offset' && value !== null) this.#counts.groupOffsets++;
       return record === undefined ? [] : [encodeGroupRecord(record)];
     });

@@ -32,7 +32,7 @@ import {
   type PartitionReport,
 } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
-import type { BackupManifest, StoredPartition } from '../backup-format.ts';
+import { EMPTY_CUT, type BackupManifest, type StoredPartition } from '../backup-format.ts';
 import type { BackedUpTopicReport, ClusterRestoreRequest } from './restore-types.ts';
 
 export interface TopicPlan {
@@ -45,16 +45,6 @@ export interface TopicPlan {
 
 type PartitionPlan = RestoredTopic['partitions'][number];
 type Cut = Omit<StoredPartition, 'leaderEpoch' | 'partition' | 'topicId'>;
-
-/** Of a partition that was added after the backup. */
-const EMPTY_CUT: Cut = {
-  startOffset: 0,
-  highWatermark: 0,
-  open: [],
-  unscheduledOffset: 0,
-  internalBatches: [],
-  isUploaded: true,
-};
 
 export class TopicPlanner {
   /** The number of hosts that can have replicas. */
@@ -209,8 +199,7 @@ export class TopicPlanner {
   }
 
   #tailOf({ name }: TopicImage, cut: Cut, endOffset: number, scheduledEndOffset: number): RestoredTail {
-    const { committingProducerIds } = this.#manifest;
-    const undecided = cut.open.filter(({ producerId }) => !committingProducerIds.includes(producerId));
+    const undecided = cut.open.filter(({ outcome }) => outcome !== 'committing');
     const fromOffset = Math.min(cut.unscheduledOffset, ...undecided.map(({ firstOffset }) => firstOffset));
     return {
       fromOffset,

@@ -6,7 +6,7 @@ import type { Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/re
 import type { BackupContext } from '../backup-context.ts';
 
 interface Floors {
-  /** For the latest complete backup. */
+  /** For the latest backup in which nothing is held back. */
   readonly current: number;
   /** For the first backup that begins after `previousMs`. */
   readonly next: number;
@@ -41,7 +41,7 @@ export class BackupRetention implements RetentionHolder {
   #floorOf(partition: Partition): number {
     const floors = this.#floors.get(partition);
     if (floors === undefined) return partition.log.logStartOffset;
-    const latestMs = this.#context.metadata.image.latestBackup?.startedMs ?? 0;
+    const latestMs = this.#context.metadata.image.latestWholeBackup?.startedMs ?? 0;
     return latestMs > floors.previousMs ? floors.next : floors.current;
   }
 

@@ -2,17 +2,21 @@
 // when all others have stopped, too. Nothing above the cut was acknowledged or readable then, so the cut has the cause of each of its records.
 // Contract: a broker commits nothing for about three round trips, and at most for `MAX_FREEZE_MS`.
 
-import { listOf, struct, text, type CodecValue } from '@tidemark/codec';
-import type { InternalBatch, MetadataImage } from '@tidemark/controller';
+import { byteString, flag, listOf, nullable, optional, struct, text, type CodecValue } from '@tidemark/codec';
+import { openTransactionCodec, type InternalBatch, type MetadataImage } from '@tidemark/controller';
 import {
+  coordinatorPartitionFor,
   failure,
   FIRST_INTERNAL_PRODUCER_ID,
   isFailure,
   partitionName,
   TidemarkError,
+  TRANSACTIONS_TOPIC,
   type BrokerId,
   type Failure,
+  type Offset,
   type Timer,
+  type TopicIdPartition,
 } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import {
@@ -23,24 +27,63 @@ import {
   type Partition,
 } from '@tidemark/replica';
 import { orThrow, randomName } from '@tidemark/tiering';
+import { encodeTransactionRecord, isDecided, isOpen, type ListedTransaction } from '@tidemark/transaction';
 import type { BackupContext } from '../backup-context.ts';
-import { partitionCutFields, producerFields, unsigned } from '../backup-format.ts';
+import {
+  outcomeCodec,
+  partitionCutFields,
+  partitionPart,
+  unsigned,
+  type PartitionCut,
+  type TransactionOutcome,
+} from '../backup-format.ts';
+
+export type { PartitionCut };
 
 const MAX_FREEZE_MS = 500;
+/** Elections and new topics leave partitions unreported for a moment. After this many attempts in a row, such partitions count as offline. */
+const PATIENT_ATTEMPTS = 3;
 
-const partitionCutCodec = struct(partitionCutFields);
-export type PartitionCut = CodecValue<typeof partitionCutCodec>;
-const brokerCutCodec = struct({ partitions: listOf(partitionCutCodec), ...producerFields });
+const reportedPartitionCodec = struct({
+  ...partitionCutFields,
+  open: listOf(openTransactionCodec),
+  /** The partition has had scheduled records. */
+  hasSchedules: flag,
+  /** The producers that have ended a transaction here. Only reported with `mayLackPartitions`. */
+  transactionalProducerIds: listOf(unsigned),
+});
+type ReportedPartition = CodecValue<typeof reportedPartitionCodec>;
+
+const unfinishedTransactionCodec = struct({
+  /** Of `__transaction_state`. */
+  partition: unsigned,
+  producerId: unsigned,
+  outcome: outcomeCodec,
+  /** The record of a prepared transaction in that partition. */
+  prepared: optional(struct({ key: byteString, value: nullable(byteString) })),
+});
+type UnfinishedTransaction = CodecValue<typeof unfinishedTransactionCodec>;
+
+const brokerCutCodec = struct({
+  partitions: listOf(reportedPartitionCodec),
+  transactions: listOf(unfinishedTransactionCodec),
+});
 type BrokerCut = CodecValue<typeof brokerCutCodec>;
 
-export interface ClusterCut extends BrokerCut {
-  /** The metadata of the same moment. The cut has each of its partitions. */
+export interface ClusterCut {
+  /** The metadata of the same moment. */
   readonly image: MetadataImage;
   readonly takenMs: number;
+  readonly partitions: readonly (Omit<ReportedPartition, 'open'> & PartitionCut)[];
+  /** The partitions of the image that have no leader, or whose leader cannot report them. */
+  readonly offline: readonly TopicIdPartition[];
+  /** Without those whose coordinator is offline. */
+  readonly transactions: readonly UnfinishedTransaction[];
+  readonly outcome: (producerId: number) => TransactionOutcome;
 }
 
 /** An empty ID only checks that the broker responds. `previousMs` is the start of the previous backup, or 0. */
-const requestCodec = struct({ id: text, previousMs: unsigned });
+const requestCodec = struct({ id: text, previousMs: unsigned, mayLackPartitions: flag });
 type CutRequest = CodecValue<typeof requestCodec>;
 
 interface FrozenLeader {
@@ -67,6 +110,7 @@ export class ClusterCuts implements LeadershipListener {
   readonly #freezes: BrokerCalls<CutRequest, object>;
   readonly #cuts: BrokerCalls<CutRequest, BrokerCut>;
   #freeze: Freeze | undefined;
+  #incompleteAttempts = 0;
 
   constructor(context: BackupContext, onFreeze: FreezeListener) {
     this.#context = context;
@@ -83,7 +127,7 @@ export class ClusterCuts implements LeadershipListener {
       kind: requestKinds.backupCuts,
       timeoutMs: context.settings.requestTimeoutMs,
       response: () => brokerCutCodec,
-      handle: ({ id }) => Promise.resolve(this.#endFreeze(id)),
+      handle: (request) => Promise.resolve(this.#endFreeze(request)),
     });
   }
 
@@ -97,15 +141,18 @@ export class ClusterCuts implements LeadershipListener {
     this.#led.delete(partition);
   }
 
-  /** Rejects with TidemarkError, for example while a partition has no leader. */
+  /** Rejects with TidemarkError, for example during an election. */
   async take(): Promise<ClusterCut> {
     const { clock, metadata, prng } = this.#context;
-    const leaders = leadersOf(metadata.image);
+    const appointed = allLeaders(metadata.image);
+    const leaders = [...appointed].filter((each): each is BrokerId => each !== -1);
+    const isPatient = this.#incompleteAttempts < PATIENT_ATTEMPTS;
+    const mayLackPartitions = appointed.has(-1) || !isPatient;
     const previousMs = metadata.image.backups().at(-1)?.startedMs ?? 0;
     const callAll = <R>(calls: BrokerCalls<CutRequest, R>, id: string) =>
       Promise.all(
         leaders.map((leader) =>
-          calls.call(leader, { id, previousMs }).then((result) => from(leader, result)),
+          calls.call(leader, { id, previousMs, mayLackPartitions }).then((result) => from(leader, result)),
         ),
       );
     // A broker or quorum that does not respond must not stop the others.
@@ -119,12 +166,16 @@ export class ClusterCuts implements LeadershipListener {
     const responses = await callAll(this.#cuts, id);
     orThrow(frozen);
     const cuts = responses.map(orThrow);
-    return {
-      image,
-      takenMs,
-      partitions: partitionsOf(image, cuts),
-      committingProducerIds: cuts.flatMap((each) => each.committingProducerIds),
-    };
+    const cut = { ...joinCuts(image, cuts), image, takenMs };
+    for (const { topicId, partition } of cut.offline) {
+      const { name, partitions } = image.topicById(topicId)!;
+      if (mayLackPartitions && (!isPatient || partitions[partition]!.leader === -1)) continue;
+      this.#incompleteAttempts++;
+      const message = `${partitionName(name, partition)} has a new leader, is not open, or has records that its followers have not confirmed`;
+      throw new TidemarkError('LEADER_NOT_AVAILABLE', message);
+    }
+    this.#incompleteAttempts = 0;
+    return cut;
   }
 
   close(): void {
@@ -148,12 +199,12 @@ export class ClusterCuts implements LeadershipListener {
     return {};
   }
 
-  #endFreeze(id: string): BrokerCut | Failure {
+  #endFreeze({ id, mayLackPartitions }: CutRequest): BrokerCut | Failure {
     if (this.#freeze?.id !== id)
       return notReady(
         `it leads a new partition, or the brokers and the controller have not all responded within ${MAX_FREEZE_MS} ms`,
       );
-    const cut = this.#describe(this.#freeze.leaders);
+    const cut = this.#describe(this.#freeze.leaders, mayLackPartitions);
     this.#thaw();
     return cut;
   }
@@ -165,34 +216,54 @@ export class ClusterCuts implements LeadershipListener {
     for (const { leading } of freeze?.leaders.values() ?? []) leading.setFrozen(false);
   }
 
-  #describe(leaders: Freeze['leaders']): BrokerCut | Failure {
-    const partitions: PartitionCut[] = [];
+  /** Leaves out the partitions whose state at the high watermark is not known yet. */
+  #describe(leaders: Freeze['leaders'], mayLackPartitions: boolean): BrokerCut {
+    const { awaitedLogs, metadata, transactions } = this.#context;
+    const listed = transactions.list();
+    const partitions: ReportedPartition[] = [];
     for (const [partition, { leading, unscheduledOffset }] of leaders) {
-      if (leading.isClosed) continue;
-      const { topicId, index, log } = partition;
+      if (leading.isClosed || !leading.isHighWatermarkKnown) continue;
+      const { topic, topicId, index, log } = partition;
       const { leaderEpoch, highWatermark } = leading;
       const open = log.producers.openAt(highWatermark);
-      if (!leading.isHighWatermarkKnown || open === undefined)
-        return notReady(`${log.name} has records that its followers have not confirmed`);
-      const startOffset = log.logStartOffset;
+      if (open === undefined || (topic === TRANSACTIONS_TOPIC && listed.failure !== undefined)) continue;
+      const internalBatches = lastInternalBatches(partition, highWatermark);
+      const scheduled = log.producers.scheduledFrom(0 as Offset) ?? log.restoredSchedulesFrom(0);
       partitions.push({
         topicId,
         partition: index,
         leaderEpoch,
-        startOffset,
+        startOffset: log.logStartOffset,
         highWatermark,
         open,
         unscheduledOffset: Math.min(highWatermark, unscheduledOffset),
-        internalBatches: lastInternalBatches(partition, highWatermark),
+        internalBatches,
+        awaitedLogs: metadata.image.queueOwning(topic)?.role === 'job-events' ? awaitedLogs(topicId) : [],
+        hasSchedules: internalBatches.length > 0 || scheduled !== undefined,
+        transactionalProducerIds: (mayLackPartitions ? log.producers.all : [])
+          .filter(({ coordinatorEpoch }) => coordinatorEpoch >= 0)
+          .map(({ producerId }) => producerId),
       });
     }
-    const listed = this.#context.transactions.list();
-    if (listed.failure !== undefined) return notReady('its transaction coordinator is still loading');
-    const committingProducerIds = listed.transactions
-      .filter(({ transaction }) => transaction.state === 'PrepareCommit')
-      .map(({ transaction }) => transaction.producerId);
-    return { partitions, committingProducerIds };
+    return { partitions, transactions: unfinishedTransactions(metadata.image, listed.transactions) };
   }
+}
+
+function unfinishedTransactions(
+  image: MetadataImage,
+  listed: readonly ListedTransaction[],
+): readonly UnfinishedTransaction[] {
+  const partitionCount = image.topicByName(TRANSACTIONS_TOPIC)?.partitions.length ?? 1;
+  return listed.flatMap(({ transactionalId, transaction: value }): UnfinishedTransaction | [] => {
+    if (!isOpen(value) && !isDecided(value)) return [];
+    const id = {
+      partition: coordinatorPartitionFor(transactionalId, partitionCount),
+      producerId: value.producerId,
+    };
+    if (value.state === 'Prepared')
+      return { ...id, outcome: 'prepared', prepared: encodeTransactionRecord({ transactionalId, value }) };
+    return { ...id, outcome: value.state === 'PrepareCommit' ? 'committing' : 'undecided' };
+  });
 }
 
 const lastInternalBatches = ({ log }: Partition, highWatermark: number): readonly InternalBatch[] =>
@@ -207,33 +278,35 @@ const lastInternalBatches = ({ log }: Partition, highWatermark: number): readonl
 const from = <R>(broker: BrokerId, result: R | Failure): R | Failure =>
   isFailure(result) ? failure(result.error, `broker ${broker} is not ready: ${result.message}`) : result;
 
-function leadersOf(image: MetadataImage): readonly BrokerId[] {
-  const leaders = new Set<BrokerId>();
-  for (const { name, partitions } of image.topics()) {
-    for (const { partition, leader } of partitions) {
-      if (leader === -1)
-        throw new TidemarkError('LEADER_NOT_AVAILABLE', `${partitionName(name, partition)} has no leader`);
-      leaders.add(leader);
+/** Has -1 if a partition has no leader. */
+const allLeaders = (image: MetadataImage): ReadonlySet<BrokerId | -1> =>
+  new Set([...image.topics()].flatMap(({ partitions }) => partitions.map(({ leader }) => leader)));
+
+/** A partition counts only if its leader in `image` reports it, and no earlier one. A replaced coordinator would report transactions that have ended. */
+function joinCuts(image: MetadataImage, cuts: readonly BrokerCut[]): Omit<ClusterCut, 'image' | 'takenMs'> {
+  const reported = new Map<string, ReportedPartition>();
+  for (const cut of cuts.flatMap(({ partitions }) => partitions)) {
+    const part = partitionPart(cut);
+    if (cut.leaderEpoch < (reported.get(part)?.leaderEpoch ?? Infinity)) reported.set(part, cut);
+  }
+  const [online, offline] = [new Set<ReportedPartition>(), [] as TopicIdPartition[]];
+  for (const { id: topicId, partitions } of image.topics()) {
+    for (const { partition, leaderEpoch } of partitions) {
+      const cut = reported.get(partitionPart({ topicId, partition }));
+      if (cut?.leaderEpoch === leaderEpoch) online.add(cut);
+      else offline.push({ topicId, partition });
     }
   }
-  return [...leaders];
-}
-
-/** Each partition must be reported by its leader in `image`, and by no other. A replaced coordinator would report transactions that have ended. */
-function partitionsOf(image: MetadataImage, cuts: readonly BrokerCut[]): readonly PartitionCut[] {
-  const reported = new Map<string, PartitionCut>();
-  for (const cut of cuts.flatMap(({ partitions }) => partitions)) {
-    const key = partitionName(cut.topicId, cut.partition);
-    if (cut.leaderEpoch < (reported.get(key)?.leaderEpoch ?? Infinity)) reported.set(key, cut);
-  }
-  return [...image.topics()].flatMap(({ id, name, partitions }) =>
-    partitions.map(({ partition, leaderEpoch }) => {
-      const cut = reported.get(partitionName(id, partition));
-      if (cut?.leaderEpoch === leaderEpoch) return cut;
-      throw new TidemarkError(
-        'LEADER_NOT_AVAILABLE',
-        `${partitionName(name, partition)} has a new leader, or is not open`,
-      );
-    }),
-  );
+  const coordinatorsId = image.topicByName(TRANSACTIONS_TOPIC)?.id;
+  const transactions = cuts.flatMap((cut) => {
+    const led = cut.partitions.filter((each) => each.topicId === coordinatorsId && online.has(each));
+    return cut.transactions.filter(({ partition }) => led.some((each) => each.partition === partition));
+  });
+  const outcomes = new Map(transactions.map((each) => [each.producerId, each.outcome]));
+  const outcome = (producerId: number): TransactionOutcome => outcomes.get(producerId) ?? 'undecided';
+  const partitions = [...online].map((cut) => ({
+    ...cut,
+    open: cut.open.map((each) => ({ ...each, outcome: outcome(each.producerId) })),
+  }));
+  return { partitions, offline, transactions, outcome };
 }

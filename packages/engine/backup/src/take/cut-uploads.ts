@@ -47,7 +47,7 @@ export class CutUploads {
   }
 
   /** Resolves with the uploaded partitions. Skips partitions that are not tiered or stop uploading. Rejects with TidemarkError. */
-  async upload({ image, partitions, committingProducerIds }: ClusterCut): Promise<ReadonlySet<PartitionCut>> {
+  async upload({ image, partitions }: ClusterCut): Promise<ReadonlySet<PartitionCut>> {
     const { clock, metadata, settings, sleeper } = this.#context;
     const endMs = clock.monotonicMs() + MAX_WAIT_MS;
     const uploaded = new Set<PartitionCut>();
@@ -55,7 +55,7 @@ export class CutUploads {
       const prefix = image.remoteTopic(cut.topicId)?.prefix;
       if (prefix === undefined) return [];
       const name = partitionName(image.topicById(cut.topicId)!.name, cut.partition);
-      const lacksMarkers = cut.open.some(({ producerId }) => committingProducerIds.includes(producerId));
+      const lacksMarkers = cut.open.some(({ outcome }) => outcome === 'committing');
       return [{ cut, name, prefix, endOffset: cut.highWatermark, lacksMarkers, isUnstable: false }];
     });
     try {
@@ -88,7 +88,9 @@ export class CutUploads {
     const byLeader = new Map<BrokerId, AwaitedUpload[]>();
     for (const each of awaited) {
       const leader = leaderOf(image.topicById(each.cut.topicId), each.cut.partition);
-      if (isFailure(leader)) continue;
+      // The next cut holds the partition back, and does not wait for it.
+      if (isFailure(leader))
+        throw new TidemarkError('LEADER_NOT_AVAILABLE', `${each.name} has lost its leader`);
       if (!byLeader.has(leader)) byLeader.set(leader, []);
       byLeader.get(leader)!.push(each);
     }

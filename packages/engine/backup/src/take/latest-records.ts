@@ -42,3 +42,22 @@ export class LatestRecords {
     return records;
   }
 }
+
+/** Like `LatestRecords`, but it also keeps the records that later ones replace. */
+export class AllRecords {
+  sizeBytes = 0;
+  readonly #records: StateRecord[] = [];
+
+  add(record: StateRecord): void {
+    this.#records.push({
+      key: new Uint8Array(record.key),
+      value: record.value && new Uint8Array(record.value),
+    });
+    this.sizeBytes += memoryOf(record);
+  }
+
+  take(): readonly StateRecord[] {
+    this.sizeBytes = 0;
+    return this.#records.splice(0);
+  }
+}

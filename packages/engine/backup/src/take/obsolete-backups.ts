@@ -24,10 +24,14 @@ export class ObsoleteBackups {
     const [all, nowMs] = [metadata.image.backups(), clock.monotonicMs()];
     this.#seenMs = new Map(all.map(({ prefix }) => [prefix, this.#seenMs.get(prefix) ?? nowMs]));
     const complete = all.filter(({ isComplete }) => isComplete);
+    // An operator can prefer one moment of the whole cluster to later backups with parts that are held back.
+    const whole = metadata.image.latestWholeBackup;
     const isOld = (backup: Backup | undefined): boolean =>
       backup !== undefined && nowMs - this.#seenMs.get(backup.prefix)! >= settings.cleanupDelayMs;
     return [
-      ...complete.slice(0, -KEPT_BACKUPS).filter((_, at) => isOld(complete[at + 1])),
+      ...complete
+        .slice(0, -KEPT_BACKUPS)
+        .filter((each, at) => each.prefix !== whole?.prefix && isOld(complete[at + 1])),
       ...all.filter(({ isComplete }, at) => !isComplete && isOld(all[at + 1])),
     ];
   }

@@ -1,8 +1,15 @@
 // Reads the internal topics up to a cut, on their leaders. Contract: compaction stops at the cut until a partition has been read. It could
 // otherwise remove a record in favor of a later one, which the backup does not have.
 
-import { struct, type CodecValue } from '@tidemark/codec';
-import { failure, isFailure, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
+import { struct, text, type CodecValue, type FieldCodec } from '@tidemark/codec';
+import {
+  failure,
+  isFailure,
+  TRANSACTIONS_TOPIC,
+  type Failure,
+  type LeaderEpoch,
+  type Offset,
+} from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { RecordCursor } from '@tidemark/record';
 import {
@@ -23,7 +30,7 @@ import {
   type StateRecord,
 } from '../backup-format.ts';
 import type { ClusterCut, PartitionCut } from './cluster-cut.ts';
-import { LatestRecords } from './latest-records.ts';
+import { AllRecords, LatestRecords } from './latest-records.ts';
 
 /** Small, so that other requests are served in between. */
 const READ_BYTES = 128 * 1024;
@@ -32,7 +39,15 @@ const RESPONSE_BYTES = 2 * 1024 * 1024;
 /** Ends the hold of a backup that has failed. */
 const MAX_HOLD_MS = 600_000;
 
+/**
+ * - `state`: the last record of each key. Compaction cannot interfere, but the partition can be read only once.
+ * - `keys`: the same with all tombstones, as far as compaction has left them.
+ * - `history`: all records that compaction has left.
+ */
+type ReadMode = 'history' | 'keys' | 'state';
+
 const requestCodec = struct({
+  mode: text as FieldCodec<ReadMode>,
   ...partitionId,
   leaderEpoch: unsigned,
   highWatermark: unsigned,
@@ -69,7 +84,8 @@ export class StateReader implements RetentionHolder {
   /** Call this at the moment of a cut. */
   hold(partition: Partition): void {
     const { topic, leaderEpoch, highWatermark: offset, log } = partition;
-    if (!STATE_TOPICS.includes(topic) || offset === log.logStartOffset) return;
+    if (!STATE_TOPICS.includes(topic) || topic === TRANSACTIONS_TOPIC || offset === log.logStartOffset)
+      return;
     this.#holds.set(partition, {
       leaderEpoch,
       offset,
@@ -81,11 +97,16 @@ export class StateReader implements RetentionHolder {
     return removal === 'compaction' ? (this.#heldOffset(partition) ?? Infinity) : Infinity;
   }
 
-  /** Yields the records of a partition below its cut. May skip records that later ones replace. Rejects with TidemarkError. */
-  async *read({ image }: ClusterCut, cut: PartitionCut): AsyncGenerator<readonly StateRecord[]> {
-    for (let offset = cut.startOffset; offset < cut.highWatermark;) {
+  /** Yields the records of a partition below its cut. Rejects with TidemarkError. */
+  async *read(
+    { image }: ClusterCut,
+    cut: PartitionCut,
+    mode: ReadMode,
+    from = cut.startOffset,
+  ): AsyncGenerator<readonly StateRecord[]> {
+    for (let offset = from; offset < cut.highWatermark;) {
       const response = orThrow(
-        await this.#calls.callLeader(image.topicById(cut.topicId), cut.partition, { ...cut, offset }),
+        await this.#calls.callLeader(image.topicById(cut.topicId), cut.partition, { ...cut, mode, offset }),
       );
       yield response.records;
       offset = response.nextOffset;
@@ -101,10 +122,13 @@ export class StateReader implements RetentionHolder {
 
   async #readLocal(request: StateRequest): Promise<StateResponse | Failure> {
     const { codecs, replicas, sleeper } = this.#context;
-    const { topicId, leaderEpoch, highWatermark } = request;
+    const { topicId, leaderEpoch, highWatermark, mode } = request;
     const partition = replicas.findPartition({ topic: undefined, topicId, partition: request.partition });
     if (isFailure(partition)) return partition;
-    const latest = new LatestRecords(request.offset <= partition.log.logStartOffset);
+    const latest =
+      mode === 'history'
+        ? new AllRecords()
+        : new LatestRecords(mode === 'state' && request.offset <= partition.log.logStartOffset);
     const cursor = new RecordCursor({ codecs });
     let offset = Math.max(request.offset, partition.log.logStartOffset) as Offset;
     for (
@@ -130,6 +154,7 @@ export class StateReader implements RetentionHolder {
       offset = read.sizeBytes === 0 ? (highWatermark as Offset) : read.nextOffset;
       await sleeper.sleep(0);
     }
+    if (mode !== 'state') return { records: latest.take(), nextOffset: offset };
     if (this.#heldOffset(partition) !== highWatermark || partition.leaderEpoch !== leaderEpoch)
       return failure(
         'OFFSET_NOT_AVAILABLE',

@@ -3,19 +3,13 @@
 
 import { backedUpImage, historyOf, imageEntriesCodec } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
-import { CONTROLLER_TIMEOUT_MS, encodeObject, listFolderNames, orThrow, padded } from '@tidemark/tiering';
+import { CONTROLLER_TIMEOUT_MS, encodeObject, listFolderNames, orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
-import {
-  backupManifestCodec,
-  MANIFEST_NAME,
-  STATE_TOPICS,
-  stateObjectCodec,
-  type BackupManifest,
-  type StateChunk,
-} from '../backup-format.ts';
+import { backupManifestCodec, MANIFEST_NAME, type BackupManifest } from '../backup-format.ts';
+import { planBackup } from './backup-plan.ts';
 import type { ClusterCut, ClusterCuts } from './cluster-cut.ts';
 import type { CutUploads } from './cut-uploads.ts';
-import { LatestRecords, memoryOf } from './latest-records.ts';
+import { storeStates } from './state-objects.ts';
 import type { StateReader } from './state-reader.ts';
 
 export interface BackupSources {
@@ -26,8 +20,6 @@ export interface BackupSources {
 
 /** A restore writes the metadata as one batch, which must fit into a message between nodes. */
 const MAX_METADATA_BYTES = 48 * 1024 * 1024;
-/** A state object is written when its records take this much memory. */
-const MAX_STATE_BYTES = 8 * 1024 * 1024;
 
 /** Rejects with ObjectStoreError or TidemarkError. */
 export async function takeBackup(
@@ -37,19 +29,28 @@ export async function takeBackup(
   const { metadata } = context;
   // This comes first, so that no traffic is paused during an outage of the store.
   const newest = await newestFolder(context);
-  const cut = await cuts.take();
-  const definitions = await definitionsOf(context, cut);
-  const last = cut.image.backups().at(-1)?.prefix;
+  const whole = await cuts.take();
+  const definitions = await definitionsOf(context, whole);
+  const last = whole.image.backups().at(-1)?.prefix;
   const isShared = last !== undefined && newest?.startsWith(historyOf(last)) === true && newest > last;
-  const { prefix } = orThrow(await metadata.submit({ type: 'beginBackup', isShared }, CONTROLLER_TIMEOUT_MS));
-  const stored = await storeStates(context, states, cut, prefix);
+  const plan = await planBackup(context, states, whole, isShared);
+  const { cut, heldPartitions, heldProducers, isPartial } = plan;
+  const { prefix } = orThrow(
+    await metadata.submit({ type: 'beginBackup', isShared, isPartial }, CONTROLLER_TIMEOUT_MS),
+  );
+  const stored = await storeStates(context, states, plan, (name, bytes) =>
+    put(context, prefix + name, bytes),
+  );
   const uploaded = await uploads.upload(cut);
   const manifest: BackupManifest = {
     ...definitions,
     takenMs: cut.takenMs,
     parent: cut.image.clusterRestore?.prefix ?? '',
-    partitions: cut.partitions.map((each) => ({ ...each, isUploaded: uploaded.has(each) })),
-    committingProducerIds: cut.committingProducerIds,
+    partitions: [
+      ...cut.partitions.map((each) => ({ ...each, isUploaded: uploaded.has(each) })),
+      ...heldPartitions,
+    ],
+    heldProducers,
     states: stored,
   };
   // The folder of a backup that another broker has replaced may be deleted already.
@@ -95,41 +96,6 @@ async function definitionsOf(
 /** The users that have a password. */
 export const usersOf = ({ access }: ClusterCut['image']): readonly string[] =>
   [...new Set([...access.scram.values()].map(({ user }) => user))].filter((user) => user !== '');
-
-async function storeStates(
-  context: BackupContext,
-  reader: StateReader,
-  cut: ClusterCut,
-  prefix: string,
-): Promise<BackupManifest['states']> {
-  const maxBytes = Math.min(MAX_STATE_BYTES, context.settings.objectBytes);
-  const stored: BackupManifest['states'][number][] = [];
-  let [chunks, chunkBytes] = [[] as StateChunk[], 0];
-  const store = async (): Promise<void> => {
-    const [name, bytes] = [`state-${padded(stored.length)}`, encodeObject(stateObjectCodec, chunks)];
-    [chunks, chunkBytes] = [[], 0];
-    await put(context, prefix + name, bytes);
-    stored.push({ name, sizeBytes: bytes.length });
-  };
-  for (const partition of cut.partitions) {
-    if (!STATE_TOPICS.includes(cut.image.topicById(partition.topicId)!.name)) continue;
-    const latest = new LatestRecords(true);
-    const endChunk = async (): Promise<void> => {
-      const records = latest.take();
-      if (records.length > 0)
-        chunks.push({ topicId: partition.topicId, partition: partition.partition, records });
-      for (const record of records) chunkBytes += memoryOf(record);
-      if (chunkBytes >= maxBytes) await store();
-    };
-    for await (const records of reader.read(cut, partition)) {
-      for (const record of records) latest.add(record);
-      if (latest.sizeBytes >= maxBytes) await endChunk();
-    }
-    await endChunk();
-  }
-  if (chunks.length > 0) await store();
-  return stored;
-}
 
 async function put({ remoteLogs, scanner }: BackupContext, key: string, bytes: Uint8Array): Promise<void> {
   await remoteLogs.uploadQuota.acquire(bytes.length);

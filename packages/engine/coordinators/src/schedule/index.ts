@@ -1,4 +1,4 @@
-export { ScheduleCoordinator, type ScheduleCoordinatorOptions } from './schedule-coordinator.ts';
+export { ScheduleCoordinator, scheduleKey, type ScheduleCoordinatorOptions } from './schedule-coordinator.ts';
 export { deliveryOutcome } from './delivery-outcome.ts';
 export { ScheduleForwarder } from './schedule-forwarder.ts';
 export { ScheduleClient } from './schedule-client.ts';

@@ -52,6 +52,11 @@ export class ParentTracker {
     return this.#parents.firstOffset;
   }
 
+  /** The event logs of the queues that may have unfinished children. Undefined while events of flows are unread. */
+  get awaitedLogs(): FlowParents['awaitedLogs'] | undefined {
+    return this.#reader.neededFrom === Infinity ? this.#parents.awaitedLogs : undefined;
+  }
+
   /** POLICY_VIOLATION if the queue must take no further parents. Its existing parents still get the results of their children. */
   checkRoom(): Failure | undefined {
     const { image, partition } = this.#options;

@@ -2,8 +2,10 @@
 
 import { BackupManager } from '@tidemark/backup';
 import { brokerConfigWith } from '@tidemark/config';
+import { isFailure } from '@tidemark/core';
 import { serveTieringProblems, type TieredStorageSettings, type TieringProblem } from '@tidemark/tiering';
 import type { Feature, FeatureContext } from './feature.ts';
+import type { JobServices } from './jobs.ts';
 import type { ScheduleServices } from './schedules.ts';
 import type { TieredStorageServices } from './tiered-storage.ts';
 import type { TransactionServices } from './transactions.ts';
@@ -20,6 +22,7 @@ export function openBackups(
   { remoteLogs, restores }: TieredStorageServices,
   { transactions }: TransactionServices,
   { scheduleForwarder }: ScheduleServices,
+  { jobs }: JobServices,
 ): Feature<BackupServices> {
   const { calls, codecs, config, metadata, onError, replicas } = context;
   const backups = new BackupManager({
@@ -32,6 +35,10 @@ export function openBackups(
     remoteLogs,
     transactions,
     scheduleForwarder,
+    awaitedLogs: (logId) => {
+      const log = jobs.ledLogs.find(logId);
+      return isFailure(log) ? undefined : log.parents.awaitedLogs;
+    },
     onError,
     cipher: context.backupCipher,
     intervalMs: () =>

@@ -55,6 +55,7 @@ export function openFeatures(context: FeatureContext, settings: FeatureSettings)
     tiering.services,
     transactions.services,
     schedules.services,
+    jobs.services,
   );
   return {
     services: {

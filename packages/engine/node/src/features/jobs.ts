@@ -27,6 +27,7 @@ export interface JobServices {
   readonly jobs: {
     readonly cancellations: Cancellations;
     readonly flows: FlowCalls;
+    readonly ledLogs: LedEventLogs;
     readonly queries: JobQueries;
     readonly derivedIds: DerivedJobIds;
     readonly results: JobResults;
@@ -101,7 +102,7 @@ export function openJobs(
   return {
     services: {
       jobIds,
-      jobs: { cancellations, flows, queries, derivedIds, results, deadLetters, metrics, waiting },
+      jobs: { cancellations, flows, ledLogs, queries, derivedIds, results, deadLetters, metrics, waiting },
     },
     close: () => {
       cancellations.close();

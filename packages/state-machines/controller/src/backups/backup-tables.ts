@@ -11,6 +11,8 @@ export const backupFields = {
   startedMs: int64<number>(),
   /** Whether the bucket has all that a restore needs. */
   isComplete: flag,
+  /** An offline partition has held back some parts at the moment of an earlier backup. */
+  isPartial: flag,
 };
 /** A backup that this cluster has begun and not deleted. `prefix` is `CLUSTER/backups=HISTORY/TIME-RANDOM/`. */
 export type Backup = FieldsOf<typeof backupFields> & { readonly prefix: string };

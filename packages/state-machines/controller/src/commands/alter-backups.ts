@@ -18,9 +18,10 @@ export const beginBackup = defineCommand({
   fields: {
     /** A copy of this cluster has stored a later backup in its history. The cluster then leaves that history, and its backups, to the copy. */
     isShared: flag,
+    isPartial: flag,
   },
   response: { prefix: text },
-  handle: ({ isShared }, { image, prng, wallMs }) => {
+  handle: ({ isShared, isPartial }, { image, prng, wallMs }) => {
     const [backups, left] = isShared ? [[], image.backups()] : [image.backups(), []];
     const incomplete = backups.filter(({ isComplete }) => !isComplete).length;
     if (incomplete >= MAX_INCOMPLETE) {
@@ -37,7 +38,7 @@ export const beginBackup = defineCommand({
     const prefix = `${history}${String(startedMs).padStart(TIME_DIGITS, '0')}-${random()}/`;
     return commandResult({ prefix }, [
       ...left.map((each) => ({ type: 'removeBackup', prefix: each.prefix }) as const),
-      { type: 'backup', prefix, startedMs, isComplete: false },
+      { type: 'backup', prefix, startedMs, isComplete: false, isPartial },
     ]);
   },
 });

@@ -335,6 +335,11 @@ export class MetadataImage {
     return this.backups().findLast(({ isComplete }) => isComplete);
   }
 
+  /** The latest complete backup that has one moment of the whole cluster. */
+  get latestWholeBackup(): Backup | undefined {
+    return this.backups().findLast(({ isComplete, isPartial }) => isComplete && !isPartial);
+  }
+
   /** Undefined unless the cluster was restored from a backup. */
   get clusterRestore(): ClusterRestore | undefined {
     return clusterRestoreTable.of(this.parts).get('');

@@ -1,0 +1,137 @@
+// Divides a cluster into the parts that a backup takes from its cut, and those that it takes over from the previous backup.
+// Contract: while every partition has a leader, nothing is taken over and nothing is read here.
+
+import { imageFromEntries, type MetadataImage } from '@tidemark/controller';
+import {
+  partitionName,
+  SHARE_STATE_TOPIC,
+  TidemarkError,
+  TRANSACTIONS_TOPIC,
+  type ObjectStore,
+  type TopicId,
+  type TopicIdPartition,
+} from '@tidemark/core';
+import { decodeShareStateRecord, shareStateKey, type SharePartitionId } from '@tidemark/queue';
+import { orThrow } from '@tidemark/tiering';
+import type { BackupContext } from '../backup-context.ts';
+import {
+  EMPTY_CUT,
+  partitionPart,
+  type ProducerLink,
+  type StateRecord,
+  type StoredPartition,
+} from '../backup-format.ts';
+import { readBackup, stateChunks, type StoredBackup } from '../restore/stored-backups.ts';
+import type { ClusterCut } from './cluster-cut.ts';
+import { findHeldParts, producerPart, type HeldParts } from './held-parts.ts';
+import { ProducerLinks } from './producer-links.ts';
+import type { StateReader } from './state-reader.ts';
+
+export interface BackupPlan {
+  /** Without the partitions that are held back. */
+  readonly cut: ClusterCut;
+  readonly held: HeldParts;
+  readonly heldPartitions: readonly StoredPartition[];
+  readonly heldProducers: readonly ProducerLink[];
+  /** Whether anything is held back, apart from excluded topics. */
+  readonly isPartial: boolean;
+  /** The source of the parts that are held back. Without one, they are empty. */
+  readonly previous?: StoredBackup | undefined;
+}
+
+/** `isShared`: a copy of the cluster owns the earlier backups now. Rejects with ObjectStoreError or TidemarkError. */
+export async function planBackup(
+  context: BackupContext,
+  reader: StateReader,
+  cut: ClusterCut,
+  isShared: boolean,
+): Promise<BackupPlan> {
+  const { image, offline } = cut;
+  if (offline.length === 0)
+    return { cut, held: new Map(), heldPartitions: [], heldProducers: [], isPartial: false };
+  const { store } = context.scanner;
+  const isIncluded = (topicId: TopicId): boolean => image.topicById(topicId) !== undefined;
+  const missing = offline.find(({ topicId }) => isIncluded(topicId));
+  const latest = image.latestBackup;
+  const previous = latest === undefined || isShared ? undefined : await readBackup(store, latest.prefix);
+  // A backup with an empty partition must not replace one that has its records.
+  const hasOlderBackup = latest !== undefined || image.clusterRestore !== undefined;
+  if (missing !== undefined && previous === undefined && hasOlderBackup)
+    throw cannotHold(image, missing, 'this cluster has no backup of its own from which to take it over');
+
+  const previousCuts = previous?.manifest.partitions ?? [];
+  const cuts = new Map(previousCuts.map((each) => [partitionPart(each), each]));
+  const { prepared, shareStates } = await previousStates(store, image, missing && previous);
+  const heldProducers = previous?.manifest.heldProducers ?? [];
+  const producers =
+    missing === undefined
+      ? []
+      : await new ProducerLinks(reader, cut, { cuts, heldProducers, prepared }).find();
+  const held = findHeldParts({
+    image,
+    isIncluded,
+    offline,
+    producers,
+    scheduling: cut.partitions.filter(({ hasSchedules }) => hasSchedules),
+    previousCuts,
+    previousShareStates: shareStates,
+  });
+  return {
+    cut: { ...cut, partitions: cut.partitions.filter((each) => !held.has(partitionPart(each))) },
+    held,
+    heldPartitions: heldPartitions(cut, held, cuts, previous),
+    heldProducers: producers.filter(({ producerId }) => held.has(producerPart(producerId))),
+    isPartial: missing !== undefined,
+    previous,
+  };
+}
+
+function heldPartitions(
+  { image, offline, partitions }: ClusterCut,
+  held: HeldParts,
+  previousCuts: ReadonlyMap<string, StoredPartition>,
+  previous: StoredBackup | undefined,
+): readonly StoredPartition[] {
+  const before = previous && orThrow(imageFromEntries(previous.manifest.entries));
+  return [...offline, ...partitions].flatMap(({ topicId, partition }) => {
+    const part = partitionPart({ topicId, partition });
+    const [by, stored] = [held.get(part), previousCuts.get(part)];
+    if (by === undefined) return [];
+    if (stored === undefined) return { ...EMPTY_CUT, topicId, partition, held: { by, takenMs: -1 } };
+    if (
+      stored.highWatermark > 0 &&
+      before!.remoteTopic(topicId)?.prefix !== image.remoteTopic(topicId)?.prefix
+    )
+      throw cannotHold(
+        image,
+        by,
+        `the tiering of ${image.topicById(topicId)!.name} has changed since the last backup`,
+      );
+    return { ...stored, held: { by, takenMs: stored.held?.takenMs ?? previous!.manifest.takenMs } };
+  });
+}
+
+async function previousStates(
+  store: ObjectStore,
+  image: MetadataImage,
+  previous: StoredBackup | undefined,
+): Promise<{ readonly prepared: readonly StateRecord[]; readonly shareStates: readonly SharePartitionId[] }> {
+  const prepared: StateRecord[] = [];
+  const shareStates = new Map<string, SharePartitionId>();
+  for await (const { topicId, records } of previous === undefined ? [] : stateChunks(store, previous)) {
+    const topic = image.topicById(topicId)?.name;
+    for (const { key, value } of records) {
+      if (topic === TRANSACTIONS_TOPIC) prepared.push({ key, value });
+      if (topic !== SHARE_STATE_TOPIC) continue;
+      const { record } = orThrow(decodeShareStateRecord(key, value));
+      if ('id' in record) shareStates.set(shareStateKey(record.id), record.id);
+    }
+  }
+  return { prepared, shareStates: [...shareStates.values()] };
+}
+
+const cannotHold = (image: MetadataImage, { topicId, partition }: TopicIdPartition, why: string) =>
+  new TidemarkError(
+    'LEADER_NOT_AVAILABLE',
+    `${partitionName(image.topicById(topicId)!.name, partition)} is offline, and ${why}`,
+  );

@@ -1,0 +1,131 @@
+// Writes the state objects of a backup. Contract: a state has the same moment as the partition, group or producer that it describes. If that is
+// held back, the state comes from the previous backup. So no offset points beyond the records that the backup has.
+
+import type { MetadataImage } from '@tidemark/controller';
+import { OFFSETS_TOPIC, SCHEDULES_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '@tidemark/core';
+import { decodeGroupRecord, encodeGroupRecord, SettledOffsets } from '@tidemark/group';
+import { decodeShareStateRecord } from '@tidemark/queue';
+import { decodeScheduleRecord } from '@tidemark/schedule';
+import { encodeObject, orThrow, padded } from '@tidemark/tiering';
+import { decodeTransactionRecord } from '@tidemark/transaction';
+import type { BackupContext } from '../backup-context.ts';
+import {
+  groupPart,
+  partitionPart,
+  STATE_TOPICS,
+  stateObjectCodec,
+  type BackupManifest,
+  type PartitionCut,
+  type StateChunk,
+  type StateRecord,
+} from '../backup-format.ts';
+import { stateChunks } from '../restore/stored-backups.ts';
+import type { BackupPlan } from './backup-plan.ts';
+import type { ClusterCut } from './cluster-cut.ts';
+import { producerPart } from './held-parts.ts';
+import { LatestRecords, memoryOf } from './latest-records.ts';
+import type { StateReader } from './state-reader.ts';
+
+/** A state object is written when its records take this much memory. */
+const MAX_STATE_BYTES = 8 * 1024 * 1024;
+
+const maxStateBytes = ({ settings }: BackupContext): number =>
+  Math.min(MAX_STATE_BYTES, settings.objectBytes);
+
+/** Rejects with ObjectStoreError or TidemarkError. */
+export async function storeStates(
+  context: BackupContext,
+  reader: StateReader,
+  plan: BackupPlan,
+  put: (name: string, bytes: Uint8Array) => Promise<void>,
+): Promise<BackupManifest['states']> {
+  const stored: BackupManifest['states'][number][] = [];
+  let [chunks, chunkBytes] = [[] as StateChunk[], 0];
+  const store = async (): Promise<void> => {
+    const [name, bytes] = [`state-${padded(stored.length)}`, encodeObject(stateObjectCodec, chunks)];
+    [chunks, chunkBytes] = [[], 0];
+    await put(name, bytes);
+    stored.push({ name, sizeBytes: bytes.length });
+  };
+  for await (const chunk of mergedChunks(context, reader, plan)) {
+    if (chunk.records.length > 0) chunks.push(chunk);
+    for (const record of chunk.records) chunkBytes += memoryOf(record);
+    if (chunkBytes >= maxStateBytes(context)) await store();
+  }
+  if (chunks.length > 0) await store();
+  return stored;
+}
+
+/** Every backup has its chunks in the same order, so one pass over the previous one is enough. */
+async function* mergedChunks(
+  context: BackupContext,
+  reader: StateReader,
+  { cut, held, previous }: BackupPlan,
+): AsyncGenerator<StateChunk> {
+  const { image } = cut;
+  const cuts = new Map(cut.partitions.map((each) => [partitionPart(each), each]));
+  const older = previous && stateChunks(context.scanner.store, previous);
+  let next = await older?.next();
+  for (const { id: topicId, name, partitions } of STATE_TOPICS.flatMap(
+    (each) => image.topicByName(each) ?? [],
+  )) {
+    const isHeld = (record: StateRecord): boolean =>
+      held.size > 0 && describedParts(image, name, record).some((part) => held.has(part));
+    for (const { partition } of partitions) {
+      const part = partitionPart({ topicId, partition });
+      const current = cuts.get(part);
+      if (current !== undefined)
+        for await (const records of currentRecords(context, reader, cut, current))
+          yield { topicId, partition, records: records.filter((each) => !isHeld(each)) };
+      for (; next?.done === false; next = await older!.next()) {
+        const chunk = next.value;
+        if (image.topicById(chunk.topicId) === undefined) continue;
+        if (partitionPart(chunk) !== part) break;
+        yield current === undefined ? chunk : { ...chunk, records: chunk.records.filter(isHeld) };
+      }
+    }
+  }
+}
+
+async function* currentRecords(
+  context: BackupContext,
+  reader: StateReader,
+  cut: ClusterCut,
+  partition: PartitionCut,
+): AsyncGenerator<readonly StateRecord[]> {
+  const { name } = cut.image.topicById(partition.topicId)!;
+  if (name === TRANSACTIONS_TOPIC) {
+    yield cut.transactions.flatMap((each) => (each.partition === partition.partition && each.prepared) || []);
+    return;
+  }
+  const offsets = new SettledOffsets(cut.outcome);
+  const isKept = ({ key, value }: StateRecord): boolean =>
+    name !== OFFSETS_TOPIC || offsets.keeps(orThrow(decodeGroupRecord(key, value)).record);
+  const latest = new LatestRecords(true);
+  for await (const records of reader.read(cut, partition, 'state')) {
+    for (const record of records) latest.add(record);
+    if (latest.sizeBytes >= maxStateBytes(context)) yield latest.take().filter(isKept);
+  }
+  yield [...latest.take().filter(isKept), ...offsets.finish().map(encodeGroupRecord)];
+}
+
+/** The parts of the cluster that a record of an internal topic is about. */
+function describedParts(image: MetadataImage, topic: string, { key, value }: StateRecord): readonly string[] {
+  if (topic === SHARE_STATE_TOPIC) {
+    const { record } = orThrow(decodeShareStateRecord(key, value));
+    return 'id' in record
+      ? [groupPart(record.id.groupId), partitionPart(record.id)]
+      : [groupPart(record.groupId)];
+  }
+  if (topic === SCHEDULES_TOPIC) {
+    const { record } = orThrow(decodeScheduleRecord(key, value));
+    return record.type === 'producer' ? [] : [partitionPart(record.destination)];
+  }
+  if (topic === TRANSACTIONS_TOPIC)
+    return [producerPart(orThrow(decodeTransactionRecord(key, value)).record.value!.producerId)];
+  const { record } = orThrow(decodeGroupRecord(key, value));
+  const group = groupPart(record.groupId);
+  if (record.type !== 'offset' && record.type !== 'pendingOffset') return [group];
+  const topicId = image.topicByName(record.topic)?.id;
+  return topicId === undefined ? [group] : [group, partitionPart({ topicId, partition: record.partition })];
+}
