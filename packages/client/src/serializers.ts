@@ -1,6 +1,7 @@
 // Converts application values to key and value bytes, and back. `undefined` and `null` become a null key or a tombstone without calling a
 // serializer.
 import { Buffer } from 'node:buffer';
+import { checkedJson } from './checked-json.ts';
 
 /** `topic` allows schema lookups. */
 export type Serializer<T> = (value: T, topic: string) => Uint8Array;
@@ -16,8 +17,8 @@ export const bytesSerializer: Serializer<Bytes> = (value) =>
 /** Encodes a string as UTF-8. */
 export const stringSerializer: Serializer<string> = (value) => Buffer.from(value, 'utf8');
 
-/** Encodes a value as JSON in UTF-8. Throws TypeError for a BigInt or a circular structure, like JSON.stringify. */
-export const jsonSerializer: Serializer<unknown> = (value) => Buffer.from(JSON.stringify(value), 'utf8');
+/** Encodes a value as JSON in UTF-8. Throws TypeError for a BigInt, a cycle, or an object that JSON would empty, such as a Map. */
+export const jsonSerializer: Serializer<unknown> = (value) => Buffer.from(checkedJson(value), 'utf8');
 
 /** Default of consumers: returns the bytes without copying them. */
 export const bytesDeserializer: Deserializer<Uint8Array> = (bytes) => bytes;

@@ -1,6 +1,7 @@
 // The results and the progress of jobs as JSON, within the limits of the brokers.
 import { decodeUtf8, decodeUtf8Strict, encodeUtf8, TidemarkError } from '@tidemark/core';
 import { JOB_LIMITS } from '@tidemark/record';
+import { checkedJson } from '../checked-json.ts';
 import { causesOf, errorMessageOf } from '../handler-outcome.ts';
 import { UnrecoverableError } from './retries.ts';
 
@@ -17,19 +18,16 @@ export class EncodedJson {
   }
 }
 
-/** Undefined for a value without a JSON form, such as a function. Returns the problem as the end of a sentence. */
-function encode(value: unknown, maxBytes: number): Uint8Array | undefined | string {
-  let bytes: Uint8Array | undefined;
+/** Returns the bytes, or else the problem as the end of a sentence. */
+function encode(value: unknown, maxBytes: number): Uint8Array | string {
+  let bytes: Uint8Array;
   try {
     if (value instanceof EncodedJson) JSON.parse(decodeUtf8Strict((bytes = value.bytes)) ?? '');
-    else {
-      const text = JSON.stringify(value) as string | undefined;
-      if (text !== undefined) bytes = encodeUtf8(text);
-    }
+    else bytes = encodeUtf8(checkedJson(value));
   } catch (cause) {
     return `is not JSON (${errorMessageOf(cause).split('\n')[0]!})`;
   }
-  return bytes === undefined || bytes.length <= maxBytes
+  return bytes.length <= maxBytes
     ? bytes
     : `has ${bytes.length} bytes as JSON, above the limit of ${maxBytes}`;
 }
@@ -45,7 +43,7 @@ export function encodeResult(result: unknown): Uint8Array | undefined {
 
 /** Throws INVALID_REQUEST. */
 export function encodeProgress(progress: unknown): Uint8Array {
-  const encoded = encode(progress, JOB_LIMITS.progressBytes) ?? 'has no JSON form';
+  const encoded = encode(progress, JOB_LIMITS.progressBytes);
   if (typeof encoded !== 'string') return encoded;
   throw new TidemarkError('INVALID_REQUEST', `the progress ${encoded}: pass a number or a small object`);
 }

@@ -395,10 +395,10 @@ describe('a new job @extended', () => {
     'is rejected if JSON would lose its data',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
-      expect(await failureOf(queue.add(Promise.resolve(1)))).to.include('the data is a Promise; await it');
+      expect(await failureOf(queue.add(Promise.resolve(1)))).to.include('the value is a Promise');
       expect(await failureOf(queue.add({ user: Promise.resolve(1) }))).to.include('"user" is a Promise');
       expect(await failureOf(queue.add({ to: new Set([1]) }))).to.include('"to" is a Set');
-      expect(await failureOf(queue.add(new Map([[1, 2]])))).to.include('the data is a Map');
+      expect(await failureOf(queue.add(new Map([[1, 2]])))).to.include('the value is a Map');
       expect(await failureOf(queue.add(() => 1))).to.include('a function has no JSON form');
       await queue.add({ empty: {}, to: Object.assign(new Set([1]), { toJSON: () => [1] }) });
       expect(await fixture.values('jobs')).to.deep.equal(['{"empty":{},"to":[1]}']);
