@@ -64,7 +64,7 @@ export class GroupSeeks {
   async deadLetter(groupId: string, { topic, partition, offset }: RecordReference): Promise<void> {
     checkPosition({ topic, partition }, offset);
     const seek = { topic, partition, offset: offset + 1, skipFrom: offset, deadLetter: true };
-    throwFirstError(await this.moveShares(groupId, [seek], false));
+    throwFirstError(await this.moveShares(groupId, [seek]));
   }
 
   ends(
@@ -95,7 +95,7 @@ export class GroupSeeks {
 
   async #move(groupId: string, seeks: readonly Seek[]): Promise<readonly PartitionOutcome[]> {
     const { type } = await this.#groups.describe(groupId);
-    if (type === 'share') return this.moveShares(groupId, seeks, false);
+    if (type === 'share') return this.moveShares(groupId, seeks);
     const response = await callCoordinator(this.#context, groupId, (calls, options) =>
       calls.call(groupService.SeekGroup, () => ({ groupId, partitions: [...seeks] }), options),
     );
@@ -106,12 +106,12 @@ export class GroupSeeks {
   async moveShares(
     groupId: string,
     seeks: readonly Seek[],
-    keepsLocked: boolean,
+    kept: { readonly keepsLocked?: boolean; readonly keepsPostponed?: boolean } = {},
   ): Promise<readonly PartitionOutcome[]> {
     const results = await this.#context.leaders.call(
       seeks,
       async (channel, partitions, timeoutMs) => {
-        const request = { groupId, keepsLocked, partitions: [...partitions] };
+        const request = { groupId, ...kept, partitions: [...partitions] };
         const response = await channel.unary(logService.ShareSeek, request, { timeoutMs });
         throwFromDetail(response.error);
         // A final error concerns only its partition, so it must not end the call.

@@ -279,7 +279,8 @@ export class JobHistory {
     const cancelled = end?.type === EVENT_TYPES.cancelled ? end : undefined;
     const final = end ?? (job.state === 'dead' ? ofType('dead')[0] : undefined);
     const progress = ofType('progress').find(({ attempt }) => attempt >= job.attempts);
-    const isQueued = final === undefined && ['waiting', 'active', 'retrying'].includes(job.state);
+    const isQueued =
+      final === undefined && (job.isPostponed ?? ['waiting', 'active', 'retrying'].includes(job.state));
     // A time that is derived from the age is late by the duration of the calls.
     const addedMs =
       events.find((event) => event.addedMs > 0)?.addedMs ??

@@ -5,10 +5,10 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 export const jobStates = ['waiting', 'delayed', 'active', 'retrying', 'dead'] as const;
 
 /**
- * - `waiting`: no attempt has counted yet. Includes jobs that wait for an earlier one with the same key.
- * - `delayed`: added with a delay, and not due yet. A cron schedule is not a job until it is due.
+ * - `waiting`: no attempt has counted yet, or the job was postponed and is due again. Includes jobs that wait for an earlier one with the same key.
+ * - `delayed`: added with a delay or postponed by a worker, and not due yet. A cron schedule is not a job until it is due.
  * - `active`: locked by a worker.
- * - `retrying`: an attempt has failed, or was postponed. The job waits for its backoff or for a worker.
+ * - `retrying`: an attempt has failed. The job waits for its backoff or for a worker.
  * - `dead`: failed permanently, and neither resent nor discarded.
  */
 export type JobState = (typeof jobStates)[number];
@@ -51,6 +51,8 @@ export interface StoredJob {
   /** Undefined if the job was added without a name. */
   readonly name: string | undefined;
   readonly state: StoredJobState;
+  /** Only present for a delayed job that a worker has postponed. It keeps its place among the jobs with its key. */
+  readonly isPostponed?: true;
   /** Only present for a child in a flow. */
   readonly parent?: { readonly queue: string; readonly id: string };
   readonly key: string | undefined;
@@ -64,7 +66,7 @@ export interface StoredJob {
   readonly worker: JobWorker | undefined;
   /** Why the last attempt has failed. In a share group that is no queue, a new leader does not know it. */
   readonly lastError: string | undefined;
-  /** The time since the job was added or became due. For a job that has ended, the time since then. 0 for a delayed one. */
+  /** The time since the job was added or became due. For a job that has ended, the time since then. 0 until it is first due. */
   readonly ageMs: number;
   /** When a delayed job is due, or the backoff of a retrying one ends. */
   readonly dueAt: Date | undefined;

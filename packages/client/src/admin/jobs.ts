@@ -73,9 +73,6 @@ export interface JobAdmin {
   readonly schedules: ScheduleCalls;
 }
 
-const isScheduled = (state: StoredJobState): state is 'delayed' | 'waiting-children' =>
-  state === 'delayed' || state === 'waiting-children';
-
 export class Jobs {
   readonly #admin: JobAdmin;
   readonly #calls: LeaderCalls;
@@ -132,7 +129,7 @@ export class Jobs {
       ...(state === 'dead'
         ? await this.#admin.groups.deadLetterPartitions(queue, deadLetterTopicName(queue))
         : []),
-      ...(await (isScheduled(state) ? this.#partitions(queue) : this.#jobPartitions(queue))),
+      ...(await (state === 'waiting-children' ? this.#partitions(queue) : this.#jobPartitions(queue))),
     ];
     return this.listIn(queue, state, partitions, options);
   }
@@ -210,27 +207,35 @@ export class Jobs {
 
   async countIn(groupId: string, { topic, partition }: TopicPartition): Promise<PartitionJobCounts> {
     const request = { groupId, topic, partition };
-    const { waitingChildren, ...counts } = await this.#calls.callOne(
+    const { waitingChildren, postponed, ...counts } = await this.#calls.callOne(
       request,
       (channel, timeoutMs) => channel.unary(logService.CountJobs, request, { timeoutMs }),
       this.#timeoutMs,
     );
     // Bindings apply to a delayed record only when it is due.
     return topic === groupId
-      ? { ...counts, ...(waitingChildren > 0 && { waitingChildren }) }
-      : { ...counts, delayed: 0 };
+      ? { ...counts, delayed: counts.delayed + postponed, ...(waitingChildren > 0 && { waitingChildren }) }
+      : { ...counts, delayed: postponed };
   }
 
-  #page(
+  async #page(
     queue: string,
     state: StoredJobState,
     partition: DeadLetterPartition | TopicPartition,
     fromOffset: number,
     maxCount: number,
   ): Promise<Page> {
-    if (isScheduled(state)) return this.#scheduled(state, partition, fromOffset, maxCount);
+    if (state === 'waiting-children') return this.#scheduled(state, partition, fromOffset, maxCount);
     if ('groupId' in partition) return this.#dead(partition, fromOffset, maxCount);
-    return this.#unfinished(queue, { ...partition, state: WIRE_JOB_STATES[state], fromOffset, maxCount });
+    const page = await this.#unfinished(queue, {
+      ...partition,
+      state: WIRE_JOB_STATES[state],
+      fromOffset,
+      maxCount,
+    });
+    // Bindings apply to a scheduled record only when it is due, so the delayed jobs of other topics are all postponed.
+    if (state !== 'delayed' || partition.topic !== queue) return page;
+    return mergePages([page, await this.#scheduled(state, partition, fromOffset, maxCount)], maxCount);
   }
 
   async #unfinished(groupId: string, range: ListJobsRequest & TopicPartition): Promise<Page> {
@@ -336,6 +341,19 @@ export class Jobs {
         : await this.#wiring.metadata.waitForPartition({ topic, partition: 0 }, this.#timeoutMs);
     return partitions.map((_, partition) => ({ topic, partition }));
   }
+}
+
+/** Merges pages that begin at the same offset. The result ends where the first of them ends, so that it skips no job. */
+function mergePages(pages: readonly Page[], maxCount: number): Page {
+  const all = pages.flatMap(({ jobs }) => jobs).sort((one, other) => one.record.offset - other.record.offset);
+  const end = Math.min(
+    all[maxCount]?.record.offset ?? Infinity,
+    ...pages.map(({ nextOffset = Infinity }) => nextOffset),
+  );
+  return {
+    jobs: all.filter(({ record }) => record.offset < end),
+    nextOffset: end === Infinity ? undefined : end,
+  };
 }
 
 /** Throws INVALID_REQUEST. */

@@ -10,7 +10,7 @@ import type { ScheduleCalls } from './schedules.ts';
 import type { RecordReference } from './share-records.ts';
 
 export interface DrainOptions {
-  /** Also cancels the delayed jobs. Cron entries and the parents of flows stay. Default: false. */
+  /** Also cancels the delayed jobs, including postponed ones. Cron entries and the parents of flows stay. Default: false. */
   readonly delayed?: boolean | undefined;
 }
 
@@ -51,7 +51,8 @@ export async function drainQueue(
   // The jobs of an open transaction are added after this call.
   const ends = await groupSeeks.ends(targets, 'read_committed');
   const seeks = ends.map(({ topic, partition, offset }) => ({ topic, partition, offset, skipFrom: 0 }));
-  throwFirstError(await groupSeeks.moveShares(name, seeks, true));
+  const kept = { keepsLocked: true, keepsPostponed: options.delayed !== true };
+  throwFirstError(await groupSeeks.moveShares(name, seeks, kept));
 }
 
 /** Stops at `ends`, because producers may keep adding jobs. */

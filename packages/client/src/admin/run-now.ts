@@ -9,12 +9,12 @@ export async function runJobNow(
   { leaders, settings }: AdminContext,
   { schedules }: JobAdmin,
   queue: string,
-  { state, record: { topic, topicId, partition, offset } }: StoredJob,
+  { state, isPostponed, record: { topic, topicId, partition, offset } }: StoredJob,
 ): Promise<boolean> {
   // The time 0 is in the past for every clock.
-  if (state === 'delayed')
+  if (state === 'delayed' && !isPostponed)
     return (await schedules.reschedule({ topic, topicId, partition, offset }, 0)) !== 'CANCELLED';
-  if (state !== 'retrying') return false;
+  if (state !== 'retrying' && !isPostponed) return false;
   const partitions = [{ topic, topicId, partition, offsets: [offset] }];
   const request = { groupId: queue, partitions, endsDelays: true };
   await leaders.call(

@@ -22,10 +22,11 @@ type Listed = Content & { readonly offset: number; readonly timestampMs: number 
 
 export const WIRE_JOB_STATES = {
   waiting: 'JOB_STATE_WAITING',
+  delayed: 'JOB_STATE_POSTPONED',
   active: 'JOB_STATE_ACTIVE',
   retrying: 'JOB_STATE_RETRYING',
   dead: 'JOB_STATE_DEAD',
-} as const satisfies Record<Exclude<JobState, 'delayed'>, WireState>;
+} as const satisfies Record<JobState, WireState>;
 
 /** What brokers put before the worker's text in the message of a dead letter. */
 const CAUSE = /^(?:A consumer has rejected the record|The record was delivered \d+ times without success): /;
@@ -41,6 +42,7 @@ export function toUnfinishedJob(partition: Partition, job: ListedJobOutput, nowM
       job.record!,
       nowMs,
     ),
+    ...(job.state === WIRE_JOB_STATES.delayed && { isPostponed: true }),
     attempts: deliveryCount,
     worker: memberId === '' ? undefined : { memberId, clientId: undefined, host: undefined },
     lastError: lastError || undefined,

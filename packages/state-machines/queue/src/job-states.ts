@@ -11,21 +11,22 @@ import {
   BLOCKED,
   DEAD,
   isFinished,
+  POSTPONED_MARK,
   RecordStates,
   WAITING,
   type StateRun,
 } from './record-states.ts';
 import { includesOffset } from './state/share-state.ts';
 
-/** `dead`: the dead letter is not stored yet. */
-export type JobState = 'waiting' | 'active' | 'retrying' | 'dead';
+/** `postponed`: a worker has released the job with a delay, which has not ended. `dead`: the dead letter is not stored yet. */
+export type JobState = 'waiting' | 'active' | 'postponed' | 'retrying' | 'dead';
 
 export interface JobDescription {
   readonly state: JobState;
   readonly deliveryCount: number;
   /** The member that has locked the record, or that had it last. */
   readonly member?: string | undefined;
-  /** When the delay of a retry ends, in monotonic ms. */
+  /** When the delay of a retrying or postponed job ends, in monotonic ms. */
   readonly retryAtMs?: number | undefined;
   readonly lastError?: string | undefined;
 }
@@ -74,14 +75,17 @@ export class JobStates {
   /** Of the records before `endOffset`. The time depends on the number of records that were delivered and are not finished. */
   count(): Readonly<Record<JobState, number>> {
     const states = this.#states;
-    let due = 0;
+    let [due, postponed] = [0, 0];
     for (const run of states.runsFrom(states.start, true)) {
-      if (run.state !== WAITING && stateOf(run) === 'retrying') due += run.last + 1 - run.first;
+      const [state, size] = [jobState(run), run.last + 1 - run.first];
+      if (state === 'postponed') postponed += size;
+      else if (state === 'retrying' && run.state !== WAITING) due += size;
     }
     return {
       waiting: states.total(AVAILABLE) + states.total(BLOCKED) - due,
       active: states.total(ACQUIRED),
-      retrying: states.total(WAITING) + due,
+      postponed,
+      retrying: states.total(WAITING) - postponed + due,
       dead: states.total(DEAD),
     };
   }
@@ -90,7 +94,7 @@ export class JobStates {
   next(state: JobState | undefined, from: number): number {
     const includesUnread = state === undefined || state === 'waiting';
     for (const run of this.#states.runsFrom(from, !includesUnread)) {
-      const found = stateOf(run);
+      const found = jobState(run);
       if (found !== undefined && found === (state ?? found)) return run.first;
     }
     return includesUnread ? Math.max(from, this.endOffset) : Infinity;
@@ -101,7 +105,7 @@ export class JobStates {
     if (offset < this.#states.start) return undefined;
     if (offset >= this.endOffset) return includesOffset(this.#cancelled, offset) ? undefined : UNREAD;
     const run = this.#states.runAt(offset, offset);
-    const state = stateOf(run);
+    const state = jobState(run);
     if (state === undefined) return undefined;
     const error = this.#errors.get(offset);
     return {
@@ -114,10 +118,10 @@ export class JobStates {
   }
 }
 
-function stateOf({ state, count }: StateRun): JobState | undefined {
+export function jobState({ state, count, marks }: StateRun): JobState | undefined {
   if (isFinished(state)) return undefined;
   if (state === ACQUIRED) return 'active';
   if (state === DEAD) return 'dead';
-  // A postponed record may have used no attempt.
-  return count > 0 || state === WAITING ? 'retrying' : 'waiting';
+  if (count > 0 && (marks & POSTPONED_MARK) === 0) return 'retrying';
+  return state === WAITING ? 'postponed' : 'waiting';
 }

@@ -12,7 +12,7 @@ export const AVAILABLE = 0;
 export const ACQUIRED = 1;
 /** Finished by the application, or there is nothing to deliver at this offset. */
 export const ACKNOWLEDGED = 2;
-/** Failed, and waits for its next delivery. */
+/** Failed or was postponed, and waits for its next delivery. */
 export const WAITING = 3;
 /** Finished without success. */
 export const ARCHIVED = 4;
@@ -33,8 +33,10 @@ export const isTerminal = (state: RecordState): boolean => state === DEAD || isF
 export const LOCK_LOST_MARK = 1;
 /** Mark of a locked record that its member may only have fetched ahead. The delivery does not count if the lock is lost. */
 export const UNSTARTED_MARK = 2;
+/** Mark of a record that has failed before, but whose latest delivery was postponed. It affects only how the job is shown and drained. */
+export const POSTPONED_MARK = 4;
 /** The marks are kept in the bits above the count. */
-const COUNT_BITS = 14;
+const COUNT_BITS = 13;
 
 /** Neighboring records with the same state. */
 export interface StateRun {
@@ -45,7 +47,7 @@ export interface StateRun {
   readonly count: number;
   /** The hold that the records belong to, or 0. See `AcquisitionLocks`. */
   readonly hold: number;
-  /** `LOCK_LOST_MARK` and `UNSTARTED_MARK`. 0 for finished records. */
+  /** `LOCK_LOST_MARK`, `UNSTARTED_MARK` and `POSTPONED_MARK`. 0 for finished records. */
   readonly marks: number;
 }
 

@@ -24,6 +24,7 @@ import {
   isTerminal,
   type RecordStates,
   LOCK_LOST_MARK,
+  POSTPONED_MARK,
   UNSTARTED_MARK,
   WAITING,
   type StateRun,
@@ -54,6 +55,8 @@ export interface RecordTransitionsOptions {
 
 type FailureCause = Pick<Acknowledgement, 'reason' | 'stack' | 'worker'>;
 
+/** These marks stay when a record becomes available without a failed attempt. */
+const KEPT_MARKS = LOCK_LOST_MARK | POSTPONED_MARK;
 const LOCK_LOST = 'the lock has expired, or the worker has left the group';
 const TIMED_OUT = 'the attempt took longer than the timeout of the job';
 
@@ -84,7 +87,7 @@ export class RecordTransitions {
 
   restore(batch: StateBatch, time: ShardTime): void {
     const { firstOffset, lastOffset, state, deliveryCount, hold, deadLetterReason } = batch;
-    const marks = (batch.marks ?? 0) & (LOCK_LOST_MARK | UNSTARTED_MARK);
+    const marks = (batch.marks ?? 0) & (KEPT_MARKS | UNSTARTED_MARK);
     const waitMs = leftMs(hold, time);
     if (state === 'acknowledged') {
       this.#states.extendTo(firstOffset);
@@ -107,7 +110,7 @@ export class RecordTransitions {
       } else if (deliveryCount >= this.#policies.deliveryLimit(run.first)) {
         // The limit is lower than before.
         this.deadLetter({ ...run, count: deliveryCount }, 'deliveries exhausted');
-      } else this.#states.change(run, AVAILABLE, deliveryCount, 0, marks & LOCK_LOST_MARK);
+      } else this.#states.change(run, AVAILABLE, deliveryCount, 0, marks & KEPT_MARKS);
     });
   }
 
@@ -135,7 +138,7 @@ export class RecordTransitions {
         else if (type === 'start') this.start(run, allowsLate);
         else if (type === 'fail') this.#fail(run, retryDelayMs, time.nowMs, acknowledgement);
         else if (retryDelayMs === undefined) this.release(run);
-        else this.#retry(run, run.count - 1, retryDelayMs, time.nowMs);
+        else this.#retry(run, run.count - 1, retryDelayMs, time.nowMs, run.count > 1 ? POSTPONED_MARK : 0);
       });
     };
     let from = 0;
@@ -186,7 +189,7 @@ export class RecordTransitions {
 
   /** Makes records available that wait for their next delivery. */
   endDelay(run: StateRun): void {
-    this.#move(run, AVAILABLE, run.count);
+    this.#move(run, AVAILABLE, run.count, 0, run.marks);
     this.#changed.add(run);
   }
 
@@ -289,6 +292,7 @@ export class RecordTransitions {
     if (run.state === ACQUIRED && count === run.count)
       this.#failed(run, { reason: LOCK_LOST }, count >= deliveryLimit ? undefined : 0);
     if (count >= deliveryLimit) this.deadLetter(run, 'deliveries exhausted');
+    else if (run.state === WAITING) this.#move(run, AVAILABLE, count, 0, run.marks);
     else this.#move(run, AVAILABLE, count, 0, isLost ? LOCK_LOST_MARK : run.marks & LOCK_LOST_MARK);
     // Otherwise, the next leader would keep the lock.
     if (run.state === ACQUIRED) this.#changed.add(run);
@@ -317,14 +321,14 @@ export class RecordTransitions {
     if (delayMs <= 0) this.#move(run, AVAILABLE, count, 0, marks);
     else {
       const hold = this.#locks.retry(nowMs + delayMs);
-      this.#move(run, WAITING, count, hold.id);
+      this.#move(run, WAITING, count, hold.id, marks & POSTPONED_MARK);
       this.#locks.add(hold, run.first, run.last);
     }
     this.#changed.add(run);
   }
 
   release(run: StateRun): void {
-    this.#move(run, AVAILABLE, run.count - 1, 0, run.marks & LOCK_LOST_MARK);
+    this.#move(run, AVAILABLE, run.count - 1, 0, run.marks & KEPT_MARKS);
     this.#changed.add(run);
   }
 

@@ -11,6 +11,8 @@ export interface ShareSeek {
   readonly skipFrom?: number | undefined;
   /** Records that members have locked are not skipped. */
   readonly keepsLocked: boolean;
+  /** Postponed records are not skipped. */
+  readonly keepsPostponed?: boolean;
   /** The skipped records become dead letters. */
   readonly deadLetter?: boolean;
 }

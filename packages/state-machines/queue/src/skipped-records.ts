@@ -6,7 +6,7 @@ import type { BacklogIndex } from './backlog/backlog-index.ts';
 import type { CancelledLocks } from './cancelled-locks.ts';
 import type { ChangedRecords } from './changed-records.ts';
 import type { JobOutcomes } from './events/job-outcomes.ts';
-import type { JobStates } from './job-states.ts';
+import { jobState, type JobStates } from './job-states.ts';
 import {
   ACKNOWLEDGED,
   ACQUIRED,
@@ -72,7 +72,7 @@ export class SkippedRecords {
 
   /** Finishes the records that a seek passes over. Pending dead letters are still written. POLICY_VIOLATION if the state would grow too much. */
   skip(seek: ShareSeek): Failure | undefined {
-    const { offset, skipFrom = 0, keepsLocked, deadLetter = false } = seek;
+    const { offset, skipFrom = 0, keepsLocked, keepsPostponed = false, deadLetter = false } = seek;
     const states = this.#states;
     const invalid = deadLetter
       ? (checkDeadLetterSkip(states, seek, this.#settings().hasDeadLetters) ??
@@ -88,6 +88,7 @@ export class SkippedRecords {
     this.#states.eachRun(skipFrom, offset - 1, (run) => {
       if (isTerminal(run.state) || (keepsLocked && run.state === ACQUIRED) || this.#transitions.isPinned(run))
         return;
+      if (keepsPostponed && jobState(run) === 'postponed') return;
       if (deadLetter)
         this.#transitions.deadLetter(
           run,

@@ -24,7 +24,7 @@ describe('the backlog of a share partition', () => {
           () => partition.skip({ offset: near + prng.pick([0, 0, 2_100]), keepsLocked: true }),
         ])();
         const waiting = offsets.filter((at) =>
-          ['waiting', 'retrying'].includes(partition.jobs.describe(at)?.state ?? ''),
+          ['waiting', 'postponed', 'retrying'].includes(partition.jobs.describe(at)?.state ?? ''),
         );
         const bytes = waiting.reduce((sum, at) => sum + (at % 7), 0);
         expect(partition.backlog.size, `seed ${seed}`).to.deep.equal({ records: waiting.length, bytes });

@@ -192,9 +192,9 @@ describe('the next run of a job', () => {
       queue.process(({ attempt }) => {
         throw errors[runs.push({ attempt, atMs: fixture.nowMs }) - 1]!;
       });
-      await untilCount(fixture, queue, 'retrying', 1);
+      await untilCount(fixture, queue, 'delayed', 1);
       await restart(fixture);
-      expect((await queue.list('retrying'))[0]).to.include({ id: 'hook', attempts: 0, lastError: undefined });
+      expect((await queue.list('delayed'))[0]).to.include({ id: 'hook', attempts: 0, lastError: undefined });
       await fixture.pause(30_000);
       expect(runs.map(({ attempt }) => attempt)).to.deep.equal([1, 1, 2, 2]);
       expect(runs[1]!.atMs - runs[0]!.atMs).to.be.closeTo(20_000, 500);

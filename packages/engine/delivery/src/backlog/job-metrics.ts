@@ -86,6 +86,7 @@ export class JobMetrics {
         if (isFailure(jobs)) return;
         for (const state of ['waiting', 'delayed', 'waitingChildren', 'active', 'retrying', 'dead'] as const)
           sum[state] += jobs[state];
+        sum.delayed += jobs.postponed;
         sum.oldestWaitingMs = Math.min(sum.oldestWaitingMs, jobs.oldestWaitingMs ?? Infinity);
       });
     }

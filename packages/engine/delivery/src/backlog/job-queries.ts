@@ -30,6 +30,7 @@ export interface PartitionJobCounts {
   readonly delayed: number;
   readonly waitingChildren: number;
   readonly active: number;
+  readonly postponed: number;
   readonly retrying: number;
   /** Jobs that failed for good while dead-letter writes are paused. Other jobs are active until their dead letter is stored. */
   readonly dead: number;
@@ -71,7 +72,7 @@ export class JobQueries {
     const scheduled = await this.#scheduled(partition);
     if (isFailure(scheduled)) return scheduled;
     // The moment of the counts. The log does not change below the high watermark, so it can be read afterwards.
-    const { waiting, active, retrying, dead } = jobs.count();
+    const { waiting, active, postponed, retrying, dead } = jobs.count();
     const { cancelledCount } = jobs;
     const waitingChildren = scheduled?.heldCount ?? 0;
     const delayed =
@@ -103,6 +104,7 @@ export class JobQueries {
       delayed,
       waitingChildren,
       active: view.hasPausedDeadLetters ? active : active + dead,
+      postponed,
       retrying,
       dead: view.hasPausedDeadLetters ? dead : 0,
       isUpperBound:

@@ -962,6 +962,7 @@ export interface CountJobsResponse {
   'isUpperBound'?: (boolean);
   'oldestWaitingTimestampMs'?: (number);
   'waitingChildren'?: (number);
+  'postponed'?: (number);
   '_oldestWaitingTimestampMs'?: "oldestWaitingTimestampMs";
 }
 
@@ -975,6 +976,7 @@ export interface CountJobsResponseOutput {
   'isUpperBound': (boolean);
   'oldestWaitingTimestampMs'?: (number);
   'waitingChildren': (number);
+  'postponed': (number);
   '_oldestWaitingTimestampMs'?: "oldestWaitingTimestampMs";
 }
 
@@ -2967,6 +2969,7 @@ export const JobState = {
   JOB_STATE_ACTIVE: 'JOB_STATE_ACTIVE',
   JOB_STATE_RETRYING: 'JOB_STATE_RETRYING',
   JOB_STATE_DEAD: 'JOB_STATE_DEAD',
+  JOB_STATE_POSTPONED: 'JOB_STATE_POSTPONED',
 } as const;
 
 export type JobState =
@@ -2980,6 +2983,8 @@ export type JobState =
   | 3
   | 'JOB_STATE_DEAD'
   | 4
+  | 'JOB_STATE_POSTPONED'
+  | 5
 
 export type JobStateOutput = typeof JobState[keyof typeof JobState]
 
@@ -5557,12 +5562,14 @@ export interface ShareSeekRequest {
   'groupId'?: (string);
   'partitions'?: (ShareSeekPartition)[];
   'keepsLocked'?: (boolean);
+  'keepsPostponed'?: (boolean);
 }
 
 export interface ShareSeekRequestOutput {
   'groupId': (string);
   'partitions': (ShareSeekPartitionOutput)[];
   'keepsLocked': (boolean);
+  'keepsPostponed': (boolean);
 }
 
 export interface ShareSeekResponse {

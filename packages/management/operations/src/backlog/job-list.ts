@@ -31,10 +31,8 @@ export async function listGroupJobs(
   const [letterTopic] = state === 'dead' ? await admin.groups.deadLetterTopics([groupId]) : [];
   const all = [
     ...(await deadLetterPartitions(admin, groupId, letterTopic)),
-    // Bindings apply to a delayed record only when it is due.
-    ...partitions.filter(
-      ({ topic }) => (state !== 'delayed' && state !== 'waiting-children') || topic === groupId,
-    ),
+    // Bindings apply to the parent of a flow only when it is ready.
+    ...partitions.filter(({ topic }) => state !== 'waiting-children' || topic === groupId),
   ];
   const online = all.filter(({ leaderId }) => leaderId >= 0);
   const list = (options: ListJobsOptions) =>

@@ -65,9 +65,11 @@ export async function keyBlockOf(
     admin.groups.describeShareRecord(queue, { topic, partition, offset }),
   );
   if (described?.state !== 'blocked') return undefined;
-  for (const earlier of ['active', 'retrying', 'waiting'] as const) {
+  for (const earlier of ['active', 'retrying', 'delayed', 'waiting'] as const) {
     const jobs = await admin.queues.listJobsIn(queue, earlier, [{ topic, partition }], SAMPLE);
-    const by = jobs.find((job) => job.key === key && job.record.offset < offset);
+    const by = jobs.find(
+      (job) => job.key === key && job.record.offset < offset && (earlier !== 'delayed' || job.isPostponed),
+    );
     if (by !== undefined) return { by };
   }
   return { by: undefined };

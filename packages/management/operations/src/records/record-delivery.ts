@@ -16,6 +16,7 @@ export const deliveryStates = [
   'waiting',
   'blocked',
   'held',
+  'postponed',
   'retrying',
   'done',
   'dead',
@@ -48,7 +49,7 @@ const STATES: Readonly<Record<GroupProgress['state'], DeliveryState>> = {
   available: 'waiting',
   blocked: 'blocked',
   acquired: 'held',
-  waiting: 'retrying',
+  waiting: 'postponed',
   acknowledged: 'done',
   passed: 'done',
   archived: 'dead',
@@ -77,7 +78,13 @@ export async function recordDeliveries<Page extends { readonly rows: readonly st
       progress === undefined ? { groupId, state: 'not-started' } : await deliveryOf(context, progress);
     if (delivery.deliveryCount && (groupId === topic || bound.has(groupId))) {
       const job = await undefinedOnError(admin.queues.getJob(groupId, { record: trace }));
-      return { ...delivery, lastError: delivery.lastError ?? job?.lastError };
+      // Only the state of the job shows whether its latest attempt has failed or was postponed.
+      const state = job?.isPostponed
+        ? 'postponed'
+        : delivery.state === 'retrying' && job?.state === 'waiting'
+          ? 'waiting'
+          : delivery.state;
+      return { ...delivery, state, lastError: delivery.lastError ?? job?.lastError };
     }
     try {
       // This fails if the group is only missing from the trace because the user must not see it.
@@ -136,7 +143,7 @@ async function shareDelivery(
   if (deadLetter === undefined) {
     return {
       ...progress,
-      state: state === 'available' && deliveryCount > 0 ? 'retrying' : STATES[state],
+      state: (state === 'available' || state === 'waiting') && deliveryCount > 0 ? 'retrying' : STATES[state],
     };
   }
   const [topic, partition, offset] = deadLetter.record.split(':');

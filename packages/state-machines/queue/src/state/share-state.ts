@@ -32,7 +32,7 @@ export interface StateBatch {
    * record in a backlog would need a batch of its own.
    */
   readonly acknowledgedPriority?: number | undefined;
-  /** Only for available records: `LOCK_LOST_MARK` and `UNSTARTED_MARK`. */
+  /** Only for available records: the marks of `StateRun`. */
   readonly marks?: number | undefined;
 }
 

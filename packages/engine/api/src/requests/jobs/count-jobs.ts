@@ -20,8 +20,18 @@ export const countJobs = defineRequest({
   ): Promise<CountJobsResponse> {
     const jobs = await count(context, request, call);
     if (isFailure(jobs)) return { error: failureDetail(jobs) };
-    const { waiting, delayed, waitingChildren, active, retrying, dead, isUpperBound, oldestWaitingMs } = jobs;
-    const counts = { waiting, delayed, waitingChildren, active, retrying, dead, isUpperBound };
+    const {
+      waiting,
+      delayed,
+      waitingChildren,
+      active,
+      postponed,
+      retrying,
+      dead,
+      isUpperBound,
+      oldestWaitingMs,
+    } = jobs;
+    const counts = { waiting, delayed, waitingChildren, active, postponed, retrying, dead, isUpperBound };
     return oldestWaitingMs === undefined ? counts : { ...counts, oldestWaitingTimestampMs: oldestWaitingMs };
   },
 });

@@ -22,6 +22,7 @@ import { chargeResponseQuota, checkCount, checkJobRequest } from './job-requests
 const STATES = {
   waiting: 'JOB_STATE_WAITING',
   active: 'JOB_STATE_ACTIVE',
+  postponed: 'JOB_STATE_POSTPONED',
   retrying: 'JOB_STATE_RETRYING',
   dead: 'JOB_STATE_DEAD',
 } as const satisfies Record<JobState, WireState>;

@@ -21,7 +21,7 @@ export const shareSeek = defineRequest({
     request: ShareSeekRequestOutput,
     call: ApiCall,
   ): Promise<ShareSeekResponse> {
-    const { groupId, keepsLocked } = request;
+    const { groupId, keepsLocked, keepsPostponed } = request;
     checkPartitionCount(context.config, request);
     const permission = topicPermission(context, call.caller, 'read');
     const results = await handlePartitions(
@@ -29,7 +29,7 @@ export const shareSeek = defineRequest({
       (wire, address): (ShareSeek & { readonly address: PartitionAddress }) | Failure => {
         const error = permission(wire) ?? checkTopicNotRecreated(context, address) ?? checkSeek(wire);
         const { offset, skipFrom, deadLetter } = wire;
-        return error ?? { address, offset, skipFrom, deadLetter, keepsLocked };
+        return error ?? { address, offset, skipFrom, deadLetter, keepsLocked, keepsPostponed };
       },
       (seeks) => Promise.all(seeks.map((seek) => move(context, groupId, seek))),
       (wire, failed) => toSharePartitionResponse(context, wire, failed),

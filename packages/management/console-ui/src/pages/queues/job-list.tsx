@@ -19,7 +19,10 @@ const STATES: Readonly<Record<State, { title: string; meaning: string }>> = {
   waiting: { title: 'Waiting', meaning: 'New jobs wait here for a worker.' },
   active: { title: 'Active', meaning: 'Jobs are active while a worker has them.' },
   retrying: { title: 'Retrying', meaning: 'Failed jobs wait here for their next attempt.' },
-  delayed: { title: 'Delayed', meaning: 'Jobs with a delay wait here until they are due.' },
+  delayed: {
+    title: 'Delayed',
+    meaning: 'Jobs with a delay and postponed jobs wait here until they are due.',
+  },
   'waiting-children': {
     title: 'Parents',
     meaning: 'The parents in flows wait here until their children have ended.',
@@ -39,7 +42,7 @@ export function JobList({ group }: { group: Group }) {
   const states = (Object.keys(STATES) as State[]).filter((each) =>
     each === 'waiting-children'
       ? counts[each] > 0 || parameter('state') === each
-      : each !== 'delayed' || isQueue,
+      : each !== 'delayed' || isQueue || counts.delayed > 0,
   );
   const [initial] = useState(BY_URGENCY.find((each) => counts[each]) ?? 'waiting');
   const showsCompleted = isQueue && parameter('state') === 'completed';

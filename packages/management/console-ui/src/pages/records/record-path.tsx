@@ -15,6 +15,7 @@ const STATES: Readonly<Record<Delivery['state'], readonly [Tone, string]>> = {
   waiting: ['neutral', 'waiting'],
   blocked: ['warning', 'blocked'],
   held: ['info', 'held'],
+  postponed: ['neutral', 'postponed'],
   retrying: ['warning', 'retrying'],
   done: ['good', 'done'],
   dead: ['bad', 'dead'],
@@ -143,6 +144,8 @@ function details({
           Attempt {deliveryCount}, held by {member} until {until}.
         </>
       );
+    case 'postponed':
+      return <>A worker has postponed it until {until}.</>;
     case 'retrying':
       return (
         <>
