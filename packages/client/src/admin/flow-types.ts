@@ -25,6 +25,8 @@ export interface AwaitedChild {
   /** Its state as a job. Undefined without the permission to find it, if it has just ended, and if it is missing, which `lastError` then says. */
   readonly state: StoredJobState | undefined;
   readonly lastError: string | undefined;
+  /** What its latest attempt has reported last. Absent if that has reported nothing. */
+  readonly progress?: unknown;
 }
 
 /** How far the children of a job have got. */

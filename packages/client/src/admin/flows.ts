@@ -6,9 +6,10 @@ import { flowTokenOf, type RecordHeader } from '@tidemark/record';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { AdminContext } from './admin-context.ts';
 import type { AwaitedChild, ChildJob, ChildrenSummary } from './flow-types.ts';
-import type { JobEventLog } from './job-event-log.ts';
-import { decodeJson, EVENT_TYPES } from './job-events.ts';
+import { firstPosition, isEventOf, type JobEventLog } from './job-event-log.ts';
+import { decodeJson, EVENT_TYPES, type JsonDecoder } from './job-events.ts';
 import type { JobIds } from './job-ids.ts';
+import type { StoredJob } from './job-types.ts';
 
 export interface ParentToAdd {
   readonly queue: string;
@@ -102,20 +103,40 @@ export class FlowCalls {
   }
 
   /** Undefined for a job without children, and if the event log does not have them any more. */
-  async summary(queue: string, job: ParentReference): Promise<ChildrenSummary | undefined> {
+  async summary(
+    queue: string,
+    job: ParentReference,
+    decode: JsonDecoder,
+  ): Promise<ChildrenSummary | undefined> {
     const children = await this.#children(queue, job, () => undefined);
     if (children === undefined || children.length === 0) return undefined;
     const open = ['dead', 'pending'].flatMap((state) =>
       children.filter((child) => child.state === state && !hasEnded(child)),
     );
-    const waitingFor = await Promise.all(open.slice(0, MAX_AWAITED).map((child) => this.#awaited(child)));
+    const waitingFor = await Promise.all(
+      open.slice(0, MAX_AWAITED).map((child) => this.#awaited(child, decode)),
+    );
     return { total: children.length, ended: children.length - open.length, waitingFor };
   }
 
-  async #awaited({ queue, id, state, reason }: ChildJob): Promise<AwaitedChild> {
+  async #progress(queue: string, { id, record, attempts }: StoredJob, decode: JsonDecoder) {
+    const { events } = await this.#log.last(queue, id, [EVENT_TYPES.progress], 1);
+    const position = firstPosition(queue, record);
+    const latest = events.find((event) => isEventOf(event, position) && event.attempt >= attempts);
+    return latest && { progress: decode(latest.value) };
+  }
+
+  async #awaited({ queue, id, state, reason }: ChildJob, decode: JsonDecoder): Promise<AwaitedChild> {
     try {
       const job = (await this.#ids.findUnfinished(queue, id)) ?? (await this.#ids.findDead(queue, id));
-      if (job !== undefined) return { queue, id, state: job.state, lastError: job.lastError };
+      if (job !== undefined)
+        return {
+          queue,
+          id,
+          state: job.state,
+          lastError: job.lastError,
+          ...(await this.#progress(queue, job, decode)),
+        };
       const { events } = await this.#log.last(queue, id, [EVENT_TYPES.completed, EVENT_TYPES.cancelled], 1);
       // A job that is being resent can have been missed.
       const isMissing = events.length === 0 && (await this.#ids.findUnfinished(queue, id)) === undefined;

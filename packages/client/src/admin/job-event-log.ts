@@ -1,12 +1,13 @@
 // Reads the event logs of queues, within time limits.
-import { jobEventsTopicName, TidemarkError } from '@tidemark/core';
+import { deadLetterTopicName, jobEventsTopicName, TidemarkError } from '@tidemark/core';
 import type { JobEventOutput, JobEventQuery, JobEventType as WireType } from '@tidemark/messages';
+import { readDeadLetterHeaders } from '@tidemark/record';
 import { newMemberId } from '../group/member-identity.ts';
 import { RequesterLiveness } from '../request/requester-liveness.ts';
 import type { AdminContext } from './admin-context.ts';
 import { JobEventReader, type EventPage } from './job-event-reader.ts';
 import { EVENT_TYPES, FINAL_TYPES } from './job-events.ts';
-import type { JobLocation } from './job-types.ts';
+import type { JobLocation, JobRecord } from './job-types.ts';
 
 export type EventQuery = Omit<JobEventQuery, 'correlationId'>;
 
@@ -101,6 +102,10 @@ export const positionOf = ({ topicId, partition, jobOffset }: JobEventOutput): J
   partition,
   offset: jobOffset,
 });
+
+/** The events of a dead letter have the position of its original record. */
+export const firstPosition = (queue: string, record: JobRecord): JobPosition =>
+  record.topic === deadLetterTopicName(queue) ? readDeadLetterHeaders(record.headers) : record;
 
 /** An ID can be used again, so its events can belong to several jobs. A delayed job gets a later offset in its partition when it is due. */
 export const isEventOf = (

@@ -1,8 +1,15 @@
 // Combines what the leader of a job knows with its events, and lists completed jobs.
-import { deadLetterTopicName, TidemarkError, type Clock } from '@tidemark/core';
+import { TidemarkError, type Clock } from '@tidemark/core';
 import type { JobEventOutput, JobEventType } from '@tidemark/messages';
-import { parseDerivedJobId, readDeadLetterHeaders } from '@tidemark/record';
-import { finalEventOf, isEventOf, positionOf, type JobEventLog, type JobPosition } from './job-event-log.ts';
+import { parseDerivedJobId } from '@tidemark/record';
+import {
+  finalEventOf,
+  firstPosition,
+  isEventOf,
+  positionOf,
+  type JobEventLog,
+  type JobPosition,
+} from './job-event-log.ts';
 import {
   dateOf,
   EVENT_TYPES,
@@ -15,7 +22,7 @@ import {
 import type { ChildJob, ChildrenSummary } from './flow-types.ts';
 import type { FlowCalls, ResultDecoder } from './flows.ts';
 import type { JobIds } from './job-ids.ts';
-import type { JobLocation, JobRecord, StoredJob, StoredJobState } from './job-types.ts';
+import type { JobLocation, StoredJob, StoredJobState } from './job-types.ts';
 import type { JobAdmin } from './jobs.ts';
 import { storedJob } from './stored-jobs.ts';
 
@@ -124,7 +131,7 @@ export class JobHistory {
 
   async find(queue: string, id: string): Promise<JobDetails | undefined> {
     const job = await this.#find(queue, id);
-    const children = job && (await this.#flows.summary(queue, job));
+    const children = job && (await this.#flows.summary(queue, job, this.#decode));
     return children === undefined ? job : { ...job!, ...(await this.#timesOfParent(queue, job!)), children };
   }
 
@@ -344,10 +351,6 @@ function ifDeleted(error: unknown): undefined {
   if (error instanceof TidemarkError && error.error === 'OFFSET_OUT_OF_RANGE') return undefined;
   throw error;
 }
-
-/** The events of a dead letter have the position of its original record. */
-const firstPosition = (queue: string, record: JobRecord): JobPosition =>
-  record.topic === deadLetterTopicName(queue) ? readDeadLetterHeaders(record.headers) : record;
 
 function toCompletedJob(topicId: string, event: JobEventOutput, decode: JsonDecoder): CompletedJob {
   return {

@@ -38,6 +38,11 @@ export interface Flow extends Omit<AddOptions, 'debounce' | 'transaction'> {
   readonly children?: readonly Flow[] | undefined;
   /** If this child is dead, cancelled or drained, or its queue is deleted, its parent runs without its result. Default: false. */
   readonly optional?: boolean | undefined;
+  /**
+   * If this child is dead, its parent is dead too, instead of waiting for a resend. Set it on each level that a failure
+   * should pass. Default: false.
+   */
+  readonly failParentOnFailure?: boolean | undefined;
 }
 
 export type FlowOptions = Pick<AddOptions, 'transaction'>;
@@ -55,12 +60,11 @@ interface FlowJob {
 }
 
 const flowOptions = createPropertyCheck<Flow>(
-  { queue: true, data: true, children: true, optional: true, ...addOptionNames },
+  { queue: true, data: true, children: true, optional: true, failParentOnFailure: true, ...addOptionNames },
   {
     queueName: 'use queue',
     transaction: 'pass it in the second argument: addFlow(flow, { transaction })',
     opts: 'put the options beside data',
-    failParentOnFailure: 'a dead child keeps its parent waiting until it is resent or discarded',
     ignoreDependencyOnFailure: 'use optional',
   },
 );
@@ -151,11 +155,15 @@ function levelsOf(root: Flow, writeOf: WriteOf): FlowJob[][] {
     if (typeof (flow as unknown) !== 'object' || (flow as unknown) === null)
       throw invalid(`a job of the flow is ${inspect(flow)}; pass an object such as { queue, data }`);
     requireKnownProperties('addFlow', flowOptions, flow);
-    const { queue, data, children = [], optional = false, ...options } = flow;
+    const { queue, data, children = [], optional = false, failParentOnFailure = false, ...options } = flow;
     if (!Array.isArray(children))
       throw invalid(`children is ${inspect(children, { depth: 0 })}; pass an array`);
-    if (typeof (optional as unknown) !== 'boolean')
-      throw invalid(`optional is ${inspect(optional)}; use true or false`);
+    for (const [name, value] of Object.entries<unknown>({ optional, failParentOnFailure }))
+      if (typeof value !== 'boolean') throw invalid(`${name} is ${inspect(value)}; use true or false`);
+    if (failParentOnFailure && parent === undefined)
+      throw invalid('the root has no parent to fail; set failParentOnFailure on its children');
+    if (failParentOnFailure && optional)
+      throw invalid('an optional child cannot fail its parent; set either optional or failParentOnFailure');
     for (let above = parent; above !== undefined; above = above.parent)
       if (above.flow === flow) throw invalid('the flow has a cycle: a job is among its own descendants');
     if (children.length > FLOW_LIMITS.children)
@@ -209,6 +217,7 @@ function toParent({ write, stored, children }: FlowJob): ParentToAdd {
     queue: child.write.record.topic,
     id: child.stored!.id,
     optional: child.flow.optional === true,
+    failParentOnFailure: child.flow.failParentOnFailure === true,
   }));
   return { queue: write.record.topic, topicId, parent: { id, token, partition, offset, children: listed } };
 }

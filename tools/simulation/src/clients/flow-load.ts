@@ -1,4 +1,5 @@
-// Flows with three levels over two queues. Each add is repeated until it is confirmed, workers are killed, and an operator resends dead children.
+// Flows with three levels over two queues. Each add is repeated until it is confirmed, workers are killed, and an operator resends dead children,
+// and the parents that these have failed.
 // Readers follow the topics of the queues, where a parent appears when it becomes ready.
 
 import {
@@ -11,6 +12,7 @@ import {
 } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
 import { decodeUtf8 } from '@tidemark/core';
+import { jobOptionsOf } from '@tidemark/record';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { ApplicationLoad, CLIENT_CONFIG, unless } from './application-load.ts';
 import type { ClientProcess } from './client-process.ts';
@@ -37,14 +39,17 @@ const childPaths = ({ path, childCount }: Step): string[] =>
   Array.from({ length: childCount }, (_, at) => `${path}.${at}`);
 
 const isOptional = (path: string): boolean => path.endsWith('.2');
+const failsParent = (path: string): boolean => path.endsWith('.0');
 
 export class FlowLoad extends ApplicationLoad {
   readonly clients = ['flows-producer', 'flows-worker-0', 'flows-worker-1'];
   /** By flow: the add whose jobs were seen. */
   readonly #adds = new Map<number, number>();
-  /** These three have paths. */
+  /** These sets have paths. `#failed` has the parents that a dead child has failed. */
   readonly #ready = new Set<string>();
   readonly #died = new Set<string>();
+  readonly #failed = new Set<string>();
+  readonly #listedAsDead = new Set<string>();
   readonly #returned = new Set<string>();
   #addCount = 0;
 
@@ -75,7 +80,11 @@ export class FlowLoad extends ApplicationLoad {
 
   /** Resends the dead jobs, and runs the delayed ones that would wait for a clock that a fault has set back. */
   async #repair(queues: Admin['queues'], name: string): Promise<void> {
-    await queues.closeDeadJobs(name, 'resend');
+    const dead = await queues.listJobs(name, 'dead');
+    for (const { record } of dead)
+      this.#listedAsDead.add((JSON.parse(decodeUtf8(record.value!)) as Step).path);
+    // A failed parent is rejected until its children have ended.
+    await queues.closeDeadJobs(name, 'resend').catch(unless('POLICY_VIOLATION'));
     if (!this.faultsStopped) return;
     for (const { id, record } of await queues.listJobs(name, 'delayed'))
       if (isNotDue(this.world, record)) await queues.runJobNow(name, id);
@@ -107,6 +116,7 @@ export class FlowLoad extends ApplicationLoad {
       data,
       children,
       optional: isOptional(path),
+      failParentOnFailure: failsParent(path),
       delay: childCount === 0 && prng.chance(8) ? 300 : undefined,
     };
   }
@@ -155,8 +165,11 @@ export class FlowLoad extends ApplicationLoad {
     const consumer = new Consumer({ ...process.options, config });
     await this.until(process, () => consumer.assignAll([topic]));
     for (;;) {
-      for (const { value } of await this.until(process, () => consumer.poll({ timeoutMs: 1_000 })))
-        this.#onRecord(JSON.parse(decodeUtf8(value!)) as Step);
+      for (const { value, headers } of await this.until(process, () => consumer.poll({ timeoutMs: 1_000 }))) {
+        const step = JSON.parse(decodeUtf8(value!)) as Step;
+        if (jobOptionsOf(headers)?.rejection === undefined) this.#onRecord(step);
+        else this.#onFailedParent(step);
+      }
     }
   }
 
@@ -169,6 +182,8 @@ export class FlowLoad extends ApplicationLoad {
     if (childCount === 0) return;
     if (this.#ready.has(path)) report('parent-ready-twice', `job ${path} is in its topic twice`);
     this.#ready.add(path);
+    if (this.#listedAsDead.has(`${path}.0`) && !this.#failed.has(path))
+      report('parent-ready-early', `job ${path} is ready, but its dead child should have failed it first`);
     const running = childPaths(step).find(
       (child) => !this.#returned.has(child) && !this.#isDispensable(child),
     );
@@ -176,9 +191,23 @@ export class FlowLoad extends ApplicationLoad {
       report('parent-ready-early', `job ${path} is ready, but its child ${running} has not ended`);
   }
 
+  #onFailedParent({ path }: Step): void {
+    const { report } = this.world.violations;
+    if (!this.#mayBeDead(path))
+      report('parent-ready-early', `job ${path} has failed without a dead child that fails it`);
+    if (this.#failed.has(path) || this.#ready.has(path))
+      report('parent-ready-twice', `job ${path} has failed after its release`);
+    this.#failed.add(path);
+  }
+
+  /** Whether the handler has thrown for this job, or for a descendant whose failure rises to it. */
+  #mayBeDead(path: string): boolean {
+    return [path, `${path}.0`, `${path}.0.0`].some((each) => this.#died.has(each));
+  }
+
   /** Whether the parent of this job may run without its result. */
   #isDispensable(path: string): boolean {
-    return isOptional(path) && this.#died.has(path);
+    return isOptional(path) && this.#mayBeDead(path);
   }
 
   #connect({ options: { brokers, ...own } }: ClientProcess): Tidemark {

@@ -20,6 +20,20 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     expected: ['parent-ready-early'],
   },
   {
+    name: 'flows: a dead child does not fail its parent',
+    file: PARENTS,
+    find: '(marks & FAILS_PARENT) !== 0',
+    replace: 'false',
+    expected: ['parent-ready-early'],
+  },
+  {
+    name: 'flows: a failed parent is resent before its children have ended',
+    file: PARENTS,
+    find: '(marks & FAILS_PARENT) === 0',
+    replace: 'true',
+    expected: ['parent-ready-early'],
+  },
+  {
     name: 'flows: an outcome that a new leader repeats counts again',
     file: PARENTS,
     find: 'if ((marks & ENDED) !== 0)',

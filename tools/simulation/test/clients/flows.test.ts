@@ -361,3 +361,73 @@ describe('a flow', () => {
     }),
   );
 });
+
+describe('a child with failParentOnFailure', () => {
+  const bad = { queue: 'resize', id: 'leaf', data: 'bad', failParentOnFailure: true };
+  const inner = { queue: 'uploads', id: 'inner', children: [bad] };
+
+  it(
+    'fails each level that has the option, and these can be resent only from the bottom up',
+    withQueues(async ({ fixture, uploads, resize, runs, state, add, startResizing }) => {
+      await add([{ ...inner, failParentOnFailure: true }, {}]);
+      startResizing();
+      expect(await failureOf(uploads.wait('root'))).to.include(
+        'its child inner in the queue uploads is dead: its child leaf in the queue resize is dead: no such image',
+      );
+      await fixture.restartBrokers();
+      await fixture.until(async () => (await uploads.counts()).dead === 2);
+      expect(await failureOf(uploads.resendAll())).to.include('without the results of its children');
+      expect(runs).to.deep.equal([]);
+      state.isRepaired = true;
+      for (const [queue, id] of [
+        [resize, 'leaf'],
+        [uploads, 'inner'],
+        [uploads, 'root'],
+      ] as const) {
+        expect(await queue.resend(id)).to.equal(true);
+        await queue.wait(id);
+      }
+      expect(await uploads.wait('root')).to.equal('bad,a');
+    }),
+  );
+
+  it(
+    'fails no job above an optional one, and lets its parent be resent after it is discarded',
+    withQueues(async ({ uploads, resize, add, startResizing }) => {
+      await add([{ ...inner, optional: true }]);
+      startResizing();
+      expect(await uploads.wait('root')).to.equal('dead');
+      await resize.discard('leaf');
+      await uploads.resend('inner');
+      expect(await uploads.wait('inner')).to.equal('cancelled');
+      expect(await failureOf(add([{ ...bad, optional: true }]))).to.include('set either');
+    }),
+  );
+
+  it(
+    'fails a parent in a paused queue without workers, however long its error is',
+    withQueues(async ({ tidemark, resize }) => {
+      const idle = tidemark.queue('idle');
+      await idle.pause();
+      resize.process(() => Promise.reject(new UnrecoverableError('€'.repeat(2_000))));
+      const { id } = await tidemark.addFlow({ queue: idle, children: [bad] });
+      expect(await failureOf(idle.wait(id, { timeout: '20s' }))).to.include('is dead: €€€');
+    }),
+  );
+});
+
+describe('a waiting parent', () => {
+  it(
+    'shows the progress of its children',
+    withQueues(async ({ fixture, uploads, resize, add }) => {
+      await add([{}, { delay: '1h' }]);
+      resize.process(async (job) => {
+        job.progress({ percent: 40 });
+        await fixture.pause(60_000);
+      });
+      await fixture.pause(2_000);
+      const { waitingFor } = (await uploads.find('root'))!.children!;
+      expect(waitingFor.map(({ progress }) => progress)).to.deep.equal([{ percent: 40 }, undefined]);
+    }),
+  );
+});

@@ -40,8 +40,10 @@ export function detailsText({
   const lines = [
     parent && printable(`parent: ${parent.id} in ${parent.queue}`),
     children && `children: ${children.ended} of ${children.total} have ended`,
-    ...(children?.waitingFor ?? []).map(({ queue, id, state = 'unknown', lastError }) =>
-      printable(`waits for ${id} in ${queue}: ${state}${lastError === undefined ? '' : ` (${lastError})`}`),
+    ...(children?.waitingFor ?? []).map(({ queue, id, state = 'unknown', lastError, progress: reported }) =>
+      printable(
+        `waits for ${id} in ${queue}: ${state}${lastError === undefined ? '' : ` (${lastError})`}${reported === undefined ? '' : `, progress: ${json(reported)}`}`,
+      ),
     ),
     finishedAt && `finished: ${timeOf(finishedAt)}`,
     result !== undefined && `result: ${json(result)}`,

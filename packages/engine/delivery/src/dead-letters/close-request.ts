@@ -1,15 +1,16 @@
 // The steps of one request to resend or discard dead letters. Validation, ACLs and the quota apply here, before a decision is appended.
 //
-// Contract: `select` and `decide` need the log for themselves, and read it first. `checkOrigins` runs between them and must not hold up other
-// requests, because it waits for other brokers. A dead letter that is rejected stays open, and does not keep the others from being closed.
+// Contract: `select` and `decide` need the log for themselves, and read it first. The checks run between them and must not hold up other
+// requests, because they wait for other brokers. A dead letter that is rejected stays open, and does not keep the others from being closed.
 
 import type { Owner } from '@tidemark/codec';
 import type { MetadataImage } from '@tidemark/controller';
 import { failure, invariant, isFailure, isTopicId, type Failure, type TopicId } from '@tidemark/core';
 import { deadLetterSourceKey, type DeadLetterSource } from '@tidemark/queue';
-import { jobHeaders } from '@tidemark/record';
+import { flowTokenOf, jobHeaders } from '@tidemark/record';
 import type { InternalProducer } from '@tidemark/replica';
 import type { Cancellation, Cancellations } from '../cancellations/cancellations.ts';
+import type { FlowCalls } from '../flows/flow-calls.ts';
 import { identifyJob } from '../job-events/job-identity.ts';
 import type { JobIds } from '../job-ids/job-ids.ts';
 import { sizeOfRecord } from '../scan/scanned-records.ts';
@@ -53,12 +54,17 @@ export interface CloseRequestOptions {
   readonly producers: ResendProducers;
   readonly origins: OriginCalls;
   readonly jobIds: Pick<JobIds, 'unfinished'>;
+  readonly flows: Pick<FlowCalls, 'blockedResends'>;
   readonly cancellations: Pick<Cancellations, 'run'>;
 }
 
 /** The size of the dead letters that one request reads. */
 const CLOSE_BYTES = 256 * 1024;
 const MISSING = failure('INVALID_RECORD', 'its record was deleted before it was copied');
+const OPEN_CHILDREN = failure(
+  'POLICY_VIOLATION',
+  'it is a parent that would run without the results of its children: resend or discard the dead ones, and resend it when all have ended',
+);
 
 export class CloseRequest {
   /** The latest reason why a dead letter stays open. */
@@ -128,6 +134,17 @@ export class CloseRequest {
       return undefined;
     };
     return (await Promise.all(groupBy(this.#letters, sourceKey).map(check))).find(isFailure);
+  }
+
+  /** Keeps the dead parents of flows open that must still wait for their children. */
+  async checkParents(): Promise<Failure | undefined> {
+    const tokens = this.#letters.flatMap(({ headers }) => flowTokenOf(headers) ?? []);
+    if (tokens.length === 0 || this.#parameters.action.mode === 'discard') return undefined;
+    const found = await this.#options.flows.blockedResends(this.#log.groupId, tokens);
+    if (isFailure(found)) return found;
+    const blocked = new Set<string | undefined>(found);
+    this.#reject(({ headers }) => (blocked.has(flowTokenOf(headers)) ? OPEN_CHILDREN : undefined));
+    return undefined;
   }
 
   /** Appends the closures, or the decisions to redeliver. */

@@ -110,6 +110,7 @@ export class DeadLetterIndex {
     const undecided =
       (await this.#mutex.run(() => request.select(deadlineMs()))) ??
       (await request.checkOrigins()) ??
+      (await request.checkParents()) ??
       (await this.#mutex.run(() => request.decide(deadlineMs())));
     if (undecided !== undefined) return undecided;
     const own = this.#resends.running.filter(({ closure }) => closure.requestId === requestId);

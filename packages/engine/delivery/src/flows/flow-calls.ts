@@ -1,6 +1,6 @@
 // The calls to the leader of the event log that has the parents of a flow.
 
-import { byteString, constant, optional, struct, text, uuid, type CodecValue } from '@tidemark/codec';
+import { byteString, constant, listOf, optional, struct, text, uuid, type CodecValue } from '@tidemark/codec';
 import { failure, isFailure, isTopicId, type ErrorName, type Failure, type TopicId } from '@tidemark/core';
 import { encodeJobEvent, type JobEvent, type JobTransaction } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
@@ -30,12 +30,15 @@ type ParentsMessage = CodecValue<typeof parentsCodec>;
 const parentsResponseCodec = struct({ error: optional(struct({ error: text, message: text })) });
 type ParentsResponse = CodecValue<typeof parentsResponseCodec>;
 
+const resendsCodec = struct({ logId: uuid<TopicId>(), tokens: listOf(text) });
+
 const TIMEOUT_MS = 10_000;
 
 export class FlowCalls {
   readonly #options: FlowCallsOptions;
   readonly #children: BrokerCalls<EndedChildren, undefined>;
   readonly #parents: BrokerCalls<ParentsMessage, ParentsResponse>;
+  readonly #resends: BrokerCalls<CodecValue<typeof resendsCodec>, readonly string[]>;
 
   constructor(options: FlowCallsOptions) {
     this.#options = options;
@@ -52,6 +55,16 @@ export class FlowCalls {
       request: parentsCodec,
       response: () => parentsResponseCodec,
       handle: (message) => this.#receiveParents(message),
+    });
+    this.#resends = brokerCalls(options, {
+      kind: requestKinds.flowResends,
+      timeoutMs: TIMEOUT_MS,
+      request: resendsCodec,
+      response: () => listOf(text),
+      handle: async ({ logId, tokens }) => {
+        const log = options.ledLog(logId);
+        return isFailure(log) ? log : log.parents.blockedResends(tokens);
+      },
     });
   }
 
@@ -83,6 +96,15 @@ export class FlowCalls {
     if (isFailure(barrier)) return barrier;
     const log = this.#logOf(ended.topicId);
     return log && this.#children.callLeader(log, 0, ended);
+  }
+
+  /** Makes one attempt. See `ParentTracker.blockedResends`. */
+  async blockedResends(queue: string, tokens: readonly string[]): Promise<readonly string[] | Failure> {
+    const { image, eventLogs } = this.#options;
+    const logId = eventLogs.logOf(queue);
+    if (logId === undefined) return [];
+    const blocked = await this.#resends.callLeader(image().topicById(logId), 0, { logId, tokens });
+    return isFailure(blocked) ? failure('OFFSET_NOT_AVAILABLE', blocked.message) : blocked;
   }
 
   async #receiveParents({ logId, ...batch }: ParentsMessage): Promise<ParentsResponse | Failure> {

@@ -25,6 +25,7 @@ export interface ParentTrackerOptions extends EventLogSource {
 
 const CATCH_UP_MS = 2_000;
 const DELETION_CHECK_MS = 1_000;
+const RESEND_WAIT = { timeoutMs: 1_000, stepMs: 20 };
 const MAX_RELEASES = 256;
 const BEHIND = failure(
   'OFFSET_NOT_AVAILABLE',
@@ -98,6 +99,20 @@ export class ParentTracker {
       byParent.set(parent, outcomes);
     }
     return this.#append([...byParent]);
+  }
+
+  /** Returns the tokens of those dead parents that must not be resent yet. Errors are transient. */
+  async blockedResends(tokens: readonly string[]): Promise<readonly string[] | Failure> {
+    const { clock, sleeper } = this.#options;
+    if (!(await this.#reader.catchUp(CATCH_UP_MS))) return BEHIND;
+    const isUnknown = tokens.some((token) => this.#parents.get(token) === undefined);
+    if (isUnknown && !(await this.#isStillLeader())) return BEHIND;
+    const blocked = () => tokens.filter((token) => !this.#parents.mayResend(token));
+    // The caller may have seen the last child complete, while that outcome is still on its way to this log.
+    const deadlineMs = clock.monotonicMs() + RESEND_WAIT.timeoutMs;
+    while (blocked().length > 0 && !sleeper.isClosed && clock.monotonicMs() < deadlineMs)
+      await sleeper.sleep(RESEND_WAIT.stepMs);
+    return sleeper.isClosed ? BEHIND : blocked();
   }
 
   async #isStillLeader(): Promise<boolean> {

@@ -75,15 +75,16 @@ export function openJobs(
   const queries = new JobQueries(options);
   const derivedIds = new DerivedJobIds({ ...sources, queries, forwarder: scheduleForwarder });
   const results = new JobResults({ clock, codecs });
+  const flows = new FlowCalls({ ...calls, eventLogs, ledLog, readBarrier });
   const deadLetters = new DeadLetterIndexes({
     ...options,
+    flows,
     readBarrier,
     producer: internalProducer,
     newProducerId: () => producerIds.nextInternal(),
   });
   replicas.followLeaderships(deadLetters);
   replicas.floors.add(new DeadLetterRetention({ image: () => replicas.image, deadLetters }));
-  const flows = new FlowCalls({ ...calls, eventLogs, ledLog, readBarrier });
   const checks = new CancellationChecks({ ...calls, schedules, states: shareStates, deadLetters, results });
   const ledLogs: LedEventLogs = new LedEventLogs({
     ...options,

@@ -71,6 +71,7 @@ export const requestKinds = {
   jobEventCheckpoints: 96,
   flowChildren: 97,
   flowParents: 113,
+  flowResends: 98,
   cancellationAnnouncements: 110,
   cancellationOutcomes: 111,
   discardChecks: 112,

@@ -3530,12 +3530,14 @@ export interface ListedChild {
   'queue'?: (string);
   'id'?: (string);
   'optional'?: (boolean);
+  'failParentOnFailure'?: (boolean);
 }
 
 export interface ListedChildOutput {
   'queue': (string);
   'id': (string);
   'optional': (boolean);
+  'failParentOnFailure': (boolean);
 }
 
 export interface ListedGroup {
@@ -6215,6 +6217,7 @@ export interface AwaitedChild {
   'id'?: (string);
   'state'?: (QueueJobState);
   'lastError'?: (string);
+  'progress'?: (Uint8Array);
 }
 
 export interface AwaitedChildOutput {
@@ -6222,6 +6225,7 @@ export interface AwaitedChildOutput {
   'id': (string);
   'state': (QueueJobStateOutput);
   'lastError': (string);
+  'progress': (Uint8Array);
 }
 
 export interface CancelJobRequest {
@@ -6817,6 +6821,7 @@ export interface FlowJob {
   'job'?: (NewJob | null);
   'parent'?: (number);
   'optional'?: (boolean);
+  'failParentOnFailure'?: (boolean);
 }
 
 export interface FlowJobOutput {
@@ -6824,6 +6829,7 @@ export interface FlowJobOutput {
   'job': (NewJobOutput | null);
   'parent': (number);
   'optional': (boolean);
+  'failParentOnFailure': (boolean);
 }
 
 export interface FollowUpJob {

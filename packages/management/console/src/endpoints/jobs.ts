@@ -74,7 +74,13 @@ const job = z.object({
     .object({
       total: z.int(),
       ended: z.int(),
-      waitingFor: z.array(jobReference.extend({ state: state.optional(), lastError: z.string().optional() })),
+      waitingFor: z.array(
+        jobReference.extend({
+          state: state.optional(),
+          lastError: z.string().optional(),
+          progress: payloadSchema,
+        }),
+      ),
     })
     .optional(),
   result: payloadSchema,
@@ -118,6 +124,13 @@ export const jobEndpoints = {
           startedMs: found.startedAt?.getTime(),
           finishedMs: found.finishedAt?.getTime(),
           keyBlock: await keyBlockOf(admin, name, found),
+          children: found.children && {
+            ...found.children,
+            waitingFor: found.children.waitingFor.map((child) => ({
+              ...child,
+              progress: jsonPayload(child.progress, LIST_BYTES),
+            })),
+          },
           result: jsonPayload(found.result, DETAIL_BYTES),
           progress: jsonPayload(found.progress, LIST_BYTES),
           failures: found.failures.map((each) => ({

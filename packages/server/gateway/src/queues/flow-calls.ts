@@ -80,7 +80,7 @@ function toFlow(jobs: readonly FlowJobOutput[]): Flow {
   if (jobs.length === 0) throw new TidemarkError('INVALID_REQUEST', 'the flow has no jobs');
   if (jobs[0]!.optional) throw invalidRequest('jobs[0] is the root, which has no parent; remove `optional`');
   const flows: (Flow & { readonly children: Flow[] })[] = [];
-  for (const [at, { queue, job, parent, optional }] of jobs.entries()) {
+  for (const [at, { queue, job, parent, optional, failParentOnFailure }] of jobs.entries()) {
     if (job === null || parent < 0 || parent >= Math.max(1, at)) {
       const text = `jobs[${at}] needs a \`job\`, and its \`parent\` must be the index of an earlier one; the first job is the root`;
       throw new TidemarkError('INVALID_REQUEST', text);
@@ -93,6 +93,7 @@ function toFlow(jobs: readonly FlowJobOutput[]): Flow {
       queue,
       data: job.data.length === 0 ? undefined : job.data,
       optional,
+      failParentOnFailure,
       children: [],
     };
     if (at > 0) flows[parent]!.children.push(flow);

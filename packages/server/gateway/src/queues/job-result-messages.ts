@@ -34,10 +34,11 @@ const failureMessage = ({ attempt, error, stack = '', worker, at, retryAt }: Job
 const childrenMessage = ({ total, ended, waitingFor }: NonNullable<FoundJob['children']>) => ({
   total,
   ended,
-  waitingFor: waitingFor.map(({ queue, id, state, lastError = '' }) => ({
+  waitingFor: waitingFor.map(({ queue, id, state, lastError = '', progress }) => ({
     queue,
     id,
     lastError,
+    progress: bytesOf(progress),
     ...(state && { state: STATES[state] }),
   })),
 });

@@ -1,9 +1,10 @@
 // The unfinished parents of one queue, as its event log describes them, and which of them need not wait any longer.
 //
 // Contract: the caller applies the committed events in their order. What it decides depends only on them, so every leader decides the same. A dead
-// child keeps its parent waiting. A cancelled one makes it dead. An optional child does neither: its first outcome is its last.
+// child keeps its parent waiting, unless the flow says that it fails the parent. A cancelled child always makes its parent dead.
+// An optional child does neither: its first outcome is its last.
 
-import type { TopicId } from '@tidemark/core';
+import { encodeUtf8, type TopicId } from '@tidemark/core';
 import type { ChildOutcome, IdentifiedJobEvent, JobEvent } from './job-event.ts';
 
 export interface FlowParent {
@@ -39,6 +40,10 @@ interface OpenParent extends FlowParent {
 const OPTIONAL = 1;
 const DEAD = 2;
 const ENDED = 4;
+const FAILS_PARENT = 8;
+const POLICY_MARKS = { wait: 0, continue: OPTIONAL, fail: FAILS_PARENT } as const;
+/** A rejection becomes a header of the parent, and brokers ignore such a header above 2,048 bytes. */
+const MAX_REJECTION_BYTES = 2_000;
 
 /** The reason of a cancelled child whose queue is gone. */
 export const QUEUE_DELETED = 'deleted';
@@ -127,6 +132,19 @@ export class FlowParents {
     return isChild && (parent.marks[index]! & (type === 'dead' ? DEAD | ENDED : ENDED)) === 0;
   }
 
+  /**
+   * A resent job runs at once. So a parent that a dead child can fail is resent only after all its children have ended.
+   * Otherwise, resending all dead jobs of a flow would run the parent without the results.
+   */
+  mayResend(token: string): boolean {
+    const parent = this.#parents.get(token);
+    return (
+      parent === undefined ||
+      parent.openCount === 0 ||
+      parent.marks.every((marks) => (marks & FAILS_PARENT) === 0)
+    );
+  }
+
   /** The outcomes of the unfinished children in a queue that was deleted. */
   *lostWith(logId: TopicId): Generator<readonly [FlowParent, ChildOutcome[]]> {
     const result = new Uint8Array(0);
@@ -156,7 +174,7 @@ export class FlowParents {
       event,
       queues: Uint16Array.from(children, ({ queue }) => queue),
       idHashes: Int32Array.from(children, (child) => hashOf(child.id)),
-      marks: Uint8Array.from(children, ({ isOptional }) => (isOptional ? OPTIONAL : 0)),
+      marks: Uint8Array.from(children, ({ onFailure }) => POLICY_MARKS[onFailure]),
       openCount: children.length,
       rejection: undefined,
       isDecided: false,
@@ -174,13 +192,14 @@ export class FlowParents {
     if ((marks & ENDED) !== 0) return false;
     const hasEnded = type !== 'dead' || (marks & OPTIONAL) !== 0;
     parent.marks[index] = marks | (hasEnded ? ENDED : DEAD);
-    if (!hasEnded) return (marks & DEAD) === 0;
-    parent.openCount -= 1;
+    if (!hasEnded && (marks & DEAD) !== 0) return false;
+    if (hasEnded) parent.openCount -= 1;
     if (parent.openCount === 0) this.#stopWaiting(parent);
-    const isLost = type === 'cancelled' && (marks & OPTIONAL) === 0;
+    const isLost =
+      type === 'dead' ? (marks & FAILS_PARENT) !== 0 : type === 'cancelled' && (marks & OPTIONAL) === 0;
     if (parent.isDecided || (parent.openCount > 0 && !isLost)) return true;
     parent.isDecided = true;
-    if (isLost) parent.rejection = rejectionOf(parent.event.queues[parent.queues[index]!]!.name, outcome);
+    if (isLost) parent.rejection = rejectionText(parent.event.queues[parent.queues[index]!]!.name, outcome);
     this.#decided.add(parent);
     return true;
   }
@@ -195,10 +214,15 @@ export class FlowParents {
   }
 }
 
-const rejectionOf = (queue: string, { id, reason }: ChildOutcome): string =>
-  reason === QUEUE_DELETED
-    ? `the queue ${queue} was deleted, or restored without its jobs, while a child of this job was unfinished`
-    : `its child ${id} in the queue ${queue} was ${reason}`;
+function rejectionText(queue: string, { id, type, reason }: ChildOutcome): string {
+  if (type === 'cancelled' && reason === QUEUE_DELETED)
+    return `the queue ${queue} was deleted, or restored without its jobs, while a child of this job was unfinished`;
+  const text = `its child ${id} in the queue ${queue} ${type === 'dead' ? 'is dead:' : 'was'} ${reason}`;
+  if (encodeUtf8(text).length <= MAX_REJECTION_BYTES) return text;
+  // Each level of a flow adds its child in front, so the original error is at the end. A code unit takes up to 3 bytes.
+  const length = Math.floor(MAX_REJECTION_BYTES / 6) - 1;
+  return `${text.slice(0, length)} ... ${text.slice(-length)}`;
+}
 
 /** FNV-1a */
 function hashOf(id: string): number {

@@ -25,6 +25,9 @@ import { deadLetterReasons } from '../state/share-state.ts';
 export const cancelReasons = ['cancelled', 'drained', 'discarded', 'replaced'] as const;
 export type CancelReason = (typeof cancelReasons)[number];
 
+/** What a parent does when a child is dead. The positions are stored. */
+const childFailurePolicies = ['wait', 'continue', 'fail'] as const;
+
 const VERSION = 0;
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
 /** In ms since the Unix epoch. */
@@ -94,7 +97,7 @@ const codecs = {
     ...common,
     token: text,
     queues: listOf(struct({ name: text, logId: uuid<TopicId>() })),
-    children: listOf(struct({ queue: count, id: text, isOptional: flag })),
+    children: listOf(struct({ queue: count, id: text, onFailure: oneOf(childFailurePolicies) })),
   }),
   /** Children of the job have ended. An outcome can be repeated. */
   children: struct({ ...common, token: text, outcomes: listOf(childOutcomeCodec) }),

@@ -91,6 +91,8 @@ function faultOf({ id, token, partition, offset, children }: NewParentOutput): s
     return `a parent has the offset ${offset} in partition ${partition}`;
   if (children.length === 0 || children.length > FLOW_LIMITS.children)
     return `a parent has ${children.length} children; use 1 to ${FLOW_LIMITS.children}`;
+  if (children.some((child) => child.optional && child.failParentOnFailure))
+    return 'an optional child cannot fail its parent';
   let fault = validateJobId(id);
   for (const child of children) fault ??= validateJobId(child.id);
   return fault && `a job ID ${fault}`;
@@ -105,7 +107,8 @@ function toNewParent(
   const indexes = new Map<string, number>();
   const children = parent.children.map((child) => {
     if (!indexes.has(child.queue)) indexes.set(child.queue, indexes.size);
-    return { queue: indexes.get(child.queue)!, id: child.id, isOptional: child.optional };
+    const onFailure = child.optional ? 'continue' : child.failParentOnFailure ? 'fail' : 'wait';
+    return { queue: indexes.get(child.queue)!, id: child.id, onFailure } as const;
   });
   const queues = [...indexes.keys()].map((name) => ({ name, logId: eventLogs.logOf(name)! }));
   const position = { topicId, partition: parent.partition as PartitionIndex, offset, leaderEpoch: -1 };

@@ -81,7 +81,8 @@ function jobEventMessage({ offset, id, event }: StoredJobEvent): WireEvent {
       const children = event.children.map((child) => ({
         queue: event.queues[child.queue]!.name,
         id: child.id,
-        optional: child.isOptional,
+        optional: child.onFailure === 'continue',
+        failParentOnFailure: child.onFailure === 'fail',
       }));
       return Object.assign(message, { token: event.token, children });
     }

@@ -50,6 +50,19 @@ export function Children({
               { title: 'Queue', cell: (child) => <QueueLink name={child.queue} /> },
               { title: 'State', cell: (child) => <JobState state={current(child)?.state ?? child.state} /> },
               {
+                title: 'Progress',
+                cell: (child) => {
+                  const progress = current(child)?.progress;
+                  return (
+                    progress && (
+                      <div class="job-payload">
+                        <PayloadLine payload={progress} />
+                      </div>
+                    )
+                  );
+                },
+              },
+              {
                 title: 'Result or error',
                 cell: (child) =>
                   child.result ? (
