@@ -141,8 +141,23 @@ tests:
         exp_alerts:
           - exp_labels: { instance: a, severity: warning }
             exp_annotations:
-              summary: 'the cluster has had no backup for 20m 0s'
+              summary: 'the cluster has had no full backup for 20m 0s'
               description: 'A loss of all disks now loses the offsets, job states, transactions and definitions of this time. `tidemark cluster health` has the cause (docs/operations/restore.md).'
+  # An offline partition holds back two parts in the cluster of broker a. In that of b, it has only just gone offline.
+  - interval: 1m
+    input_series:
+      - series: 'tidemark_backup_unhealthy_parts{instance="a"}'
+        values: '2x10'
+      - series: 'tidemark_backup_unhealthy_parts{instance="b"}'
+        values: '0x7 2x2'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: TidemarkBackupIncomplete
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: 'the backups of 2 parts of the cluster are overdue, held back or missing'
+              description: 'A loss of all disks now loses more than the last backup interval. `tidemark backup status` names each part and the cause (docs/operations/backup.md).'
   # The certificate of one listener has six days left at the first evaluation, and is renewed after twenty minutes.
   - interval: 1m
     input_series:

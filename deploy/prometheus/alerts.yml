@@ -280,8 +280,15 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'the cluster has had no backup for {{ $value | humanizeDuration }}'
+          summary: 'the cluster has had no full backup for {{ $value | humanizeDuration }}'
           description: 'A loss of all disks now loses the offsets, job states, transactions and definitions of this time. `tidemark cluster health` has the cause (docs/operations/restore.md).'
+      - alert: TidemarkBackupIncomplete
+        expr: tidemark_backup_unhealthy_parts > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'the backups of {{ $value }} parts of the cluster are overdue, held back or missing'
+          description: 'A loss of all disks now loses more than the last backup interval. `tidemark backup status` names each part and the cause (docs/operations/backup.md).'
       - alert: TidemarkRemoteObjectsLost
         expr: rate(tidemark_remote_read_errors_total{reason=~"missing|damaged"}[2m]) > 0
         for: 3m

@@ -55,6 +55,7 @@ describe('command line', () => {
       'disk',
       'connection',
       'quorum',
+      'backup',
       'restore',
       'objects',
       'debug',

@@ -2,6 +2,7 @@
 import { Command } from 'commander';
 import { NAMESPACED_COMMANDS, VERSION } from '@tidemark/core';
 import { declareAppCommands } from './app.ts';
+import { declareBackupCommands } from './backup.ts';
 import { declareBenchCommands } from './bench.ts';
 import { declareBrokerCommands } from './broker.ts';
 import { declareClusterCommands } from './cluster.ts';
@@ -60,6 +61,7 @@ export function makeProgram(host: ProgramHost): Command {
   declarePartitionCommands(host, program);
   declareReassignCommands(host, program);
   declareQuorumCommands(host, program);
+  declareBackupCommands(host, program);
   declareRestoreCommand(host, program);
   declareObjectsCommands(host, program);
   declareAppCommands(host, program);

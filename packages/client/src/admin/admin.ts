@@ -6,6 +6,7 @@ import { LeaderCalls } from '../metadata/leader-calls.ts';
 import { adminSettings } from '../settings/admin-settings.ts';
 import { createWiring, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
 import { AnyBroker } from './any-broker.ts';
+import { BackupCalls } from './backups.ts';
 import { callAllBrokers } from './call-all-brokers.ts';
 import { ClusterCalls } from './cluster.ts';
 import { ConfigCalls } from './configs.ts';
@@ -47,6 +48,8 @@ export class Admin {
   readonly transactions: TransactionCalls;
   /** Nodes, the controller quorum, the placement of partitions and the connections of clients. */
   readonly cluster: ClusterCalls;
+  /** The backups of the cluster in its bucket. */
+  readonly backups: BackupCalls;
   /** The settings of topics, brokers and groups. */
   readonly configs: ConfigCalls;
   /** Users, ACLs and quotas. */
@@ -64,6 +67,7 @@ export class Admin {
     const context = { wiring, settings, any, leaders, brokers };
     this.#wiring = wiring;
     this.cluster = new ClusterCalls(context);
+    this.backups = new BackupCalls(context);
     this.configs = new ConfigCalls(any);
     this.topics = new TopicCalls(context, this.configs);
     this.groups = new GroupCalls(context, this.configs, this.topics);

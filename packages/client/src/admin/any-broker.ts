@@ -51,6 +51,15 @@ export class AnyBroker {
       .response;
   }
 
+  /** For work that stays on one broker over several requests. */
+  async firstActiveBroker(): Promise<number> {
+    const { brokers } = await this.read(clusterService.GetMetadata, {});
+    const broker = brokers.find(({ fenced }) => !fenced);
+    if (broker === undefined)
+      throw new TidemarkError('BROKER_NOT_AVAILABLE', 'the cluster has no active broker');
+    return broker.id;
+  }
+
   async change<Request, Response>(
     method: CallDefinition<Request, Response>,
     request: Request,

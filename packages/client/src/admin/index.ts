@@ -64,6 +64,7 @@ export type {
   ClusterRestoreOptions,
   RestoredCluster,
 } from './restore-types.ts';
+export type { BackupPart, BackupStatus, BackupVerification } from './backups.ts';
 export type { DoubtfulFolder, RestoredPartition, RestoredTopic, RestoreOptions } from './restore-types.ts';
 export type {
   NewRecurringRecord,

@@ -1,7 +1,6 @@
 // Restores a cluster or its tiered topics from the object store. A broker reads the bucket, so the client needs no credentials for it.
 import { randomUUID } from 'node:crypto';
-import { TidemarkError } from '@tidemark/core';
-import { adminService, clusterService, errorFromDetail } from '@tidemark/grpc';
+import { adminService, errorFromDetail } from '@tidemark/grpc';
 import type { AnyBroker } from './any-broker.ts';
 import type {
   ClusterRestoreOptions,
@@ -23,7 +22,7 @@ export class Restores {
   }
 
   async list(clusterId: string): Promise<StoredTopics> {
-    const brokerId = await this.#chooseBroker();
+    const brokerId = await this.#any.firstActiveBroker();
     const topics: string[] = [];
     let [sourceCluster, token] = [clusterId, ''];
     do {
@@ -39,7 +38,7 @@ export class Restores {
   }
 
   async restore(storedTopic: string, options: RestoreOptions): Promise<RestoredTopic> {
-    const brokerId = await this.#chooseBroker();
+    const brokerId = await this.#any.firstActiveBroker();
     const request = {
       requestId: randomUUID(),
       maxWaitMs: this.#maxWaitMs,
@@ -69,7 +68,7 @@ export class Restores {
   }
 
   async restoreCluster(options: ClusterRestoreOptions): Promise<RestoredCluster> {
-    const brokerId = await this.#chooseBroker();
+    const brokerId = await this.#any.firstActiveBroker();
     const request = {
       requestId: randomUUID(),
       maxWaitMs: this.#maxWaitMs,
@@ -94,7 +93,7 @@ export class Restores {
   }
 
   async deleteDoubtful(storedTopic: string, ids: readonly string[]): Promise<DoubtfulObjects> {
-    const brokerId = await this.#chooseBroker();
+    const brokerId = await this.#any.firstActiveBroker();
     const request = { requestId: randomUUID(), maxWaitMs: this.#maxWaitMs, storedTopic, deleteIds: [...ids] };
     for (;;) {
       const { error, isRunning, folders, isTruncated } = await this.#any.readFromBroker(
@@ -105,13 +104,5 @@ export class Restores {
       if (error !== null) throw errorFromDetail(error)!;
       if (!isRunning) return { folders: folders as readonly DoubtfulFolder[], isTruncated };
     }
-  }
-
-  async #chooseBroker(): Promise<number> {
-    const { brokers } = await this.#any.read(clusterService.GetMetadata, {});
-    const broker = brokers.find(({ fenced }) => !fenced);
-    if (broker === undefined)
-      throw new TidemarkError('BROKER_NOT_AVAILABLE', 'the cluster has no active broker');
-    return broker.id;
   }
 }

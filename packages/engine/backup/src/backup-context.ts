@@ -19,7 +19,7 @@ export interface BackupOptions extends RestoreContext {
   /** The current time between two backups. */
   readonly intervalMs: () => number;
   readonly replicas: Pick<ReplicaManager, 'findPartition' | 'floors' | 'followLeaderships'>;
-  readonly remoteLogs: Pick<RemoteLogManager, 'uploadBelow' | 'uploadQuota'>;
+  readonly remoteLogs: Pick<RemoteLogManager, 'downloadQuota' | 'uploadBelow' | 'uploadQuota'>;
   readonly transactions: Pick<TransactionCoordinator, 'list'>;
   readonly scheduleForwarder: Pick<ScheduleForwarder, 'neededFrom'>;
   /** Returns `awaitedLogs` of a cut for an event log that this broker leads. */

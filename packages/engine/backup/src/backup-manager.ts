@@ -1,8 +1,7 @@
 // Backups and restores of the whole cluster, on one broker. Every broker takes part, and the active one with the lowest ID does the work.
-// Contract: a cluster takes its first backup one interval after it has got a topic, so an empty cluster that is about to be restored writes nothing.
 
 import { Semaphore, Sleeper } from '@tidemark/async';
-import { failure, isInternalTopic, type Failure, type Timer } from '@tidemark/core';
+import { failure, type BrokerId, type Failure, type Timer } from '@tidemark/core';
 import {
   isClusterFolder,
   RepeatedRequests,
@@ -12,19 +11,29 @@ import {
   type TieringProblem,
 } from '@tidemark/tiering';
 import type { BackupContext, BackupOptions } from './backup-context.ts';
+import { describeParts, isUnhealthy, partText, type BackupStatus } from './check/backup-status.ts';
+import { BackupVerifier, type BackupVerification, type VerifyRequest } from './check/verify-backup.ts';
 import { AwaitedRestore } from './restore/awaited-restore.ts';
 import { isAfterBackup, restoreCluster } from './restore/cluster-restore.ts';
 import type { ClusterRestoreReport, ClusterRestoreRequest } from './restore/restore-types.ts';
 import { StateWriter } from './restore/state-writer.ts';
+import { backupId } from './restore/stored-backups.ts';
 import { BackupRetention } from './take/backup-retention.ts';
+import { backupBroker, BackupSchedule } from './take/backup-schedule.ts';
 import { ClusterCuts } from './take/cluster-cut.ts';
 import { CutUploads } from './take/cut-uploads.ts';
 import { ObsoleteBackups } from './take/obsolete-backups.ts';
 import { StateReader } from './take/state-reader.ts';
-import { takeBackup, usersOf, type BackupSources } from './take/take-backup.ts';
+import { takeBackup, type BackupSources } from './take/take-backup.ts';
 
-/** Time for a backup that is due, in ms. Elections and new topics fail some attempts. */
-const GRACE_MS = 60_000;
+const NO_STORE = failure(
+  'INVALID_CONFIG',
+  'This cluster takes no backups. Set remote.log.storage.url on all brokers.',
+);
+const BAD_SOURCE = failure(
+  'INVALID_REQUEST',
+  'The source cluster must be one that ListStoredTopics has returned.',
+);
 
 export class BackupManager {
   readonly awaitedRestore: AwaitedRestore;
@@ -32,11 +41,14 @@ export class BackupManager {
   readonly #sources: BackupSources;
   readonly #writer: StateWriter;
   readonly #restores: RepeatedRequests<ClusterRestoreReport>;
-  readonly #backup: RetriedTask;
+  readonly #creations: RepeatedRequests<BackupStatus>;
+  readonly #verifications: RepeatedRequests<BackupVerification>;
+  readonly #verificationSlot = new Semaphore(1);
+  readonly #schedule: BackupSchedule;
   readonly #deletion: RetriedTask;
   #timer: Timer | undefined;
-  /** When the current interval has begun, by the monotonic clock. Undefined while this broker takes no backups. */
-  #sinceMs: number | undefined;
+  /** No backup is deleted while one is verified. */
+  #runningVerifications = 0;
 
   /** Call this before the replica manager opens its partitions. */
   constructor(options: BackupOptions) {
@@ -55,22 +67,17 @@ export class BackupManager {
     this.awaitedRestore = new AwaitedRestore(context);
     this.#writer = new StateWriter(context);
     this.#restores = new RepeatedRequests(clock, 'restores');
-    this.#backup = new RetriedTask(context, {
-      slots: new Semaphore(1),
-      isDue: () => this.#overdueMs >= 0,
-      run: () => this.#take(),
-      onError: (cause) => {
-        if (this.#overdueMs > GRACE_MS) onError(cause, 'taking a backup of the cluster');
-      },
-      onFatal,
-    });
+    this.#creations = new RepeatedRequests(clock, 'backups');
+    this.#verifications = new RepeatedRequests(clock, 'verifications');
+    this.#schedule = new BackupSchedule(context, () => takeBackup(context, this.#sources));
     const obsolete = new ObsoleteBackups(context);
     this.#deletion = new RetriedTask(context, {
       slots: new Semaphore(1),
-      isDue: () => this.#sinceMs !== undefined && obsolete.list().length > 0,
+      isDue: () =>
+        this.#schedule.isInCharge && this.#runningVerifications === 0 && obsolete.list().length > 0,
       run: () => obsolete.delete(),
       onError: (cause) => {
-        if (this.#sinceMs !== undefined) onError(cause, 'deleting an old backup');
+        if (this.#schedule.isInCharge) onError(cause, 'deleting an old backup');
       },
       onFatal,
     });
@@ -80,10 +87,7 @@ export class BackupManager {
   start(): void {
     const { clock, settings } = this.#context;
     this.#timer = clock.setTimer(settings.taskIntervalMs, () => {
-      this.#sinceMs = this.#isInCharge
-        ? (this.#sinceMs ?? clock.monotonicMs() - this.#inheritedAgeMs)
-        : undefined;
-      this.#backup.poll();
+      this.#schedule.poll();
       this.#deletion.poll();
       this.start();
     });
@@ -95,8 +99,7 @@ export class BackupManager {
     request: ClusterRestoreRequest,
     waitMs: number,
   ): Promise<ClusterRestoreReport | Failure | undefined> {
-    if (!isClusterFolder(request.sourceCluster))
-      return failure('INVALID_REQUEST', 'The source cluster must be one that ListStoredTopics has returned.');
+    if (!isClusterFolder(request.sourceCluster)) return BAD_SOURCE;
     return this.#restores.run(id, waitMs, () =>
       restoreCluster(this.#context, this.#writer, request).catch(toFailure),
     );
@@ -107,76 +110,108 @@ export class BackupManager {
     return isAfterBackup(this.#context, generation);
   }
 
-  /** Only on the broker that takes the backups. Before the first one, the age is the time for which this broker has waited for it. */
-  get status(): { readonly ageMs: number; readonly intervalMs: number } | undefined {
-    if (this.#sinceMs === undefined) return undefined;
-    const { clock, intervalMs, metadata } = this.#context;
-    const latest = metadata.image.latestBackup;
-    const ageMs =
-      latest === undefined ? clock.monotonicMs() - this.#sinceMs : clock.wallMs() - latest.startedMs;
-    return { ageMs: Math.max(0, ageMs), intervalMs: intervalMs() };
+  /** The broker that takes the backups. Only that one may call `create`, `describe` and `verify`. */
+  findBroker(): { readonly brokerId: BrokerId; readonly isSelf: boolean } | Failure {
+    if (this.#timer === undefined) return NO_STORE;
+    const { calls, metadata } = this.#context;
+    const brokerId = backupBroker(metadata.image);
+    if (brokerId === undefined) return failure('BROKER_NOT_AVAILABLE', 'the cluster has no active broker');
+    return { brokerId, isSelf: brokerId === calls.self };
+  }
+
+  /** Takes a backup. The ID and `waitMs` work as in `restore`. */
+  create(id: string, waitMs: number): Promise<BackupStatus | Failure | undefined> {
+    return this.#creations.run(id, waitMs, async () => (await this.#schedule.request()) ?? this.#status);
+  }
+
+  /** Needs the store only if another broker has taken the latest backup. */
+  describe(): Promise<BackupStatus | Failure> {
+    this.#schedule.poll();
+    return this.#schedule.loadSummary().then(() => this.#status, toFailure);
+  }
+
+  /** The ID and `waitMs` work as in `restore`. Verifications run one after the other, which limits their memory. */
+  async verify(
+    id: string,
+    request: VerifyRequest,
+    waitMs: number,
+  ): Promise<BackupVerification | Failure | undefined> {
+    if (request.sourceCluster !== '' && !isClusterFolder(request.sourceCluster)) return BAD_SOURCE;
+    return this.#verifications.run(id, waitMs, () => {
+      this.#runningVerifications++;
+      return this.#verificationSlot
+        .run(() => new BackupVerifier(this.#context, request).verify())
+        .catch(toFailure)
+        .finally(() => this.#runningVerifications--);
+    });
+  }
+
+  /** What the running backup waits for, or why the last attempt has failed. */
+  get delay(): string | undefined {
+    return this.#sources.uploads.delay ?? this.#schedule.error?.message;
+  }
+
+  /** Only on the broker that takes the backups. The age is that of the oldest part. */
+  get metrics():
+    | { readonly ageMs: number; readonly intervalMs: number; readonly unhealthyParts: number }
+    | undefined {
+    if (!this.#schedule.isInCharge) return undefined;
+    const { intervalMs, parts } = this.#status;
+    const ageMs = parts.reduce((oldest, part) => Math.max(oldest, part.ageMs), this.#schedule.ageMs);
+    return { ageMs, intervalMs, unhealthyParts: parts.filter(isUnhealthy).length };
   }
 
   *problems(): Iterable<TieringProblem> {
     const awaited = this.awaitedRestore.cause;
     if (awaited !== undefined) yield { activity: 'restore', topic: '', cause: awaited };
-    if (this.#sinceMs === undefined) return;
-    const { cipher, metadata } = this.#context;
-    if (this.#overdueMs > GRACE_MS) {
-      const cause = this.#sources.uploads.delay ?? this.#backup.error?.message ?? 'it is still being written';
-      yield { activity: 'backup', topic: '', cause };
-    }
+    if (!this.#schedule.isInCharge) return;
+    const overdue = this.#overdueCause;
+    if (overdue !== undefined) yield { activity: 'backup', topic: '', cause: overdue };
     const deletion = this.#deletion.persistentError;
     if (deletion !== undefined) yield { activity: 'deletion', topic: '', cause: deletion.message };
-    if (
-      cipher === undefined &&
-      metadata.image.latestBackup !== undefined &&
-      usersOf(metadata.image).length > 0
-    )
-      yield { activity: 'credentials', topic: '', cause: 'remote.backup.secret is not set' };
+    for (const part of this.#status.parts) {
+      if (part.state === 'held-back') yield { activity: 'held-back', topic: '', cause: partText(part) };
+      if (part.state !== 'missing') continue;
+      if (part.type === 'cluster') yield { activity: 'credentials', topic: '', cause: part.detail };
+      else yield { activity: 'omission', topic: '', cause: partText(part) };
+    }
   }
 
   /** Does not wait for the store. The next backup deletes the objects of an unfinished one. */
   close(): void {
-    this.#sinceMs = undefined;
+    this.#schedule.stop();
     this.#timer?.cancel();
     this.#context.sleeper.close();
     this.#sources.cuts.close();
   }
 
-  get #isInCharge(): boolean {
-    const {
-      calls,
-      metadata: { image },
-    } = this.#context;
-    if (image.brokers().find(({ id }) => image.isActive(id))?.id !== calls.self) return false;
-    if (image.clusterRestore !== undefined) return !image.clusterRestore.isRunning;
-    if (image.latestBackup !== undefined) return true;
-    for (const { name } of image.topics()) if (!isInternalTopic(name)) return true;
-    return false;
+  get #overdueCause(): string | undefined {
+    return this.#schedule.isOverdue ? (this.delay ?? 'it is still being written') : this.#schedule.lostCause;
   }
 
-  /** The age of the backup of another broker. A restored cluster needs its own at once, because only that has the new prefixes of its topics. */
-  get #inheritedAgeMs(): number {
+  get #status(): BackupStatus {
     const {
+      cipher,
       clock,
+      config,
       intervalMs,
       metadata: { image },
     } = this.#context;
-    const latest = image.latestBackup;
-    if (latest === undefined) return image.clusterRestore === undefined ? 0 : intervalMs();
-    return Math.min(intervalMs(), Math.abs(clock.wallMs() - latest.startedMs));
-  }
-
-  /** Negative until the next backup is due. */
-  get #overdueMs(): number {
-    const { clock, intervalMs } = this.#context;
-    return this.#sinceMs === undefined ? -Infinity : clock.monotonicMs() - this.#sinceMs - intervalMs();
-  }
-
-  async #take(): Promise<void> {
-    const startMs = this.#context.clock.monotonicMs();
-    await takeBackup(this.#context, this.#sources);
-    if (this.#sinceMs !== undefined) this.#sinceMs = startMs;
+    const { goalMs, summary } = this.#schedule;
+    const whole = image.latestWholeBackup;
+    return {
+      backup: summary === undefined ? '' : backupId(summary.prefix),
+      wholeBackup: whole === undefined ? '' : backupId(whole.prefix),
+      intervalMs: intervalMs(),
+      goalMs,
+      parts: describeParts({
+        config,
+        image,
+        summary,
+        nowMs: Math.floor(clock.wallMs()),
+        hasSecret: cipher !== undefined,
+        overdueCause: this.#overdueCause,
+      }),
+    };
   }
 }

@@ -12,6 +12,8 @@ const ACTIVITIES = [
   'ownership',
   'inventory',
   'backup',
+  'held-back',
+  'omission',
   'credentials',
   'restore',
 ] as const;

@@ -37,6 +37,8 @@ export type HealthProblem =
   | 'doubtful-objects'
   | 'missing-objects'
   | 'overdue-backup'
+  | 'held-back-backup'
+  | 'records-not-backed-up'
   | 'users-not-backed-up'
   | 'awaited-restore'
   | 'unfinished-restore';

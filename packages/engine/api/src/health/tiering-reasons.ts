@@ -2,6 +2,8 @@
 
 import { counted, MAX_NAMED, named, type HealthInputs, type HealthReason } from './health-reason.ts';
 
+const BACKUP_STATUS = 'tidemark backup status';
+
 const TIERING_REASONS = [
   {
     activity: 'ownership',
@@ -9,6 +11,7 @@ const TIERING_REASONS = [
     summary: () => 'the bucket has objects that another cluster may need',
     remedy:
       'make sure that no copy of this cluster uses the bucket; until the conflict is resolved, these objects are not deleted (docs/operations/restore.md)',
+    command: 'tidemark objects list-doubtful',
   },
   {
     activity: 'inventory',
@@ -29,13 +32,30 @@ const TIERING_REASONS = [
     what: 'overdue-backup',
     summary: () => 'the backup of the cluster is overdue',
     remedy:
-      'a backup needs the object store, a leader for every partition, and the end of older transactions; until then, a restore uses the previous one',
+      'check the object store, the upload quota and the links between the nodes; until then, a restore uses the previous backup',
+    command: BACKUP_STATUS,
+  },
+  {
+    activity: 'held-back',
+    what: 'held-back-backup',
+    summary: (count: number) => `offline partitions hold back ${counted(count, 'part')} of the backup`,
+    remedy:
+      'bring the partition back, or exclude its topic with backup.enable=false; all other parts are still backed up',
+    command: BACKUP_STATUS,
+  },
+  {
+    activity: 'omission',
+    what: 'records-not-backed-up',
+    summary: (count: number) => `backups lack the records of ${counted(count, 'topic')}`,
+    remedy: 'set remote.log.copy.disable=false, or exclude the topic with backup.enable=false',
+    command: BACKUP_STATUS,
   },
   {
     activity: 'credentials',
     what: 'users-not-backed-up',
     summary: () => 'backups leave out the passwords of users',
     remedy: 'set remote.backup.secret on all brokers, and keep a copy of it outside of the cluster',
+    command: BACKUP_STATUS,
   },
   {
     activity: 'restore',
@@ -74,7 +94,7 @@ export function tieringReasons({ tiering = [] }: HealthInputs): HealthReason[] {
       severity: 'warning',
       ...reason,
       detail: `${summary(count)} on ${reports.length === 1 ? 'broker' : 'brokers'} ${brokers}: ${first.cause}`,
-      command: activity === 'ownership' ? 'tidemark objects list-doubtful' : describe,
+      command: 'command' in reason ? reason.command : describe,
     };
   });
 }

@@ -179,7 +179,8 @@ async function submit({ metadata }: BackupContext, command: ControllerCommand): 
   await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
 }
 
-async function decryptCredentials(
+/** Rejects with TidemarkError. */
+export async function decryptCredentials(
   { cipher }: BackupContext,
   { credentials }: BackupManifest,
   { allowIncomplete }: ClusterRestoreRequest,

@@ -82,7 +82,13 @@ export async function* stateChunks(
   store: ObjectStore,
   { prefix, manifest }: StoredBackup,
 ): AsyncGenerator<StateChunk> {
-  for (const state of manifest.states) yield* await readObject(store, stateObjectCodec, prefix, state);
+  // The store reports a read beyond the end of a truncated object as an outage, whereas its CRC shows the damage.
+  const sizes = await listSizes(store, prefix);
+  for (const { name, sizeBytes } of manifest.states)
+    yield* await readObject(store, stateObjectCodec, prefix, {
+      name,
+      sizeBytes: sizes.get(prefix + name) ?? sizeBytes,
+    });
 }
 
 async function readObject<T>(

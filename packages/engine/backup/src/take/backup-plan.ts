@@ -21,6 +21,7 @@ import {
   type StateRecord,
   type StoredPartition,
 } from '../backup-format.ts';
+import { isIncluded } from '../included-topics.ts';
 import { readBackup, stateChunks, type StoredBackup } from '../restore/stored-backups.ts';
 import type { ClusterCut } from './cluster-cut.ts';
 import { findHeldParts, producerPart, type HeldParts } from './held-parts.ts';
@@ -50,8 +51,9 @@ export async function planBackup(
   if (offline.length === 0)
     return { cut, held: new Map(), heldPartitions: [], heldProducers: [], isPartial: false };
   const { store } = context.scanner;
-  const isIncluded = (topicId: TopicId): boolean => image.topicById(topicId) !== undefined;
-  const missing = offline.find(({ topicId }) => isIncluded(topicId));
+  const includes = (topicId: TopicId): boolean =>
+    isIncluded(context.config, image, image.topicById(topicId)!);
+  const missing = offline.find(({ topicId }) => includes(topicId));
   const latest = image.latestBackup;
   const previous = latest === undefined || isShared ? undefined : await readBackup(store, latest.prefix);
   // A backup with an empty partition must not replace one that has its records.
@@ -69,7 +71,7 @@ export async function planBackup(
       : await new ProducerLinks(reader, cut, { cuts, heldProducers, prepared }).find();
   const held = findHeldParts({
     image,
-    isIncluded,
+    isIncluded: includes,
     offline,
     producers,
     scheduling: cut.partitions.filter(({ hasSchedules }) => hasSchedules),

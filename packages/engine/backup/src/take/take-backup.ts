@@ -6,6 +6,7 @@ import { TidemarkError } from '@tidemark/core';
 import { CONTROLLER_TIMEOUT_MS, encodeObject, listFolderNames, orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import { backupManifestCodec, MANIFEST_NAME, type BackupManifest } from '../backup-format.ts';
+import type { StoredBackup } from '../restore/stored-backups.ts';
 import { planBackup } from './backup-plan.ts';
 import type { ClusterCut, ClusterCuts } from './cluster-cut.ts';
 import type { CutUploads } from './cut-uploads.ts';
@@ -25,7 +26,7 @@ const MAX_METADATA_BYTES = 48 * 1024 * 1024;
 export async function takeBackup(
   context: BackupContext,
   { cuts, states, uploads }: BackupSources,
-): Promise<void> {
+): Promise<StoredBackup> {
   const { metadata } = context;
   // This comes first, so that no traffic is paused during an outage of the store.
   const newest = await newestFolder(context);
@@ -60,6 +61,7 @@ export async function takeBackup(
   await put(context, prefix + MANIFEST_NAME, encodeObject(backupManifestCodec, manifest));
   orThrow(await metadata.submit({ type: 'completeBackup', prefix }, CONTROLLER_TIMEOUT_MS));
   await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
+  return { prefix, manifest };
 }
 
 /** The prefix of the last backup that the bucket has in the history of this cluster. */

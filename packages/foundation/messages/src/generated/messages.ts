@@ -378,6 +378,54 @@ export interface BackupContentsOutput {
   'recurringRecords': (number);
 }
 
+export interface BackupPart {
+  'type'?: (string);
+  'name'?: (string);
+  'state'?: (string);
+  'ageMs'?: (number);
+  'detail'?: (string);
+}
+
+export interface BackupPartOutput {
+  'type': (string);
+  'name': (string);
+  'state': (string);
+  'ageMs': (number);
+  'detail': (string);
+}
+
+export interface BackupStatus {
+  'backup'?: (string);
+  'wholeBackup'?: (string);
+  'intervalMs'?: (number);
+  'goalMs'?: (number);
+  'parts'?: (BackupPart)[];
+}
+
+export interface BackupStatusOutput {
+  'backup': (string);
+  'wholeBackup': (string);
+  'intervalMs': (number);
+  'goalMs': (number);
+  'parts': (BackupPartOutput)[];
+}
+
+export interface BackupVerification {
+  'backup'?: (string);
+  'sizeBytes'?: (number);
+  'problemCount'?: (number);
+  'problems'?: (string)[];
+  'warnings'?: (string)[];
+}
+
+export interface BackupVerificationOutput {
+  'backup': (string);
+  'sizeBytes': (number);
+  'problemCount': (number);
+  'problems': (string)[];
+  'warnings': (string)[];
+}
+
 export interface Binding {
   'type'?: (string);
   'expression'?: (string);
@@ -1066,6 +1114,32 @@ export interface CreateAclsResponseOutput {
   'unenforced': (boolean);
 }
 
+export interface CreateBackupRequest {
+  'requestId'?: (string);
+  'maxWaitMs'?: (number);
+}
+
+export interface CreateBackupRequestOutput {
+  'requestId': (string);
+  'maxWaitMs': (number);
+}
+
+export interface CreateBackupResponse {
+  'error'?: (ErrorDetail | null);
+  'brokerId'?: (number);
+  'isRunning'?: (boolean);
+  'detail'?: (string);
+  'status'?: (BackupStatus | null);
+}
+
+export interface CreateBackupResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'brokerId': (number);
+  'isRunning': (boolean);
+  'detail': (string);
+  'status': (BackupStatusOutput | null);
+}
+
 export interface CreatePartitionsRequest {
   'topics'?: (NewPartitions)[];
   'timeoutMs'?: (number);
@@ -1403,6 +1477,24 @@ export interface DescribeActivityResponseOutput {
   'intervalMs': (number);
   'latencyBoundsMs': (number)[];
   'samples': (ActivitySampleOutput)[];
+}
+
+export interface DescribeBackupRequest {
+}
+
+export interface DescribeBackupRequestOutput {
+}
+
+export interface DescribeBackupResponse {
+  'error'?: (ErrorDetail | null);
+  'brokerId'?: (number);
+  'status'?: (BackupStatus | null);
+}
+
+export interface DescribeBackupResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'brokerId': (number);
+  'status': (BackupStatusOutput | null);
 }
 
 export interface DescribeBindingsRequest {
@@ -6045,6 +6137,34 @@ export interface UpgradeMetadataVersionResponseOutput {
   'error': (ErrorDetailOutput | null);
   'level': (number);
   'previousLevel': (number);
+}
+
+export interface VerifyBackupRequest {
+  'requestId'?: (string);
+  'maxWaitMs'?: (number);
+  'backup'?: (string);
+  'sourceCluster'?: (string);
+}
+
+export interface VerifyBackupRequestOutput {
+  'requestId': (string);
+  'maxWaitMs': (number);
+  'backup': (string);
+  'sourceCluster': (string);
+}
+
+export interface VerifyBackupResponse {
+  'error'?: (ErrorDetail | null);
+  'brokerId'?: (number);
+  'isRunning'?: (boolean);
+  'verification'?: (BackupVerification | null);
+}
+
+export interface VerifyBackupResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'brokerId': (number);
+  'isRunning': (boolean);
+  'verification': (BackupVerificationOutput | null);
 }
 
 export interface WaitingRecord {

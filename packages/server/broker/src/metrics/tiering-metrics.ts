@@ -33,16 +33,21 @@ export function writeTieringMetrics(page: PrometheusWriter, context: NodeContext
     'For how long the oldest record has waited for its upload by this broker.',
     led.reduce((longest, [, { lagMs }]) => Math.max(longest, lagMs), 0) / 1_000,
   );
-  const { status } = backups;
+  const { metrics: status } = backups;
   gauge(
     'tidemark_backup_age_seconds',
-    'Age of the latest backup of the cluster, or the time spent without a first one. Only the broker that takes backups reports it.',
+    'Age of the oldest part of the latest backup, or the time spent without a first one. Only the broker that takes backups reports it.',
     status && Math.round(status.ageMs) / 1_000,
   );
   gauge(
     'tidemark_backup_interval_seconds',
     'The intended time between two backups. Only the broker that takes backups reports it.',
     status && status.intervalMs / 1_000,
+  );
+  gauge(
+    'tidemark_backup_unhealthy_parts',
+    'Number of topics, queues and kinds of state whose backup is overdue, held back or missing. Only the broker that takes backups reports it.',
+    status?.unhealthyParts,
   );
   const untiered = replicas
     .describeReplicas()

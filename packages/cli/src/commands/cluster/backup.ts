@@ -1,0 +1,82 @@
+// Implements `tidemark backup create`, `status` and `verify`.
+import type { BackupPart, BackupStatus } from '@tidemark/client/admin';
+import { TidemarkError } from '@tidemark/core';
+import { withAdmin } from '../../cluster-access.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
+import { CommandFailure, exitCodes, type ExitCode } from '../../exit.ts';
+import { formatAge, formatBytes, formatCount } from '../../output/quantity.ts';
+import { renderDocument, renderTable, type Column } from '../../output/report.ts';
+import { lines } from '../topic/restored-cluster-view.ts';
+
+const columns: readonly Column<BackupPart>[] = [
+  { header: 'part', cell: ({ type, name }) => (type === 'cluster' ? name : `${type} ${name}`) },
+  { header: 'state', cell: ({ state }) => state },
+  { header: 'age', cell: ({ ageMs }) => (ageMs < 0 ? '-' : formatAge(ageMs)), align: 'right' },
+  { header: 'cause', cell: ({ detail }) => detail || '-' },
+];
+
+const isProblem = ({ state }: BackupPart): boolean => ['held-back', 'missing', 'overdue'].includes(state);
+
+export async function createBackup(context: CommandContext): Promise<ExitCode> {
+  let shown = '';
+  const onWaiting = (cause: string): void => {
+    if (cause !== shown) context.io.stderr.write(`Waiting: ${cause}\n`);
+    shown = cause;
+  };
+  const status = await withAdmin(context.cluster, (admin) => admin.backups.create({ onWaiting }));
+  const exceptions = status.parts.filter(({ state }) => state !== 'current');
+  return showStatus(context, status, `Created backup ${status.backup}.`, exceptions);
+}
+
+export async function showBackupStatus(context: CommandContext): Promise<ExitCode> {
+  const status = await withAdmin(context.cluster, (admin) => admin.backups.status());
+  const latest = status.backup === '' ? 'There is no backup yet.' : `The latest backup is ${status.backup}.`;
+  const goal = `A backup is due every ${formatAge(status.intervalMs)}, and overdue after ${formatAge(status.goalMs)}.`;
+  return showStatus(context, status, `${latest} ${goal}`, status.parts);
+}
+
+async function showStatus(
+  context: CommandContext,
+  status: BackupStatus,
+  headline: string,
+  rows: readonly BackupPart[],
+): Promise<ExitCode> {
+  const { backup, wholeBackup, parts } = status;
+  const hasProblems = parts.some(isProblem);
+  const text = renderDocument(context.output ?? 'table', status, () => [
+    lines([headline]),
+    rows.length === 0 ? '' : renderTable(rows, columns),
+    [backup, ''].includes(wholeBackup)
+      ? ''
+      : lines([`The last backup in which nothing is held back is ${wholeBackup}.`]),
+    hasProblems ? lines(['`tidemark cluster health` has the next steps.']) : '',
+  ]);
+  await writeWithBackpressure(context.io.stdout, text);
+  return hasProblems ? exitCodes.unhealthy : exitCodes.ok;
+}
+
+export async function verifyBackup(
+  context: CommandContext,
+  [id]: readonly string[],
+  options: { readonly fromCluster?: string },
+): Promise<ExitCode> {
+  const verification = await withAdmin(context.cluster, (admin) =>
+    admin.backups.verify({ backup: id, sourceCluster: options.fromCluster }).catch((cause: unknown) => {
+      if (!(cause instanceof TidemarkError) || cause.error !== 'RESOURCE_NOT_FOUND') throw cause;
+      throw new CommandFailure(cause.message, { exitCode: exitCodes.notFound, cause });
+    }),
+  );
+  const { backup, sizeBytes, problemCount, problems, warnings } = verification;
+  const headline =
+    problemCount === 0
+      ? `Backup ${backup} can be restored. ${formatBytes(sizeBytes)} were read and checked.`
+      : `Backup ${backup} cannot be restored completely. Put the objects back, or take a new one with \`tidemark backup create\`.`;
+  const unlisted = problemCount - problems.length;
+  const text = renderDocument(context.output ?? 'table', verification, () => [
+    lines([headline]),
+    lines(unlisted === 0 ? problems : [...problems, `... and ${formatCount(unlisted)} more`]),
+    lines(warnings),
+  ]);
+  await writeWithBackpressure(context.io.stdout, text);
+  return problemCount === 0 ? exitCodes.ok : exitCodes.unhealthy;
+}

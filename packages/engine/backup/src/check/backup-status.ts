@@ -1,0 +1,112 @@
+// Compares the latest backup with the cluster. Commands, health and metrics all use the result. `backup.proto` describes its fields.
+
+import { topicConfigOf, type BrokerConfig } from '@tidemark/config';
+import type { MetadataImage, TopicImage } from '@tidemark/controller';
+import {
+  OFFSETS_TOPIC,
+  partitionName,
+  SCHEDULES_TOPIC,
+  SHARE_STATE_TOPIC,
+  TRANSACTIONS_TOPIC,
+} from '@tidemark/core';
+import { isIncluded } from '../included-topics.ts';
+import { usersOf } from '../take/take-backup.ts';
+import type { BackupSummary } from './backup-summary.ts';
+
+/** From good to bad. A queue has the worst state of its topics. */
+const STATES = ['current', 'pending', 'excluded', 'overdue', 'held-back', 'missing'] as const;
+
+export interface BackupPart {
+  readonly type: 'cluster' | 'queue' | 'topic';
+  readonly name: string;
+  readonly state: (typeof STATES)[number];
+  readonly ageMs: number;
+  readonly detail: string;
+}
+
+export interface BackupStatus {
+  readonly backup: string;
+  readonly wholeBackup: string;
+  readonly intervalMs: number;
+  readonly goalMs: number;
+  readonly parts: BackupPart[];
+}
+
+export interface StatusInputs {
+  readonly config: BrokerConfig;
+  readonly image: MetadataImage;
+  /** Undefined before the first backup. */
+  readonly summary: BackupSummary | undefined;
+  readonly nowMs: number;
+  readonly hasSecret: boolean;
+  /** Why the next backup is overdue. Undefined if it is not. */
+  readonly overdueCause: string | undefined;
+}
+
+type Condition = Pick<BackupPart, 'ageMs' | 'detail' | 'state'>;
+
+const STATE_NAMES = new Map<string, string>([
+  [OFFSETS_TOPIC, 'offsets'],
+  [SHARE_STATE_TOPIC, 'job states'],
+  [SCHEDULES_TOPIC, 'schedules'],
+  [TRANSACTIONS_TOPIC, 'transactions'],
+]);
+
+export const isUnhealthy = ({ state }: BackupPart): boolean =>
+  STATES.indexOf(state) >= STATES.indexOf('overdue');
+
+/** The name of the part with the cause of its state. */
+export const partText = ({ type, name, detail }: BackupPart): string =>
+  `${type === 'cluster' ? name : `${type} ${name}`}: ${detail}`;
+
+/** Sorted by type and name. */
+export function describeParts(inputs: StatusInputs): BackupPart[] {
+  const { image, summary, hasSecret } = inputs;
+  const parts = new Map<string, BackupPart>();
+  const add = (type: BackupPart['type'], name: string, condition: Condition): void => {
+    const key = `${type} ${name}`;
+    const known = parts.get(key);
+    if (known === undefined || STATES.indexOf(condition.state) > STATES.indexOf(known.state))
+      parts.set(key, { type, name, ...condition });
+  };
+  add('cluster', 'definitions', regular(inputs, true));
+  if (usersOf(image).length > 0) {
+    const missing = absent('missing', 'remote.backup.secret is not set');
+    add('cluster', 'passwords', hasSecret ? regular(inputs, summary?.hasPasswords === true) : missing);
+  }
+  for (const topic of image.topics()) {
+    const [state, queue] = [STATE_NAMES.get(topic.name), image.queueOwning(topic.name)?.queue.name];
+    const type = queue === undefined ? 'topic' : 'queue';
+    add(state === undefined ? type : 'cluster', state ?? queue ?? topic.name, topicCondition(inputs, topic));
+  }
+  return [...parts.keys()].sort().map((key) => parts.get(key)!);
+}
+
+function topicCondition(inputs: StatusInputs, topic: TopicImage): Condition {
+  const { config, image, summary, nowMs } = inputs;
+  if (!isIncluded(config, image, topic)) return absent('excluded', 'backup.enable is false');
+  if (
+    image.remoteTopic(topic.id) !== undefined &&
+    topicConfigOf(config, topic.configs).get('remote.log.copy.disable')
+  )
+    return absent('missing', 'remote.log.copy.disable is true');
+  const stored = summary?.topics.get(topic.id);
+  if (stored?.held === undefined) return regular(inputs, stored?.hasRecords === true);
+  const { by, takenMs } = stored.held;
+  const offline = partitionName(image.topicById(by.topicId)?.name ?? by.topicId, by.partition);
+  const cause =
+    by.topicId === topic.id ? `${offline} was offline` : `it depends on ${offline}, which was offline`;
+  if (takenMs < 0) return absent('held-back', `${cause}, and no earlier backup has it`);
+  return { state: 'held-back', ageMs: Math.max(0, nowMs - takenMs), detail: cause };
+}
+
+/** The condition of a part that nothing keeps out of the next backup. */
+function regular({ summary, nowMs, overdueCause }: StatusInputs, isStored: boolean): Condition {
+  const ageMs = isStored && summary !== undefined ? Math.max(0, nowMs - summary.takenMs) : -1;
+  if (overdueCause !== undefined) return { state: 'overdue', ageMs, detail: overdueCause };
+  return ageMs < 0
+    ? absent('pending', 'it waits for the next backup')
+    : { state: 'current', ageMs, detail: '' };
+}
+
+const absent = (state: BackupPart['state'], detail: string): Condition => ({ state, ageMs: -1, detail });

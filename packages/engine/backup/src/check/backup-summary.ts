@@ -1,0 +1,33 @@
+// What a broker remembers of the latest backup, so that health and metrics never wait for the store.
+
+import type { MetadataImage } from '@tidemark/controller';
+import { isInternalTopic, type TopicId } from '@tidemark/core';
+import type { StoredPartition } from '../backup-format.ts';
+import type { StoredBackup } from '../restore/stored-backups.ts';
+
+interface TopicSummary {
+  readonly hasRecords: boolean;
+  /** Of its oldest partition. */
+  readonly held: StoredPartition['held'];
+}
+
+export interface BackupSummary {
+  readonly prefix: string;
+  readonly takenMs: number;
+  readonly hasPasswords: boolean;
+  readonly topics: ReadonlyMap<TopicId, TopicSummary>;
+}
+
+export function summarizeBackup({ prefix, manifest }: StoredBackup, image: MetadataImage): BackupSummary {
+  const topics = new Map<TopicId, TopicSummary>();
+  for (const partition of manifest.partitions) {
+    const { topicId, held } = partition;
+    const known = topics.get(topicId);
+    const isStored = partition.isUploaded || isInternalTopic(image.topicById(topicId)?.name ?? '');
+    topics.set(topicId, {
+      hasRecords: isStored && known?.hasRecords !== false,
+      held: (held?.takenMs ?? Infinity) < (known?.held?.takenMs ?? Infinity) ? held : known?.held,
+    });
+  }
+  return { prefix, takenMs: manifest.takenMs, hasPasswords: manifest.credentials !== undefined, topics };
+}
