@@ -66,6 +66,8 @@ export interface StoredJob {
   readonly worker: JobWorker | undefined;
   /** Why the last attempt has failed. In a share group that is no queue, a new leader does not know it. */
   readonly lastError: string | undefined;
+  /** Only present for an active job that has succeeded: the limit for which its result waits, such as a full queue. */
+  readonly blockedBy?: string;
   /** The time since the job was added or became due. For a job that has ended, the time since then. 0 until it is first due. */
   readonly ageMs: number;
   /** When a delayed job is due, or the backoff of a retrying one ends. */

@@ -46,6 +46,7 @@ export function toUnfinishedJob(partition: Partition, job: ListedJobOutput, nowM
     attempts: deliveryCount,
     worker: memberId === '' ? undefined : { memberId, clientId: undefined, host: undefined },
     lastError: lastError || undefined,
+    ...(job.blockedBy !== '' && { blockedBy: job.blockedBy }),
     dueAt: remainingMs === undefined ? undefined : new Date(nowMs + remainingMs),
   };
 }

@@ -209,6 +209,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       memberId,
       onFenced,
       demand: worker,
+      onBlocked: (record) => worker.onBlocked(record),
       resume: resume && {
         formerMemberId: resume.formerMemberId,
         records: resume.jobs,
@@ -290,9 +291,9 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       else job.acceptInBackground();
     } catch (error) {
       attempt.end();
-      job.attach({ result: undefined, stack: stackOf(error) });
       if (error instanceof JobReleased) return void job.release();
       if (error instanceof Postpone) return void job.release({ delayMs: error.delayMs });
+      job.attach({ result: undefined, stack: stackOf(error) });
       if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
       if (request !== undefined && (error instanceof TimeLimitExceeded || !job.wasInterrupted))
         return this.#failRequest(job, request, error);

@@ -37,6 +37,8 @@ export interface RemoteWorker extends JobDemand {
   onResumed(job: ResumableJob, attempt: RemoteAttempt): Promise<unknown>;
   /** The attempt of a resumed job had ended already. */
   onNotResumed(job: ResumableJob): void;
+  /** The result of a job waits for a limit of the cluster. It can be called again for the same job. */
+  onBlocked(record: JobRecord): void;
   /** The handler of a job has ended, and its result is stored or has failed. */
   onHandled(record: JobRecord, end: AttemptEnd): void;
 }

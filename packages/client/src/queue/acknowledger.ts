@@ -1,8 +1,9 @@
-// Sends acknowledgements to the leaders of the partitions. Only one request per broker is in flight; acknowledgements that are made meanwhile are
-// sent together.
+// Sends acknowledgements to the leaders of the partitions. Only one request per broker and lane is in flight, and
+// acknowledgements that are made meanwhile are sent together. Renewals have a lane of their own, because a quota can
+// hold back the other acknowledgements for longer than a lock lasts.
 //
-// Contract: the acknowledgements of a record are sent in their order. Each one settles, at the latest when its lock expires (with `outlivesLock`,
-// `MAX_LATE_MS` later) or the response to its last request is due.
+// Contract: within a lane, the acknowledgements of a record are sent in their order. Each one settles, at the latest
+// when its lock expires (with `outlivesLock`, `MAX_LATE_MS` later) or the response to its last request is due.
 import { Backoff, retryOnThrow, sleep } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
@@ -16,6 +17,7 @@ import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 import type { JobReport } from './job-reporter.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
+import { ResultThrottle } from './result-throttle.ts';
 import type { ShareCalls } from './share-calls.ts';
 
 export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'start' | 'report' | 'gap';
@@ -35,6 +37,8 @@ export interface ResultDetails {
   /** A renewed lock lasts this long instead of the usual time. */
   readonly lockMs?: number | undefined;
   readonly reason?: string | undefined;
+  /** For a renewal. See `ShareAcknowledgement`. */
+  readonly hasSucceeded?: boolean | undefined;
 }
 
 export interface AcknowledgerOptions {
@@ -56,6 +60,15 @@ interface Acknowledgement {
   readonly settle: (error?: TidemarkError) => void;
 }
 
+class Lane {
+  /** What is not sent yet, by partition. */
+  readonly waiting = new Map<string, Acknowledgement[]>();
+  /** Brokers with a request in flight, or with a backoff after an error. */
+  readonly busy = new Set<number>();
+  /** By ID, for the brokers whose last request failed. */
+  readonly backoffs = new Map<number, Backoff>();
+}
+
 /** One of the records may have spoiled the request for the others. */
 const SPOILED: ReadonlySet<string> = new Set(['INVALID_RECORD_STATE', 'INVALID_REQUEST']);
 /**
@@ -63,6 +76,8 @@ const SPOILED: ReadonlySet<string> = new Set(['INVALID_RECORD_STATE', 'INVALID_R
  * delivery count. Others get the record when its lock expires, at the latest.
  */
 const UNKNOWN_OUTCOME: ReadonlySet<string> = new Set(['REQUEST_TIMED_OUT', 'NETWORK_EXCEPTION']);
+/** In UTF-16 code units, which take up to 3 bytes. The broker accepts 4,096 bytes. */
+export const MAX_REASON = 1_000;
 /** Limits the size of a request. */
 const MAX_PER_REQUEST = 10_000;
 /** Limits the results and reports of a request. One can exceed it. */
@@ -77,21 +92,19 @@ const wireType = (type: AcknowledgeType): ShareAcknowledgeTypeOutput =>
 
 export class Acknowledger {
   readonly #options: AcknowledgerOptions;
-  /** What is not sent yet, by partition. */
-  readonly #waiting = new Map<string, Acknowledgement[]>();
-  /** Brokers with a request in flight, or with a backoff after an error. */
-  readonly #busy = new Set<number>();
-  /** By ID, for the brokers whose last request failed. */
-  readonly #backoffs = new Map<number, Backoff>();
+  readonly #renewals = new Lane();
+  readonly #results = new Lane();
+  readonly #throttle: ResultThrottle;
   readonly #idleListeners = new Set<() => void>();
   readonly #closing = new AbortController();
-  /** Looks for missing leaders again. */
+  /** Looks for missing leaders again, and ends the wait for a quota. */
   readonly #retryTimer: DeadlineTimer;
   #isScheduled = false;
   readonly #open = new Set<Acknowledgement>();
 
   constructor(options: AcknowledgerOptions) {
     this.#options = options;
+    this.#throttle = new ResultThrottle(options.clock);
     this.#retryTimer = new DeadlineTimer(options.clock, () => this.#flush());
   }
 
@@ -110,7 +123,7 @@ export class Acknowledger {
       };
       const acknowledgement = { records, type, details, settle };
       this.#open.add(acknowledgement);
-      this.#waitingFor(records).push(acknowledgement);
+      this.#waitingFor(acknowledgement).push(acknowledgement);
       this.#schedule();
     });
   }
@@ -150,9 +163,16 @@ export class Acknowledger {
       if (leader === undefined)
         throw new TidemarkError('LEADER_NOT_AVAILABLE', `${partitionName(topic, partition)} has no leader`);
       const response = await calls.acknowledge(leader.address, request, settings.requestTimeoutMs);
+      this.#throttle.update(leader.id, response.throttleMs, content.result !== undefined);
       const error = errorFromDetail(response.error) ?? errorFromDetail(response.results[0]?.error);
       if (error !== undefined) throw error;
     });
+  }
+
+  /** Returns the error if the leader of these records accepts no result at the moment, because of a quota. */
+  throttledBy({ topic, partition }: LockedRecords): TidemarkError | undefined {
+    const leader = this.#options.metadata.leader(topic, partition);
+    return leader && this.#throttle.current(leader.id)?.error;
   }
 
   /** The records whose acknowledgements are not settled. */
@@ -194,10 +214,12 @@ export class Acknowledger {
     this.#retryTimer.cancel();
   }
 
-  #waitingFor({ topicId, partition }: LockedRecords): Acknowledgement[] {
-    const name = partitionName(topicId, partition);
-    let waiting = this.#waiting.get(name);
-    if (waiting === undefined) this.#waiting.set(name, (waiting = []));
+  #waitingFor({ records, type, details }: Acknowledgement): Acknowledgement[] {
+    // A renewal with `lockMs` is the last acknowledgement of a suspended job, and must follow its start.
+    const lane = type === 'renew' && details.lockMs === undefined ? this.#renewals : this.#results;
+    const name = partitionName(records.topicId, records.partition);
+    let waiting = lane.waiting.get(name);
+    if (waiting === undefined) lane.waiting.set(name, (waiting = []));
     return waiting;
   }
 
@@ -212,30 +234,37 @@ export class Acknowledger {
   }
 
   #flush(): void {
+    if (this.#renewals.waiting.size > 0) this.#flushLane(this.#renewals);
+    if (this.#results.waiting.size > 0) this.#flushLane(this.#results);
+  }
+
+  #flushLane(lane: Lane): void {
     const byLeader = new Map<
       number,
       { readonly leader: Leader; readonly parts: Acknowledgement[][]; bytes: number }
     >();
-    for (const [name, waiting] of [...this.#waiting]) {
+    for (const [name, waiting] of [...lane.waiting]) {
       const leader = this.#leaderOf(waiting[0]!.records);
-      if (leader !== undefined && this.#busy.has(leader.id)) continue;
+      if (leader !== undefined && lane.busy.has(leader.id)) continue;
       const valid = waiting.filter((each) => !this.#isLate(each));
       const earlier = leader && byLeader.get(leader.id);
       const first = earlier?.parts[0]?.[0] ?? valid[0];
+      const throttle = leader && this.#throttle.current(leader.id);
+      if (throttle !== undefined) this.#retryTimer.setAt(throttle.untilMs);
       const { part, rest, bytes } =
         leader === undefined
           ? { part: [], rest: valid, bytes: 0 }
-          : nextPart(valid, first?.records.memberId, earlier?.bytes ?? 0);
+          : nextPart(valid, first?.records.memberId, earlier?.bytes ?? 0, throttle?.error);
       // A partition that has had its turn comes last in the next request.
-      if (part.length > 0 || rest.length === 0) this.#waiting.delete(name);
-      if (rest.length > 0) this.#waiting.set(name, rest);
+      if (part.length > 0 || rest.length === 0) lane.waiting.delete(name);
+      if (rest.length > 0) lane.waiting.set(name, rest);
       if (leader === undefined || part.length === 0) continue;
       const led = earlier ?? { leader, parts: [], bytes };
       led.bytes = bytes;
       led.parts.push(part);
       byLeader.set(leader.id, led);
     }
-    for (const { leader, parts } of byLeader.values()) void this.#sendTo(leader, parts);
+    for (const { leader, parts } of byLeader.values()) void this.#sendTo(lane, leader, parts);
   }
 
   /** Settles acknowledgements that can have no effect any more. */
@@ -248,6 +277,7 @@ export class Acknowledger {
   }
 
   #whyTooLate(records: LockedRecords): string | undefined {
+    if (records.isSettled === true) return 'the attempt has ended';
     return (
       this.#lateness(records) ??
       (this.#options.deletedTopics.has(records) ? 'the topic was deleted' : undefined)
@@ -273,16 +303,16 @@ export class Acknowledger {
     return undefined;
   }
 
-  async #sendTo(leader: Leader, parts: readonly Acknowledgement[][]): Promise<void> {
+  async #sendTo(lane: Lane, leader: Leader, parts: readonly Acknowledgement[][]): Promise<void> {
     const { settings, random, clock } = this.#options;
-    this.#busy.add(leader.id);
-    if (await this.#request(leader, parts)) this.#backoffs.delete(leader.id);
+    lane.busy.add(leader.id);
+    if (await this.#request(leader, parts)) lane.backoffs.delete(leader.id);
     else {
-      const backoff = this.#backoffs.get(leader.id) ?? new Backoff(settings.retryBackoff, random);
-      this.#backoffs.set(leader.id, backoff);
+      const backoff = lane.backoffs.get(leader.id) ?? new Backoff(settings.retryBackoff, random);
+      lane.backoffs.set(leader.id, backoff);
       await sleep(clock, backoff.next(), this.#closing.signal).catch(() => undefined);
     }
-    this.#busy.delete(leader.id);
+    lane.busy.delete(leader.id);
     this.#flush();
   }
 
@@ -300,20 +330,35 @@ export class Acknowledger {
     try {
       const sentMs = this.#options.clock.monotonicMs();
       const response = await calls.acknowledge(leader.address, request, timeoutMs);
+      const { throttleMs } = response;
+      this.#throttle.update(
+        leader.id,
+        throttleMs,
+        throttleMs > 0 && parts.some((part) => part.some(hasContent)),
+      );
       const error = errorFromDetail(response.error);
       if (error !== undefined) throw error;
       for (const [at, part] of parts.entries()) {
         const error = errorFromDetail(response.results[at]?.error);
         if (error === undefined) this.#stored(part, sentMs, response.lockDurationMs);
-        else if (part.length > 1 && SPOILED.has(error.error)) {
-          const half = part.length >> 1;
-          const isFirstDone = await this.#request(leader, [part.slice(0, half)]);
-          isDone = (await this.#request(leader, [part.slice(half)])) && isFirstDone && isDone;
-        } else isDone = this.#onRejected(part, error) && isDone;
+        else if (part.length > 1 && SPOILED.has(error.error))
+          isDone = (await this.#requestHalves(leader, part)) && isDone;
+        else isDone = this.#onRejected(part, error) && isDone;
       }
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
       for (const part of parts) isDone = this.#onRejected(part, error) && isDone;
+    }
+    return isDone;
+  }
+
+  /** Finds the acknowledgement that has spoiled a request. Returns false if something must be sent again. */
+  async #requestHalves(leader: Leader, part: readonly Acknowledgement[]): Promise<boolean> {
+    const middle = part.length >> 1;
+    let isDone = true;
+    for (const half of [part.slice(0, middle), part.slice(middle)]) {
+      const valid = half.filter((each) => !this.#isLate(each));
+      if (valid.length > 0) isDone = (await this.#request(leader, [valid])) && isDone;
     }
     return isDone;
   }
@@ -342,7 +387,7 @@ export class Acknowledger {
         if (each.type === 'release' && error.retriable) this.#options.onReleaseLost?.(records);
       }
     }
-    if (repeated.length > 0) this.#waitingFor(repeated[0]!.records).unshift(...repeated);
+    if (repeated.length > 0) this.#waitingFor(repeated[0]!).unshift(...repeated);
     return repeated.length === 0;
   }
 }
@@ -359,6 +404,7 @@ function nextPart(
   waiting: readonly Acknowledgement[],
   memberId: string | undefined,
   earlierBytes: number,
+  throttledBy: TidemarkError | undefined,
 ): {
   /** The results and reports of the request so far. */
   readonly bytes: number;
@@ -372,7 +418,9 @@ function nextPart(
   for (const each of waiting) {
     const { firstOffset } = each.records;
     const isFull = part.length === MAX_PER_REQUEST || bytes >= MAX_CONTENT_BYTES;
-    if (seen.has(firstOffset) || isFull || each.records.memberId !== memberId) rest.push(each);
+    const isThrottled = throttledBy !== undefined && hasContent(each);
+    if (isThrottled) each.records.blockedBy = throttledBy;
+    if (seen.has(firstOffset) || isThrottled || isFull || each.records.memberId !== memberId) rest.push(each);
     else {
       part.push(each);
       if (each.details.content !== undefined) bytes += contentBytes(each.details.content);
@@ -397,6 +445,7 @@ function rangesOf(part: readonly Acknowledgement[]): ShareAcknowledgement[] {
       (previous.details.content ?? details.content) === undefined &&
       previous.details.retryDelayMs === retryDelayMs &&
       previous.details.lockMs === lockMs &&
+      previous.details.hasSucceeded === details.hasSucceeded &&
       (previous.details.reason ?? '') === reason &&
       previous.records.deliveryCount === deliveryCount;
     if (isSame && range!.lastOffset === firstOffset - 1) range!.lastOffset = lastOffset;
@@ -408,6 +457,7 @@ function rangesOf(part: readonly Acknowledgement[]): ShareAcknowledgement[] {
         types: [wireType(type)],
         deliveryCount,
         reason,
+        hasSucceeded: details.hasSucceeded === true,
         ...delay,
         ...(lockMs !== undefined && { lockDurationMs: lockMs }),
         ...(details.content && wireContent(details.content)),
@@ -423,6 +473,9 @@ const contentBytes = ({ result, stack, progress, logs = [] }: JobContent): numbe
     (sum, line) => sum + line.length,
     (result?.length ?? 0) + (stack?.length ?? 0) + (progress?.length ?? 0),
   );
+
+const hasContent = ({ details }: Acknowledgement): boolean =>
+  details.content !== undefined && contentBytes(details.content) > 0;
 
 const wireContent = ({ result, stack, progress, logs }: JobContent): ShareAcknowledgement => ({
   ...(result && { result }),

@@ -1,5 +1,5 @@
 // Records of one partition that a broker has locked for this consumer.
-import { partitionName } from '@tidemark/core';
+import { partitionName, type TidemarkError } from '@tidemark/core';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 
 /** What the records of a delivery have in common. */
@@ -23,6 +23,10 @@ export interface LockedRecords extends RecordLock {
   readonly deliveryCount: number;
   /** Set when an acknowledgement that ends the lock is made. */
   hasResult?: boolean;
+  /** That acknowledgement is stored or has failed for good, so a renewal that is not sent yet is dropped. */
+  isSettled?: boolean;
+  /** The limit that holds the result back. */
+  blockedBy?: TidemarkError | undefined;
   /** The broker has stored the start. If the lock is lost now, the next delivery has a higher count. */
   isStarted?: boolean;
   /** Acknowledgements are sent also after `lockedUntilMs`. Set only while they cannot be mistaken for those of a later delivery to this consumer. */
@@ -48,6 +52,8 @@ export function lockedRecords(
     lastOffset,
     deliveryCount,
     hasResult: false,
+    isSettled: false,
+    blockedBy: undefined,
     isStarted: false,
     outlivesLock: false,
   };

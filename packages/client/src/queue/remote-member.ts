@@ -11,6 +11,8 @@ export interface RemoteMember<K, V> {
   readonly demand: JobDemand;
   /** A later member of the worker has taken over. This is called before any job fails for that reason. */
   readonly onFenced: () => void;
+  /** The result of this job waits for a limit of the cluster. */
+  readonly onBlocked: (record: ConsumerRecord<K, V>) => void;
   readonly resume: MemberResume<K, V> | undefined;
 }
 

@@ -22,6 +22,7 @@ import { CancelledJobs } from './cancelled-jobs.ts';
 import type { DeliveredRecord } from './delivery.ts';
 import { JobPrefetchWindow } from './job-prefetch-window.ts';
 import { LockTakeover } from './lock-takeover.ts';
+import { PendingResults } from './pending-results.ts';
 import type { MemberResume, RemoteMember } from './remote-member.ts';
 import { ShareRecord, type JobContext, type SuspendOptions } from './share-record.ts';
 import { runJobs, type ShareRecordHandler, type ShareRunOptions } from './queue-run.ts';
@@ -98,6 +99,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   readonly #dropped = new WeakSet<ShareRecord<K, V>>();
   /** Most jobs end before their first renewal, and so never need a timer of their own. */
   readonly #renewals: DeadlineTimer;
+  readonly #pendingResults: PendingResults<ShareRecord<K, V>>;
   readonly #replies: ReplySender;
   readonly #calls: ShareCalls;
   readonly #cancelled: CancelledJobs;
@@ -143,6 +145,15 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       onReleaseLost: (records) => this.#fetcher.inventories.failed(records, -1),
     });
     const { remote } = options;
+    this.#pendingResults = new PendingResults<ShareRecord<K, V>>({
+      clock: this.#wiring.clock,
+      acknowledger: this.#acknowledger,
+      onBlocked: (job, cause) => {
+        remote?.onBlocked(job.record);
+        const text = `the handler has finished, and its result waits without using an attempt: ${cause.detail}`;
+        this.#onError(new TidemarkError(cause.error, text, { cause }), job);
+      },
+    });
     this.#takeover = remote?.resume && this.#createTakeover(acknowledging, remote.memberId, remote.resume);
     const slots = (): number => remote?.demand.slots ?? this.#settings.maxRecords;
     const prefetch =
@@ -153,7 +164,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       ...parts,
       acknowledger: this.#acknowledger,
       deserializers: deserializersOf(options),
-      inProgress: () => this.#open.size,
+      inProgress: () => this.#open.size + this.#pendingResults.throttledCount,
       offsetsInProgress: (topicId, partition) =>
         [...this.#open]
           .filter(({ locked }) => locked.topicId === topicId && locked.partition === partition)
@@ -168,6 +179,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     this.#jobContext = {
       clock: this.#wiring.clock,
       acknowledger: this.#acknowledger,
+      pendingResults: this.#pendingResults,
       maxProcessingMs,
       onLate,
       onResult: (job, durationMs) => {
@@ -301,6 +313,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     this.#renewals.cancel();
     if (this.#open.size > 0) await this.#endOpenJobs(fetching, Math.max(leftMs(), RELEASE_TIMEOUT_MS));
     else await this.#acknowledger.idle(leftMs());
+    this.#pendingResults.close();
     if (!this.#keepsLocks)
       await this.#acknowledger.leave(this.#memberId, this.#fetcher.usedAddresses, leftMs());
     await Promise.all([this.#membership?.close(leftMs()), this.#replies.close(leftMs())]);

@@ -7,10 +7,17 @@ import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageOf } from '../handler-outcome.ts';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-import type { AcknowledgeType, Acknowledger, JobContent, ResultDetails } from './acknowledger.ts';
+import {
+  MAX_REASON,
+  type AcknowledgeType,
+  type Acknowledger,
+  type JobContent,
+  type ResultDetails,
+} from './acknowledger.ts';
 import type { DeliveredRecord } from './delivery.ts';
 import { JobReporter, type JobReport } from './job-reporter.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
+import type { PendingResults } from './pending-results.ts';
 
 /** How a consumer leaves its jobs to the worker's next member. */
 export interface SuspendOptions {
@@ -23,6 +30,7 @@ export interface SuspendOptions {
 export interface JobContext<K, V> {
   readonly clock: Clock;
   readonly acknowledger: Acknowledger;
+  readonly pendingResults: PendingResults<ShareRecord<K, V>>;
   readonly maxProcessingMs: number;
   readonly onLate: (job: ShareRecord<K, V>, error: TidemarkError) => void;
   /** Called when the application has decided on the result, `durationMs` after it got the job. */
@@ -52,8 +60,6 @@ const failOptions = createPropertyCheck<FailOptions>({ reason: true, delayMs: tr
 
 /** The limit of the brokers. */
 const MAX_DELAY_MS = 7 * 24 * 60 * 60_000;
-/** In UTF-16 code units, which take up to 3 bytes. The broker accepts 4,096 bytes. */
-const MAX_REASON = 1_000;
 /** The signal is aborted this part of the lock time before the lock expires, because timers can be late and clocks differ. */
 const LOCK_MARGIN = 0.05;
 
@@ -73,6 +79,8 @@ export class ShareRecord<K, V> {
   readonly record: ConsumerRecord<K, V>;
   /** 1 for the first attempt. After `share.delivery.count.limit` attempts, the group archives the record. */
   readonly deliveryCount: number;
+  /** The job has a time limit of its own, which its leader enforces. @internal */
+  hasTimeout = false;
   readonly #context: JobContext<K, V>;
   readonly #locked: LockedRecords;
   readonly #startedMs: number;
@@ -95,6 +103,8 @@ export class ShareRecord<K, V> {
   #reporter: JobReporter | undefined;
   /** Sent with the acknowledgement that ends the attempt. */
   #content: JobContent | undefined;
+  /** Exists once a transaction is to complete the job. It is aborted when that has become impossible. */
+  #commit: AbortController | undefined;
 
   /** @internal */
   constructor({ record, locked }: DeliveredRecord<K, V>, context: JobContext<K, V>) {
@@ -181,6 +191,11 @@ export class ShareRecord<K, V> {
     this.#reporter.add(report);
   }
 
+  /** See `EndedJob`. @internal */
+  lockEnded(error: TidemarkError): void {
+    this.#commit?.abort(error);
+  }
+
   /** Accepts the job in an open transaction. Call `committed` after its commit. After an abort, the attempt continues. @internal */
   async acceptIn(transaction: TransactionalProducer): Promise<void> {
     const { acknowledger } = this.#context;
@@ -246,6 +261,7 @@ export class ShareRecord<K, V> {
 
   /** Replaces `maxProcessingMs` for this record. @internal */
   renewFor(durationMs: number): void {
+    this.hasTimeout = true;
     this.#renewedUntilMs = this.#startedMs + durationMs;
   }
 
@@ -308,10 +324,17 @@ export class ShareRecord<K, V> {
   }
 
   #send(type: AcknowledgeType, details: ResultDetails): Promise<boolean> {
-    const { acknowledger, clock, onResult, onLate, onEnd } = this.#context;
-    onResult(this, clock.monotonicMs() - this.#startedMs);
+    const { acknowledger, clock, pendingResults, onResult, onLate, onEnd } = this.#context;
+    const nowMs = clock.monotonicMs();
+    onResult(this, nowMs - this.#startedMs);
+    this.#locked.blockedBy = undefined;
     this.#stored = acknowledger.send(this.#locked, type, details);
+    // A renewal that arrives after a release could lock the record again. Only content makes a release wait for long.
+    if (type === 'release' && details.content === undefined) pendingResults.delete(this);
+    else pendingResults.add(this, type === 'accept' && details.reason === undefined, nowMs);
     return this.#stored.then((error) => {
+      this.#locked.isSettled = true;
+      pendingResults.delete(this);
       onEnd(this);
       if (error !== undefined) onLate(this, error);
       return error === undefined;

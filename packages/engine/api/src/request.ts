@@ -47,6 +47,11 @@ export interface RequestDefinition<Context, Request, Response> {
   readonly mutations?: (request: Request, context: Context) => number;
   /** Size of the records in the request, in bytes. Limits the memory of requests that wait for a quota. */
   readonly recordBytes?: (request: Request) => number;
+  /**
+   * Whether the request only keeps a lock, a membership or a transaction alive. A delay would make the client lose
+   * its work, so a limited number of such requests does not wait for `request_percentage`.
+   */
+  readonly isKeepAlive?: (request: Request) => boolean;
   /** Set it to `forwardToController` if only that node can respond. Others forward the request if the client cannot reach it. */
   readonly forwarded?: ForwardingFields<Request, Response>;
   /** Throws `MalformedRequest` or `TidemarkError` if the request fails as a whole. Any other error is a bug and ends the process. */

@@ -41,6 +41,13 @@ export class TokenBucket {
     this.#tokens -= tokens;
   }
 
+  /** The number of tokens by which the bucket is overdrawn. */
+  debt(nowMs: number): number {
+    if (!this.isLimited) return 0;
+    this.#fill(nowMs);
+    return Math.max(0, -this.#tokens);
+  }
+
   /** Time until the debt is paid, in ms, but not more than a timer or a response can hold. 0 if the next request may start now. */
   waitMs(nowMs: number): number {
     if (!this.isLimited) return 0;

@@ -20,6 +20,7 @@ export interface ShareAcknowledgeResponseData {
   readonly results?: ShareAcknowledgePartitionResponse[];
   /** How long renewed records are locked, in ms. */
   readonly lockDurationMs?: number;
+  readonly throttleMs?: number;
 }
 
 export interface AcquiredRecordsData {

@@ -29,6 +29,8 @@ export interface Acknowledgement extends OffsetRange {
   readonly retryDelayMs?: number | undefined;
   /** With `renew`, the lock lasts this long instead of the usual time. */
   readonly lockMs?: number | undefined;
+  /** With `renew`, the job has succeeded, but its result is not stored yet. `reason` can say what blocks it. */
+  readonly hasSucceeded?: boolean | undefined;
   /** The delivery that is acknowledged, if the member specifies it. It may have received the records again since. */
   readonly deliveryCount?: number | undefined;
   /**

@@ -4,6 +4,7 @@
 
 import { AcquisitionLocks } from './acquisition-locks.ts';
 import type { OffsetRange } from './acquisition.ts';
+import { BlockedResults } from './blocked-results.ts';
 import { LastErrors } from './last-errors.ts';
 import {
   ACQUIRED,
@@ -29,11 +30,14 @@ export interface JobDescription {
   /** When the delay of a retrying or postponed job ends, in monotonic ms. */
   readonly retryAtMs?: number | undefined;
   readonly lastError?: string | undefined;
+  /** The job has succeeded, and this error holds its result back. */
+  readonly blockedBy?: string | undefined;
 }
 
 const UNREAD: JobDescription = { state: 'waiting', deliveryCount: 0 };
 
 export class JobStates {
+  readonly blocked = new BlockedResults();
   readonly #states: RecordStates;
   readonly #locks: AcquisitionLocks;
   readonly #errors: LastErrors;
@@ -114,6 +118,7 @@ export class JobStates {
       member: run.state === ACQUIRED ? this.#locks.get(run.hold).member : error?.member,
       retryAtMs: run.state === WAITING ? this.#locks.get(run.hold).deadlineMs : undefined,
       lastError: error?.message,
+      blockedBy: this.blocked.reason(offset),
     };
   }
 }

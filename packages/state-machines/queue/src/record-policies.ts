@@ -129,6 +129,11 @@ export class RecordPolicies {
     }
   }
 
+  /** The handler of a locked record has returned in time. */
+  endTimeout(offset: number): void {
+    this.#timeouts.set(`${offset}`, Infinity);
+  }
+
   /** The next locked record whose timeout has passed. */
   takeTimedOut(nowMs: number): number | undefined {
     const offset = this.#timeouts.takeDue(nowMs);

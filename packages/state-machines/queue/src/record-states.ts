@@ -31,7 +31,10 @@ export const isTerminal = (state: RecordState): boolean => state === DEAD || isF
 
 /** Mark of a record whose lock was lost, until an attempt ends with a result. It may be the one that crashes its members. */
 export const LOCK_LOST_MARK = 1;
-/** Mark of a locked record that its member may only have fetched ahead. The delivery does not count if the lock is lost. */
+/**
+ * Marks a locked record whose delivery does not count if the lock is lost. Its member may only have fetched it
+ * ahead, or has reported that it has succeeded.
+ */
 export const UNSTARTED_MARK = 2;
 /** Mark of a record that has failed before, but whose latest delivery was postponed. It affects only how the job is shown and drained. */
 export const POSTPONED_MARK = 4;

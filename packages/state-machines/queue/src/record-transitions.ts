@@ -5,6 +5,7 @@
 import type { ShardTime } from '@tidemark/core';
 import { keepsLock, type Acknowledgement, type AcknowledgeType } from './acknowledgement.ts';
 import type { AcquisitionLocks, AcquisitionLock } from './acquisition-locks.ts';
+import type { BlockedResults } from './blocked-results.ts';
 import type { CancelledLocks } from './cancelled-locks.ts';
 import type { ChangedRecords } from './changed-records.ts';
 import type { DeadLetters } from './dead-letters.ts';
@@ -47,6 +48,7 @@ export interface RecordTransitionsOptions {
   readonly changed: ChangedRecords;
   readonly dead: DeadLetters;
   readonly errors: LastErrors;
+  readonly blocked: BlockedResults;
   readonly outcomes: JobOutcomes;
   readonly inspection: RecordInspection;
   readonly policies: RecordPolicies;
@@ -67,6 +69,7 @@ export class RecordTransitions {
   readonly #changed: ChangedRecords;
   readonly #dead: DeadLetters;
   readonly #errors: LastErrors;
+  readonly #blocked: BlockedResults;
   readonly #outcomes: JobOutcomes;
   readonly #inspection: RecordInspection;
   readonly #policies: RecordPolicies;
@@ -79,6 +82,7 @@ export class RecordTransitions {
     this.#changed = options.changed;
     this.#dead = options.dead;
     this.#errors = options.errors;
+    this.#blocked = options.blocked;
     this.#outcomes = options.outcomes;
     this.#inspection = options.inspection;
     this.#policies = options.policies;
@@ -127,11 +131,14 @@ export class RecordTransitions {
         if ((progress ?? logs) !== undefined && !this.isPinned(run) && !this.#cancelledLocks.has(run.first))
           this.#outcomes.add(run, { type: 'report', progress, logs: logs ?? [], isLast: !keepsLock(type) });
         if (type === 'report') return;
+        const awaitsResult = type === 'renew' && acknowledgement.hasSucceeded === true;
+        if (awaitsResult) this.#succeeded(run, acknowledgement.reason);
         if (this.isPinned(run))
           this.#pin(run, type === 'renew' ? time.nowMs + (lockMs ?? this.#settings().lockMs) : undefined);
         else if (type === 'accept') this.#accept(run, acknowledgement);
         else if (type === 'gap') this.finish(run, ARCHIVED);
         else if (type === 'reject') this.#reject(run, acknowledgement);
+        else if (awaitsResult) this.lock(run, renewedLock(), run.count, run.marks | UNSTARTED_MARK);
         else if (type === 'renew' && lockMs !== undefined)
           this.#lockUntil(run, time.nowMs + lockMs, run.marks);
         else if (type === 'renew') this.#renew(run, time.nowMs, allowsLate, renewedLock);
@@ -251,7 +258,20 @@ export class RecordTransitions {
     const held = run.state === ACQUIRED ? this.#locks.get(run.hold) : undefined;
     const pin = this.#locks.pin(held?.member ?? '', deadlineMs ?? held!.deadlineMs);
     this.#locks.add(pin, run.first, run.last);
-    this.#move(run, ACQUIRED, run.count, pin.id, run.marks & LOCK_LOST_MARK);
+    this.#move(run, ACQUIRED, run.count, pin.id, run.marks & (LOCK_LOST_MARK | UNSTARTED_MARK));
+  }
+
+  /** The handlers of these jobs have returned, so their timeouts end. The first `reason` becomes a log line. */
+  #succeeded(run: StateRun, reason: string | undefined): void {
+    for (let offset = run.first; offset <= run.last; offset++) {
+      this.#policies.endTimeout(offset);
+      // The final event of a pinned or cancelled job can be in the event log already.
+      if (reason === undefined || this.isPinned(run) || this.#cancelledLocks.has(offset)) continue;
+      if (!this.#blocked.block(offset, reason)) continue;
+      const logs = [`The job has succeeded, and its result waits: ${reason}`];
+      const job = { first: offset, last: offset, count: run.count };
+      this.#outcomes.add(job, { type: 'report', progress: undefined, logs, isLast: false });
+    }
   }
 
   #accept(run: StateRun, acknowledgement: Acknowledgement): void {
@@ -399,7 +419,10 @@ export class RecordTransitions {
     if (run.state === ACQUIRED || run.state === WAITING) {
       this.#locks.leave(run.hold, run.last + 1 - run.first);
     }
-    if (run.state === ACQUIRED && state !== ACQUIRED) this.#cancelledLocks.delete(run);
+    if (run.state === ACQUIRED && state !== ACQUIRED) {
+      this.#cancelledLocks.delete(run);
+      this.#blocked.unlocked(run);
+    }
     if (run.state === DEAD) this.#dead.finished(run, this.#states.total(DEAD));
     this.#inspection.changed(run, state);
   }

@@ -91,6 +91,7 @@ export class SharePartition {
       changed: this.#changed,
       dead: this.#dead,
       errors,
+      blocked: this.jobs.blocked,
       outcomes: this.#outcomes,
       inspection: this.#inspection,
       policies: this.#policies,

@@ -26,6 +26,8 @@ interface Lock {
 }
 
 interface Job {
+  /** These members have sent a result since they last received the record. It can end their lock at any time. */
+  readonly ending: Set<string>;
   readonly name: string;
   readonly partition: number;
   readonly offset: number;
@@ -198,6 +200,7 @@ export class QueueHistory implements RequestObserver {
         events: 0,
         counted: undefined,
         released: new Set<number>(),
+        ending: new Set<string>(),
         failedMs: -Infinity,
         sentMs: [],
         lock: undefined,
@@ -234,6 +237,7 @@ export class QueueHistory implements RequestObserver {
           this.#overtake(partition, offset, job);
           this.deliveries += 1;
           job.lock = { ...lock };
+          job.ending.delete(memberId);
         }
       }
     }
@@ -303,12 +307,15 @@ export class QueueHistory implements RequestObserver {
   }
 
   #onAcknowledgeRequest({ memberId, partitions, leaving }: ShareAcknowledgeRequestOutput): void {
-    this.#each(partitions, (job, type, deliveryCount) => {
+    this.#each(partitions, (job, type, deliveryCount, hasSucceeded) => {
+      // Like a release, the report of a success gives the attempt back.
+      if (hasSucceeded) job.released.add(deliveryCount);
       // A late acknowledgement can replace the next delivery to the same member.
       const replacesLock =
         type !== 'SHARE_ACKNOWLEDGE_TYPE_START' && holds(job.lock, memberId, deliveryCount + 1);
       if (replacesLock) job.lock = undefined;
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW') return;
+      if (type !== 'SHARE_ACKNOWLEDGE_TYPE_START') job.ending.add(memberId);
       if (type !== 'SHARE_ACKNOWLEDGE_TYPE_START' && holds(job.lock, memberId, deliveryCount))
         job.lock = undefined;
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_FAIL') job.failedMs = this.#options.nowMs();
@@ -362,7 +369,8 @@ export class QueueHistory implements RequestObserver {
           const untilMs = requestedMs + lockDurationMs * FAST;
           if (holds(job.lock, memberId, deliveryCount)) job.lock.untilMs = untilMs;
           // A late renewal gets the lock back.
-          else if (eventsAtRequest.get(job) === job.events) job.lock = { memberId, deliveryCount, untilMs };
+          else if (eventsAtRequest.get(job) === job.events && !job.ending.has(memberId))
+            job.lock = { memberId, deliveryCount, untilMs };
         }
         if (ATTEMPTS.has(type) && deliveryCount > (job.counted?.deliveryCount ?? 0)) {
           job.counted = { deliveryCount, atMs: this.#options.nowMs() };
@@ -391,14 +399,14 @@ export class QueueHistory implements RequestObserver {
 
   #each(
     partitions: ShareAcknowledgeRequestOutput['partitions'],
-    visit: (job: Job, type: AcknowledgeType, deliveryCount: number) => void,
+    visit: (job: Job, type: AcknowledgeType, deliveryCount: number, hasSucceeded: boolean) => void,
   ): void {
     for (const { topic, partition, acknowledgements } of partitions) {
       if (topic !== this.#options.topic) continue;
-      for (const { firstOffset, lastOffset, types, deliveryCount } of acknowledgements) {
+      for (const { firstOffset, lastOffset, types, deliveryCount, hasSucceeded } of acknowledgements) {
         for (let offset = firstOffset; offset <= lastOffset; offset++) {
           const type = types[types.length === 1 ? 0 : offset - firstOffset]!;
-          visit(this.#job(partition, offset), type, deliveryCount);
+          visit(this.#job(partition, offset), type, deliveryCount, hasSucceeded);
         }
       }
     }

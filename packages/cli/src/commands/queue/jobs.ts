@@ -28,6 +28,7 @@ export function jobRow({
   attempts,
   worker,
   lastError,
+  blockedBy,
   ageMs,
   dueAt,
   record,
@@ -46,6 +47,7 @@ export function jobRow({
     attempts,
     worker: worker ?? null,
     lastError: lastError ?? null,
+    ...(blockedBy !== undefined && { blockedBy }),
     ageMs,
     dueAt: dueAt === undefined ? null : isoTime(dueAt.getTime()),
     ...content,
@@ -69,7 +71,11 @@ const columns: readonly Column<ReturnType<typeof jobRow>>[] = [
     cell: ({ worker }) =>
       worker?.host === undefined ? (worker?.memberId ?? '-') : `${worker.clientId}@${worker.host}`,
   },
-  { header: 'error', cell: ({ lastError }) => lastError?.split('\n')[0] ?? '-' },
+  {
+    header: 'error',
+    cell: ({ blockedBy, lastError }) =>
+      (blockedBy === undefined ? lastError : `the result waits: ${blockedBy}`)?.split('\n')[0] ?? '-',
+  },
 ];
 
 /** The columns for the name and the origin are shown only if a job has one. */

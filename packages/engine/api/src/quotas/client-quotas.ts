@@ -36,11 +36,17 @@ const CHECK_INTERVAL_MS = 1000;
 const MAX_HELD_BYTES = 64 * 1024 * 1024;
 /** Estimated memory for a waiting call in addition to its records, in bytes. */
 const CALL_BYTES = 64 * 1024;
+/** The largest transaction of the client library, 32 MiB of records and a result, fits into this overdraft. */
+const MAX_OVERDRAFT_BYTES = 34 * 1024 * 1024;
+/** How many keep-alive requests per second pass a used-up `request_percentage`. A larger quota has more clients. */
+const KEEP_ALIVES = { perSecond: 100, perPercent: 10, burstMs: 5_000 };
 
 interface Bucket {
   readonly bucket: TokenBucket;
   readonly name: QuotaName;
   readonly quota: ResolvedQuota;
+  /** Counts the keep-alive requests that have passed while `bucket` was overdrawn. */
+  keepAlives?: TokenBucket;
 }
 
 /** The quotas of one client. */
@@ -51,6 +57,13 @@ export interface CallerQuotas {
   use(name: QuotaName, amount: number): number;
   /** Remaining throttle time in ms, or 0. */
   waitMs(name: QuotaName): number;
+  /**
+   * Whether an open transaction may write although `producer_byte_rate` is used up. Its readers would otherwise wait
+   * for the quota, too. The bytes still count, and the debt is limited, so the average rate holds.
+   */
+  mayOverdraw(): boolean;
+  /** Whether a heartbeat or a renewal may run although `request_percentage` is used up. Counts it if so. */
+  admitKeepAlive(): boolean;
   /** Resolves when the quota allows the next request. If `isClosed` becomes true, resolves within about a second. */
   ready(name: QuotaName, isClosed?: () => boolean): Promise<void>;
 }
@@ -132,7 +145,7 @@ export class ClientQuotas {
     const waitMs = (name: QuotaName): number => {
       let longestMs = 0;
       for (const quota of quotas(name))
-        longestMs = Math.max(longestMs, this.#bucket(name, quota).waitMs(this.#clock.monotonicMs()));
+        longestMs = Math.max(longestMs, this.#bucket(name, quota).bucket.waitMs(this.#clock.monotonicMs()));
       return longestMs;
     };
     return {
@@ -141,7 +154,7 @@ export class ClientQuotas {
       use: (name, amount) => {
         let longestMs = 0;
         for (const quota of quotas(name)) {
-          const bucket = this.#bucket(name, quota);
+          const { bucket } = this.#bucket(name, quota);
           const nowMs = this.#clock.monotonicMs();
           // Converts ms into percent of one CPU: 1 % is 10 ms per second.
           bucket.charge(name === 'request_percentage' ? amount / 10 : amount, nowMs);
@@ -149,6 +162,8 @@ export class ClientQuotas {
         }
         return longestMs;
       },
+      mayOverdraw: () => quotas('producer_byte_rate').every((quota) => this.#mayOverdraw(quota)),
+      admitKeepAlive: () => quotas('request_percentage').every((quota) => this.#admitKeepAlive(quota)),
       ready: async (name, isClosed = never) => {
         if (waitMs(name) > 0) this.#metrics.throttled(name);
         for (let left = waitMs(name); left > 0 && !isClosed(); left = waitMs(name)) {
@@ -165,7 +180,7 @@ export class ClientQuotas {
   connected(ip: string): number {
     const quota = this.isOff ? undefined : findIpQuota(this.#access(), ip);
     if (quota === undefined) return 0;
-    const bucket = this.#bucket(IP_QUOTA, quota);
+    const { bucket } = this.#bucket(IP_QUOTA, quota);
     const nowMs = this.#clock.monotonicMs();
     const waitMs = bucket.waitMs(nowMs);
     if (waitMs > 0) this.#metrics.throttled(IP_QUOTA);
@@ -206,6 +221,21 @@ export class ClientQuotas {
     if (isClosed()) throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', `the quota ${name} is exceeded`);
   }
 
+  #mayOverdraw(quota: ResolvedQuota): boolean {
+    const { bucket } = this.#bucket('producer_byte_rate', quota);
+    return bucket.debt(this.#clock.monotonicMs()) < MAX_OVERDRAFT_BYTES;
+  }
+
+  #admitKeepAlive(quota: ResolvedQuota): boolean {
+    const { perSecond, perPercent, burstMs } = KEEP_ALIVES;
+    const nowMs = this.#clock.monotonicMs();
+    const usage = this.#bucket('request_percentage', quota);
+    usage.keepAlives ??= TokenBucket.full(perSecond + perPercent * quota.limit, burstMs, nowMs);
+    if (usage.keepAlives.waitMs(nowMs) > 0) return false;
+    usage.keepAlives.charge(1, nowMs);
+    return true;
+  }
+
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {
@@ -218,17 +248,17 @@ export class ClientQuotas {
     });
   }
 
-  #bucket(name: QuotaName, quota: ResolvedQuota): TokenBucket {
+  #bucket(name: QuotaName, quota: ResolvedQuota): Bucket {
     const nowMs = this.#clock.monotonicMs();
     // The key includes the entity, because the same clients can share two quotas: one for the user, and one for the user's clients without
     // an id.
     const key = `${name}\0${quota.entity}\0${quota.sharedBy}`;
     const known = this.#buckets.get(key);
-    if (known?.quota.limit === quota.limit) return known.bucket;
+    if (known?.quota.limit === quota.limit) return known;
     if (this.#buckets.size >= MANY_BUCKETS && nowMs - this.#sweptAtMs >= SWEEP_MS) this.#forgetFull(nowMs);
-    const bucket = TokenBucket.full(quota.limit, BURST_MS[name], nowMs);
-    this.#buckets.set(key, { bucket, name, quota });
-    return bucket;
+    const created = { bucket: TokenBucket.full(quota.limit, BURST_MS[name], nowMs), name, quota };
+    this.#buckets.set(key, created);
+    return created;
   }
 
   #forgetFull(nowMs: number): void {

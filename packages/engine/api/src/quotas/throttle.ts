@@ -12,7 +12,7 @@ import type { ApiCall, RequestDefinition } from '../request.ts';
  */
 export async function throttleRequest<Context extends NodeContext, Request, Response>(
   context: Context,
-  { allow, mutations, recordBytes }: RequestDefinition<Context, Request, Response>,
+  { allow, mutations, recordBytes, isKeepAlive }: RequestDefinition<Context, Request, Response>,
   request: Request,
   call: ApiCall,
 ): Promise<Response | undefined> {
@@ -28,6 +28,7 @@ export async function throttleRequest<Context extends NodeContext, Request, Resp
     quota.use('controller_mutation_rate', mutations(request, context));
   }
   if (quota.waitMs('request_percentage') > 0) {
+    if (isKeepAlive?.(request) === true && quota.admitKeepAlive()) return undefined;
     await quotas.readyHeld(quota, 'request_percentage', recordBytes?.(request) ?? 0, () => call.isClosed);
   }
   return undefined;

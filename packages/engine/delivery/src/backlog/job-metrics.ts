@@ -26,6 +26,7 @@ export interface GroupJobCounts {
   delayed: number;
   waitingChildren: number;
   active: number;
+  blocked: number;
   retrying: number;
   dead: number;
   /** The timestamp of the oldest waiting job. Infinity if there is none. */
@@ -87,6 +88,7 @@ export class JobMetrics {
         for (const state of ['waiting', 'delayed', 'waitingChildren', 'active', 'retrying', 'dead'] as const)
           sum[state] += jobs[state];
         sum.delayed += jobs.postponed;
+        sum.blocked += jobs.blocked;
         sum.oldestWaitingMs = Math.min(sum.oldestWaitingMs, jobs.oldestWaitingMs ?? Infinity);
       });
     }
@@ -135,6 +137,7 @@ const noJobs = (): GroupJobCounts => ({
   delayed: 0,
   waitingChildren: 0,
   active: 0,
+  blocked: 0,
   retrying: 0,
   dead: 0,
   oldestWaitingMs: Infinity,

@@ -59,7 +59,7 @@ export async function readJobPage(
       if (job.state === 'waiting' && !isSelected(selection, cursor)) continue;
       const record = copyRecord(cursor);
       jobs.push({ ...job, record });
-      sizeBytes += sizeOfRecord(record) + (job.lastError?.length ?? 0);
+      sizeBytes += sizeOfRecord(record) + (job.lastError?.length ?? 0) + (job.blockedBy?.length ?? 0);
       if (isFull()) return 'stop';
     }
     return 'continue';

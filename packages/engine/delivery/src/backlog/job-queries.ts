@@ -31,6 +31,8 @@ export interface PartitionJobCounts {
   readonly waitingChildren: number;
   readonly active: number;
   readonly postponed: number;
+  /** This many of the active jobs have succeeded, but a limit holds their results back. */
+  readonly blocked: number;
   readonly retrying: number;
   /** Jobs that failed for good while dead-letter writes are paused. Other jobs are active until their dead letter is stored. */
   readonly dead: number;
@@ -105,6 +107,7 @@ export class JobQueries {
       waitingChildren,
       active: view.hasPausedDeadLetters ? active : active + dead,
       postponed,
+      blocked: jobs.blocked.count,
       retrying,
       dead: view.hasPausedDeadLetters ? dead : 0,
       isUpperBound:

@@ -3653,6 +3653,7 @@ export interface ListedJob {
   'memberId'?: (string);
   'remainingMs'?: (number);
   'lastError'?: (string);
+  'blockedBy'?: (string);
   '_remainingMs'?: "remainingMs";
 }
 
@@ -3663,6 +3664,7 @@ export interface ListedJobOutput {
   'memberId': (string);
   'remainingMs'?: (number);
   'lastError': (string);
+  'blockedBy': (string);
   '_remainingMs'?: "remainingMs";
 }
 
@@ -5169,12 +5171,14 @@ export interface ShareAcknowledgeResponse {
   'error'?: (ErrorDetail | null);
   'results'?: (ShareAcknowledgeResult)[];
   'lockDurationMs'?: (number);
+  'throttleMs'?: (number);
 }
 
 export interface ShareAcknowledgeResponseOutput {
   'error': (ErrorDetailOutput | null);
   'results': (ShareAcknowledgeResultOutput)[];
   'lockDurationMs': (number);
+  'throttleMs': (number);
 }
 
 export interface ShareAcknowledgeResult {
@@ -5243,6 +5247,7 @@ export interface ShareAcknowledgement {
   'stack'?: (string);
   'progress'?: (Uint8Array);
   'logs'?: (string)[];
+  'hasSucceeded'?: (boolean);
   '_retryDelayMs'?: "retryDelayMs";
 }
 
@@ -5258,6 +5263,7 @@ export interface ShareAcknowledgementOutput {
   'stack': (string);
   'progress': (Uint8Array);
   'logs': (string)[];
+  'hasSucceeded': (boolean);
   '_retryDelayMs'?: "retryDelayMs";
 }
 
@@ -7136,6 +7142,7 @@ export interface JobInfo {
   'name'?: (string);
   'parent'?: (JobParent | null);
   'children'?: (JobChildren | null);
+  'blockedBy'?: (string);
   '_dueAtMs'?: "dueAtMs";
   '_addedAtMs'?: "addedAtMs";
   '_startedAtMs'?: "startedAtMs";
@@ -7164,6 +7171,7 @@ export interface JobInfoOutput {
   'name': (string);
   'parent': (JobParentOutput | null);
   'children': (JobChildrenOutput | null);
+  'blockedBy': (string);
   '_dueAtMs'?: "dueAtMs";
   '_addedAtMs'?: "addedAtMs";
   '_startedAtMs'?: "startedAtMs";

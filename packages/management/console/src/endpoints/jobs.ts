@@ -61,6 +61,7 @@ const job = z.object({
   completedBy: z.string().optional(),
   cancelReason: z.string().optional(),
   lastError: z.string().optional(),
+  blockedBy: z.string().optional(),
   addedMs: timeMs,
   dueMs: timeMs,
   startedMs: timeMs,

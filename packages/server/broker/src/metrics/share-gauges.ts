@@ -48,6 +48,16 @@ export function addShareGauges(add: AddGauge, context: NodeContext): void {
       ]),
   );
   add(
+    'tidemark_queue_blocked_jobs',
+    'Active jobs that have succeeded, but whose results wait for a full queue, a quota or another limit, in the partitions that this broker leads.',
+    ['group'],
+    async () =>
+      [...(await context.jobs.metrics.byGroup())].map(([group, { blocked }]) => ({
+        labels: { group },
+        value: blocked,
+      })),
+  );
+  add(
     'tidemark_queue_oldest_waiting_job_age_seconds',
     'Age of the oldest job of a share group that waits for its first attempt, in the partitions that this broker leads. 0 if none waits.',
     ['group'],

@@ -57,6 +57,7 @@ export function jobInfoMessage(job: FoundJob<JobData> | JobInfo<JobData>): JobIn
     headers: headerMessages(record.headers),
     topic,
     lastError,
+    blockedBy: job.blockedBy ?? '',
     ageMs,
     ...(dueAt && { dueAtMs: dueAt.getTime() }),
     ...(job.parent && { parent: job.parent }),

@@ -2,7 +2,7 @@
 // them is a handler that returns when the result arrives.
 //
 // Contract: a job keeps its slot until the worker sends a result, also if it is lost, because the worker may still be
-// busy with it. Each result gets one confirmation.
+// busy with it. A result that waits for a limit takes a slot again. Each result gets one confirmation.
 
 import type { StreamMemory } from '@tidemark/api';
 import { deferred, type Deferred } from '@tidemark/async';
@@ -76,6 +76,8 @@ export class WorkerSlots implements RemoteWorker {
   /** The client library names a delivery by its record, or by its job until that is resumed. */
   readonly #handled = new Map<RemoteAttempt['record'] | ResumableJob, Delivery>();
   readonly #unsent = new RetainedMemory();
+  /** The results of these deliveries wait for a limit of the cluster. */
+  readonly #blocked = new Set<Delivery>();
   #heldBytes = 0;
   #buffered: { readonly bytes: number; readonly release?: () => void } = { bytes: 0 };
   #isClosed = false;
@@ -96,7 +98,10 @@ export class WorkerSlots implements RemoteWorker {
   }
 
   get freeSlots(): number {
-    const free = Math.min(this.#size - this.#usedCount, MAX_WORKER_DELIVERIES - this.#deliveries.size);
+    const free = Math.min(
+      this.#size - this.#usedCount - this.#blocked.size,
+      MAX_WORKER_DELIVERIES - this.#deliveries.size,
+    );
     return this.#isStopped ? 0 : Math.max(0, free);
   }
 
@@ -184,6 +189,18 @@ export class WorkerSlots implements RemoteWorker {
     const bytes = outcomeBytes(result);
     if (bytes > 0) delivery.releaseResult = this.#hold(bytes);
     this.#decide(delivery, 'finished', result);
+  }
+
+  onBlocked(record: RemoteAttempt['record']): void {
+    const { memory, stream } = this.#options;
+    const delivery = this.#handled.get(record);
+    if (delivery?.state !== 'finished' || this.#blocked.has(delivery) || this.#isClosed) return;
+    this.#blocked.add(delivery);
+    // While the broker has memory to spare, this result does not keep the stream from reading those of other jobs.
+    const release = memory.tryReserve(stream.caller, outcomeBytes(delivery.outcome!), 'write');
+    if (release === undefined) return;
+    delivery.releaseResult?.();
+    delivery.releaseResult = release;
   }
 
   onHandled(record: RemoteAttempt['record'], end: AttemptEnd): void {
@@ -296,6 +313,7 @@ export class WorkerSlots implements RemoteWorker {
     delivery.hasEnded = true;
     if (state === 'unsent' || state === 'running') return;
     this.#deliveries.delete(delivery.key);
+    this.#blocked.delete(delivery);
     delivery.releaseResult?.();
     if (state === 'finished') this.#options.outbox.confirm({ deliveryId, ...confirmation });
     this.#options.onChange();

@@ -68,6 +68,7 @@ function writeAcknowledgeResponse(writer: MessageWriter, response: ShareAcknowle
     writer.end();
   }
   writer.int(3, response.lockDurationMs ?? 0);
+  writer.int(4, response.throttleMs ?? 0);
 }
 
 /** The fields that both responses have for each partition. */

@@ -18,6 +18,7 @@ import { memberHeartbeat } from './member-heartbeat.ts';
 export const consumerGroupHeartbeat = defineRequest({
   name: 'ConsumerGroupHeartbeat',
   allow: onGroup('read'),
+  isKeepAlive: ({ memberEpoch }: ConsumerGroupHeartbeatRequestOutput) => memberEpoch > 0,
   handle(
     context: BrokerContext,
     request: ConsumerGroupHeartbeatRequestOutput,

@@ -11,6 +11,7 @@ import { callGroupCoordinator, outcomeError, groupIdOf, instanceIdOf, memberIdOf
 export const heartbeat = defineRequest({
   name: 'Heartbeat',
   allow: onGroup('read'),
+  isKeepAlive: () => true,
   async handle(
     context: BrokerContext,
     request: HeartbeatRequestOutput,

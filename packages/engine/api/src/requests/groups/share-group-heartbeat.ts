@@ -13,6 +13,7 @@ import { memberHeartbeat } from './member-heartbeat.ts';
 export const shareGroupHeartbeat = defineRequest({
   name: 'ShareGroupHeartbeat',
   allow: onGroup('read'),
+  isKeepAlive: ({ memberEpoch }: ShareGroupHeartbeatRequestOutput) => memberEpoch > 0,
   async handle(
     context: BrokerContext,
     { groupId, memberId, memberEpoch, clientId, rackId, ...request }: ShareGroupHeartbeatRequestOutput,

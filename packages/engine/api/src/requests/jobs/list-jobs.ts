@@ -63,7 +63,7 @@ async function list(
 }
 
 function wireJob(
-  { record, state, deliveryCount, member, retryAtMs, lastError }: ListedJob,
+  { record, state, deliveryCount, member, retryAtMs, lastError, blockedBy }: ListedJob,
   nowMs: number,
 ): WireJob {
   return {
@@ -72,6 +72,7 @@ function wireJob(
     deliveryCount,
     memberId: member ?? '',
     lastError: lastError ?? '',
+    blockedBy: blockedBy ?? '',
     ...(retryAtMs === undefined ? {} : { remainingMs: Math.max(0, Math.ceil(retryAtMs - nowMs)) }),
   };
 }

@@ -38,6 +38,13 @@ const MAX_LOCK_MS = 3_600_000;
 /** Limits the reason for a rejection, which is kept in memory until the dead letter is stored. */
 const MAX_REASON_BYTES = 4_096;
 
+/** Results wait this long for their quota at most, because the client's other acknowledgements wait behind them. */
+const MAX_QUOTA_WAIT_MS = 1_000;
+const OVER_QUOTA = failure(
+  'THROTTLING_QUOTA_EXCEEDED',
+  'the worker has exceeded its quota producer_byte_rate',
+);
+
 const TYPES: ReadonlyMap<ShareAcknowledgeTypeOutput, AcknowledgeType> = new Map([
   ['SHARE_ACKNOWLEDGE_TYPE_ACCEPT', 'accept'],
   ['SHARE_ACKNOWLEDGE_TYPE_FAIL', 'fail'],
@@ -52,6 +59,7 @@ const TYPES: ReadonlyMap<ShareAcknowledgeTypeOutput, AcknowledgeType> = new Map(
 export const shareAcknowledge = defineRequest({
   name: 'ShareAcknowledge',
   allow: onGroup('read'),
+  isKeepAlive: onlyRenews,
   async handle(
     context: BrokerContext,
     request: ShareAcknowledgeRequestOutput,
@@ -66,8 +74,10 @@ export const shareAcknowledge = defineRequest({
     const transaction = transactionOf(context, call.caller, request);
     if (isFailure(transaction)) return { error: failureDetail(transaction), results: [] };
     const bytes = jobContentBytes(request);
-    if (bytes > 0)
-      (await waitForByteQuota(context, call, 'producer_byte_rate', bytes)).use('producer_byte_rate', bytes);
+    const refused =
+      bytes === 0 ? undefined : await chargeContent(context, call, bytes, transaction !== undefined);
+    if (refused !== undefined)
+      return { error: failureDetail(refused), results: [], throttleMs: throttleMs(context, call) };
     const sender = { worker: workerName(call.caller), transaction };
     const permission = topicPermission(context, call.caller, 'read');
     const results = await handlePartitions(
@@ -101,9 +111,48 @@ export const shareAcknowledge = defineRequest({
       },
     );
     if (leaving) context.sharePartitions.memberGone(groupId, memberId, 'lost');
-    return { results, lockDurationMs: context.sharePartitions.lockMs(groupId) };
+    return {
+      results,
+      lockDurationMs: context.sharePartitions.lockMs(groupId),
+      throttleMs: throttleMs(context, call),
+    };
   },
 });
+
+/** A transfer renews the locks of a worker that has resumed. */
+function onlyRenews(request: ShareAcknowledgeRequestOutput): boolean {
+  const isRenewal = ({ types }: ShareAcknowledgementOutput): boolean =>
+    types.every((type) => type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW');
+  return (
+    jobContentBytes(request) === 0 &&
+    request.partitions.every(
+      ({ acknowledgements, inventory }) => inventory === null && acknowledgements.every(isRenewal),
+    )
+  );
+}
+
+const throttleMs = ({ quotas }: BrokerContext, { caller }: ApiCall): number =>
+  quotas.isOff ? 0 : quotas.of(caller).waitMs('producer_byte_rate');
+
+/** Counts results and reports against `producer_byte_rate`, or returns why they have to be sent again later. */
+async function chargeContent(
+  context: BrokerContext,
+  call: ApiCall,
+  bytes: number,
+  isInTransaction: boolean,
+): Promise<Failure | undefined> {
+  if (context.quotas.isOff) return undefined;
+  const quota = context.quotas.of(call.caller);
+  if (!isInTransaction || !quota.mayOverdraw()) {
+    if (quota.waitMs('producer_byte_rate') > MAX_QUOTA_WAIT_MS) {
+      context.metrics.security.throttled('producer_byte_rate');
+      return OVER_QUOTA;
+    }
+    await waitForByteQuota(context, call, 'producer_byte_rate', bytes);
+  }
+  quota.use('producer_byte_rate', bytes);
+  return undefined;
+}
 
 function checkTransfer({ transfer, acknowledgements }: ShareAcknowledgePartitionOutput): Failure | undefined {
   if (transfer === null) return undefined;
@@ -169,6 +218,7 @@ function acknowledgementsOf(
       types,
       retryDelayMs,
       lockMs: lockDurationMs || undefined,
+      hasSucceeded: wire.hasSucceeded,
       deliveryCount: deliveryCount || undefined,
       reason: reason || undefined,
       worker,

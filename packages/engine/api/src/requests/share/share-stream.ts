@@ -16,8 +16,12 @@ import { StreamedCall } from '../../streamed-call.ts';
 import { shareAcknowledge } from './share-acknowledge.ts';
 import { shareFetch } from './share-fetch.ts';
 
-/** While the client has not received the results of this many calls, further messages stay with it. Also the limit for the calls in a message. */
-const MAX_IN_FLIGHT = 16;
+const MAX_CALLS_PER_MESSAGE = 16;
+/**
+ * While the client has not received the results of this many calls, further messages stay with it. A quota can hold
+ * back the 16 commits of a worker, its fetch and its results, and its renewals must still be read.
+ */
+const MAX_IN_FLIGHT = 24;
 const MAX_UNSENT_NOTICES = 64;
 
 type Stream = MessageStream<ShareStreamRequestOutput, ShareStreamResponseData>;
@@ -67,8 +71,10 @@ class ShareStream implements StreamHandler {
   }
 
   #onMessage({ calls, endsWaits }: ShareStreamRequestOutput): void {
-    if (calls.length > MAX_IN_FLIGHT)
-      throw new MalformedRequest(`a message has ${calls.length} calls; the limit is ${MAX_IN_FLIGHT}`);
+    if (calls.length > MAX_CALLS_PER_MESSAGE)
+      throw new MalformedRequest(
+        `a message has ${calls.length} calls; the limit is ${MAX_CALLS_PER_MESSAGE}`,
+      );
     if (calls.some(({ fetch, acknowledge }) => (fetch === null) === (acknowledge === null)))
       throw new MalformedRequest('a call needs either fetch or acknowledge');
     for (const request of calls) {

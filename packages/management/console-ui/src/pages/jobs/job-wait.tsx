@@ -19,6 +19,12 @@ const BOTTLENECKS: readonly Cause['type'][] = [
 ];
 
 export function JobWait({ queue, job, group }: { queue: string; job: JobDetails; group: Group | undefined }) {
+  if (job.blockedBy !== undefined)
+    return (
+      <Notice tone="warning" title="It has succeeded, and its result waits">
+        <p class="job-error">{job.blockedBy}</p>
+      </Notice>
+    );
   if (['active', 'dead', 'completed', 'cancelled'].includes(job.state)) return null;
   const own = ownReason(queue, job);
   const types = own ? OBSTACLES : [...OBSTACLES, ...BOTTLENECKS];

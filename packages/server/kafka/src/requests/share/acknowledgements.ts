@@ -69,6 +69,7 @@ export function acknowledgedPartitions({
           deliveryCount: 0,
           reason: '',
           lockDurationMs: 0,
+          hasSucceeded: false,
           ...NO_CONTENT,
           // Without a type, the acknowledgement is malformed.
           types: isValid ? acknowledgeTypes.map((code) => TYPES[code]!) : [],
