@@ -1,5 +1,5 @@
 // Implements the calls of `Queue` that read results and events.
-import { settledWithin } from '@tidemark/async';
+import { withTimeout } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { derivedJobId } from '@tidemark/record';
 import type { JobEvent, JsonDecoder } from '../admin/job-events.ts';
@@ -71,13 +71,17 @@ export class QueueResults {
     const endMs = clock.monotonicMs() + timeoutMs;
     const leftMs = (): number => Math.max(0, Math.ceil(endMs - clock.monotonicMs()));
     const text = `${this.#queue}: the request got no result within ${timeoutMs} ms`;
-    let isAdded = false;
-    const adding = this.#add(write, Math.ceil(clock.wallMs() + timeoutMs), leftMs).finally(
-      () => (isAdded = true),
-    );
-    await settledWithin(clock, [adding], timeoutMs);
-    if (!(isAdded as boolean) || leftMs() === 0) throw new TidemarkError('REQUEST_TIMED_OUT', text);
-    const { id, fromOffset } = await adding;
+    const expiresAtMs = Math.ceil(clock.wallMs() + timeoutMs);
+    const added = await withTimeout(
+      clock,
+      timeoutMs,
+      () => this.#add(write, expiresAtMs, leftMs),
+      () => undefined,
+    ).catch((error: unknown) => {
+      if (leftMs() > 0) throw error;
+    });
+    if (added === undefined || leftMs() === 0) throw new TidemarkError('REQUEST_TIMED_OUT', text);
+    const { id, fromOffset } = added;
     return this.#waits.waitForNew(this.#queue, id, fromOffset, leftMs()).catch((cause: unknown) => {
       const isLate = cause instanceof TidemarkError && cause.error === 'REQUEST_TIMED_OUT';
       throw isLate ? new TidemarkError('REQUEST_TIMED_OUT', text, { cause }) : cause;

@@ -309,7 +309,7 @@ export class Queue<T = unknown, R = unknown> {
    */
   async request(data: T, options: QueueRequestOptions = {}): Promise<R> {
     requireKnownProperties('request', requestOptions, options);
-    const timeoutMs = durationMs('timeout', options.timeout ?? '30s');
+    const timeoutMs = durationMs('timeout', options.timeout ?? 30_000);
     const record = this.#record(data, { ...options, timeout: undefined });
     const write = { record, setUp: this.#setUp, onStored: this.#onTopic };
     return (await this.#results.request(write, timeoutMs)) as R;

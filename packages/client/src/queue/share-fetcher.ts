@@ -364,7 +364,8 @@ export class ShareFetcher<K, V> {
       maxWaitMs,
       exact,
       reportsStarts: true,
-      ...wanted,
+      maxRecords: wanted.maxRecords,
+      maxBytes: wanted.maxBytes,
     };
     const epochs = named.map((at) => this.inventories.leaderEpoch(at));
     const failed = (at: number): void => this.inventories.failed({ ...named[at]!, memberId }, epochs[at]!);
@@ -395,7 +396,7 @@ export class ShareFetcher<K, V> {
   #received(
     brokerId: number,
     result: ShareFetchResultOutput,
-    lock: Omit<RecordLock, 'topic' | 'topicId' | 'partition'>,
+    lock: Required<Pick<RecordLock, 'deliveryLimit' | 'lockedUntilMs' | 'lockMs' | 'memberId'>>,
   ): void {
     const { onUpdate, deserializers, acknowledger } = this.#options;
     const { topic, topicId, partition, batches } = result;
@@ -408,7 +409,8 @@ export class ShareFetcher<K, V> {
     this.#reportedErrors.delete(name);
     const acquired = this.#withoutRunningJobs(result);
     if (acquired.length === 0 || lock.memberId !== this.#memberId) return;
-    const locked = { topic, topicId, partition, ...lock };
+    const { memberId, deliveryLimit, lockMs, lockedUntilMs } = lock;
+    const locked = { topic, topicId, partition, memberId, deliveryLimit, lockMs, lockedUntilMs };
     // Suspects may have to wait while the other records are taken.
     const deliveries = [...new Set(acquired.map(({ start }) => start))].map(
       (start) =>

@@ -279,5 +279,5 @@ export class TidemarkError extends Error {
 }
 
 export function isFailure(value: unknown): value is Failure {
-  return typeof value === 'object' && value !== null && 'ok' in value && value.ok === false;
+  return typeof value === 'object' && value !== null && (value as { readonly ok?: unknown }).ok === false;
 }

@@ -43,6 +43,8 @@ import {
 } from './record-header.ts';
 import { decompressStored } from './stored-batch.ts';
 
+const NO_BYTES = new Uint8Array(0);
+
 export interface RecordCursorOptions {
   readonly codecs: Codecs;
   /** Limit per compressed batch in bytes, for input that no broker has accepted. Larger batches set `failure` to MESSAGE_TOO_LARGE. */
@@ -60,7 +62,7 @@ export class RecordCursor {
   readonly #showControlRecords: boolean;
   readonly #frame = new RecordFrame();
 
-  #source: Uint8Array = new Uint8Array(0);
+  #source: Uint8Array = NO_BYTES;
   #sourceAt = 0;
   #fromOffset = 0;
   #filter: AbortedFilter | undefined;

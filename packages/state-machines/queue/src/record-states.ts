@@ -93,6 +93,16 @@ const ALL_ACKNOWLEDGED = emptyBlock();
 ALL_ACKNOWLEDGED.states = new Uint8Array(OFFSETS_PER_BLOCK).fill(ACKNOWLEDGED);
 ALL_ACKNOWLEDGED.finished = OFFSETS_PER_BLOCK;
 
+/**
+ * Arrays of zeros that a block has given back. In a queue without a backlog, each job has a new block, and
+ * allocating its arrays would cost more than all other changes of the job's state.
+ */
+interface SpareArrays {
+  states: Uint8Array | undefined;
+  counts: Uint16Array | undefined;
+  locks: Uint32Array | undefined;
+}
+
 /** Called before the change. */
 export interface StateObserver {
   changed(run: StateRun, state: RecordState): void;
@@ -107,6 +117,7 @@ export class RecordStates {
   /** Blocks that have had archived records. */
   readonly #withArchived = new Set<number>();
   readonly #totals = [0, 0, 0, 0, 0, 0, 0];
+  readonly #spare: SpareArrays = { states: undefined, counts: undefined, locks: undefined };
   #start: number;
   #end: number;
   /** No block before this one has available records. */
@@ -251,7 +262,11 @@ export class RecordStates {
     const from = first % OFFSETS_PER_BLOCK;
     const size = last + 1 - first;
     this.#sizeBytes -= bytesOf(block);
-    fill(block, from, size, { state, count: isFinished(state) ? 0 : count + (marks << COUNT_BITS), hold });
+    fill(block, this.#spare, from, size, {
+      state,
+      count: isFinished(state) ? 0 : count + (marks << COUNT_BITS),
+      hold,
+    });
     this.#sizeBytes += bytesOf(block);
     this.#recount(index);
     this.#recount(index + 1);
@@ -278,7 +293,7 @@ export class RecordStates {
         const run = this.runAt(at, end - 1);
         at = run.last + 1;
         if (run.state !== ARCHIVED) continue;
-        fill(block, run.first % OFFSETS_PER_BLOCK, at - run.first, {
+        fill(block, this.#spare, run.first % OFFSETS_PER_BLOCK, at - run.first, {
           state: ACKNOWLEDGED,
           count: 0,
           hold: 0,
@@ -364,7 +379,10 @@ export class RecordStates {
 
   #remove(index: number): void {
     const block = this.#blocks.get(index);
-    if (block !== undefined) this.#sizeBytes -= bytesOf(block);
+    if (block !== undefined) {
+      this.#sizeBytes -= bytesOf(block);
+      if (block.states !== ALL_AVAILABLE) this.#spare.states ??= block.states.fill(AVAILABLE);
+    }
     this.#blocks.delete(index);
     this.#runs -= this.#counted.get(index) ?? 0;
     this.#counted.delete(index);
@@ -403,25 +421,33 @@ const bytesOf = ({ states, counts }: Block): number =>
 /** The records have the same state before. */
 function fill(
   block: Block,
+  spare: SpareArrays,
   from: number,
   size: number,
   { state, count, hold }: Pick<StateRun, 'count' | 'hold' | 'state'>,
 ): void {
   block.runs = undefined;
   if (block.states[from] !== state) {
-    if (block.states === ALL_AVAILABLE) block.states = new Uint8Array(OFFSETS_PER_BLOCK);
+    if (block.states === ALL_AVAILABLE) {
+      block.states = spare.states ?? new Uint8Array(OFFSETS_PER_BLOCK);
+      spare.states = undefined;
+    }
     block.states.fill(state, from, from + size);
   }
   if (block.counts[from]! > 0 || block.locks[from]! > 0) block.delivered -= size;
   if (count > 0 || hold > 0) block.delivered += size;
   if (block.delivered === 0) {
+    if (block.counts === NO_COUNTS) return;
+    spare.counts = block.counts.fill(0, from, from + size);
+    spare.locks = block.locks.fill(0, from, from + size);
     block.counts = NO_COUNTS;
     block.locks = NO_HOLDS;
     return;
   }
   if (block.counts === NO_COUNTS) {
-    block.counts = new Uint16Array(OFFSETS_PER_BLOCK);
-    block.locks = new Uint32Array(OFFSETS_PER_BLOCK);
+    block.counts = spare.counts ?? new Uint16Array(OFFSETS_PER_BLOCK);
+    block.locks = spare.locks ?? new Uint32Array(OFFSETS_PER_BLOCK);
+    spare.counts = spare.locks = undefined;
   }
   block.counts.fill(count, from, from + size);
   block.locks.fill(hold, from, from + size);

@@ -114,7 +114,7 @@ export async function scanRecords(
     const endOffset = Math.min(to, read.nextOffset > offset ? read.nextOffset : readableEnd);
     invariant(endOffset > offset, 'every read of a scan makes progress');
     const range = { firstOffset: offset, endOffset, isFinal };
-    const records = new ScannedRecords(codecs, selection, read, { ...selected, ...range });
+    const records = new ScannedRecords(codecs, selection, read, selected, range);
     const step = visit(records);
     lease?.release();
     if (isFailure(step)) return step;

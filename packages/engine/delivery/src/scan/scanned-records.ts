@@ -36,7 +36,8 @@ export class ScannedRecords implements ScannedRange {
     codecs: Codecs,
     selection: JobSelection,
     read: FetchOutcome,
-    { batches, undecided, firstOffset, endOffset, isFinal }: SelectedBatches & ScannedRange,
+    { batches, undecided }: SelectedBatches,
+    { firstOffset, endOffset, isFinal }: ScannedRange,
   ) {
     this.#codecs = codecs;
     this.#selection = selection;

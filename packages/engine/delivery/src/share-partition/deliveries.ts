@@ -74,8 +74,17 @@ export class Deliveries {
       // The records were deleted while they were read.
       if (isFailure(found) && records.startOffset > firstOffset) continue;
       if (found === undefined || isFailure(found)) return found ?? NOTHING;
-      const { batches } = found;
-      const read = this.#slots.limited({ ...found, ...acquireOptions });
+      const { batches, endOffset } = found;
+      const { maxRecords, isExact, reportsStarts = false, hasOthers = false } = acquireOptions;
+      const read = this.#slots.limited({
+        firstOffset,
+        endOffset,
+        batches,
+        maxRecords,
+        isExact,
+        reportsStarts,
+        hasOthers,
+      });
       const time = state.time;
       const acquired = records.acquire(member, this.#throttle.limited(read), time);
       this.#throttle.acquired(acquired);
@@ -87,7 +96,7 @@ export class Deliveries {
           parts.length > 0 && acquired.at(-1)!.lastOffset <= batches.at(-1)!.lastOffset,
           'a member locks only records that were read for it',
         );
-        state.reader.delivered(found, acquired, acquireOptions.maxRecords);
+        state.reader.delivered(found, acquired, maxRecords);
         const sizeBytes = totalByteLength(parts);
         const delivery = { acquired, parts, sizeBytes, offsetCount, lockedAtMs: time.nowMs };
         this.#unconfirmed.set(delivery, member);

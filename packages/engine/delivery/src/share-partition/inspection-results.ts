@@ -87,6 +87,7 @@ export class InspectionResults {
     this.deliver(endOffset, endOffset - 1);
     const { inspection, isOrdered, expiration, agingMs } = this.#rules;
     const { skipped, keyed, expiring, prioritized } = this.#found;
+    const { offsets, levels, absent, timestampMs } = prioritized;
     this.#found = nothing();
     return {
       inspection,
@@ -94,7 +95,7 @@ export class InspectionResults {
       skipped,
       keyed: isOrdered ? keyed : undefined,
       expiring: expiration === undefined ? undefined : expiring,
-      prioritized: agingMs === undefined ? undefined : { agingMs, ...prioritized },
+      prioritized: agingMs === undefined ? undefined : { agingMs, offsets, levels, absent, timestampMs },
       withPolicies: this.#policies?.take(),
     };
   }

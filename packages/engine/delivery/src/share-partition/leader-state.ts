@@ -46,6 +46,8 @@ export class LeaderState {
   usedAtMs: number;
   readonly #options: LeaderStateOptions;
   readonly #timer: DeadlineTimer;
+  /** Every fetch and acknowledgement applies the settings, so they are derived only after a change. */
+  #derived: { readonly from: ShareGroupSettings; readonly usual: SharePartitionSettings } | undefined;
   #queueTail: Promise<unknown> = Promise.resolve();
 
   constructor(options: LeaderStateOptions) {
@@ -152,9 +154,12 @@ export class LeaderState {
 
   get #settings(): SharePartitionSettings {
     const settings = this.groupSettings;
-    const hasDeadLetters = this.#deadLetterTopic !== undefined;
-    const { inspection, hasPolicies = false } = settings.rules ?? {};
-    const usual = { hasDeadLetters, inspection, hasPolicies, ...settings };
+    if (this.#derived?.from !== settings) {
+      const hasDeadLetters = this.#deadLetterTopic !== undefined;
+      const { inspection, hasPolicies = false } = settings.rules ?? {};
+      this.#derived = { from: settings, usual: { hasDeadLetters, inspection, hasPolicies, ...settings } };
+    }
+    const { usual } = this.#derived;
     return this.#options.isMemoryLow() ? { ...usual, ...LOW_MEMORY_LIMITS.limits } : usual;
   }
 

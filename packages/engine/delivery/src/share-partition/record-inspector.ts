@@ -64,8 +64,9 @@ export class RecordInspector {
       if (cursor.failure !== undefined) {
         findings.deliver(Math.max(begin, firstOffset, cursor.nextOffset), lastOffset);
       }
-      // The age of records is needed for each batch.
-      if (rules.agingMs !== undefined) records.inspected(findings.take(lastOffset + 1), this.#time);
+      // The age of records is needed for each batch. The last batch is reported after the loop.
+      if (rules.agingMs !== undefined && lastOffset + 1 < endOffset)
+        records.inspected(findings.take(lastOffset + 1), this.#time);
     }
     step.charge(meter);
     records.inspected(findings.take(endOffset), this.#time);

@@ -32,6 +32,7 @@ export interface PendingShareFetch {
 const PARTITION_BYTES = 1024 * 1024;
 /** A member that never waits would never get records, because their permits or slots have to be requested first. In ms. */
 const PERMIT_WAIT_MS = 100;
+const RESOLVED_NOTHING = Promise.resolve(NOTHING);
 const OVERLOADED = failure(
   'THROTTLING_QUOTA_EXCEEDED',
   'too many fetches are waiting for memory: try again later',
@@ -65,11 +66,7 @@ export class ShareFetchPath {
 
   fetch(request: ShareFetchRequest): PendingShareFetch {
     const wait = new Wait();
-    const response = this.#fetch(request, wait).finally(() => {
-      // This request may have been woken for records that it has not taken.
-      for (const partition of request.partitions) partition.wakeNext();
-    });
-    return { response, cancel: () => wait.cancel() };
+    return { response: this.#fetch(request, wait), cancel: () => wait.cancel() };
   }
 
   /** Ends all waits. Later requests do not wait. */
@@ -86,21 +83,28 @@ export class ShareFetchPath {
     const { partitions, maxWaitMs, minBytes = 1 } = request;
     const minWaitMs = partitions[0]?.deliveries.needsGrants === true ? PERMIT_WAIT_MS : 0;
     const endMs = this.#clock.monotonicMs() + Math.max(maxWaitMs, minWaitMs);
-    if (minBytes > 1 && maxWaitMs > 0) {
-      await this.#accumulate(request, minBytes, endMs, wait);
-      if (wait.isCancelled) return partitions.map(() => NOTHING);
-    }
-    for (;;) {
-      const seen = availabilities(partitions);
-      const results = await this.#take(request);
-      const isDone = results.some((result) => isFailure(result) || result.acquired.length > 0);
-      const leftMs = endMs - this.#clock.monotonicMs();
-      const canWait = !this.#isClosed && this.#waiting.size < this.#maxWaiting;
-      if (isDone || leftMs <= 0 || !canWait || wait.isCancelled) return results;
-      // A filter that matches nothing would read on for the whole wait.
-      if ((request.meter?.waitMs ?? 0) > 0) return results;
-      // Otherwise, something has changed during the attempt.
-      if (availabilities(partitions) === seen) await this.#woken(partitions, leftMs, wait);
+    try {
+      if (minBytes > 1 && maxWaitMs > 0) {
+        await this.#accumulate(request, minBytes, endMs, wait);
+        if (wait.isCancelled) return partitions.map(() => NOTHING);
+      }
+      for (;;) {
+        const seen = availabilities(partitions);
+        const updated = indexesWithUpdates(request);
+        const results =
+          updated.length === 0 ? partitions.map(() => NOTHING) : await this.#take(request, updated);
+        const isDone = results.some((result) => isFailure(result) || result.acquired.length > 0);
+        const leftMs = endMs - this.#clock.monotonicMs();
+        const canWait = !this.#isClosed && this.#waiting.size < this.#maxWaiting;
+        if (isDone || leftMs <= 0 || !canWait || wait.isCancelled) return results;
+        // A filter that matches nothing would read on for the whole wait.
+        if ((request.meter?.waitMs ?? 0) > 0) return results;
+        // Otherwise, something has changed during the attempt.
+        if (availabilities(partitions) === seen) await this.#woken(partitions, leftMs, wait);
+      }
+    } finally {
+      // This request may have been woken for records that it has not taken.
+      for (const partition of partitions) partition.wakeNext();
     }
   }
 
@@ -124,43 +128,42 @@ export class ShareFetchPath {
     if (!isFailure(fetched)) this.#responses.release(fetchedBytes(fetched.outcomes));
   }
 
-  async #take({ member, partitions, ...acquireOptions }: ShareFetchRequest): Promise<ShareFetchResult> {
-    const updated = [...partitions.keys()].filter((at) => partitions[at]!.hasUpdates(member));
-    if (updated.length === 0) return partitions.map(() => NOTHING);
-    const results = partitions.map((): Promise<AcquiredBatches | Failure> => Promise.resolve(NOTHING));
+  /** `updated` has the indexes of the partitions that can return records or an error. */
+  async #take(request: ShareFetchRequest, updated: number[]): Promise<ShareFetchResult> {
+    const { member, partitions } = request;
+    const results = partitions.map((): Promise<AcquiredBatches | Failure> => RESOLVED_NOTHING);
     const urgencies: number[] = [];
     if (updated.length > 1 && partitions[0]!.hasPriorities) {
       await Promise.all(
-        updated.map(async (at) => (urgencies[at] = await partitions[at]!.urgency(member, acquireOptions))),
+        updated.map(async (at) => (urgencies[at] = await partitions[at]!.urgency(member, request))),
       );
     }
-    const taken = Math.min(acquireOptions.maxBytes, partitions.length * PARTITION_BYTES);
+    const taken = Math.min(request.maxBytes, partitions.length * PARTITION_BYTES);
     if (!(await this.#responses.acquire(taken))) return partitions.map(() => OVERLOADED);
     let leftBytes = taken;
-    let { maxRecords } = acquireOptions;
+    let { maxRecords } = request;
     let minUrgency = 0;
     for (const at of this.#order(updated, partitions, urgencies)) {
       // The member would not know which records of a response are the urgent ones.
       if (leftBytes <= 0 || maxRecords <= 0 || (urgencies[at] ?? 0) < minUrgency) break;
       const partition = partitions[at]!;
       const maxBytes = Math.min(leftBytes, PARTITION_BYTES);
-      const hasOthers = maxRecords < acquireOptions.maxRecords;
-      const result = await partition.deliver(member, { hasOthers, ...acquireOptions, maxBytes, maxRecords });
+      const result = await partition.deliver(member, partitionOptions(request, maxBytes, maxRecords));
       // Deliveries from several partitions are stored at the same time.
       results[at] = isFailure(result)
         ? Promise.resolve(result)
-        : this.#confirm(partition, member, result, acquireOptions);
+        : this.#confirm(partition, member, result, request);
       if (isFailure(result)) continue;
       leftBytes -= result.sizeBytes;
       if (result.acquired.length > 0) minUrgency = urgencies[at] ?? 0;
-      if (acquireOptions.reportsStarts !== true && result.acquired[0]?.start === 'alone') break;
+      if (request.reportsStarts !== true && result.acquired[0]?.start === 'alone') break;
       maxRecords -= countRecords(result.acquired);
     }
     // Storing the locks takes round trips to other brokers. Other fetches need the unused memory meanwhile.
     const unusedBytes = Math.max(0, leftBytes);
     this.#responses.release(unusedBytes);
     const response = (await Promise.all(results)).map((result, at) =>
-      isFailure(result) ? result : partitions[at]!.deliveries.send(member, result, acquireOptions),
+      isFailure(result) ? result : partitions[at]!.deliveries.send(member, result, request),
     );
     // The first batch may be larger than the reserved size. The budget is then overdrawn.
     this.#responses.release(taken - unusedBytes - shareFetchSizeBytes(response));
@@ -223,6 +226,29 @@ class Wait {
     this.isCancelled = true;
     this.end();
   }
+}
+
+function indexesWithUpdates({ member, partitions }: ShareFetchRequest): number[] {
+  const indexes: number[] = [];
+  for (let at = 0; at < partitions.length; at++) if (partitions[at]!.hasUpdates(member)) indexes.push(at);
+  return indexes;
+}
+
+/** Gives a partition what is left of the request's limits. A spread would take 2 % of the time of a job. */
+function partitionOptions(request: AcquireOptions, maxBytes: number, maxRecords: number): AcquireOptions {
+  const { isExact, reportsStarts, worker, meter, endsFormerLocks, withMarkers } = request;
+  const hasOthers = maxRecords < request.maxRecords;
+  return {
+    maxBytes,
+    maxRecords,
+    hasOthers,
+    isExact,
+    reportsStarts,
+    worker,
+    meter,
+    endsFormerLocks,
+    withMarkers,
+  } satisfies Record<keyof AcquireOptions, unknown>;
 }
 
 function availabilities(partitions: readonly SharePartitionLeader[]): number {

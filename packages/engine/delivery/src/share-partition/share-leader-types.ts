@@ -55,11 +55,11 @@ export interface AcquireOptions {
   /** See `ReadRecords`. */
   readonly maxRecords: number;
   readonly isExact: boolean;
-  readonly reportsStarts?: boolean;
+  readonly reportsStarts?: boolean | undefined;
   readonly hasOthers?: boolean;
   /** Names the member in the events of its jobs. */
-  readonly worker?: string;
-  readonly meter?: ScanMeter;
+  readonly worker?: string | undefined;
+  readonly meter?: ScanMeter | undefined;
   /** The member does not acknowledge records that it has received from earlier leaders, so others can get them at once. */
   readonly endsFormerLocks: boolean;
   /** The member gets transaction markers, too, unless the group inspects its records. */

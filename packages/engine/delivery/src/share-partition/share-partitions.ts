@@ -414,7 +414,7 @@ export class SharePartitions implements LeadershipListener {
   limitsPrefetch(groupId: string): boolean {
     return (
       this.#options.settings(groupId).maxActive !== undefined ||
-      [...this.#leadersOf(groupId)].some(({ hasTtl }) => hasTtl)
+      this.#leadersOf(groupId).some(({ hasTtl }) => hasTtl)
     );
   }
 

@@ -17,6 +17,11 @@ export interface CommittedBatches extends ReadBatches {
 
 export type CommittedResult = CommittedBatches | Failure;
 
+const withAborted = (
+  { parts, sizeBytes, nextOffset }: ReadBatches,
+  aborted: readonly AbortedTransaction[],
+): CommittedBatches => ({ ok: true, parts, sizeBytes, nextOffset, aborted });
+
 export class CommittedReader {
   readonly #context: LogContext;
   readonly #state: LogState;
@@ -43,14 +48,14 @@ export class CommittedReader {
     truncations: number,
   ): CommittedResult | Promise<CommittedResult> {
     if (!result.ok) return result;
-    if (result.sizeBytes === 0) return { aborted: [], ...result };
+    if (result.sizeBytes === 0) return withAborted(result, []);
     if (this.#state.truncations !== truncations) return this.read(offset, options);
     const range = { from: offset, upTo: result.nextOffset };
     const aborted = findAbortedTransactions(this.#context, this.#state, range);
-    if (!(aborted instanceof Promise)) return { aborted, ...result };
+    if (!(aborted instanceof Promise)) return withAborted(result, aborted);
     return aborted.then(
       (found) =>
-        this.#state.truncations === truncations ? { aborted: found, ...result } : this.read(offset, options),
+        this.#state.truncations === truncations ? withAborted(result, found) : this.read(offset, options),
       (error: unknown) => this.#failed(offset, options, truncations, error),
     );
   }

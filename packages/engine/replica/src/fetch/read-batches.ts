@@ -45,13 +45,13 @@ export function deliverableBatches(
   withMarkers = false,
 ): readonly ReadBatch[] {
   const batches: ReadBatch[] = [];
-  const filter = new AbortedFilter(aborted);
+  const filter = aborted.length === 0 ? undefined : new AbortedFilter(aborted);
   for (const part of parts) {
     let to = 0;
     while (to < part.length) {
       const from = to;
       to += batchSizeBytes(part, from);
-      const isAborted = filter.isAborted(part, from);
+      const isAborted = filter?.isAborted(part, from) === true;
       const isMarker = withMarkers && batchEndTxnMarker(part, from) !== undefined;
       if (isAborted || (batchIsControl(part, from) && !isMarker)) continue;
       const firstOffset: Offset = batchBaseOffset(part, from);

@@ -109,7 +109,7 @@ const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
  * second of two such topics.
  */
 export function topicCollisionKey(topic: string): string {
-  return topic.replaceAll('.', '_');
+  return topic.includes('.') ? topic.replaceAll('.', '_') : topic;
 }
 
 export class MetadataImage {

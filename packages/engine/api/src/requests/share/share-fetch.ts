@@ -136,8 +136,8 @@ function fetchResponse(
   wire: WirePartition,
   result: AcquiredBatches | Failure,
 ): ShareFetchPartitionResponse {
-  const { acquired, parts, sizeBytes } = isFailure(result)
-    ? { acquired: [], parts: [], sizeBytes: 0 }
-    : result;
-  return { acquired, parts, sizeBytes, ...toSharePartitionResponse(context, wire, result) };
+  if (isFailure(result))
+    return { acquired: [], parts: [], sizeBytes: 0, ...toSharePartitionResponse(context, wire, result) };
+  const { acquired, parts, sizeBytes } = result;
+  return { acquired, parts, sizeBytes, topic: wire.topic, topicId: wire.topicId, partition: wire.partition };
 }
