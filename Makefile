@@ -103,7 +103,7 @@ OWN_MOUNTS = $(if $(filter-out faults,$(NAME)),,$(shell unshare -rm true 2>/dev/
 chaos: build ## Inject faults into real servers: MINUTES=3 SEED=1, or NAME=failover
 	$(OWN_MOUNTS) $(TSX) tools/chaos/main.ts $(or $(NAME),faults) $(if $(OWN_MOUNTS),--private-mounts) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED)) $(ARGS)
 
-bench: build ## Compare streams with Kafka and queues with BullMQ, or run one benchmark: NAME=queues
+bench: build ## Compare streams with Kafka and queues with BullMQ and NATS, or run one benchmark: NAME=queues
 	node tools/bench/dist/main.js $(or $(NAME),streams) $(ARGS)
 	$(if $(NAME)$(ARGS),,node tools/bench/dist/main.js queues)
 

@@ -28,7 +28,7 @@ describe('a side-by-side comparison', () => {
     const measurements = [];
     for await (const measurement of takeTurns(contenders, 3, 5)) measurements.push(measurement);
     const loads = { add: ['perSecond', 'serverCpuUs'] } as const;
-    const text = renderResults({ setup: '', systems: Object.keys(rates), peer: 'B', loads, measurements });
+    const text = renderResults({ setup: '', systems: Object.keys(rates), loads, measurements });
     return { calls: calls.join(', '), text: text.replace(/ +/g, ' ') };
   }
 

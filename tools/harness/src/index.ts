@@ -9,6 +9,7 @@ export {
   messageOf,
   print,
   progress,
+  isInstalled,
   requirePrograms,
   Skipped,
   UsageError,

@@ -36,9 +36,13 @@ export class UsageError extends Error {}
 
 /** Throws `Skipped` unless all of these programs are installed. */
 export function requirePrograms(...names: readonly string[]): void {
-  const missing = names.find((name) => spawnSync('/bin/sh', ['-c', 'command -v "$0"', name]).status !== 0);
+  const missing = names.find((name) => !isInstalled(name));
   if (missing !== undefined) throw new Skipped(`${missing} is not installed`);
 }
+
+/** Tells whether the program is on the PATH. */
+export const isInstalled = (name: string): boolean =>
+  spawnSync('/bin/sh', ['-c', 'command -v "$0"', name]).status === 0;
 
 /** Writes a line of the result to stdout. */
 export const print = (line: string): void => void process.stdout.write(`${line}\n`);

@@ -3,11 +3,15 @@ import { randomUUID } from 'node:crypto';
 import { clientOf } from '../client-library.ts';
 import { serveLoads } from '../side-by-side/application.ts';
 import { Meter } from '../side-by-side/meter.ts';
+import { jetStreamClient } from './jetstream-client.ts';
 import { bullMqClient, tidemarkClient } from './libraries.ts';
 import { backlog, finishedJobs, LOADS, type LoadName } from './loads.ts';
 
 export interface LoadRequest {
-  readonly library: { readonly checkout: string | undefined } | { readonly bullMqFolder: string };
+  readonly library:
+    | { readonly checkout: string | undefined }
+    | { readonly bullMqFolder: string }
+    | { readonly jetStreamFolder: string };
   /** Separated by commas. */
   readonly addresses: string;
   readonly pids: readonly number[];
@@ -20,7 +24,9 @@ serveLoads(async ({ library, addresses, pids, load, seconds, children }: LoadReq
   const client =
     'bullMqFolder' in library
       ? bullMqClient(library.bullMqFolder, addresses)
-      : tidemarkClient(await clientOf(library.checkout), addresses);
+      : 'jetStreamFolder' in library
+        ? await jetStreamClient(library.jetStreamFolder, addresses)
+        : tidemarkClient(await clientOf(library.checkout), addresses);
   const newQueue = () => client.queue(`jobs-${randomUUID().slice(0, 8)}`);
   const context = { newQueue, meter: new Meter(pids), seconds, children };
   const figures = await (typeof load === 'string'

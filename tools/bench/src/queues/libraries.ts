@@ -74,7 +74,7 @@ interface BullMq {
 }
 
 export const BULLMQ_VERSION = '6.9.0';
-const RETRIES = { attempts: 3, backoff: 50 };
+export const RETRIES = { attempts: 3, backoff: 50 };
 
 /** BullMQ is not a dependency of the repository, because one of its dependencies has an install script. Its native part comes prebuilt. */
 export async function installBullMq(folder: string): Promise<void> {

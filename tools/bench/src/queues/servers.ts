@@ -1,11 +1,14 @@
-// The servers of the queue benchmark: Tidemark's brokers, or one Redis.
+// The servers of the queue benchmark: Tidemark's brokers, one Redis, or NATS with JetStream.
 import { spawn } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Admin } from '@tidemark/client/admin';
 import { freePorts } from '@tidemark/launcher';
 import { outputOf } from '../child.ts';
 import { startTidemark } from '../tidemark-system.ts';
+import { deleteStreams } from './jetstream-client.ts';
 
 export interface QueueServers {
   readonly pids: readonly number[];
@@ -65,4 +68,43 @@ export async function startRedis(directory: string, fsync: boolean): Promise<Que
     while ((await command('info', 'persistence')).includes('aof_rewrite_in_progress:1')) await sleep(POLL_MS);
   };
   return { pids: [redis.pid!], addresses: `127.0.0.1:${port}`, clear, stop: () => redis.kill('SIGKILL') };
+}
+
+/** `folder` is that of `installJetStream`. `fsync` needs NATS 2.10 or newer. */
+export async function startNats(folder: string, count: number, fsync: boolean): Promise<QueueServers> {
+  const free = (await freePorts(3 * count)).map((port) => `127.0.0.1:${port}`);
+  const [clients, routes, monitors] = [free.splice(0, count), free.splice(0, count), free];
+  const servers = clients.map((listen, at) => {
+    const name = `nats-${at}`;
+    const cluster = { name: 'bench', listen: routes[at], routes: routes.map((route) => `nats://${route}`) };
+    const config = {
+      server_name: name,
+      listen,
+      http: monitors[at],
+      log_file: join(folder, `${name}.log`),
+      jetstream: { store_dir: join(folder, name), ...(fsync && { sync_interval: 'always' }) },
+      ...(count > 1 && { cluster }),
+    };
+    const file = join(folder, `${name}.conf`);
+    writeFileSync(file, JSON.stringify(config, null, 2));
+    return spawn('nats-server', ['--config', file], { stdio: ['ignore', 'ignore', 'inherit'] });
+  });
+  const stop = (): void => servers.forEach((server) => server.kill('SIGKILL'));
+  const endMs = performance.now() + MAX_SECONDS * 1_000;
+  for (const monitor of monitors) {
+    while ((await fetch(`http://${monitor}/healthz`).catch(() => undefined))?.ok !== true) {
+      if (performance.now() > endMs || servers.some(({ exitCode }) => exitCode !== null)) {
+        stop();
+        throw new Error(`nats-server has exited, or was not ready within ${MAX_SECONDS} s`);
+      }
+      await sleep(POLL_MS);
+    }
+  }
+  const addresses = clients.join(',');
+  return {
+    pids: servers.map(({ pid }) => pid!),
+    addresses,
+    clear: () => deleteStreams(folder, addresses),
+    stop,
+  };
 }

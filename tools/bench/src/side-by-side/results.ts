@@ -27,9 +27,8 @@ export interface Measurement {
 export interface Results {
   /** Describes the machine and the options. */
   readonly setup: string;
+  /** The ratios compare the first system with each of the others. */
   readonly systems: readonly string[];
-  /** The system to which the ratios refer. */
-  readonly peer: string;
   /** The loads in their order, each with the figures that the table shows. */
   readonly loads: Readonly<Record<string, readonly (keyof Figures)[]>>;
   readonly measurements: readonly Measurement[];
@@ -40,8 +39,8 @@ function ratio(ours: readonly number[], theirs: readonly number[]): string {
   return Number.isFinite(value) ? fixed(value, 2) : '-';
 }
 
-export function renderResults({ setup, systems, peer, loads, measurements }: Results): string {
-  const ours = systems.includes(peer) ? systems.filter((system) => system !== peer) : [];
+export function renderResults({ setup, systems, loads, measurements }: Results): string {
+  const [ours = '', ...others] = systems;
   const rows = Object.entries(loads).flatMap(([load, shown]) =>
     shown.map((figure, at) => {
       const valuesOf = (system: string): readonly number[] =>
@@ -52,7 +51,7 @@ export function renderResults({ setup, systems, peer, loads, measurements }: Res
         at === 0 ? load : '',
         TITLES[figure],
         ...systems.map((system) => range(valuesOf(system), significant)),
-        ...ours.map((system) => ratio(valuesOf(system), valuesOf(peer))),
+        ...others.map((other) => ratio(valuesOf(ours), valuesOf(other))),
       ];
     }),
   );
@@ -70,7 +69,7 @@ export function renderResults({ setup, systems, peer, loads, measurements }: Res
   const rounds = Math.max(0, ...measurements.map(({ round }) => round));
   return [
     `${setup}\nRounds: ${rounds}. Medians, with the lowest and the highest in brackets. CPU time is per operation.\n`,
-    markdownTable([['Load', 'Figure', ...systems, ...ours.map((system) => `${system} / ${peer}`)], ...rows]),
+    markdownTable([['Load', 'Figure', ...systems, ...others.map((other) => `${ours} / ${other}`)], ...rows]),
     `Highest RSS of a server after any load. ${memory.join('; ')}.\n`,
     ...(problems.length === 0 ? [] : [problems.join('')]),
   ].join('\n');

@@ -46,7 +46,7 @@ const WARM_TURNS = 3;
 
 /**
  * Like `takeTurns`, but finishes one load before the next, so that no system pauses for long. Node discards much of its optimized code when a process
- * is idle for about 40 s. All systems must have the same loads.
+ * is idle for about 40 s. The first system must have all loads.
  */
 export async function* takeTurnsByLoad(
   contenders: readonly Contender[],
@@ -54,11 +54,13 @@ export async function* takeTurnsByLoad(
   seconds: number,
 ): AsyncGenerator<Measurement> {
   for (const load of contenders[0]!.loads) {
-    const withLoad = contenders.map((each) => ({
-      ...each,
-      loads: [load],
-      warmSeconds: each.warmSeconds / each.loads.length / WARM_TURNS,
-    }));
+    const withLoad = contenders
+      .filter(({ loads }) => loads.includes(load))
+      .map((each) => ({
+        ...each,
+        loads: [load],
+        warmSeconds: each.warmSeconds / each.loads.length / WARM_TURNS,
+      }));
     for (let turn = 1; turn <= WARM_TURNS; turn++)
       yield* takeTurns(withLoad, turn === WARM_TURNS ? rounds : 0, seconds);
   }
@@ -67,7 +69,7 @@ export async function* takeTurnsByLoad(
 /** Prints the table when the run ends, also if it is interrupted. */
 export async function compareSideBySide(
   contenders: readonly Contender[],
-  { setup, peer, loads }: Pick<Results, 'loads' | 'peer' | 'setup'>,
+  { setup, loads }: Pick<Results, 'loads' | 'setup'>,
   { rounds, seconds, fsync, json }: OptionValues<typeof TURN_OPTIONS>,
   { signal, defer }: RunContext,
 ): Promise<void> {
@@ -76,7 +78,6 @@ export async function compareSideBySide(
   const results: Results = {
     setup: `${machine}, ${fsync ? 'fsync' : 'no fsync'}, ${setup}.`,
     systems: contenders.map(({ name }) => name),
-    peer,
     loads,
     measurements,
   };
