@@ -71,8 +71,8 @@ export const positionAfter = (topicId: string, { offset, leaderEpoch }: JobEvent
 /** Undefined if the text is no position. */
 export function parseEventPosition(position: unknown): EventPosition | undefined {
   const match =
-    typeof position === 'string' ? /^(\d{1,15})\.([\w-]{1,36})(?:\.(\d{1,9}))?$/.exec(position) : null;
-  if (match === null) return undefined;
+    typeof position === 'string' ? /^(\d{1,15})\.([\w-]{1,36})(?:\.(\d{1,10}))?$/.exec(position) : null;
+  if (match === null || Number(match[3]) >= 2 ** 31) return undefined;
   const [, nextOffset, topicId, lastEpoch] = match;
   return {
     topicId: topicId!,

@@ -8,6 +8,7 @@ import { commandSchemaOf, type ControllerCommand, type ResponseTo } from './cont
 import { recordSchemaOf } from './metadata-record.ts';
 import { findUnsupportedFormat, metadataVersionTooLowMessage } from './metadata-version.ts';
 import { finishedThrottleRecords } from './partitions/finished-throttles.ts';
+import { withUnusedLeaderEpoch } from './unused-numbers.ts';
 
 export class Controller {
   /** The highest level of `metadata.version` that this node supports. Tests use one that no release has. */
@@ -36,8 +37,11 @@ export class Controller {
       highestLevel: this.highestLevel,
     });
     if (!result.ok) return result;
-    // Many commands can complete a reassignment.
-    const records = [...result.records, ...finishedThrottleRecords(input.image, result.records)];
+    // Many commands can elect a leader or complete a reassignment.
+    const records = [
+      ...result.records.map((record) => withUnusedLeaderEpoch(record, input.image, input.wallMs)),
+      ...finishedThrottleRecords(input.image, result.records),
+    ];
     for (const record of records) {
       // Once committed, such a record would stop every node of the previous version.
       const format = findUnsupportedFormat(level, recordSchemaOf(record.type), record);

@@ -22,13 +22,10 @@ import { NEWER_VERSION_MESSAGE, type MetadataRecord } from '../metadata-record.t
 import { automaticPlacement, partitionRecord } from '../partitions/replica-assignment.ts';
 import { remoteLogStateCodec, restoreSourceCodec } from '../tiering/remote-tables.ts';
 import { newRemoteTopicRecord } from '../tiering/tiering-rules.ts';
+import { LOST_EPOCHS, LOST_PRODUCER_IDS, unusedLeaderEpoch, unusedProducerId } from '../unused-numbers.ts';
 import { commandResult, defineCommand, type CommandContext } from './command.ts';
 import { generateTopicId } from './create-topics.ts';
 import { checkNotOwned } from './restore-topic.ts';
-
-/** The lost cluster has used further leader epochs and producer IDs after its backup, and clients may still know them. */
-const EPOCH_GAP = 100_000;
-const PRODUCER_ID_GAP = 1e10;
 
 export const imageEntriesCodec = listOf(struct({ key: copiedBytes, value: copiedBytes }));
 
@@ -77,8 +74,9 @@ export const restoreCluster = defineCommand({
     if (validateOnly) return commandResult({});
     // A second restore of this backup must not issue the IDs of the first one again. Two producers would share an
     // ID, and the log would drop the records of one as retries of the other.
-    const gap = PRODUCER_ID_GAP + context.prng.uint32() * 1_000;
-    const nextProducerId = Math.max(source.nextProducerId, image.nextProducerId) + gap;
+    const gap = LOST_PRODUCER_IDS + context.prng.uint32();
+    const nextProducerId =
+      unusedProducerId(Math.max(source.nextProducerId, image.nextProducerId), context.wallMs) + gap;
     return commandResult({}, [
       { type: 'clusterRestore', prefix, isRunning: true },
       { type: 'producerIds', nextProducerId: nextProducerId as ProducerId },
@@ -186,7 +184,7 @@ function topicRecords(
   for (const [index, { remoteLog: state, restored }] of partitions.entries()) {
     const partition = index as PartitionIndex;
     const usedEpoch = Math.max(former[index]?.leaderEpoch ?? 0, state?.epochs.at(-1)?.epoch ?? 0);
-    const leaderEpoch = (usedEpoch + EPOCH_GAP) as LeaderEpoch;
+    const leaderEpoch = (unusedLeaderEpoch(usedEpoch, context.wallMs) + LOST_EPOCHS) as LeaderEpoch;
     records.push({ ...partitionRecord(image, topicId, index, placement.replicas[index]!), leaderEpoch });
     if (state !== undefined) records.push({ type: 'remoteLog', topicId, partition, state });
     if (restored !== undefined) records.push({ type: 'restoredPartition', topicId, partition, ...restored });

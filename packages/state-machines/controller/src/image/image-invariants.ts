@@ -168,10 +168,7 @@ function successionRules(after: PartitionImage, before: PartitionImage): readonl
   return [
     [partitionEpoch <= before.partitionEpoch, 'it changed without a new partition epoch'],
     [leaderEpoch < before.leaderEpoch, 'the leader epoch decreased'],
-    [
-      leaderEpoch - before.leaderEpoch > partitionEpoch - before.partitionEpoch,
-      'the leader epoch increased by more than the partition epoch',
-    ],
+
     [
       !hasNewEpoch && leader !== before.leader,
       `leaders ${before.leader} and ${leader} have the same leader epoch`,
@@ -198,6 +195,10 @@ function stepRules(
   const hasEnded = isReassigning(before) && !isReassigning(after);
   const wasCandidate = (id: BrokerId) => hasEnded || before.isr.includes(id) || before.elr.includes(id);
   return [
+    [
+      after.leaderEpoch > before.leaderEpoch + 1 && !(isElected && joined.includes(leader)),
+      'a leader epoch was skipped without a leader from outside the ISR',
+    ],
     [isElected && isOut(leader), `the elected leader ${leader} is not active`],
     [
       isElected && !isUnclean && !wasCandidate(leader),

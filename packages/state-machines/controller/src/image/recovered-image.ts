@@ -4,16 +4,18 @@
 
 import { type BrokerId, type LeaderEpoch, type PartitionEpoch, type ProducerId } from '@tidemark/core';
 import { NO_LEADER } from '../field-codecs.ts';
+import {
+  counterClockMs,
+  LOST_EPOCHS,
+  LOST_PRODUCER_IDS,
+  unusedLeaderEpoch,
+  unusedProducerId,
+} from '../unused-numbers.ts';
 import { MetadataImage } from './metadata-image.ts';
 import type { PartitionImage } from './partition-image.ts';
 
-const EPOCH_GAP = 100_000;
 const OFFSET_GAP = 1e9;
-const PRODUCER_ID_GAP = 1e10;
-/** Counters also jump to the time since 2025, so that a second recovery from the same copy does not reuse the values of the first. */
-const CLOCK_ORIGIN_MS = Date.UTC(2025, 0, 1);
-/** Leaves half of the 31 bits of an epoch if the clock is far ahead. */
-const MAX_CLOCK_SECONDS = 2 ** 30;
+const OFFSETS_PER_MS = 10;
 
 /**
  * All brokers are fenced at once, and in-sync replicas become eligible leader replicas (KIP-966). Otherwise a survivor would leave the ISR
@@ -26,25 +28,24 @@ export function recoveredImage(
   wallMs: number,
 ): MetadataImage {
   const { parts } = image;
-  const seconds = Math.min(Math.floor((wallMs - CLOCK_ORIGIN_MS) / 1000), MAX_CLOCK_SECONDS);
   let { topics } = parts;
   for (const topic of image.topics()) {
-    const partitions = topic.partitions.map((partition) => recoveredPartition(partition, survivors, seconds));
+    const partitions = topic.partitions.map((partition) => recoveredPartition(partition, survivors, wallMs));
     topics = topics.set(topic.id, { ...topic, partitions });
   }
   return new MetadataImage({
     ...parts,
-    offset: Math.max(parts.offset + OFFSET_GAP, seconds * 1e4),
+    offset: Math.max(parts.offset + OFFSET_GAP, counterClockMs(wallMs) * OFFSETS_PER_MS),
     brokers: new Map([...parts.brokers].map(([id, broker]) => [id, { ...broker, fenced: true }])),
     topics,
-    nextProducerId: Math.max(parts.nextProducerId + PRODUCER_ID_GAP, seconds * 1e5) as ProducerId,
+    nextProducerId: (unusedProducerId(parts.nextProducerId, wallMs) + LOST_PRODUCER_IDS) as ProducerId,
   });
 }
 
 function recoveredPartition(
   partition: PartitionImage,
   survivors: ReadonlySet<BrokerId>,
-  seconds: number,
+  wallMs: number,
 ): PartitionImage {
   const { replicas, isr, elr, lastKnownElr, leader, leaderEpoch, partitionEpoch } = partition;
   const byCompleteness = [
@@ -54,7 +55,7 @@ function recoveredPartition(
     ...lastKnownElr,
     ...replicas,
   ];
-  const jump = Math.max(EPOCH_GAP, seconds - leaderEpoch);
+  const jump = unusedLeaderEpoch(leaderEpoch, wallMs) + LOST_EPOCHS - leaderEpoch;
   return {
     ...partition,
     leader: NO_LEADER,

@@ -95,14 +95,20 @@ export const partition = defineRecord({
 
 /**
  * Changes a partition. Undefined fields stay unchanged. Replay increments the partition epoch. It also increments the leader epoch if
- * `leader` is set, even to the same leader (like Kafka's PartitionChangeRecord).
+ * `leader` is set, even to the same leader (like Kafka's PartitionChangeRecord), and raises it to `minLeaderEpoch`.
  */
 export const partitionChange = defineRecord({
   type: 'partitionChange',
   code: 19,
   key,
   fields: {},
-  optional: { replicas: brokerIds, isr: brokerIds, leader: leaderId, ...state },
+  optional: {
+    replicas: brokerIds,
+    isr: brokerIds,
+    leader: leaderId,
+    ...state,
+    minLeaderEpoch: int32<LeaderEpoch>(),
+  },
   apply: (draft: ImageDraft, change, offset) => {
     const { topicId, partition: index } = change;
     const partitions = draft.partitions(topicId);
@@ -137,13 +143,13 @@ export function applyPartitionChange(
   before: PartitionImage,
   change: Omit<RecordOf<typeof partitionChange>, 'type'>,
 ): PartitionImage {
-  const { leader } = change;
+  const { leader, minLeaderEpoch = 0 } = change;
   return {
     partition: before.partition,
     replicas: change.replicas ?? before.replicas,
     isr: change.isr ?? before.isr,
     leader: leader ?? before.leader,
-    leaderEpoch: (before.leaderEpoch + (leader === undefined ? 0 : 1)) as LeaderEpoch,
+    leaderEpoch: Math.max(minLeaderEpoch, before.leaderEpoch + (leader === undefined ? 0 : 1)) as LeaderEpoch,
     partitionEpoch: (before.partitionEpoch + 1) as PartitionEpoch,
     elr: change.elr ?? before.elr,
     lastKnownElr: change.lastKnownElr ?? before.lastKnownElr,
