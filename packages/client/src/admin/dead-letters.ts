@@ -38,9 +38,11 @@ export type DeadLetterAction =
   | { readonly mode: 'redeliver' }
   | { readonly mode: 'copy'; readonly topic: string };
 
-/** A record in the dead-letter topic, or the original record of one. `topicId` applies only to the former. */
+/** A record in the dead-letter topic, or the original record of one. `topicId` and `leaderEpoch` apply only to the former. */
 export interface DeadLetterReference extends RecordReference {
   readonly topicId?: string | undefined;
+  /** Without it, the offset can name another dead letter after a restore or an unclean election. */
+  readonly leaderEpoch?: number | undefined;
 }
 
 export interface ClosedDeadLetters {
@@ -169,10 +171,13 @@ export class DeadLetters {
     const left = new Set(records);
     for (const partition of partitions) {
       const letters = await this.#locate(partition, [...left]);
-      for (const topicId of new Set(letters.map((each) => each.topicId))) {
-        const own = letters.filter((each) => each.topicId === topicId);
+      const history = ({ topicId, leaderEpoch }: (typeof letters)[number]): string =>
+        `${topicId} ${leaderEpoch}`;
+      for (const key of new Set(letters.map(history))) {
+        const own = letters.filter((each) => history(each) === key);
+        const { topicId, leaderEpoch } = own[0]!;
         const offsets = own.map(({ offset }) => offset);
-        const closed = await this.#closeOffsets(closing, { ...partition, topicId }, offsets);
+        const closed = await this.#closeOffsets(closing, { ...partition, topicId }, offsets, leaderEpoch);
         for (const { record, offset } of own) if (closed.has(offset)) left.delete(record);
       }
     }
@@ -186,13 +191,18 @@ export class DeadLetters {
   async #locate(letters: DeadLetterPartition, records: readonly DeadLetterReference[]) {
     const located = records
       .filter(({ topic, partition }) => topic === letters.topic && partition === letters.partition)
-      .map((record) => ({ record, topicId: record.topicId, offset: record.offset }));
+      .map((record) => ({
+        record,
+        topicId: record.topicId,
+        leaderEpoch: record.leaderEpoch,
+        offset: record.offset,
+      }));
     for (const originals = records.filter(({ topic }) => topic !== letters.topic); originals.length > 0;) {
       const some = originals.splice(0, MAX_LISTED_JOBS);
       const origins = some.map(({ topic, partition, offset }) => ({ topic, partition, offset }));
       const { topicId, originOffsets } = await this.listOpen(letters, { maxCount: 0 }, origins);
       for (const [at, offset] of originOffsets.entries()) {
-        if (offset >= 0) located.push({ record: some[at]!, topicId, offset });
+        if (offset >= 0) located.push({ record: some[at]!, topicId, leaderEpoch: undefined, offset });
       }
     }
     return located;
@@ -202,13 +212,24 @@ export class DeadLetters {
     closing: Closing,
     { groupId, topic, topicId = '', partition }: DeadLetterPartition,
     offsets: readonly number[],
+    leaderEpoch?: number,
   ): Promise<ReadonlySet<number>> {
     const { action } = closing;
     const [mode, targetTopic] = [WIRE_MODES[action.mode], action.mode === 'copy' ? action.topic : ''];
     const closed = new Set<number>();
     for (let left = offsets.toSorted((one, other) => one - other); left.length > 0;) {
       const [sent, requestId] = [left.slice(0, MAX_LISTED_JOBS), newMemberId(this.#random)];
-      const request = { groupId, topic, topicId, partition, mode, targetTopic, offsets: sent, requestId };
+      const request = {
+        groupId,
+        topic,
+        topicId,
+        partition,
+        mode,
+        targetTopic,
+        offsets: sent,
+        requestId,
+        ...(leaderEpoch !== undefined && { leaderEpoch }),
+      };
       const response = await this.#calls.callOne(
         request,
         (channel, timeoutMs) => channel.unary(logService.CloseDeadLetters, request, { timeoutMs }),

@@ -1,7 +1,7 @@
 // Combines what the leader of a job knows with its events, and lists completed jobs.
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { JobEventOutput, JobEventType } from '@tidemark/messages';
-import { parseDerivedJobId } from '@tidemark/record';
+import { jobIdOf, parseDerivedJobId } from '@tidemark/record';
 import {
   finalEventOf,
   firstPosition,
@@ -180,17 +180,22 @@ export class JobHistory {
       return this.#listNewest(queue, last && last.nextOffset - 1, limit, maxBytes);
     const jobs: CompletedJob[] = [];
     for (
-      let [fromOffset, sizeBytes] = [last?.nextOffset ?? 0, 0];
+      let [fromOffset, lastEpoch, sizeBytes] = [last?.nextOffset ?? 0, last?.lastEpoch, 0];
       jobs.length < limit && sizeBytes < maxBytes;
     ) {
       const maxCount = Math.min(MAX_PAGE, limit - jobs.length);
-      const page = await this.#log.read(queue, { types: [EVENT_TYPES.completed], fromOffset, maxCount });
+      const page = await this.#log.read(queue, {
+        types: [EVENT_TYPES.completed],
+        fromOffset,
+        ...(lastEpoch !== undefined && { lastEpoch }),
+        maxCount,
+      });
       for (const event of page.events) {
         jobs.push(toCompletedJob(page.topicId, event, this.#decode));
         sizeBytes += 256 + event.value.length;
       }
       if (page.atEnd) break;
-      fromOffset = page.nextOffset;
+      [fromOffset, lastEpoch] = [page.nextOffset, page.lastEpoch];
     }
     return jobs;
   }
@@ -337,7 +342,12 @@ export class JobHistory {
       topicId,
       partition,
     };
-    const record = found?.records[0] ?? { offset, headers: [] };
+    // After an unclean election, the event can have outlived its record, whose offset another job has now.
+    const record = found?.records.find((each) => jobIdOf(each.headers, { topicId, ...each }) === id) ?? {
+      offset,
+      leaderEpoch: -1,
+      headers: [],
+    };
     return {
       ...storedJob('waiting', location, { ...record, timestampMs: end.timeMs }, this.#clock.wallMs()),
       id,

@@ -39,6 +39,8 @@ export interface JobLocation extends TopicPartition {
 }
 
 export interface JobRecord extends JobLocation {
+  /** The leader epoch in which the record was appended, or -1 if the record is deleted. */
+  readonly leaderEpoch: number;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly headers: readonly RecordHeader[];

@@ -42,9 +42,12 @@ export interface PartitionJobCounts extends Readonly<Record<JobState, number>> {
   readonly oldestWaitingTimestampMs?: number | undefined;
 }
 
-/** A job, or only where it is. */
+/** A job, or only where it is. Without `topicId` and `leaderEpoch`, it names the job that has this position now. */
 export interface JobReference {
-  readonly record: Omit<JobLocation, 'topicId'> & { readonly topicId?: string | undefined };
+  readonly record: Omit<JobLocation, 'topicId'> & {
+    readonly topicId?: string | undefined;
+    readonly leaderEpoch?: number | undefined;
+  };
 }
 
 export interface ListJobsOptions {
@@ -167,7 +170,7 @@ export class Jobs {
   }
 
   async get(queue: string, job: JobReference): Promise<StoredJob | undefined> {
-    const { topic, topicId = '', partition, offset } = locationOf(job, 'the job');
+    const { topic, topicId = '', partition, offset, leaderEpoch } = locationOf(job, 'the job');
     const { jobs } = await ((await this.#hasJobsIn(queue, topic))
       ? this.#unfinished(queue, {
           topic,
@@ -178,13 +181,15 @@ export class Jobs {
           maxCount: 1,
         })
       : this.#dead({ groupId: queue, topic, topicId, partition }, offset, 1));
-    return (await this.#withWorkers(queue, jobs)).find(({ record }) => record.offset === offset);
+    return (await this.#withWorkers(queue, jobs)).find(
+      ({ record }) => record.offset === offset && record.leaderEpoch === (leaderEpoch ?? record.leaderEpoch),
+    );
   }
 
   async close(queue: string, action: 'discard' | 'resend', jobs: readonly JobReference[]): Promise<number> {
     const letters = jobs.map((job) => {
-      const { topic, topicId, partition, offset } = locationOf(job, 'the job');
-      if (topic === deadLetterTopicName(queue)) return { topic, topicId, partition, offset };
+      const { topic, topicId, partition, offset, leaderEpoch } = locationOf(job, 'the job');
+      if (topic === deadLetterTopicName(queue)) return { topic, topicId, partition, offset, leaderEpoch };
       const text = `${topic}:${partition}:${offset} is not in the dead-letter topic of ${queue}: the job is not dead, or its dead letter is paused`;
       throw new TidemarkError('INVALID_REQUEST', text);
     });

@@ -24,6 +24,8 @@ export interface RecordSearchOptions extends TopicPartition {
 
 export interface FoundRecord extends TopicPartition {
   readonly offset: number;
+  /** The leader epoch in which the record was appended. */
+  readonly leaderEpoch: number;
   readonly timestampMs: number;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
@@ -71,10 +73,11 @@ export async function searchRecordsOf(
     searchedRecords,
     searchedBytes,
     skippedBytes,
-    records: records.map(({ offset, timestampMs, key = null, value = null, headers }) => ({
+    records: records.map(({ offset, leaderEpoch, timestampMs, key = null, value = null, headers }) => ({
       topic,
       partition,
       offset,
+      leaderEpoch,
       timestampMs,
       key,
       value,

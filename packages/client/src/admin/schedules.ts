@@ -21,8 +21,9 @@ import type { AllBrokersCall } from './call-all-brokers.ts';
 /** A record that waits for its delivery. */
 export interface ScheduledRecord extends TopicPartition {
   readonly topicId: string;
-  /** As in the receipt of the producer. */
+  /** The offset and the leader epoch are those in the receipt of the producer. */
   readonly offset: number;
+  readonly leaderEpoch: number;
   /** In milliseconds since the Unix epoch. */
   readonly deliverAtMs: number;
   /** Size of key, value and headers. */
@@ -52,6 +53,8 @@ export interface ScheduledRecordId extends TopicPartition {
   /** Receipts and listed records have it. Without it, the offset can be that of a later topic with the same name. */
   readonly topicId?: string | undefined;
   readonly offset: number;
+  /** Receipts and listed records have it. Without it, the offset can name another record after a restore or an unclean election. */
+  readonly leaderEpoch?: number | undefined;
 }
 
 /**
@@ -184,7 +187,7 @@ export class ScheduleCalls {
 
   /** Lists the waiting records of a partition in the order of their offsets. There are none if `topicId` is that of a deleted topic. */
   async list(
-    place: Omit<ScheduledRecordId, 'offset'>,
+    place: Omit<ScheduledRecordId, 'leaderEpoch' | 'offset'>,
     { fromOffset = 0, maxCount = 0, includeContent = false }: ListScheduledOptions = {},
   ): Promise<readonly ScheduledRecord[]> {
     const { topic, topicId = '', partition } = withFields(place, ['topic', 'partition']);
@@ -207,8 +210,8 @@ export class ScheduleCalls {
    * Rejects with TOPIC_AUTHORIZATION_FAILED unless the caller owns the record or may delete the records of the topic.
    */
   async cancel(id: ScheduledRecordId): Promise<CancelOutcome> {
-    const { topic, topicId = '', partition, offset } = withFields(id, ID_FIELDS);
-    const records = [{ topic, topicId, partition, offset }];
+    const { topic, topicId = '', partition, offset, leaderEpoch = -1 } = withFields(id, ID_FIELDS);
+    const records = [{ topic, topicId, partition, offset, leaderEpoch }];
     return this.#change<CancelOutcome>({ topic, partition }, (channel, _group, timeoutMs) =>
       channel.unary(scheduleService.CancelScheduledRecords, { records }, { timeoutMs }),
     );
@@ -219,8 +222,8 @@ export class ScheduleCalls {
    * INVALID_REQUEST for an invalid time. Needs the same permission as `cancel`.
    */
   async reschedule(id: ScheduledRecordId, deliverAtMs: number): Promise<RescheduleOutcome> {
-    const { topic, topicId = '', partition, offset } = withFields(id, ID_FIELDS);
-    const records = [{ topic, topicId, partition, offset, deliverAtMs }];
+    const { topic, topicId = '', partition, offset, leaderEpoch = -1 } = withFields(id, ID_FIELDS);
+    const records = [{ topic, topicId, partition, offset, leaderEpoch, deliverAtMs }];
     return this.#change<RescheduleOutcome>({ topic, partition }, (channel, _group, timeoutMs) =>
       channel.unary(scheduleService.RescheduleRecords, { records }, { timeoutMs }),
     );
@@ -315,11 +318,12 @@ const byPartition = (one: TopicPartition, other: TopicPartition): number =>
 
 const waitingOf = (
   { topic, partition, topicId }: TopicPartition & { readonly topicId: string },
-  { offset, deliverAtMs, sizeBytes, owner, content }: WaitingRecordOutput,
+  { offset, leaderEpoch, deliverAtMs, sizeBytes, owner, content }: WaitingRecordOutput,
 ): ScheduledRecord => ({
   topic,
   partition,
   offset,
+  leaderEpoch,
   deliverAtMs,
   sizeBytes,
   topicId,

@@ -18,7 +18,11 @@ type Content = {
   readonly value?: Uint8Array | null | undefined;
   readonly headers: readonly { readonly key: string; readonly value?: Uint8Array | null | undefined }[];
 };
-type Listed = Content & { readonly offset: number; readonly timestampMs: number };
+type Listed = Content & {
+  readonly offset: number;
+  readonly leaderEpoch: number;
+  readonly timestampMs: number;
+};
 
 export const WIRE_JOB_STATES = {
   waiting: 'JOB_STATE_WAITING',
@@ -51,8 +55,17 @@ export function toUnfinishedJob(partition: Partition, job: ListedJobOutput, nowM
   };
 }
 
-export function toDelayedJob(location: JobLocation, content: Content, dueMs: number): StoredJob {
-  const record = { ...content, offset: location.offset, timestampMs: dueMs };
+export function toDelayedJob(
+  location: JobLocation & Pick<JobRecord, 'leaderEpoch'>,
+  content: Content,
+  dueMs: number,
+): StoredJob {
+  const record = {
+    ...content,
+    offset: location.offset,
+    leaderEpoch: location.leaderEpoch,
+    timestampMs: dueMs,
+  };
   const partition = { ...location, groupId: location.topic, namespace: undefined };
   if (dueMs === HELD_DUE_MS) return storedJob('waiting-children', partition, record, dueMs);
   return {
@@ -87,9 +100,9 @@ export function storedJob(
   listed: Listed,
   nowMs: number,
 ): StoredJob {
-  const { offset, timestampMs, key = null, value = null } = listed;
+  const { offset, leaderEpoch, timestampMs, key = null, value = null } = listed;
   const headers = listed.headers.map((header) => ({ key: header.key, value: header.value ?? null }));
-  const record: JobRecord = { topic, topicId, partition, offset, key, value, headers };
+  const record: JobRecord = { topic, topicId, partition, offset, leaderEpoch, key, value, headers };
   const link = parentLinkOf(headers);
   return {
     ...(link && { parent: { queue: link.queue, id: link.id } }),

@@ -6,7 +6,7 @@ import type { BufferedWrite } from './transaction-buffer.ts';
 
 export interface AddResult {
   /**
-   * The option `id`, or else an ID that is derived from the position of the job, such as `@Xk3f9aQ1:3:1042`. In a transaction, a job gets its
+   * The option `id`, or else an ID that is derived from the position of the job, such as `@Xk3f9aQ1:3:1042:7`. In a transaction, a job gets its
    * position with the commit, so reading a derived ID earlier throws INVALID_TXN_STATE.
    */
   readonly id: string;

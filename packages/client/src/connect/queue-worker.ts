@@ -67,8 +67,8 @@ export class QueueJob<T> {
     options: JobOptions | undefined,
     writer: JobAttempt,
   ) {
-    const { headers, partition, offset } = job.record;
-    this.id = jobIdOf(headers, { topicId: job.locked.topicId, partition, offset });
+    const { headers, partition, offset, leaderEpoch } = job.record;
+    this.id = jobIdOf(headers, { topicId: job.locked.topicId, partition, offset, leaderEpoch });
     this.name = options?.name;
     this.data = data;
     this.key = job.record.key ?? undefined;

@@ -70,8 +70,8 @@ export function toResumableJob(
   startedAtMs: number,
   maxProcessingMs: number,
 ): ResumableJob {
-  const { topic, partition, offset, timestampMs, headers } = record;
-  const { topicId, deliveryCount } = locked;
+  const { topic, partition, offset, headers } = record;
+  const { topicId, deliveryCount, recordEpoch } = locked;
   const timeoutMs = jobOptionsOf(headers)?.timeoutMs ?? maxProcessingMs;
   const found = jobRequestOf(headers);
   const isRequest =
@@ -85,7 +85,7 @@ export function toResumableJob(
     partition,
     offset,
     deliveryCount,
-    timestampMs,
+    recordEpoch,
     startedAtMs,
     timeoutMs,
     request: isRequest ? found : undefined,
@@ -93,13 +93,13 @@ export function toResumableJob(
 }
 
 /** The worker has the content of a resumed job, so its record needs only the headers that affect the result. */
-export function toResumedRecord({ topic, partition, offset, timestampMs, request }: ResumableJob): JobRecord {
+export function toResumedRecord({ topic, partition, offset, recordEpoch, request }: ResumableJob): JobRecord {
   const headers = request === undefined ? [] : [...jobRequestHeaders(request)];
   const content = { headerCount: headers.length, headers: () => headers, key: () => null, value: () => null };
   return new ConsumerRecord(
     topic,
     partition,
-    { offset: offset as Offset, timestampMs, leaderEpoch: -1, ...content },
+    { offset: offset as Offset, timestampMs: -1, leaderEpoch: recordEpoch, ...content },
     deserializersOf({}),
   );
 }

@@ -10,7 +10,7 @@ export interface Receipt {
   readonly offset: number;
   /** The stored timestamp: the broker's time with LogAppendTime, otherwise the producer's. */
   readonly timestampMs: number;
-  /** -1 with acks=0. */
+  /** The leader epoch in which the record was appended, or -1 with acks=0. Unlike the offset, it is never used again. */
   readonly leaderEpoch: number;
   /** In-sync replicas when the leader responded. Empty with acks=0. */
   readonly inSyncReplicas: readonly number[];

@@ -134,9 +134,17 @@ export class Acknowledger {
    */
   complete(records: LockedRecords, content: JobContent, transaction: TransactionalProducer): Promise<void> {
     const { calls, clock, metadata, random, settings } = this.#options;
-    const { topic, topicId, partition, memberId, firstOffset, lastOffset, deliveryCount } = records;
+    const { topic, topicId, partition, memberId, firstOffset, lastOffset, deliveryCount, recordEpoch } =
+      records;
     const acknowledgements = [
-      { firstOffset, lastOffset, types: [wireType('accept')], deliveryCount, ...wireContent(content) },
+      {
+        firstOffset,
+        lastOffset,
+        types: [wireType('accept')],
+        deliveryCount,
+        recordEpoch,
+        ...wireContent(content),
+      },
     ];
     const request = {
       groupId: settings.groupId,
@@ -438,7 +446,7 @@ function rangesOf(part: readonly Acknowledgement[]): ShareAcknowledgement[] {
   for (const each of sorted) {
     const { records, type, details } = each;
     const { retryDelayMs, lockMs, reason = '' } = details;
-    const { firstOffset, lastOffset, deliveryCount } = records;
+    const { firstOffset, lastOffset, deliveryCount, recordEpoch } = records;
     const range = ranges.at(-1);
     const isSame =
       previous?.type === type &&
@@ -447,6 +455,7 @@ function rangesOf(part: readonly Acknowledgement[]): ShareAcknowledgement[] {
       previous.details.lockMs === lockMs &&
       previous.details.hasSucceeded === details.hasSucceeded &&
       (previous.details.reason ?? '') === reason &&
+      previous.records.recordEpoch === recordEpoch &&
       previous.records.deliveryCount === deliveryCount;
     if (isSame && range!.lastOffset === firstOffset - 1) range!.lastOffset = lastOffset;
     else {
@@ -456,6 +465,7 @@ function rangesOf(part: readonly Acknowledgement[]): ShareAcknowledgement[] {
         lastOffset,
         types: [wireType(type)],
         deliveryCount,
+        recordEpoch,
         reason,
         hasSucceeded: details.hasSucceeded === true,
         ...delay,

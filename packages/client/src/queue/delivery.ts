@@ -94,7 +94,7 @@ export class ShareDelivery<K, V> {
       const record = new ConsumerRecord(locked.topic, locked.partition, cursor, deserializers);
       const buffer = record.valueBytes?.buffer;
       if (buffer !== undefined) this.#inflatedBytes = buffer === batches.buffer ? 0 : buffer.byteLength;
-      return { record, locked: lockedRecords(locked, offset, offset, deliveryCount) };
+      return { record, locked: lockedRecords(locked, offset, offset, deliveryCount, record.leaderEpoch) };
     }
     const { failure } = cursor;
     for (const records of this.takeRest()) {

@@ -20,7 +20,8 @@ interface Target extends TopicPartition {
 export interface ResumedRecord extends Target {
   readonly offset: number;
   readonly deliveryCount: number;
-  readonly timestampMs: number;
+  /** The leader epoch in the batch of the record. */
+  readonly recordEpoch: number;
 }
 
 export interface LockTakeoverOptions extends AcknowledgerOptions {
@@ -130,10 +131,14 @@ export class LockTakeover {
       lockedUntilMs: sentMs + lockMs,
     };
     for (const record of records) {
-      const { offset, deliveryCount } = record;
+      const { offset, deliveryCount, recordEpoch } = record;
       if (!kept.has(offset)) onEnded(record);
       else
-        onKept(record, lockedRecords(lock, offset, offset, deliveryCount), cancelledOffsets.includes(offset));
+        onKept(
+          record,
+          lockedRecords(lock, offset, offset, deliveryCount, recordEpoch),
+          cancelledOffsets.includes(offset),
+        );
     }
   }
 }

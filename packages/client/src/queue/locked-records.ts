@@ -21,6 +21,8 @@ export interface LockedRecords extends RecordLock {
   readonly lastOffset: number;
   /** 1 for the first delivery. */
   readonly deliveryCount: number;
+  /** The leader epoch in the batch of the records, or -1 if they were not read. */
+  readonly recordEpoch: number;
   /** Set when an acknowledgement that ends the lock is made. */
   hasResult?: boolean;
   /** That acknowledgement is stored or has failed for good, so a renewal that is not sent yet is dropped. */
@@ -39,6 +41,7 @@ export function lockedRecords(
   firstOffset: number,
   lastOffset: number,
   deliveryCount: number,
+  recordEpoch = -1,
 ): LockedRecords {
   return {
     topic,
@@ -51,6 +54,7 @@ export function lockedRecords(
     firstOffset,
     lastOffset,
     deliveryCount,
+    recordEpoch,
     hasResult: false,
     isSettled: false,
     blockedBy: undefined,

@@ -61,8 +61,10 @@ export class PreparedTransaction {
   }
 }
 
-/** The epoch belongs to a single transaction (KIP-890). */
+/** An epoch belongs to a single transaction (KIP-890), but a restored cluster uses it again. The time tells the two apart. */
+export type PreparedIdentity = ProducerId & Pick<UndecidedTransaction, 'preparedTimestampMs'>;
+
 export const preparedTransactionToken = (
   transactionalId: string,
-  { producerId, producerEpoch }: ProducerId,
-): string => `${producerId}:${producerEpoch}:${transactionalId}`;
+  { producerId, producerEpoch, preparedTimestampMs }: PreparedIdentity,
+): string => `${producerId}:${producerEpoch}:${preparedTimestampMs}:${transactionalId}`;

@@ -76,11 +76,12 @@ export class TransactionCoordinatorClient {
     return { producerId: response.producerId, producerEpoch: response.producerEpoch };
   }
 
-  /** Rejects with a retriable error at the deadline. The transaction may then be prepared. */
-  async prepare(current: ProducerId): Promise<void> {
+  /** Resolves with the time of the preparation. After a retriable error at the deadline, the transaction may be prepared. */
+  async prepare(current: ProducerId): Promise<number> {
     const request = { transactionalId: this.#settings.transactionalId, ...current };
     const response = await this.#calls.call(transactionService.PrepareTxn, () => request, this.#callOptions);
     throwFromDetail(response.error);
+    return response.preparedTimestampMs;
   }
 
   /** Rejects with a retriable error at the deadline. The outcome is then unknown, and the same call can be repeated. */

@@ -5,7 +5,7 @@
 // response to a commit or abort is lost, the same request is repeated until the outcome is known.
 import { invariant, TidemarkError, type ErrorName } from '@tidemark/core';
 import type { ProducerId, ProducerIdSource, TransactionalProducer } from '../producer/producer-identity.ts';
-import { preparedTransactionToken } from './prepared-transaction.ts';
+import { preparedTransactionToken, type PreparedIdentity } from './prepared-transaction.ts';
 import type { TransactionCoordinatorClient } from './transaction-coordinator-client.ts';
 import {
   transactionAbortedError,
@@ -144,13 +144,13 @@ export class TransactionManager implements ProducerIdSource {
     return this.#track(this.#abort());
   }
 
-  /** Returns the producer ID and epoch that identify the prepared transaction. If it rejects, the transaction must be aborted. */
-  prepare(): Promise<ProducerId> {
+  /** Returns the identity of the prepared transaction. If it rejects, the transaction must be aborted. */
+  prepare(): Promise<PreparedIdentity> {
     return this.#track(this.#prepare());
   }
 
   /** Rejects with INVALID_TXN_STATE if this is not the current transaction, or if it has already ended with the other outcome. */
-  endPrepared(prepared: ProducerId, commit: boolean): Promise<void> {
+  endPrepared(prepared: PreparedIdentity, commit: boolean): Promise<void> {
     return this.#track(this.#endPrepared(prepared, commit));
   }
 
@@ -222,22 +222,23 @@ export class TransactionManager implements ProducerIdSource {
     await this.#end(true);
   }
 
-  async #prepare(): Promise<ProducerId> {
+  async #prepare(): Promise<PreparedIdentity> {
     await this.#finishRecords('prepareTransaction');
     // The coordinator may prepare the transaction even if no response arrives.
     this.#hasRecords = true;
+    let preparedTimestampMs: number;
     try {
-      await this.#options.coordinator.prepare(this.#id!);
+      preparedTimestampMs = await this.#options.coordinator.prepare(this.#id!);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
       throw isFenced(error) ? this.#fenced(error, 'aborted') : this.#onRejected(error);
     }
     this.#isPrepared = true;
     this.#state = { name: 'prepared' };
-    return this.#id!;
+    return { ...this.#id!, preparedTimestampMs };
   }
 
-  async #endPrepared(prepared: ProducerId, commit: boolean): Promise<void> {
+  async #endPrepared(prepared: PreparedIdentity, commit: boolean): Promise<void> {
     const state = this.#state;
     if (prepared.producerId !== this.#id?.producerId || prepared.producerEpoch !== this.#id.producerEpoch) {
       throw new TidemarkError('INVALID_TXN_STATE', 'this prepared transaction has already ended');

@@ -72,7 +72,7 @@ export class FakeTransactions {
     if (producerEpoch !== known.epoch) return { error: detail('INVALID_TXN_STATE') };
     known.isOpen = true;
     known.isPrepared = true;
-    return fault === undefined || fault === 'lose' ? {} : { error: detail(fault) };
+    return fault === undefined || fault === 'lose' ? { preparedTimestampMs: 1 } : { error: detail(fault) };
   }
 
   init({ transactionalId, producerId, producerEpoch }: InitProducerIdRequestOutput) {

@@ -42,6 +42,7 @@ class Fixture {
     const lockedUntilMs = this.clock.monotonicMs() + 30_000;
     const range = { firstOffset: offset, lastOffset: offset, deliveryCount: 1 };
     return {
+      recordEpoch: -1,
       topic: 'jobs',
       topicId: 'id',
       partition,

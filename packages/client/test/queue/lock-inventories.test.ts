@@ -47,7 +47,14 @@ describe('the inventory of a share consumer', () => {
       offsetsInProgress: () => [7],
       onUpdate: () => undefined,
     } as unknown as ShareFetcherOptions<Uint8Array, Uint8Array>);
-    const lock = { memberId: 'me', deliveryCount: 1, deliveryLimit: 5, lockMs: 1, lockedUntilMs: 0 };
+    const lock = {
+      memberId: 'me',
+      recordEpoch: -1,
+      deliveryCount: 1,
+      deliveryLimit: 5,
+      lockMs: 1,
+      lockedUntilMs: 0,
+    };
     fetcher.inventories.lockLost({ ...at, ...range(9), ...lock });
     fetcher.assign('me', [at]);
     await quiet();

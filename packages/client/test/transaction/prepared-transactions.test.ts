@@ -45,7 +45,7 @@ describe('prepared transactions of a producer', () => {
     await second.abort();
     await writer.transaction(write('c'));
     expect(committed()).to.deep.equal(['a', 'c']);
-    expect([first.token, second.token]).to.deep.equal(['5000:0:shop-1', '5000:1:shop-1']);
+    expect([first.token, second.token]).to.deep.equal(['5000:0:1:shop-1', '5000:1:1:shop-1']);
     expect((await rejection(first.abort())).message).to.include('has already ended');
   });
 

@@ -70,6 +70,7 @@ describe('dead letters of share groups', () => {
         `__dlq.errors.topic.id=${node.topicId}`,
         '__dlq.errors.partition=0',
         '__dlq.errors.offset=1',
+        '__dlq.errors.leader.epoch=4',
         '__dlq.errors.group=g',
       ],
       ...['__dlq.errors.delivery.count=1', '__dlq.errors.reason=rejected'],

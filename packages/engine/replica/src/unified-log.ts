@@ -187,6 +187,14 @@ export class UnifiedLog {
     return epoch < 0 ? this.#local.epochAt(offset) : (epoch as LeaderEpoch);
   }
 
+  /**
+   * Whether the record that was appended at `offset` in `leaderEpoch` is lost, so that its offset belongs to another
+   * epoch now. The result is false if the caller knows no epoch (-1), or if retention has deleted the offset.
+   */
+  isReplaced(offset: number, leaderEpoch = -1): boolean {
+    return leaderEpoch >= 0 && (this.epochAt(offset as Offset) ?? leaderEpoch) !== leaderEpoch;
+  }
+
   endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd {
     return (
       (this.#epochs?.endOffsetFor(epoch, this.logEndOffset) as EpochEnd) ??

@@ -1,4 +1,5 @@
-// The headers with which a dead letter names its origin. The names are those of Kafka 4.4 (KIP-1191), which has no `topic.id` and `missing`.
+// The headers with which a dead letter names its origin. The names are those of Kafka 4.4 (KIP-1191), which has no `topic.id`,
+// `leader.epoch` and `missing`.
 
 import { decodeUtf8 } from '@tidemark/core';
 import type { RecordHeader } from './record-header.ts';
@@ -13,6 +14,8 @@ export interface DeadLetterHeaders {
   readonly topicId: string;
   readonly partition: number;
   readonly offset: number;
+  /** The leader epoch of the original record, or -1 if it is unknown. */
+  readonly leaderEpoch: number;
   readonly deliveryCount: number;
   readonly message: string;
   /** The record was deleted before it was copied, so the dead letter has no content. */
@@ -28,12 +31,14 @@ export function readDeadLetterHeaders(headers: readonly RecordHeader[]): DeadLet
     return value == null ? '' : decodeUtf8(value);
   };
   const whole = (name: string): number => Number(/^\d{1,15}$/.exec(text(name))?.[0]);
+  const leaderEpoch = whole('leader.epoch');
   return {
     groupId: text('group'),
     topic: text('topic'),
     topicId: text('topic.id'),
     partition: whole('partition'),
     offset: whole('offset'),
+    leaderEpoch: leaderEpoch < 2 ** 31 ? leaderEpoch : -1,
     deliveryCount: whole('delivery.count'),
     message: text('message'),
     isMissing: text('missing') !== '',

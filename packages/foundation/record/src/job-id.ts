@@ -15,30 +15,39 @@ export interface JobPosition {
   readonly offset: number;
 }
 
-export interface DerivedJobId {
+/** A log that loses its end gives the same offsets to other records, but never in the same leader epoch. */
+export interface JobOrigin extends JobPosition {
+  /** The leader epoch in which the record was appended. It is -1 if the record is deleted. */
+  readonly leaderEpoch: number;
+}
+
+export interface DerivedJobId extends Omit<JobOrigin, 'topicId'> {
   /** The beginning of the topic's ID. It distinguishes bound topics, and a queue from an earlier one with the same name. */
   readonly topicTag: string;
-  readonly partition: number;
-  readonly offset: number;
 }
 
 const TAG_LENGTH = 8;
-const DERIVED = /^@([\w-]{8}):(0|[1-9]\d{0,8}):(0|[1-9]\d{0,14})$/;
+const DERIVED = /^@([\w-]{8}):(0|[1-9]\d{0,8}):(0|[1-9]\d{0,14}):(-1|0|[1-9]\d{0,9})$/;
 
-/** For example `@Xk3f9aQ1:3:1042`. */
-export const derivedJobId = ({ topicId, partition, offset }: JobPosition): string =>
-  `@${topicId.slice(0, TAG_LENGTH)}:${partition}:${offset}`;
+/** Returns an ID such as `@Xk3f9aQ1:3:1042:7`. */
+export const derivedJobId = ({ topicId, partition, offset, leaderEpoch }: JobOrigin): string =>
+  `@${topicId.slice(0, TAG_LENGTH)}:${partition}:${offset}:${leaderEpoch}`;
 
 /** Undefined for an ID that an application has chosen. */
 export function parseDerivedJobId(id: string): DerivedJobId | undefined {
   const match = id.startsWith('@') ? DERIVED.exec(id) : null;
   return match === null
     ? undefined
-    : { topicTag: match[1]!, partition: Number(match[2]), offset: Number(match[3]) };
+    : {
+        topicTag: match[1]!,
+        partition: Number(match[2]),
+        offset: Number(match[3]),
+        leaderEpoch: Number(match[4]),
+      };
 }
 
 /** The ID of the job whose record has these headers and this position. */
-export function jobIdOf(headers: readonly RecordHeader[], position: JobPosition): string {
+export function jobIdOf(headers: readonly RecordHeader[], position: JobOrigin): string {
   let chosen: Uint8Array | null = null;
   let moved: Uint8Array | null = null;
   for (const { key, value } of headers) {
@@ -63,7 +72,7 @@ export const claimsDerivedJobId = ({ key, value }: RecordHeader, topicId: string
 /** The headers with which the job at `from` keeps its ID in the topic `toTopicId`. */
 export function withSameJobId(
   headers: readonly RecordHeader[],
-  from: JobPosition,
+  from: JobOrigin,
   toTopicId: string,
 ): RecordHeader[] {
   const others = headers.filter(({ key }) => key !== DERIVED_JOB_ID_HEADER);

@@ -19,6 +19,7 @@ function logOf(entries: readonly Entry[], partition: number): Log {
     ...each,
     topic: 't',
     partition,
+    leaderEpoch: 0,
     offset: (offset += each.gap + 1),
     key: null,
     value: Buffer.from(each.text),

@@ -20,26 +20,25 @@ const MAX_CLOCK_EPOCH = 2e9;
 const MAX_CLOCK_MS = MAX_CLOCK_EPOCH * MS_PER_EPOCH;
 const MAX_STEP = 1_024;
 
-/** Returns the milliseconds since 2025, limited to the range that the counters can follow. */
-export const counterClockMs = (wallMs: number): number =>
-  Math.max(0, Math.min(Math.floor(wallMs) - CLOCK_ORIGIN_MS, MAX_CLOCK_MS));
-
 /**
- * A counter that is ahead of the clock, as after a restore, takes a step whose length depends on the clock. So two
- * starts from the same volumes still get different numbers, unless their steps happen to be equal.
+ * Returns a number of at least `next` for a counter that follows the clock, with one number for each `msPerNumber`.
+ * If the counter is ahead, as after a restore, or if the clock is beyond its range, it takes a short step whose length
+ * depends on the clock. So two starts from the same volumes still differ, unless their steps happen to be equal.
  */
-function catchUp(next: number, clock: number, maxClock: number): number {
-  if (clock >= next) return clock;
-  return next < maxClock ? next + (clock % MAX_STEP) : next;
+export function catchUpWithClock(next: number, wallMs: number, msPerNumber: number): number {
+  const clock = Math.max(0, Math.floor((wallMs - CLOCK_ORIGIN_MS) / msPerNumber));
+  const max = MAX_CLOCK_MS / msPerNumber;
+  if (next <= clock && clock <= max) return clock;
+  return next < max ? next + (clock % MAX_STEP) : next;
 }
 
 /** Returns a leader epoch above `lastKnown`. */
 export const unusedLeaderEpoch = (lastKnown: number, wallMs: number): LeaderEpoch =>
-  catchUp(lastKnown + 1, Math.floor(counterClockMs(wallMs) / MS_PER_EPOCH), MAX_CLOCK_EPOCH) as LeaderEpoch;
+  catchUpWithClock(lastKnown + 1, wallMs, MS_PER_EPOCH) as LeaderEpoch;
 
 /** Returns the first ID of a block that begins at or above `next`. The clock passes one block in each millisecond. */
 export function unusedProducerId(next: number, wallMs: number): ProducerId {
-  const block = catchUp(Math.ceil(next / PRODUCER_ID_BLOCK_LENGTH), counterClockMs(wallMs), MAX_CLOCK_MS);
+  const block = catchUpWithClock(Math.ceil(next / PRODUCER_ID_BLOCK_LENGTH), wallMs, 1);
   return (block * PRODUCER_ID_BLOCK_LENGTH) as ProducerId;
 }
 

@@ -33,6 +33,8 @@ export interface Acknowledgement extends OffsetRange {
   readonly hasSucceeded?: boolean | undefined;
   /** The delivery that is acknowledged, if the member specifies it. It may have received the records again since. */
   readonly deliveryCount?: number | undefined;
+  /** The leader epoch in the batch that the member has received. The leader compares it with its log. */
+  readonly recordEpoch?: number | undefined;
   /**
    * For `fail` and `reject`: why, for the dead letter. It is forgotten if the leader changes before that is written.
    * With `accept`, the job has failed and is discarded at once, like a request whose caller gets the error.

@@ -8,6 +8,8 @@ export interface DeadLetterSource {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
+  /** The leader epoch of the records. After an unclean election, two dead records can have the same offset. */
+  readonly leaderEpoch: number;
 }
 
 /** The record that a dead letter is a copy of. */
@@ -17,6 +19,7 @@ export interface DeadRecord extends DeadLetterSource {
 
 interface SourceLetters {
   readonly topic: string;
+  readonly topicId: string;
   readonly partition: number;
   /** The offsets of the dead letters in ascending order, by the offsets of their records. */
   readonly letters: Map<number, number>;
@@ -27,8 +30,8 @@ interface SourceLetters {
 /** A source takes about as much memory as this number of dead letters. */
 const SOURCE_SIZE = 16;
 
-export const deadLetterSourceKey = ({ topic, topicId, partition }: DeadLetterSource): string =>
-  `${topic}:${partition}:${topicId}`;
+export const deadLetterSourceKey = ({ topic, topicId, partition, leaderEpoch }: DeadLetterSource): string =>
+  `${topic}:${partition}:${topicId}:${leaderEpoch}`;
 
 export class OpenDeadLetters {
   readonly #maxSize: number;
@@ -77,6 +80,7 @@ export class OpenDeadLetters {
     const key = deadLetterSourceKey(record);
     const source = this.#sources.get(key) ?? {
       topic: record.topic,
+      topicId: record.topicId,
       partition: record.partition,
       letters: new Map<number, number>(),
       firsts: new Map<number, number>(),
@@ -132,16 +136,15 @@ export class OpenDeadLetters {
     return (source!.firsts.get(record.offset) ?? latest) <= offset && offset <= latest;
   }
 
-  /** The offset of the open dead letter of a record. If it has none, that of a record at its place in an earlier topic with the same name. */
-  find(record: DeadRecord): number | undefined {
-    const exact = this.#sources.get(deadLetterSourceKey(record))?.letters.get(record.offset);
-    if (exact !== undefined) return exact;
-    for (const { topic, partition, letters } of this.#sources.values()) {
-      const offset =
-        topic === record.topic && partition === record.partition ? letters.get(record.offset) : undefined;
-      if (offset !== undefined) return offset;
-    }
-    return undefined;
+  /** The offset of the latest open dead letter from this position. If there is none, that of an earlier topic with the same name. */
+  find(record: Omit<DeadRecord, 'leaderEpoch'>): number | undefined {
+    const sources = [...this.#sources.values()].filter(
+      ({ topic, partition, letters }) =>
+        topic === record.topic && partition === record.partition && letters.has(record.offset),
+    );
+    return (sources.findLast(({ topicId }) => topicId === record.topicId) ?? sources[0])?.letters.get(
+      record.offset,
+    );
   }
 
   /** The offsets of dead letters from `from` on, in ascending order. */

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { OpenDeadLetters } from '../src/index.ts';
 
-const source = { topic: 'jobs', topicId: 'id', partition: 0 };
+const source = { topic: 'jobs', topicId: 'id', partition: 0, leaderEpoch: 0 };
 const record = (offset: number) => ({ ...source, offset });
 
 describe('open dead letters', () => {

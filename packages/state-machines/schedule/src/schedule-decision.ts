@@ -5,7 +5,6 @@ import { type Offset, type TopicIdPartition, failure } from '@tidemark/core';
 import {
   deliveringCount,
   isPositionAfter,
-  NO_DELIVERY_PROGRESS,
   sequenceAfter,
   type DestinationState,
   type DeliveryProgress,
@@ -48,6 +47,7 @@ export interface ScheduleDecision<T extends ScheduleRequest['type'] = ScheduleRe
 }
 
 const OK = { ok: true } as const;
+const NOT_FOUND = { records: [], response: { ok: true, result: 'NOT_FOUND' } } as const;
 /** Maximum number of waiting records to remove in one write. */
 const MAX_FORGOTTEN = 1_000;
 
@@ -182,7 +182,7 @@ function forward(
 
 function cancel(
   state: DestinationState,
-  { offset, requester }: ScheduleRequestOf<'cancel'>,
+  { offset, leaderEpoch, requester }: ScheduleRequestOf<'cancel'>,
 ): ScheduleDecision<'cancel'> {
   const { destination, waiting, cancelled } = state;
   const record = waiting.get(offset);
@@ -190,6 +190,7 @@ function cancel(
     const result = cancelled.has(offset) ? 'CANCELLED' : missing(state, offset);
     return { records: [], response: { ok: true, result } };
   }
+  if (leaderEpoch !== undefined && leaderEpoch !== record.leaderEpoch) return NOT_FOUND;
   const denied = checkOwner(requester, record.owner, `scheduled record ${offset}`);
   if (denied !== undefined) return { records: [], response: denied };
   const records: ScheduleRecord[] = [{ type: 'cancelled', destination, offset }];
@@ -200,7 +201,7 @@ function cancel(
 
 function reschedule(
   state: DestinationState,
-  { offset, dueMs, payload, requester }: ScheduleRequestOf<'reschedule'>,
+  { offset, leaderEpoch, dueMs, payload, requester }: ScheduleRequestOf<'reschedule'>,
 ): ScheduleDecision<'reschedule'> {
   const { destination, waiting, cancelled } = state;
   const record = waiting.get(offset);
@@ -208,11 +209,12 @@ function reschedule(
     const result = cancelled.has(offset) ? 'CANCELLED' : missing(state, offset);
     return { records: [], response: { ok: true, result } };
   }
+  if (leaderEpoch !== undefined && leaderEpoch !== record.leaderEpoch) return NOT_FOUND;
   const { owner } = record;
   const denied = checkOwner(requester, owner, `scheduled record ${offset}`);
   if (denied !== undefined) return { records: [], response: denied };
-  // The lowest position, because this is not a new one.
-  const { accepted: source } = NO_DELIVERY_PROGRESS;
+  // The record keeps its leader epoch. With the lowest offset, it does not advance the accepted position.
+  const source = { leaderEpoch: record.leaderEpoch, offset: -1 } as SourcePosition;
   const waitingNow = { type: 'waiting', destination, offset, source, dueMs, payload, owner } as const;
   return { records: [waitingNow, progressOf(state)], response: { ok: true, result: 'RESCHEDULED' } };
 }

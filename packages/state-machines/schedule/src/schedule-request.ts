@@ -38,6 +38,14 @@ interface Change {
   readonly requester?: ScheduleChangeRequester | undefined;
 }
 
+/** A change of a waiting record. */
+interface RecordChange extends Change {
+  readonly destination: TopicIdPartition;
+  readonly offset: Offset;
+  /** If this is set, a record that was appended at the offset in another leader epoch is NOT_FOUND. */
+  readonly leaderEpoch?: number | undefined;
+}
+
 interface Requests {
   /** The producer ID of all deliveries of this shard. Ignored if it already has one. */
   readonly useProducer: { readonly producerId: ProducerId };
@@ -56,13 +64,11 @@ interface Requests {
     readonly producerId: ProducerId;
     readonly maxWaiting: number;
   };
-  readonly cancel: Change & { readonly destination: TopicIdPartition; readonly offset: Offset };
+  readonly cancel: RecordChange;
   /** Changes nothing, and responds when its result is committed. */
   readonly locate: { readonly destination: TopicIdPartition; readonly offset: Offset };
   /** `payload`: that of the waiting record, which the shard does not keep in memory. */
-  readonly reschedule: Change & {
-    readonly destination: TopicIdPartition;
-    readonly offset: Offset;
+  readonly reschedule: RecordChange & {
     readonly dueMs: TimestampMs;
     readonly payload: Uint8Array;
   };

@@ -145,7 +145,14 @@ function applyToWaiting(state: DestinationState, record: OfWaiting, storedAt: nu
   let before: WaitingRecord | undefined;
   if (record.type === 'waiting') {
     const { source, dueMs, payload, owner } = record;
-    before = waiting.put({ offset, dueMs, storedAt, sizeBytes: payload.length, owner });
+    before = waiting.put({
+      offset,
+      leaderEpoch: source.leaderEpoch,
+      dueMs,
+      storedAt,
+      sizeBytes: payload.length,
+      owner,
+    });
     if (isPositionAfter(source, progress.accepted)) state.progress = { ...progress, accepted: source };
   } else {
     before = waiting.remove(offset);
@@ -173,7 +180,7 @@ function applyProgress(state: DestinationState, progress: DeliveryProgress): Und
   state.delivering =
     due === undefined
       ? taken
-      : [{ offset: -1, dueMs: due.dueMs, storedAt: due.storedAt, sizeBytes: due.sizeBytes }];
+      : [{ offset: -1, leaderEpoch: -1, dueMs: due.dueMs, storedAt: due.storedAt, sizeBytes: due.sizeBytes }];
   return () => {
     state.progress = previous;
     state.delivering = delivering;

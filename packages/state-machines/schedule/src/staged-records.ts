@@ -257,7 +257,7 @@ export function deliveryBatch(
   const builder = new BatchBuilder({ capacityBytes: 1_024 });
   payloads.forEach((bytes, at) => {
     const { key, value, headers } = decodePayload(bytes);
-    const { dueMs, offset } = records[at]!;
+    const { dueMs, offset, leaderEpoch } = records[at]!;
     // A stored recurring record can have such headers.
     const kept = headers.filter((header) => !isScheduleHeader(header));
     // Recurring and forwarded records had no position in this partition.
@@ -266,7 +266,9 @@ export function deliveryBatch(
       destination.origin !== undefined || nowMs - dueMs > MAX_LATE_MS ? nowMs : dueMs,
       key,
       value,
-      wasDelayedJob ? withSameJobId(kept, { ...destination, offset }, destination.topicId) : kept,
+      wasDelayedJob
+        ? withSameJobId(kept, { ...destination, offset, leaderEpoch }, destination.topicId)
+        : kept,
     );
   });
   return builder.build({ producerId, producerEpoch, baseSequence });

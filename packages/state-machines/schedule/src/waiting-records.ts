@@ -1,4 +1,4 @@
-// The scheduled records of one partition, ordered by due time and then by offset. Each takes 36 bytes in typed arrays, so that millions can
+// The scheduled records of one partition, ordered by due time and then by offset. Each takes 40 bytes in typed arrays, so that millions can
 // wait. Removed records keep their slot until `shrink`.
 
 import { HELD_DUE_MS } from '@tidemark/record';
@@ -8,6 +8,8 @@ import { SlotHeap } from './slot-heap.ts';
 export interface WaitingRecord {
   /** In the log of its topic, as in the producer's receipt. */
   readonly offset: number;
+  /** The leader epoch in which it was appended to that log. */
+  readonly leaderEpoch: number;
   /** Milliseconds since the Unix epoch. */
   readonly dueMs: number;
   /** Offset in `__schedules`. */
@@ -26,6 +28,7 @@ const MIN_UNSORTED = 1_024;
 
 export class WaitingRecords {
   #offsets = new Float64Array(FIRST_CAPACITY);
+  #leaderEpochs = new Int32Array(FIRST_CAPACITY);
   #dueMs = new Float64Array(FIRST_CAPACITY);
   #storedAt = new Float64Array(FIRST_CAPACITY);
   /** Size plus 1; 0 for removed records. */
@@ -84,6 +87,7 @@ export class WaitingRecords {
     const slot = known < 0 ? this.#newSlot(record.offset) : known;
     if (replaced !== undefined) this.#count(replaced, -1);
     this.#count(record, 1);
+    this.#leaderEpochs[slot] = record.leaderEpoch;
     this.#dueMs[slot] = record.dueMs;
     this.#storedAt[slot] = record.storedAt;
     this.#sizes[slot] = record.sizeBytes + 1;
@@ -184,6 +188,7 @@ export class WaitingRecords {
   #at(slot: number): WaitingRecord {
     return {
       offset: this.#offsets[slot]!,
+      leaderEpoch: this.#leaderEpochs[slot]!,
       dueMs: this.#dueMs[slot]!,
       storedAt: this.#storedAt[slot]!,
       sizeBytes: this.#sizes[slot]! - 1,
@@ -223,6 +228,7 @@ export class WaitingRecords {
   #grow(): void {
     const capacity = 2 * this.#offsets.length;
     this.#offsets = copied(this.#offsets, new Float64Array(capacity));
+    this.#leaderEpochs = copied(this.#leaderEpochs, new Int32Array(capacity));
     this.#dueMs = copied(this.#dueMs, new Float64Array(capacity));
     this.#storedAt = copied(this.#storedAt, new Float64Array(capacity));
     this.#sizes = copied(this.#sizes, new Uint32Array(capacity));
@@ -232,6 +238,7 @@ export class WaitingRecords {
   /** Moves these slots to new arrays. */
   #copy(capacity: number, slots: Int32Array): void {
     this.#offsets = picked(this.#offsets, slots, new Float64Array(capacity));
+    this.#leaderEpochs = picked(this.#leaderEpochs, slots, new Int32Array(capacity));
     this.#dueMs = picked(this.#dueMs, slots, new Float64Array(capacity));
     this.#storedAt = picked(this.#storedAt, slots, new Float64Array(capacity));
     this.#sizes = picked(this.#sizes, slots, new Uint32Array(capacity));
@@ -245,12 +252,12 @@ export class WaitingRecords {
   }
 }
 
-function copied<T extends Float64Array | Uint32Array>(values: T, into: T): T {
+function copied<T extends Float64Array | Int32Array | Uint32Array>(values: T, into: T): T {
   into.set(values);
   return into;
 }
 
-function picked<T extends Float64Array | Uint32Array>(values: T, slots: Int32Array, into: T): T {
+function picked<T extends Float64Array | Int32Array | Uint32Array>(values: T, slots: Int32Array, into: T): T {
   for (let at = 0; at < slots.length; at++) into[at] = values[slots[at]!]!;
   return into;
 }

@@ -164,7 +164,13 @@ describe('the scheduled records of a batch', () => {
   it('are delivered without the headers of the schedule', () => {
     const records = stagedIn(appended(batchOf(mixed)));
     const producer = { producerId: 7 as ProducerId, producerEpoch: 1 as ProducerEpoch, baseSequence: 12 };
-    const waiting = records.map(({ offset, dueMs }) => ({ offset, dueMs, storedAt: 0, sizeBytes: 0 }));
+    const waiting = records.map(({ offset, dueMs }) => ({
+      offset,
+      dueMs,
+      leaderEpoch: 0,
+      storedAt: 0,
+      sizeBytes: 0,
+    }));
     const batchAt = (nowMs: number): Uint8Array =>
       deliveryBatch(
         { destination: orders, ...producer, records: waiting },

@@ -7,7 +7,10 @@ import type { Transaction } from './transaction.ts';
 export interface TransactionDecision {
   /** Undefined if the state stays as it is. */
   readonly next?: Transaction;
-  readonly response: { readonly ok: true } | ({ readonly ok: true } & ProducerIdAndEpoch) | Failure;
+  readonly response:
+    | { readonly ok: true; readonly preparedTimestampMs?: number }
+    | ({ readonly ok: true } & ProducerIdAndEpoch)
+    | Failure;
 }
 
 export interface RuleContext {

@@ -69,7 +69,7 @@ interface TransactionResponses {
   readonly initProducerId: ProducerResponse & { readonly commitMetadata?: Uint8Array };
   readonly addPartitions: Outcome;
   readonly verifyPartitions: Outcome;
-  readonly prepareTransaction: Outcome;
+  readonly prepareTransaction: { readonly ok: true; readonly preparedTimestampMs: number } | Failure;
   readonly endTransaction: ProducerResponse;
   readonly markersWritten: Outcome;
 }

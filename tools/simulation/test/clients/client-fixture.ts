@@ -134,6 +134,11 @@ export class ClientFixture {
     this.#world.network.roundTripMs = nodesMs;
   }
 
+  /** From now on, the checkers report only crashes, because the test is about to lose committed records. */
+  allowDataLoss(): void {
+    this.#world.violations.only = ['node-failed'];
+  }
+
   /** Kills all brokers at once, and starts them again. */
   async restartBrokers(): Promise<void> {
     for (const host of this.#world.hosts) host.end('kill');

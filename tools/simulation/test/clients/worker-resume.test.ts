@@ -128,7 +128,7 @@ describe('a worker that resumes', () => {
       const ownerId = /stream:(.{22})/.exec(decodeUtf8(resume.resumeToken as Uint8Array))![1]!;
       const deliveryId = jobDeliveryId.encode(ownerId, {
         ...jobDeliveryId.decode(ownerId, '', jobs[0]!.deliveryId),
-        timestamp: '1',
+        recordEpoch: 77,
       });
       const { stream } = worker.connect(other.address, {
         queue: 'jobs',

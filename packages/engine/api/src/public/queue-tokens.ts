@@ -20,8 +20,7 @@ export const jobDeliveryId = tokenCodec(
     partition: int32,
     offset: int53,
     deliveryCount: int32,
-    /** The timestamp of the record is text, because its producer can choose any number. */
-    timestamp: text,
+    recordEpoch: int32,
     startedAtMs: int53,
     timeoutMs: int32,
     request: optional(struct({ requesterId: text, expiresAtMs: int53 })),

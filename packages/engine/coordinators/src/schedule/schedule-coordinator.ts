@@ -221,9 +221,12 @@ const responses: {
   },
   read: async (served, { destination, offset }) => {
     const waiting = served.shard?.find(destination, offset);
-    if (waiting === undefined) return { isWaiting: false, dueMs: 0, payload: new Uint8Array(0) };
+    if (waiting === undefined)
+      return { isWaiting: false, leaderEpoch: -1, dueMs: 0, payload: new Uint8Array(0) };
     const payload = await served.payloadOf(waiting);
-    return isFailure(payload) ? payload : { isWaiting: true, dueMs: waiting.dueMs, payload };
+    return isFailure(payload)
+      ? payload
+      : { isWaiting: true, leaderEpoch: waiting.leaderEpoch, dueMs: waiting.dueMs, payload };
   },
   count: ({ shard }, { destination }) =>
     Promise.resolve({ ...shard!.count(destination), producerId: shard!.producerId ?? (-1 as ProducerId) }),
@@ -310,12 +313,14 @@ const responses: {
     const accepted = await committedPosition(served, destination);
     const { shard } = served;
     if (isFailure(accepted) || shard === undefined) return isFailure(accepted) ? accepted : RESIGNED;
-    const delivering = new Set(shard.delivering(destination).map(({ offset }) => offset));
-    const areWaiting = offsets.map(
-      (offset) => delivering.has(offset) || shard.find(destination, offset) !== undefined,
+    const delivering = new Map(shard.delivering(destination).map((record) => [record.offset, record]));
+    const leaderEpochs = offsets.map(
+      (offset) => (shard.find(destination, offset) ?? delivering.get(offset))?.leaderEpoch,
     );
-    const confirmed = areWaiting.includes(false) ? await committedPosition(served, destination) : accepted;
-    return isFailure(confirmed) ? confirmed : { areWaiting, accepted };
+    const confirmed = leaderEpochs.includes(undefined)
+      ? await committedPosition(served, destination)
+      : accepted;
+    return isFailure(confirmed) ? confirmed : { leaderEpochs, accepted };
   },
 };
 
@@ -341,10 +346,12 @@ async function send<T extends Request['type']>(
 
 const withOffset = ({
   offset,
+  leaderEpoch,
   dueMs,
   sizeBytes,
 }: WaitingRecord): ScheduleCallResponse<'list'>['records'][number] => ({
   offset: offset as never,
+  leaderEpoch,
   dueMs,
   sizeBytes,
 });

@@ -39,10 +39,11 @@ const destination = struct<TopicIdPartition>({
 });
 const offset = integer<Offset>(Number.MAX_SAFE_INTEGER - 1, -1);
 const source = struct<SourcePosition>({ offset, leaderEpoch: integer<LeaderEpoch>(MAX_INT32, -1) });
+const leaderEpoch = integer<number>(MAX_INT32, -1);
 const timestamp = integer<TimestampMs>(Number.MAX_SAFE_INTEGER);
 const count = integer<number>(MAX_INT32);
 /** A waiting record without its content. */
-const waiting = struct({ offset, dueMs: timestamp, sizeBytes: count });
+const waiting = struct({ offset, leaderEpoch, dueMs: timestamp, sizeBytes: count });
 const recurring = struct({
   name: text,
   expression: text,
@@ -98,7 +99,7 @@ const codecs = {
   /** The content of a waiting record. */
   read: {
     request: struct({ destination, offset }),
-    response: struct({ isWaiting: flag, dueMs: timestamp, payload: byteString }),
+    response: struct({ isWaiting: flag, leaderEpoch, dueMs: timestamp, payload: byteString }),
   },
   /** See `ScheduleShard.count`. */
   count: {
@@ -111,11 +112,14 @@ const codecs = {
       sequence: count,
     }),
   },
-  cancel: { request: struct({ destination, offset, requester }), response: struct({ result: text }) },
+  cancel: {
+    request: struct({ destination, offset, leaderEpoch: optional(leaderEpoch), requester }),
+    response: struct({ result: text }),
+  },
   /** WAITING, CANCELLED, or why the record is missing. The result is committed. */
   locate: { request: struct({ destination, offset }), response: struct({ result: text }) },
   reschedule: {
-    request: struct({ destination, offset, dueMs: timestamp, requester }),
+    request: struct({ destination, offset, leaderEpoch: optional(leaderEpoch), dueMs: timestamp, requester }),
     response: struct({ result: text }),
   },
   /** Makes the parent of a flow due, with a `rejection` as a dead job. The results are those of `reschedule`, and OTHER_RECORD for another token. */
@@ -159,10 +163,10 @@ const codecs = {
       accepted: offset,
     }),
   },
-  /** Whether each record waits or is being delivered. The removal of the others is committed, unless they come after `accepted`. */
+  /** The leader epoch of each record that waits or is being delivered. The removal of the others is committed, unless they come after `accepted`. */
   areWaiting: {
     request: struct({ destination, offsets: listOf(offset) }),
-    response: struct({ areWaiting: listOf(flag), accepted: offset }),
+    response: struct({ leaderEpochs: listOf(optional(leaderEpoch)), accepted: offset }),
   },
 } as const;
 

@@ -45,6 +45,8 @@ export interface CloseParameters {
   readonly action: DeadLetterAction;
   /** Of dead letters, in ascending order. */
   readonly offsets: readonly number[];
+  /** If this is set, the request applies only to dead letters that were appended in this leader epoch. */
+  readonly leaderEpoch?: number | undefined;
   readonly requestId: string;
 }
 
@@ -93,13 +95,14 @@ export class CloseRequest {
   /** Reads those of the requested dead letters that are open. */
   async select(deadlineMs: number): Promise<Failure | undefined> {
     const { source, groupId } = this.#log;
-    const { action, offsets } = this.#parameters;
+    const { action, offsets, leaderEpoch } = this.#parameters;
     const read =
       (await this.#log.readAll(deadlineMs)) ?? (await readStoredDeadLetters(source, offsets, CLOSE_BYTES));
     if (isFailure(read)) return read;
     this.nextOffset = read.nextOffset;
     const onlyTopic = action.mode === 'copy' && action.topic !== groupId ? action.topic : undefined;
     this.#letters = read.letters.flatMap((letter) => {
+      if (leaderEpoch !== undefined && letter.leaderEpoch !== leaderEpoch) return [];
       const origin = readDeadLetterOrigin(letter.headers, groupId);
       return origin !== undefined && origin.topic === (onlyTopic ?? origin.topic)
         ? [{ ...letter, origin }]

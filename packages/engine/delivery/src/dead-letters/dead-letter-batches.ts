@@ -1,5 +1,6 @@
 // Copies records that a share group has archived into batches for its dead-letter topic. The headers that identify their origin are those of
-// Kafka 4.4 (KIP-1191), whose copies lose the headers of the record itself. Kafka has no `reason`, `topic.id` and `missing`.
+// Kafka 4.4 (KIP-1191), whose copies lose the headers of the record itself. Kafka has no `reason`, `topic.id`,
+// `leader.epoch` and `missing`.
 
 import { encodeUtf8, EXPIRATION_HEADER, partitionName, type TimestampMs } from '@tidemark/core';
 import type { DeadLetter, DeadLetterReason } from '@tidemark/queue';
@@ -69,8 +70,8 @@ export function copyToDeadLetters(
     while (hasRecord && cursor!.offset < offset) hasRecord = cursor!.next();
     // The rest is in a later batch.
     if (!hasRecord && offset > firstOffset) break;
-    const added = originHeaders(letter, offset, origin);
     const record = hasRecord && cursor!.offset === offset ? cursor : undefined;
+    const added = originHeaders(letter, offset, record?.leaderEpoch ?? -1, origin);
     const [key, value] = [record?.key() ?? null, record?.value() ?? null];
     const headers = record === undefined ? [...added, MISSING] : [...ownHeaders(record.headers()), ...added];
     copies.push({ offset, key, value, headers, addedBytes: sizeOf(added) });
@@ -104,6 +105,7 @@ const sizeOf = (headers: readonly RecordHeader[]): number =>
 function originHeaders(
   { cause, deliveryCount, reason }: DeadLetter,
   offset: number,
+  leaderEpoch: number,
   { groupId, partition }: DeadLetterOrigin,
 ): readonly RecordHeader[] {
   const message = MESSAGES[cause](deliveryCount);
@@ -112,6 +114,7 @@ function originHeaders(
     originHeader('topic.id', partition.topicId),
     originHeader('partition', partition.index),
     originHeader('offset', offset),
+    originHeader('leader.epoch', leaderEpoch),
     originHeader('group', groupId),
     originHeader('delivery.count', deliveryCount),
     originHeader('reason', cause),

@@ -30,7 +30,12 @@ const closureCodec = struct({
   groupId: text,
   /** Chosen by the client, so that a repeated request has the same result. */
   requestId: text,
-  source: struct({ topic: text, topicId: text, partition: whole }),
+  source: struct({
+    topic: text,
+    topicId: text,
+    partition: whole,
+    leaderEpoch: integer<number>(2 ** 31 - 1, -1),
+  }),
   /** The offsets of the dead letters, and those of their records. */
   offsets: listOf(whole),
   recordOffsets: listOf(whole),

@@ -39,7 +39,7 @@ export function queueTopicIdOf(
 }
 
 /** The largest header with which a job keeps its derived ID. */
-const DERIVED_ID_BYTES = DERIVED_JOB_ID_HEADER.length + 48;
+const DERIVED_ID_BYTES = DERIVED_JOB_ID_HEADER.length + 59;
 
 /** Headers that brokers add do not count against `max.message.bytes`. The lengths of each take up to 5 bytes. */
 export function addedHeaderBytes({ headers }: StoredDeadLetter, from: string | undefined): number {

@@ -19,7 +19,7 @@ import { brokerCalls, type BrokerCalls, type CallContext } from '@tidemark/repli
 import type { SharePartitions } from '../share-partition/share-partitions.ts';
 
 export interface OriginCallsOptions extends CallContext {
-  readonly sharePartitions: Pick<SharePartitions, 'confirmArchived' | 'redeliver' | 'undeliverable'>;
+  readonly sharePartitions: Pick<SharePartitions, 'confirmArchived' | 'find' | 'redeliver' | 'undeliverable'>;
   /** Resolves when `image` contains everything that was committed at the time of the call. */
   readonly readBarrier: () => Promise<unknown>;
 }
@@ -36,12 +36,17 @@ const requestCodec = struct({
   topicId: uuid<TopicId>(),
   partition: integer<PartitionIndex>(2 ** 31 - 1),
   offsets: listOf(offsetCodec),
+  leaderEpoch: integer<number>(2 ** 31 - 1, -1),
 });
 const responseCodec = listOf(struct({ offset: offsetCodec, error: text, message: text }));
 type Request = CodecValue<typeof requestCodec>;
 type Response = CodecValue<typeof responseCodec>;
 
 const TIMEOUT_MS = 5_000;
+const LOST = failure(
+  'OFFSET_OUT_OF_RANGE',
+  'its record was lost in an unclean election or a restore: resend a copy instead',
+);
 /** Another attempt would end with the same error. */
 const PERMANENT: ReadonlySet<ErrorName> = new Set([
   'CORRUPT_MESSAGE',
@@ -107,7 +112,14 @@ export class OriginCalls {
     const topic = this.#topic(source);
     if (topic === undefined) return failure('OFFSET_OUT_OF_RANGE', `its topic ${source.topic} was deleted`);
     const partition = source.partition as PartitionIndex;
-    const request = { type: TYPES.indexOf(type), groupId, topicId: topic.id, partition, offsets };
+    const request = {
+      type: TYPES.indexOf(type),
+      groupId,
+      topicId: topic.id,
+      partition,
+      offsets,
+      leaderEpoch: source.leaderEpoch,
+    };
     const response = await this.#calls.callLeader(topic, partition, request);
     if (isFailure(response)) return PERMANENT.has(response.error) ? response : unavailable(source, response);
     return new Map(
@@ -121,11 +133,30 @@ export class OriginCalls {
     return topic?.id === topicId && partition < topic.partitions.length ? topic : undefined;
   }
 
-  async #handle({ type, groupId, topicId, partition, offsets }: Request): Promise<Response | Failure> {
+  async #handle({
+    type,
+    groupId,
+    topicId,
+    partition,
+    offsets,
+    leaderEpoch,
+  }: Request): Promise<Response | Failure> {
     const address = { topic: undefined, topicId, partition };
-    const result = await this.#options.sharePartitions[TYPES[type]!](groupId, address, offsets);
+    const { sharePartitions } = this.#options;
+    const leader = sharePartitions.find(groupId, address);
+    if (isFailure(leader)) return leader;
+    const isLost = (offset: number): boolean => leader.partition.log.isReplaced(offset, leaderEpoch);
+    const method = TYPES[type]!;
+    if (method === 'redeliver' && offsets.some(isLost)) return LOST;
+    const result = await sharePartitions[method](
+      groupId,
+      address,
+      offsets.filter((offset) => !isLost(offset)),
+    );
     if (isFailure(result)) return result;
-    return Array.from(result ?? [], ([offset, { error, message }]) => ({ offset, error, message }));
+    const rejected = new Map(result ?? []);
+    if (method === 'undeliverable') for (const offset of offsets.filter(isLost)) rejected.set(offset, LOST);
+    return Array.from(rejected, ([offset, { error, message }]) => ({ offset, error, message }));
   }
 }
 

@@ -1,6 +1,6 @@
 // What the events of a job repeat from its record.
 
-import { copyFlowHeaders, jobIdOf, jobNameOf, type JobPosition, type RecordHeader } from '@tidemark/record';
+import { copyFlowHeaders, jobIdOf, jobNameOf, type JobOrigin, type RecordHeader } from '@tidemark/record';
 import { ALL_RECORDS } from '../scan/job-selection.ts';
 import { rangeOfOffsets, scanRecords, type ScanSource } from '../scan/scan-records.ts';
 
@@ -14,11 +14,11 @@ export interface JobIdentity {
 }
 
 export const identifyJob = (
-  position: JobPosition,
+  origin: JobOrigin,
   headers: readonly RecordHeader[],
   timestampMs: number,
 ): JobIdentity => ({
-  id: jobIdOf(headers, position),
+  id: jobIdOf(headers, origin),
   name: jobNameOf(headers) ?? '',
   addedMs: timestampMs,
   flow: copyFlowHeaders(headers),
@@ -34,7 +34,12 @@ export async function readJobIdentity(source: ScanSource, offset: number, id: st
   let job: JobIdentity = { id, name: '', addedMs: 0 };
   await scanRecords(source, rangeOfOffsets(ALL_RECORDS, [offset]), budget, (records) => {
     for (const record of records.jobs())
-      if (record.offset === offset) job = identifyJob(position, record.headers(), record.timestampMs);
+      if (record.offset === offset)
+        job = identifyJob(
+          { ...position, leaderEpoch: record.leaderEpoch },
+          record.headers(),
+          record.timestampMs,
+        );
     return 'stop';
   });
   return job;

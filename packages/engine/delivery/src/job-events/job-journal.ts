@@ -10,6 +10,7 @@ import {
   isFailure,
   type Failure,
   type LeaderEpoch,
+  type Offset,
   type ShardTime,
   type TopicId,
 } from '@tidemark/core';
@@ -177,8 +178,11 @@ export class JobJournal {
   }
 
   #jobOf(offset: number, record: RecordCursor | undefined): RunningJob {
+    const leaderEpoch = this.#options.partition.log.epochAt(offset as Offset) ?? -1;
     const identity =
-      record === undefined ? identifyJob({ ...this.#source, offset }, [], 0) : this.running.identify(record);
+      record === undefined
+        ? identifyJob({ ...this.#source, offset, leaderEpoch }, [], 0)
+        : this.running.identify(record);
     return { identity, delivery: undefined };
   }
 

@@ -73,7 +73,8 @@ export class RunningJobs {
 
   identify(record: RecordCursor): JobIdentity {
     const { topicId, index: partition } = this.#partition;
-    return identifyJob({ topicId, partition, offset: record.offset }, record.headers(), record.timestampMs);
+    const { offset, leaderEpoch } = record;
+    return identifyJob({ topicId, partition, offset, leaderEpoch }, record.headers(), record.timestampMs);
   }
 
   /** Call this after the outcomes so far are written. */

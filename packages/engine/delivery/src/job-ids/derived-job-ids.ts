@@ -102,7 +102,8 @@ export class DerivedJobIds {
     const response = await schedules.sendWithTimeout('areWaiting', { destination, offsets }, TIMEOUT_MS);
     if (isFailure(response)) return failure('LEADER_NOT_AVAILABLE', response.message);
     for (const [at, [id, offset]] of stored.entries())
-      if (response.areWaiting[at]!) found.set(id, { offset, isDelayed: true, isFinished: false });
+      if (response.leaderEpochs[at] === parseDerivedJobId(id)!.leaderEpoch)
+        found.set(id, { offset, isDelayed: true, isFinished: false });
     return undefined;
   }
 
@@ -165,11 +166,16 @@ async function readPlaces(
   return isFailure(scanned) ? scanned : undefined;
 }
 
-const idAt = ({ topicId, index }: Partition, { offset }: RecordCursor): string =>
-  derivedJobId({ topicId, partition: index, offset });
+const idAt = ({ topicId, index }: Partition, { offset, leaderEpoch }: RecordCursor): string =>
+  derivedJobId({ topicId, partition: index, offset, leaderEpoch });
 
 const idOfRecord = ({ topicId, index }: Partition, record: RecordCursor): string =>
-  jobIdOf(record.headers(), { topicId, partition: index, offset: record.offset });
+  jobIdOf(record.headers(), {
+    topicId,
+    partition: index,
+    offset: record.offset,
+    leaderEpoch: record.leaderEpoch,
+  });
 
 const loading = ({ log }: Partition): Failure =>
   failure('OFFSET_NOT_AVAILABLE', `the leader is still loading the jobs of ${log.name}: try again`);

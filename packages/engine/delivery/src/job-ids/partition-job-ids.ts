@@ -183,7 +183,7 @@ export class PartitionJobIds {
       (await schedules.send('read', { destination, offset }));
     if (isFailure(read)) return read;
     const identity = read.isWaiting
-      ? identifyJob(position, decodePayload(read.payload).headers, 0)
+      ? identifyJob({ ...position, leaderEpoch: read.leaderEpoch }, decodePayload(read.payload).headers, 0)
       : undefined;
     const cancel = () => schedules.send('cancel', { destination, offset, requester });
     const response = await (identity === undefined
@@ -231,7 +231,7 @@ export class PartitionJobIds {
     const response = await schedules.send('areWaiting', { destination: this.#destination, offsets });
     if (isFailure(response)) return response;
     const gone = jobs.filter(
-      ([, job], at) => !response.areWaiting[at]! && job.sourceOffset! <= response.accepted,
+      ([, job], at) => response.leaderEpochs[at] === undefined && job.sourceOffset! <= response.accepted,
     );
     if (gone.length === 0) return undefined;
     // They may have been delivered to a new leader.

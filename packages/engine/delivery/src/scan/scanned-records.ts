@@ -106,6 +106,7 @@ export class ScannedRecords implements ScannedRange {
 /** The current record of the cursor, without references to its batch. */
 export const copyRecord = (cursor: RecordCursor): FoundRecord => ({
   offset: cursor.offset,
+  leaderEpoch: cursor.leaderEpoch,
   timestampMs: cursor.timestampMs,
   key: copied(cursor.key()),
   value: copied(cursor.value()),

@@ -24,7 +24,7 @@ import type { SharePartitionLeaderOptions } from './share-leader-types.ts';
 export interface KeptRecord {
   readonly offset: number;
   readonly deliveryCount: number;
-  readonly timestampMs: number;
+  readonly recordEpoch: number;
 }
 
 export interface TransferredLocks {
@@ -97,12 +97,12 @@ export class LockTransfers {
     if (open.length === 0) return open;
     const wanted = new Set(open.map(({ offset }) => offset).sort((one, other) => one - other));
     const offsets = [...wanted];
-    const timestamps = new Map<number, number>();
+    const epochs = new Map<number, number>();
     const policies = new JobPolicyReader();
     const scanned = await scanRecords(this.#options, rangeOfOffsets(ALL_RECORDS, offsets), {}, (read) => {
       for (const job of read.jobs()) {
         if (!wanted.has(job.offset)) continue;
-        timestamps.set(job.offset, job.timestampMs);
+        epochs.set(job.offset, job.leaderEpoch);
         policies.add(job);
       }
       return 'continue';
@@ -111,7 +111,7 @@ export class LockTransfers {
     if (scanned.nextOffset <= offsets.at(-1)!) return NOT_READY;
     if (records.unknownPolicies(open.map(toRenewal)).length > 0)
       records.policiesFound(offsets, policies.take(), state.time);
-    return open.filter(({ offset, timestampMs }) => timestamps.get(offset) === timestampMs);
+    return open.filter(({ offset, recordEpoch }) => epochs.get(offset) === recordEpoch);
   }
 
   #move(worker: StreamMember, member: string, kept: readonly KeptRecord[]): TransferredLocks | Failure {

@@ -32,6 +32,11 @@ import type { ShareGroupSettings } from './share-settings.ts';
 import { RELOADING } from './share-state-store.ts';
 import { stallLogger, type StallLogger } from './stall-logger.ts';
 
+const RECORD_LOST = failure(
+  'INVALID_RECORD_STATE',
+  'the acknowledgement had no effect: its record was lost in a restore or an unclean election',
+);
+
 const isAccept = ({ types }: Acknowledgement): boolean => types.length === 1 && types[0] === 'accept';
 
 export class SharePartitionLeader implements PartitionWatcher {
@@ -204,6 +209,9 @@ export class SharePartitionLeader implements PartitionWatcher {
     mayLinger = false,
   ): Promise<Failure | undefined> {
     const state = this.#state;
+    const { log } = this.partition;
+    if (acknowledgements.some(({ lastOffset, recordEpoch }) => log.isReplaced(lastOffset, recordEpoch)))
+      return this.partition.checkLeader(undefined) ?? RECORD_LOST;
     // The sender need not be a member any more, so it is not remembered as one.
     const outdated = state.members.has(member) ? undefined : await state.check();
     const unknown = outdated === undefined ? state.records!.unknownPolicies(acknowledgements) : [];

@@ -91,7 +91,8 @@ export function receiptOf(
       baseOffset: (appended.duplicate ? appended.baseOffset : appended.baseOffset + shift) as Offset,
       logAppendTimeMs: appended.logAppendTimeMs,
       logStartOffset: log.logStartOffset,
-      leaderEpoch: partition.leaderEpoch,
+      // An earlier leader may have appended a duplicate, and the IDs of its jobs contain the epoch of that one.
+      leaderEpoch: log.epochAt(appended.lastOffset) ?? partition.leaderEpoch,
       inSyncReplicas: partition.inSyncReplicas,
       onDisk: partition.localLog.flushedOffset > appended.lastOffset,
       duplicate: appended.duplicate,

@@ -6,6 +6,7 @@ import type { RecordCursor, RecordHeader, SearchTerm } from '@tidemark/record';
 
 export interface FoundRecord {
   readonly offset: number;
+  readonly leaderEpoch: number;
   readonly timestampMs: number;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
@@ -93,7 +94,14 @@ export class SearchPage {
     const key = cursor.key()?.slice() ?? null;
     const value = cursor.value()?.slice() ?? null;
     const headers = cursor.headers().map((header) => ({ ...header, value: header.value?.slice() ?? null }));
-    this.records.push({ offset: cursor.offset, timestampMs: cursor.timestampMs, key, value, headers });
+    this.records.push({
+      offset: cursor.offset,
+      leaderEpoch: cursor.leaderEpoch,
+      timestampMs: cursor.timestampMs,
+      key,
+      value,
+      headers,
+    });
     this.foundBytes += OBJECT_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
     for (const { key: name, value: text } of headers) {
       this.foundBytes += OBJECT_BYTES + name.length + (text?.length ?? 0);

@@ -609,6 +609,8 @@ export interface CloseDeadLettersRequest {
   'offsets'?: (number)[];
   'mode'?: (DeadLetterCloseMode);
   'requestId'?: (string);
+  'leaderEpoch'?: (number);
+  '_leaderEpoch'?: "leaderEpoch";
 }
 
 export interface CloseDeadLettersRequestOutput {
@@ -620,6 +622,8 @@ export interface CloseDeadLettersRequestOutput {
   'offsets': (number)[];
   'mode': (DeadLetterCloseModeOutput);
   'requestId': (string);
+  'leaderEpoch'?: (number);
+  '_leaderEpoch'?: "leaderEpoch";
 }
 
 export interface CloseDeadLettersResponse {
@@ -2405,6 +2409,7 @@ export interface FetchedRecord {
   'key'?: (Uint8Array);
   'value'?: (Uint8Array);
   'headers'?: (Header)[];
+  'leaderEpoch'?: (number);
   '_key'?: "key";
   '_value'?: "value";
 }
@@ -2415,6 +2420,7 @@ export interface FetchedRecordOutput {
   'key'?: (Uint8Array);
   'value'?: (Uint8Array);
   'headers': (HeaderOutput)[];
+  'leaderEpoch': (number);
   '_key'?: "key";
   '_value'?: "value";
 }
@@ -4124,10 +4130,12 @@ export interface PrepareTxnRequestOutput {
 
 export interface PrepareTxnResponse {
   'error'?: (ErrorDetail | null);
+  'preparedTimestampMs'?: (number);
 }
 
 export interface PrepareTxnResponseOutput {
   'error': (ErrorDetailOutput | null);
+  'preparedTimestampMs': (number);
 }
 
 export interface PreparedTransaction {
@@ -4741,6 +4749,8 @@ export interface RescheduledRecord {
   'partition'?: (number);
   'offset'?: (number);
   'deliverAtMs'?: (number);
+  'leaderEpoch'?: (number);
+  '_leaderEpoch'?: "leaderEpoch";
 }
 
 export interface RescheduledRecordOutput {
@@ -4749,6 +4759,8 @@ export interface RescheduledRecordOutput {
   'partition': (number);
   'offset': (number);
   'deliverAtMs': (number);
+  'leaderEpoch'?: (number);
+  '_leaderEpoch'?: "leaderEpoch";
 }
 
 export interface ResolveDoubtfulObjectsRequest {
@@ -5000,6 +5012,8 @@ export interface ScheduledRecordId {
   'topicId'?: (string);
   'partition'?: (number);
   'offset'?: (number);
+  'leaderEpoch'?: (number);
+  '_leaderEpoch'?: "leaderEpoch";
 }
 
 export interface ScheduledRecordIdOutput {
@@ -5007,6 +5021,8 @@ export interface ScheduledRecordIdOutput {
   'topicId': (string);
   'partition': (number);
   'offset': (number);
+  'leaderEpoch'?: (number);
+  '_leaderEpoch'?: "leaderEpoch";
 }
 
 export interface ScramCredential {
@@ -5243,12 +5259,14 @@ export interface ShareAcknowledgement {
   'deliveryCount'?: (number);
   'reason'?: (string);
   'lockDurationMs'?: (number);
+  'recordEpoch'?: (number);
   'result'?: (Uint8Array);
   'stack'?: (string);
   'progress'?: (Uint8Array);
   'logs'?: (string)[];
   'hasSucceeded'?: (boolean);
   '_retryDelayMs'?: "retryDelayMs";
+  '_recordEpoch'?: "recordEpoch";
 }
 
 export interface ShareAcknowledgementOutput {
@@ -5259,12 +5277,14 @@ export interface ShareAcknowledgementOutput {
   'deliveryCount': (number);
   'reason': (string);
   'lockDurationMs': (number);
+  'recordEpoch'?: (number);
   'result': (Uint8Array);
   'stack': (string);
   'progress': (Uint8Array);
   'logs': (string)[];
   'hasSucceeded': (boolean);
   '_retryDelayMs'?: "retryDelayMs";
+  '_recordEpoch'?: "recordEpoch";
 }
 
 export interface ShareCall {
@@ -5544,13 +5564,13 @@ export interface ShareHeldRangeOutput {
 export interface ShareKeptRecord {
   'offset'?: (number);
   'deliveryCount'?: (number);
-  'timestampMs'?: (number);
+  'recordEpoch'?: (number);
 }
 
 export interface ShareKeptRecordOutput {
   'offset': (number);
   'deliveryCount': (number);
-  'timestampMs': (number);
+  'recordEpoch': (number);
 }
 
 export interface ShareLockInventory {
@@ -6179,6 +6199,7 @@ export interface WaitingRecord {
   'sizeBytes'?: (number);
   'content'?: (ScheduleContent | null);
   'owner'?: (string);
+  'leaderEpoch'?: (number);
 }
 
 export interface WaitingRecordOutput {
@@ -6187,6 +6208,7 @@ export interface WaitingRecordOutput {
   'sizeBytes': (number);
   'content': (ScheduleContentOutput | null);
   'owner': (string);
+  'leaderEpoch': (number);
 }
 
 export interface WatchMetadataRequest {

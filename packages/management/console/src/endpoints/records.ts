@@ -11,7 +11,6 @@ import {
   recordDeliveries,
   sendRecord,
   type RecordAddress,
-  type RecordView,
   type TraceGap,
 } from '@tidemark/operations';
 import { readDeadLetterHeaders } from '@tidemark/record';
@@ -68,17 +67,17 @@ const delivery = z.object({
   error: errorOutput.optional(),
 });
 
-async function recordAt(context: EndpointContext, address: RecordAddress): Promise<RecordView> {
+async function recordAt(context: EndpointContext, address: RecordAddress) {
   const stored = await readRecord(context, address);
   if (stored === undefined) throw noRecordError(address);
-  return stored.record;
+  return stored;
 }
 
 async function payloadAt(
   context: EndpointContext,
   { part, ...address }: z.output<typeof partInput>,
 ): Promise<Uint8Array> {
-  const bytes = (await recordAt(context, address))[part];
+  const bytes = (await recordAt(context, address)).record[part];
   if (bytes === null) throw new HttpError(404, 'NOT_FOUND', `The ${part} of this record is null.`);
   return bytes;
 }
@@ -103,14 +102,14 @@ export const recordEndpoints = {
         .describe('Set in the topics of a queue.'),
     }),
     async handle(address, context) {
-      const record = await recordAt(context, address);
+      const { record, batch } = await recordAt(context, address);
       const origin = readDeadLetterHeaders(record.headers);
       const isDeadLetter = isTopicName(origin.topic) && origin.partition >= 0 && origin.offset >= 0;
       return {
         ...cutContent(record, DETAIL_BYTES),
         timestampMs: record.timestampMs,
         deadLetterOf: isDeadLetter ? origin : undefined,
-        job: (await attempt(jobOfRecord(context.admin, record))).value,
+        job: (await attempt(jobOfRecord(context.admin, record, batch.partitionLeaderEpoch))).value,
       };
     },
   }),
@@ -169,7 +168,7 @@ export const recordEndpoints = {
     input: addressInput,
     output: z.object({ ...contentOf(bytesOutput), omittedHeaders: z.array(z.string()) }),
     async handle(address, context) {
-      const { key, value, headers } = await recordAt(context, address);
+      const { key, value, headers } = (await recordAt(context, address)).record;
       const sizeBytes = [{ key, value }, ...headers].reduce(
         (sum, each) => sum + (each.key?.length ?? 0) + (each.value?.length ?? 0),
         0,

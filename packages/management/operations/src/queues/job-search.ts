@@ -39,13 +39,14 @@ export async function searchJob(admin: Admin, id: string): Promise<JobSearchResu
 export async function jobOfRecord(
   admin: Admin,
   { topic, partition, offset, headers }: RecordAddress & { readonly headers: readonly RecordHeader[] },
+  leaderEpoch: number,
 ): Promise<{ readonly queue: string; readonly id: string } | undefined> {
   const { queue, role } = parseQueueTopicName(topic);
   if (role === 'job-events' || (await admin.queues.find(queue, { allowStale: true })) === undefined)
     return undefined;
   const position =
     role === 'jobs'
-      ? { topicId: (await admin.topics.describe(topic)).topicId, partition, offset }
+      ? { topicId: (await admin.topics.describe(topic)).topicId, partition, offset, leaderEpoch }
       : readDeadLetterHeaders(headers);
   return position.offset >= 0 ? { queue, id: jobIdOf(headers, position) } : undefined;
 }

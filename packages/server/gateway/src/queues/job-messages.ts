@@ -12,7 +12,7 @@ import type { JobData } from './queue-client.ts';
 
 type JobState = FoundJob['state'];
 type JobReference = {
-  readonly record: Pick<JobInfo['record'], 'offset' | 'partition' | 'topic' | 'topicId'>;
+  readonly record: Pick<JobInfo['record'], 'leaderEpoch' | 'offset' | 'partition' | 'topic' | 'topicId'>;
 };
 
 export const STATES = {
@@ -26,7 +26,7 @@ export const STATES = {
   cancelled: 'QUEUE_JOB_STATE_CANCELLED',
 } as const satisfies Record<JobState, QueueJobStateOutput>;
 
-const REFERENCE = /^([\w.-]{1,249}):([\w-]{1,36}):(\d{1,9}):(\d{1,15})$/;
+const REFERENCE = /^([\w.-]{1,249}):([\w-]{1,36}):(\d{1,9}):(\d{1,15}):(-1|\d{1,10})$/;
 
 /** Throws INVALID_REQUEST. */
 export function parseJobState(state: QueueJobStateOutput): Exclude<JobState, 'cancelled'> {
@@ -37,9 +37,17 @@ export function parseJobState(state: QueueJobStateOutput): Exclude<JobState, 'ca
 
 /** Throws INVALID_REQUEST. */
 export function parseReference(reference: string): JobReference {
-  const [, topic, topicId = '', partition, offset] = REFERENCE.exec(reference) ?? [];
-  if (topic !== undefined)
-    return { record: { topic, topicId, partition: Number(partition), offset: Number(offset) } };
+  const [, topic, topicId = '', partition, offset, leaderEpoch] = REFERENCE.exec(reference) ?? [];
+  if (topic !== undefined && Number(leaderEpoch) < 2 ** 31)
+    return {
+      record: {
+        topic,
+        topicId,
+        partition: Number(partition),
+        offset: Number(offset),
+        leaderEpoch: Number(leaderEpoch),
+      },
+    };
   const text = `${JSON.stringify(reference.slice(0, 100))} is not a reference; use the field \`reference\` of a job from FindJob or ListQueueJobs`;
   throw new TidemarkError('INVALID_REQUEST', text);
 }
@@ -47,7 +55,7 @@ export function parseReference(reference: string): JobReference {
 export function jobInfoMessage(job: FoundJob<JobData> | JobInfo<JobData>): JobInfoMessage {
   const { data, id, key = '', attempts, topic, lastError = '', ageMs, dueAt, record } = job;
   return {
-    reference: [record.topic, record.topicId, record.partition, record.offset].join(':'),
+    reference: [record.topic, record.topicId, record.partition, record.offset, record.leaderEpoch].join(':'),
     state: STATES[job.state],
     ...(data && { data }),
     id,

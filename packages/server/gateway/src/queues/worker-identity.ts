@@ -59,7 +59,7 @@ export class WorkerIdentity {
     return jobDeliveryId.encode(ownerId, {
       streamNumber,
       sequence: ++this.#sequence,
-      timestamp: `${job.timestampMs}`,
+
       ...job,
     });
   }
@@ -88,11 +88,11 @@ export class WorkerIdentity {
       }))
       .sort((one, other) => other.streamNumber - one.streamNumber || other.sequence - one.sequence);
     const positions = new Set<string>();
-    return newestFirst.map(({ id, timestamp, ...job }) => {
+    return newestFirst.map(({ id, ...job }) => {
       const position = `${job.topicId} ${job.partition} ${job.offset}`;
       const isNewest = !positions.has(position);
       positions.add(position);
-      return { id, job: isNewest ? { ...job, timestampMs: Math.trunc(Number(timestamp)) || 0 } : undefined };
+      return { id, job: isNewest ? job : undefined };
     });
   }
 }

@@ -5,7 +5,7 @@
 import { type BrokerId, type LeaderEpoch, type PartitionEpoch, type ProducerId } from '@tidemark/core';
 import { NO_LEADER } from '../field-codecs.ts';
 import {
-  counterClockMs,
+  catchUpWithClock,
   LOST_EPOCHS,
   LOST_PRODUCER_IDS,
   unusedLeaderEpoch,
@@ -15,7 +15,7 @@ import { MetadataImage } from './metadata-image.ts';
 import type { PartitionImage } from './partition-image.ts';
 
 const OFFSET_GAP = 1e9;
-const OFFSETS_PER_MS = 10;
+const MS_PER_OFFSET = 0.1;
 
 /**
  * All brokers are fenced at once, and in-sync replicas become eligible leader replicas (KIP-966). Otherwise a survivor would leave the ISR
@@ -35,7 +35,7 @@ export function recoveredImage(
   }
   return new MetadataImage({
     ...parts,
-    offset: Math.max(parts.offset + OFFSET_GAP, counterClockMs(wallMs) * OFFSETS_PER_MS),
+    offset: catchUpWithClock(parts.offset + OFFSET_GAP, wallMs, MS_PER_OFFSET),
     brokers: new Map([...parts.brokers].map(([id, broker]) => [id, { ...broker, fenced: true }])),
     topics,
     nextProducerId: (unusedProducerId(parts.nextProducerId, wallMs) + LOST_PRODUCER_IDS) as ProducerId,

@@ -3,7 +3,6 @@
 
 import {
   CONCURRENT_TRANSACTIONS_DECISION,
-  SUCCESS_DECISION,
   rejectFenced,
   NEEDS_PRODUCER_ID,
   rejectWith,
@@ -25,7 +24,8 @@ export function prepareTransaction(
   if (isEndTxnRetry(producer, current)) {
     return isOpen(current) || current.state === 'Empty' ? rejectFenced(request, current) : ended(current);
   }
-  if (current.state === 'Prepared') return SUCCESS_DECISION;
+  if (current.state === 'Prepared')
+    return { response: { ok: true, preparedTimestampMs: current.updateTimestampMs } };
   if (isDecided(current)) return CONCURRENT_TRANSACTIONS_DECISION;
   if (!canPrepare) return DISABLED;
   // A transaction without records is prepared, too, so that each prepared transaction has an epoch of its own.
@@ -38,7 +38,7 @@ export function prepareTransaction(
     clientVersion: 2,
     updateTimestampMs: time.timestampMs,
   };
-  return { next, response: { ok: true } };
+  return { next, response: { ok: true, preparedTimestampMs: next.updateTimestampMs } };
 }
 
 const ended = ({ state }: Transaction): TransactionDecision =>

@@ -182,6 +182,8 @@ export interface Violation {
 export type ReportViolation = (checker: CheckerName, what: string) => void;
 
 export class Violations {
+  /** A test that loses committed records on purpose limits the checkers to these. */
+  only: readonly CheckerName[] | undefined;
   readonly #clock: SimClock;
   #first: Violation | undefined;
 
@@ -194,7 +196,7 @@ export class Violations {
   }
 
   readonly report: ReportViolation = (checker, what) => {
-    if (this.#first !== undefined) return;
+    if (this.#first !== undefined || this.only?.includes(checker) === false) return;
     const { trace, events } = this.#clock;
     trace.note('VIOLATION', checker);
     this.#first = { checker, what, atMs: this.#clock.monotonicMs(), event: events, trace: trace.tail() };

@@ -254,6 +254,17 @@ export class SimHost {
     this.#store = new SimKeyValueStore(this.#storeOptions(undefined));
   }
 
+  /** Takes a snapshot of the disk. Returns a function that ends the process and puts a copy of that snapshot in its place. */
+  snapshot(): () => void {
+    const mode = 'all';
+    const [disk, store] = [this.#disk.fork(mode, this.#prng), this.#store.fork(mode, this.#prng)];
+    return () => {
+      this.end('kill');
+      this.#disk = disk.fork(mode, this.#prng, this.#diskOptions(undefined));
+      this.#store = store.fork(mode, this.#prng, this.#storeOptions(undefined));
+    };
+  }
+
   /** Returns a new machine with this node's ID and configuration, an empty disk and another address. */
   successor(): SimHost {
     return new SimHost(this.#world, (this.machine + MACHINE_STEP) as NodeId, false);

@@ -41,7 +41,7 @@ async function close(
   request: CloseDeadLettersRequestOutput,
   call: ApiCall,
 ): Promise<ClosedDeadLetters | Failure> {
-  const { groupId, mode, requestId } = request;
+  const { groupId, mode, requestId, leaderEpoch } = request;
   const isDiscard = mode === 'DEAD_LETTER_CLOSE_MODE_DISCARD';
   const address = checkJobRequest(context, call, request, isDiscard ? 'delete' : 'read');
   if (isFailure(address)) return address;
@@ -50,7 +50,12 @@ async function close(
   if (!isDiscard) await waitForByteQuota(context, call, 'producer_byte_rate');
   const index = await findDeadLetters(context, groupId, address);
   if (isFailure(index)) return index;
-  return index.close({ action, offsets: request.offsets.toSorted((one, other) => one - other), requestId });
+  return index.close({
+    action,
+    offsets: request.offsets.toSorted((one, other) => one - other),
+    leaderEpoch,
+    requestId,
+  });
 }
 
 function checkAction(

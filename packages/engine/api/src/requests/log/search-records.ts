@@ -92,9 +92,17 @@ function accepted(
 }
 
 /** Without the key or value if it is null. */
-export function toWireRecord({ offset, timestampMs, key, value, headers }: FoundRecord): FetchedRecord {
+export function toWireRecord({
+  offset,
+  leaderEpoch,
+  timestampMs,
+  key,
+  value,
+  headers,
+}: FoundRecord): FetchedRecord {
   return {
     offset,
+    leaderEpoch,
     timestampMs,
     ...(key === null ? {} : { key }),
     ...(value === null ? {} : { value }),

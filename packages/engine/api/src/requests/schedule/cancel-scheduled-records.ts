@@ -12,6 +12,7 @@ import {
   callScheduleCoordinator,
   handleScheduleItems,
   changeScheduledRecord,
+  requestedLeaderEpoch,
   requesterOf,
 } from './schedule-requests.ts';
 
@@ -31,16 +32,21 @@ export const cancelScheduledRecords = defineRequest({
         const offset = checkOffset(wire.offset, 'offset');
         if (isFailure(offset)) return offset;
         const requester = requesterOf(context, caller, topic);
+        const leaderEpoch = requestedLeaderEpoch(wire);
         const cancel = () =>
-          changeScheduledRecord(context, 'cancel', { destination, offset, dueMs: 0, requester });
+          changeScheduledRecord(context, 'cancel', { destination, offset, leaderEpoch, dueMs: 0, requester });
         if (context.eventLogs.logOf(topic) === undefined) return cancel();
         // Only the record has the ID of a delayed job.
-        const none = { isWaiting: false, dueMs: 0, payload: new Uint8Array(0) };
+        const none = { isWaiting: false, leaderEpoch: -1, dueMs: 0, payload: new Uint8Array(0) };
         const read = await callScheduleCoordinator(context, 'read', { destination, offset }, none);
         if (isFailure(read)) return read;
-        if (!read.isWaiting) return cancel();
+        if (!read.isWaiting || (leaderEpoch ?? read.leaderEpoch) !== read.leaderEpoch) return cancel();
         const position = { ...destination, offset };
-        const job = identifyJob(position, decodePayload(read.payload).headers, 0);
+        const job = identifyJob(
+          { ...position, leaderEpoch: read.leaderEpoch },
+          decodePayload(read.payload).headers,
+          0,
+        );
         const cancellation = { position, job, reason: 'cancelled', isDelayed: true } as const;
         return context.jobs.cancellations.run(
           topic,

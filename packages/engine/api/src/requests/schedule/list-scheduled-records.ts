@@ -41,8 +41,14 @@ export const listScheduledRecords = defineRequest({
         const listed = await callScheduleCoordinator(context, 'list', request, { records: [] });
         if (isFailure(listed)) return listed;
         const records: object[] = [];
-        for (const [at, { offset, dueMs, sizeBytes }] of listed.records.entries()) {
-          const record = { offset, deliverAtMs: dueMs, sizeBytes, owner: listed.owners?.[at] ?? '' };
+        for (const [at, { offset, leaderEpoch, dueMs, sizeBytes }] of listed.records.entries()) {
+          const record = {
+            offset,
+            leaderEpoch,
+            deliverAtMs: dueMs,
+            sizeBytes,
+            owner: listed.owners?.[at] ?? '',
+          };
           const isShown =
             includeContent && (contentBytes === 0 || contentBytes + sizeBytes <= MAX_CONTENT_BYTES);
           if (!isShown) {
@@ -51,7 +57,7 @@ export const listScheduledRecords = defineRequest({
           }
           contentBytes += sizeBytes;
           quota?.use('consumer_byte_rate', sizeBytes);
-          const none = { isWaiting: false, dueMs, payload: new Uint8Array(0) };
+          const none = { isWaiting: false, leaderEpoch, dueMs, payload: new Uint8Array(0) };
           const found = await callScheduleCoordinator(context, 'read', { destination, offset }, none);
           if (isFailure(found)) return found;
           // It was delivered in the meantime otherwise.

@@ -46,11 +46,13 @@ export const listSchedules = defineRequest({
           pauseReason: pauseReason === undefined ? '' : `${pauseReason.error}: ${pauseReason.message}`,
         },
       })),
-      waiting: waiting.map(({ topic, destination, record: { offset, dueMs, sizeBytes, owner = '' } }) => ({
-        topic,
-        ...destination,
-        record: { offset, deliverAtMs: dueMs, sizeBytes, owner },
-      })),
+      waiting: waiting.map(
+        ({ topic, destination, record: { offset, leaderEpoch, dueMs, sizeBytes, owner = '' } }) => ({
+          topic,
+          ...destination,
+          record: { offset, leaderEpoch, deliverAtMs: dueMs, sizeBytes, owner },
+        }),
+      ),
     };
   },
 });

@@ -7,7 +7,12 @@ import { onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkOffset } from '../partition-validation.ts';
-import { handleScheduleItems, changeScheduledRecord, requesterOf } from './schedule-requests.ts';
+import {
+  handleScheduleItems,
+  changeScheduledRecord,
+  requestedLeaderEpoch,
+  requesterOf,
+} from './schedule-requests.ts';
 
 export const rescheduleRecords = defineRequest({
   name: 'RescheduleRecords',
@@ -27,7 +32,14 @@ export const rescheduleRecords = defineRequest({
         if (isFailure(offset)) return offset;
         if (isFailure(dueMs)) return dueMs;
         const requester = requesterOf(context, caller, topic);
-        return changeScheduledRecord(context, 'reschedule', { destination, offset, dueMs, requester });
+        const leaderEpoch = requestedLeaderEpoch(wire);
+        return changeScheduledRecord(context, 'reschedule', {
+          destination,
+          offset,
+          leaderEpoch,
+          dueMs,
+          requester,
+        });
       },
       { result: 'NOT_FOUND' },
     );

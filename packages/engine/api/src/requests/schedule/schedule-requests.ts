@@ -95,6 +95,13 @@ export const requesterOf = (
   mayDelete: authorizer.allows(caller, 'delete', 'topic', topic),
 });
 
+/** A receipt that lacks the leader epoch has -1 instead. */
+export const requestedLeaderEpoch = ({
+  leaderEpoch = -1,
+}: {
+  readonly leaderEpoch?: number;
+}): number | undefined => (leaderEpoch < 0 ? undefined : leaderEpoch);
+
 /** Changes a waiting record. */
 export async function changeScheduledRecord(
   context: BrokerContext,
@@ -116,6 +123,7 @@ export async function changeScheduledRecord(
   if (error !== undefined) return error;
   const response = await send();
   if (isFailure(response) || !MISSING.includes(response.result)) return response;
+  if (partition.log.isReplaced(request.offset, request.leaderEpoch)) return { result: 'NOT_FOUND' };
   return deliveryOutcome(partition.log, request.offset);
 }
 

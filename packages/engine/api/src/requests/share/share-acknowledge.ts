@@ -220,6 +220,7 @@ function acknowledgementsOf(
       lockMs: lockDurationMs || undefined,
       hasSucceeded: wire.hasSucceeded,
       deliveryCount: deliveryCount || undefined,
+      recordEpoch: wire.recordEpoch,
       reason: reason || undefined,
       worker,
       transaction,

@@ -18,6 +18,8 @@ export const prepareTxn = defineRequest({
       type: 'prepareTransaction',
       ...producerOf(request),
     });
-    return response.ok ? {} : { error: failureDetail(response) };
+    return response.ok
+      ? { preparedTimestampMs: response.preparedTimestampMs }
+      : { error: failureDetail(response) };
   },
 });
