@@ -18,7 +18,7 @@ export interface BackupOptions extends RestoreContext {
   readonly cipher: Cipher | undefined;
   /** The current time between two backups. */
   readonly intervalMs: () => number;
-  readonly replicas: Pick<ReplicaManager, 'findPartition' | 'floors' | 'followLeaderships'>;
+  readonly replicas: Pick<ReplicaManager, 'findPartition' | 'floors' | 'followLeaderships' | 'useRestorer'>;
   readonly remoteLogs: Pick<RemoteLogManager, 'downloadQuota' | 'uploadBelow' | 'uploadQuota'>;
   readonly transactions: Pick<TransactionCoordinator, 'list'>;
   readonly scheduleForwarder: Pick<ScheduleForwarder, 'neededFrom'>;

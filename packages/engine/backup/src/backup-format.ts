@@ -15,7 +15,7 @@ import {
   type FieldCodec,
   type FieldsOf,
 } from '@tidemark/codec';
-import { imageEntriesCodec, internalBatchCodec } from '@tidemark/controller';
+import { imageEntriesCodec, internalBatchCodec, logCopyCodec, textMap } from '@tidemark/controller';
 import {
   OFFSETS_TOPIC,
   SCHEDULES_TOPIC,
@@ -62,6 +62,8 @@ const storedPartitionCodec = struct({
   ...partitionCutFields,
   /** The bucket had all records below the high watermark. */
   isUploaded: flag,
+  /** The records below the high watermark, unless the topic is tiered or excluded. */
+  copy: optional(logCopyCodec),
   /**
    * Set if this entry was taken over from an earlier backup, because the partition `by` was offline. `takenMs` is the moment of
    * that backup, or -1 if no backup has had the partition.
@@ -108,6 +110,8 @@ export const backupManifestCodec = struct({
   /** The entries of their credentials, as an encrypted object. Undefined if the cluster had no secret. */
   credentials: optional(byteString),
   partitions: listOf(storedPartitionCodec),
+  /** The topics that are neither tiered nor excluded, with the values of `BackupScope.retention`. */
+  copiedTopics: listOf(struct({ topicId: uuid<TopicId>(), retention: textMap })),
   /** The producers with transactions that the backup lacks, because they are held back. */
   heldProducers: listOf(producerLinkCodec),
   /** In the order of their records. The names are relative to the prefix. */

@@ -13,8 +13,11 @@ import {
 import type { BackupContext, BackupOptions } from './backup-context.ts';
 import { describeParts, isUnhealthy, partText, type BackupStatus } from './check/backup-status.ts';
 import { BackupVerifier, type BackupVerification, type VerifyRequest } from './check/verify-backup.ts';
+import { LogCopies } from './copy/log-copies.ts';
+import { Transfers } from './copy/transfers.ts';
 import { AwaitedRestore } from './restore/awaited-restore.ts';
-import { isAfterBackup, restoreCluster } from './restore/cluster-restore.ts';
+import { isAfterBackup, restoreCluster, type RestoreWriters } from './restore/cluster-restore.ts';
+import { LogRestores } from './restore/log-restores.ts';
 import type { ClusterRestoreReport, ClusterRestoreRequest } from './restore/restore-types.ts';
 import { StateWriter } from './restore/state-writer.ts';
 import { backupId } from './restore/stored-backups.ts';
@@ -39,7 +42,7 @@ export class BackupManager {
   readonly awaitedRestore: AwaitedRestore;
   readonly #context: BackupContext;
   readonly #sources: BackupSources;
-  readonly #writer: StateWriter;
+  readonly #writers: RestoreWriters;
   readonly #restores: RepeatedRequests<ClusterRestoreReport>;
   readonly #creations: RepeatedRequests<BackupStatus>;
   readonly #verifications: RepeatedRequests<BackupVerification>;
@@ -56,16 +59,20 @@ export class BackupManager {
     const { clock, replicas, onError, onFatal } = context;
     const states = new StateReader(context);
     const retention = new BackupRetention(context);
+    const transfers = new Transfers();
+    const copies = new LogCopies(context, transfers);
     const cuts = new ClusterCuts(context, (partition, previousMs) => {
       states.hold(partition);
+      copies.hold(partition);
       retention.hold(partition, previousMs);
     });
     replicas.floors.add(states);
     replicas.floors.add(retention);
     replicas.followLeaderships(cuts);
-    this.#sources = { cuts, states, uploads: new CutUploads(context) };
+    this.#sources = { copies, cuts, states, uploads: new CutUploads(context) };
     this.awaitedRestore = new AwaitedRestore(context);
-    this.#writer = new StateWriter(context);
+    this.#writers = { states: new StateWriter(context), logs: new LogRestores(context, transfers) };
+    replicas.useRestorer(this.#writers.logs);
     this.#restores = new RepeatedRequests(clock, 'restores');
     this.#creations = new RepeatedRequests(clock, 'backups');
     this.#verifications = new RepeatedRequests(clock, 'verifications');
@@ -101,7 +108,7 @@ export class BackupManager {
   ): Promise<ClusterRestoreReport | Failure | undefined> {
     if (!isClusterFolder(request.sourceCluster)) return BAD_SOURCE;
     return this.#restores.run(id, waitMs, () =>
-      restoreCluster(this.#context, this.#writer, request).catch(toFailure),
+      restoreCluster(this.#context, this.#writers, request).catch(toFailure),
     );
   }
 
@@ -148,7 +155,7 @@ export class BackupManager {
 
   /** What the running backup waits for, or why the last attempt has failed. */
   get delay(): string | undefined {
-    return this.#sources.uploads.delay ?? this.#schedule.error?.message;
+    return this.#sources.uploads.delay ?? this.#sources.copies.delay ?? this.#schedule.error?.message;
   }
 
   /** Only on the broker that takes the backups. The age is that of the oldest part. */

@@ -14,7 +14,7 @@ import type { AppendBatch, AppendOptions, AppendResult } from './append/appender
 import { LogWriter } from './append/log-writer.ts';
 import { firstDirtyOffsetOf, type CleanableRange } from './compaction/cleanable-range.ts';
 import type { CleaningReport } from './compaction/log-compaction.ts';
-import { firstCompactionGap, PurgeTracker } from './compaction/purge-tracker.ts';
+import { firstCompactionGap, mayBeCleaned, PurgeTracker } from './compaction/purge-tracker.ts';
 import { storageError } from './disk/disk-failure.ts';
 import { LogCleanup } from './log-cleanup.ts';
 import type { LogConfig } from './log-config.ts';
@@ -344,6 +344,25 @@ export class PartitionLog {
   /** The end of the part that the cleaner of this log has compacted. The log start offset if there is none, or if that is unknown. */
   get firstDirtyOffset(): Offset {
     return firstDirtyOffsetOf(this.#context, this.#state) as Offset;
+  }
+
+  /** Whether records may have been removed from the middle of the log. */
+  get mayBeCleaned(): boolean {
+    return mayBeCleaned(this.#context, this.#state);
+  }
+
+  /** Rises whenever segments are rewritten or truncated. It is 0 when the log is opened. */
+  get version(): number {
+    return this.#state.truncations;
+  }
+
+  /** The latest `version` with which a segment with offsets in [`from`, `upTo`) was rewritten; 0 if none was. */
+  lastRewrite(from: number, upTo: number): number {
+    const { segments } = this.#state;
+    const touched = segments
+      .all()
+      .slice(Math.max(0, segments.floorIndex(from)), segments.floorIndex(upTo - 1) + 1);
+    return touched.reduce((latest, { rewriteVersion }) => Math.max(latest, rewriteVersion), 0);
   }
 
   /** Compaction has removed no tombstone and no transaction marker at or above this offset. A gap below it may have contained one. */

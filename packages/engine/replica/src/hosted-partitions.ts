@@ -29,7 +29,7 @@ import {
   type PartitionLog,
 } from '@tidemark/log';
 import type { Codecs } from '@tidemark/record';
-import { type LeadershipListener, Partition } from './partition.ts';
+import { type LeadershipListener, type LogRestorer, Partition } from './partition.ts';
 import type { LeadingReplica } from './replication/leading-replica.ts';
 import type { ReplicaContext } from './replication/replica-context.ts';
 import type { PartitionAddress } from './requests.ts';
@@ -67,6 +67,7 @@ export interface HostedPartitionsOptions {
   readonly context: ReplicaContext;
   readonly leaderships: LeadershipListener;
   readonly codecs: Codecs;
+  readonly restorer: () => LogRestorer;
   readonly logManager: LogManager;
   readonly image: MetadataImage;
   /** The settings of a topic under the given image. */
@@ -261,10 +262,15 @@ export class HostedPartitions {
       this.#topics.get(topic.id) === topic &&
       topic.partitions.get(image.partition) === opening;
     if (!isWanted()) return;
-    const { logManager, context, codecs, leaderships } = this.#options;
+    const { logManager, context, codecs, leaderships, restorer } = this.#options;
     const name = partitionName(topic.name, image.partition);
     const log = await this.#openOrReplace(topic, image.partition);
-    await log.inheritProducers(this.#options.formerProducersEnd(topic.name));
+    // The producers of a lost cluster continue their sequences, like those of a deleted topic.
+    const isRestored =
+      this.#image.restoredPartition(topic.id, image.partition)?.copy?.isSingleTopic === false;
+    await log.inheritProducers(
+      isRestored ? this.#image.nextProducerId : this.#options.formerProducersEnd(topic.name),
+    );
     if (!isWanted()) return;
     const { settings } = topic;
     // The settings may have changed while the log was being opened.
@@ -274,6 +280,7 @@ export class HostedPartitions {
     const partition = new Partition({
       context,
       leaderships,
+      restorer,
       codecs,
       topic,
       log,

@@ -67,3 +67,4 @@ export type { UnifiedLog } from './unified-log.ts';
 export { applyLocalRetention } from './local-retention.ts';
 export type { RequestedRecordId } from './produce/pending-append.ts';
 export type { RecordIdIndexes } from './produce/preparations/check-record-ids.ts';
+export { isRolledBack } from './restored-tail.ts';

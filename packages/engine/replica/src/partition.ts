@@ -12,7 +12,7 @@
 // and reduces data loss with acks=1.
 
 import { isThrottledReplica, NO_LIMIT } from '@tidemark/config';
-import type { PartitionImage } from '@tidemark/controller';
+import { restoredEndOffset, type PartitionImage, type RestoredCopy } from '@tidemark/controller';
 import {
   failure,
   invariant,
@@ -52,7 +52,14 @@ export interface LeadershipListener {
   scheduled?(partition: Partition, range: AppendedRange, count: number): void;
 }
 
+/** Brings the records of a restored partition back from a backup. `@tidemark/backup` implements it. */
+export interface LogRestorer {
+  /** Appends to the local log while `isWanted` returns true. Calls `done` at the end, or some time after a failure. */
+  download(partition: Partition, copy: RestoredCopy, isWanted: () => boolean, done: () => void): void;
+}
+
 export interface PartitionOptions {
+  readonly restorer: () => LogRestorer;
   readonly context: ReplicaContext;
   readonly leaderships: LeadershipListener;
   readonly codecs: Codecs;
@@ -91,6 +98,7 @@ export class Partition implements WatchablePartition {
   readonly #context: ReplicaContext;
   readonly #leaderships: LeadershipListener;
   readonly #codecs: Codecs;
+  readonly #restorer: () => LogRestorer;
   readonly #waiters = new CommitWaiters();
   readonly #watchers = new Set<PartitionWatcher>();
   #image: PartitionImage;
@@ -109,6 +117,7 @@ export class Partition implements WatchablePartition {
     this.#context = context;
     this.#leaderships = options.leaderships;
     this.#codecs = options.codecs;
+    this.#restorer = options.restorer;
     this.topic = topic.name;
     this.topicId = topic.id;
     this.index = image.partition;
@@ -483,6 +492,11 @@ export class Partition implements WatchablePartition {
       return;
     }
     const { localLog: log, topicId, index } = this;
+    const copy = this.#context.image().restoredPartition(topicId, index)?.copy;
+    if (leader === self && copy !== undefined && log.nextOffset < restoredEndOffset(copy)) {
+      this.#download(copy);
+      return;
+    }
     const shared = { context: this.#context, topicId, index, log, highWatermark: this.#boundHighWatermark() };
     if (leader === self) {
       const role = new LeadingReplica({
@@ -522,6 +536,15 @@ export class Partition implements WatchablePartition {
       this.#role = role;
       role.begin();
     }
+  }
+
+  /** Completes the log from the backup, and then begins the role. Until then, the partition serves no requests. */
+  #download(copy: RestoredCopy): void {
+    const { leaderEpoch } = this.#image;
+    const isWanted = (): boolean => this.isToLead && this.#image.leaderEpoch === leaderEpoch;
+    this.#restorer().download(this, copy, isWanted, () => {
+      if (isWanted()) this.#change();
+    });
   }
 
   /** Replaces the local log with an empty one that continues the remote log, and then begins the role. */

@@ -30,7 +30,7 @@ import { IsolationMonitor } from './isolation-monitor.ts';
 import { applyLocalRetention } from './local-retention.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
 import { deleteRecords, endOfEpoch, listOffset } from './partition-queries.ts';
-import type { Partition, LeadershipListener } from './partition.ts';
+import type { Partition, LeadershipListener, LogRestorer } from './partition.ts';
 import { waitForCommit } from './produce/acknowledgement.ts';
 import { FirstSequenceValidator } from './produce/first-sequence-validator.ts';
 import { appendInternal } from './produce/internal-append.ts';
@@ -97,6 +97,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #isolation = new IsolationMonitor(() => this.#options.isIsolated());
   #unfollow: () => void = () => undefined;
   #remoteTier: RemoteTier | undefined;
+  #restorer: LogRestorer | undefined;
   #isClosed = false;
   /** Reserved by the network layer when it reads produce requests, before passing them to `produce`. */
   readonly requestBudget: ByteBudget;
@@ -166,6 +167,7 @@ export class ReplicaManager implements TransactionPartitions {
     this.#hosted = new HostedPartitions({
       context,
       leaderships: this.#leaderships,
+      restorer: () => this.#restorer!,
       codecs: options.codecs,
       logManager: options.logManager,
       image: options.metadata.image,
@@ -299,6 +301,11 @@ export class ReplicaManager implements TransactionPartitions {
   /** Call this before a tiered partition is opened. */
   useRemoteTier(tier: RemoteTier): void {
     this.#remoteTier = tier;
+  }
+
+  /** Call this before a restored partition is opened. */
+  useRestorer(restorer: LogRestorer): void {
+    this.#restorer = restorer;
   }
 
   appendMarker(

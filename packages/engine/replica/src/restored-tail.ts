@@ -33,7 +33,9 @@ export function withoutRolledBack<R extends ReadBatches>(
   return { ...read, parts, sizeBytes: totalByteLength(parts) };
 }
 
-function isRolledBack(batch: Uint8Array, tail: RestoredTail, codecs: Codecs): boolean {
+type Rollback = Pick<RestoredTail, 'cutOffset' | 'endOffset' | 'isProgress' | 'undecided'>;
+
+export function isRolledBack(batch: Uint8Array, tail: Rollback, codecs: Codecs): boolean {
   const header = readBatchHeader(batch);
   const { baseOffset, producerId } = header;
   if (baseOffset >= tail.endOffset || batchEndTxnMarker(batch) !== undefined) return false;
@@ -50,6 +52,6 @@ function isRolledBack(batch: Uint8Array, tail: RestoredTail, codecs: Codecs): bo
 }
 
 /** Whether the transaction with a record at `offset` was not committed at the moment of the backup. */
-const isUndecided = ({ cutOffset, undecided }: RestoredTail, producerId: number, offset: number): boolean =>
+const isUndecided = ({ cutOffset, undecided }: Rollback, producerId: number, offset: number): boolean =>
   offset >= cutOffset ||
   undecided.some((each) => each.producerId === producerId && each.firstOffset <= offset);

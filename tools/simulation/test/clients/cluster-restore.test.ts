@@ -106,7 +106,7 @@ describe('a restored cluster', () => {
 
   it('continues the offsets of a topic whose records were not in the bucket, and names it', async () => {
     const lost = await BackedUpCluster.run(async (cluster) => {
-      await cluster.createTopics(['clicks'], { 'max.message.bytes': '4096' });
+      await cluster.createTopics(['clicks'], { 'backup.enable': 'false' });
       await send(cluster, 'clicks', 'a', 'b');
       await cluster.admin.groups.alterOffsets('stats', [{ topic: 'clicks', partition: 0, offset: 2 }]);
       await cluster.backUp();
@@ -213,9 +213,10 @@ describe('a restored cluster @extended', () => {
     });
   });
 
-  it('has the options and the cron jobs of a queue that was not tiered, and no parent that waits for ever', async () => {
+  it('has the options and the cron jobs of a queue that was excluded, and no parent that waits for ever', async () => {
     const lost = await BackedUpCluster.run(async (cluster) => {
       await cluster.admin.queues.create('uploads', { partitions: 1, attempts: 7 });
+      await cluster.fixture.configureTopic('uploads', { 'backup.enable': 'false' });
       const uploads = cluster.tidemark.queue('uploads');
       await uploads.add('lost');
       await uploads.add('delayed', { id: 'delayed', delay: '1h' });
@@ -243,12 +244,13 @@ describe('a restored cluster @extended', () => {
     });
   });
 
-  it('makes a parent dead whose children were in a queue that was not tiered', async () => {
+  it('makes a parent dead whose children were in a queue that was excluded', async () => {
     const add = ({ tidemark }: BackedUpCluster, id: string) =>
       tidemark.addFlow({ queue: 'uploads', id, children: [{ queue: 'resize', data: id }] });
     const lost = await BackedUpCluster.run(async (cluster) => {
       await cluster.createQueue('uploads');
       await cluster.admin.queues.create('resize', { partitions: 1 });
+      await cluster.fixture.configureTopic('resize', { 'backup.enable': 'false' });
       await add(cluster, 'old');
       await cluster.backUp();
     });

@@ -113,7 +113,7 @@ export function clusterSections(
       ? lines(['Records after LAST-UPLOAD are lost, and NOT-UPLOADED does not count them.'])
       : '',
     missing &&
-      `Not in the bucket, because they were not tiered. They start empty, and continue their offsets:\n${missing}`,
+      `Not in the bucket, because backup.enable was false. They start empty, and continue their offsets:\n${missing}`,
     namesText('Deleted before the backup, so their objects are not restored: ', report.deletedTopics, wide),
     shortened(warnings, wide, lines),
     shortened(damage, wide, lines),

@@ -1,4 +1,4 @@
-// One restore of a whole cluster: check the backup, restore the metadata in one step, fill the internal topics, and start the coordinators.
+// One restore of a whole cluster: check the backup, restore the metadata in one step, fill the logs, and start the coordinators.
 // Contract: nothing is changed before all checks have passed. After that, the same request continues an interrupted restore.
 
 import { MalformedRecord } from '@tidemark/codec';
@@ -21,6 +21,7 @@ import {
 } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import { STATE_TOPICS, type BackupManifest } from '../backup-format.ts';
+import type { LogRestores } from './log-restores.ts';
 import type { BackupContents, ClusterRestoreReport, ClusterRestoreRequest } from './restore-types.ts';
 import { RestoredStates } from './restored-states.ts';
 import { TopicPlanner, type TopicPlan } from './restored-topics.ts';
@@ -30,10 +31,15 @@ import { backupId, chooseBackup, readBackup, type StoredBackup } from './stored-
 const CONCURRENT_TOPICS = 8;
 const MAX_NAMES = 20;
 
+export interface RestoreWriters {
+  readonly states: StateWriter;
+  readonly logs: LogRestores;
+}
+
 /** Rejects with ObjectStoreError or TidemarkError. */
 export async function restoreCluster(
   context: BackupContext,
-  writer: StateWriter,
+  writers: RestoreWriters,
   request: ClusterRestoreRequest,
 ): Promise<ClusterRestoreReport> {
   const {
@@ -60,11 +66,11 @@ export async function restoreCluster(
         'RESOURCE_NOT_FOUND',
         `${earlier.prefix} was deleted before its restore was finished. Start again with empty disks.`,
       );
-    if (!request.validateOnly) await restoreStates(context, writer, backup);
+    const losses = request.validateOnly ? [] : await restoreRecords(context, writers, backup, request);
     return {
       ...report,
       result: 'restored',
-      warnings: ['An earlier command had begun this restore, and its options apply.'],
+      warnings: ['An earlier command had begun this restore, and its options apply.', ...losses],
     };
   }
 
@@ -113,8 +119,8 @@ export async function restoreCluster(
     topics: plans.map(({ topic }) => topic),
     validateOnly,
   });
-  if (!validateOnly) await restoreStates(context, writer, backup);
-  return { ...report, result: 'restored' };
+  const losses = validateOnly ? [] : await restoreRecords(context, writers, backup, request);
+  return { ...report, result: 'restored', warnings: [...report.warnings, ...losses] };
 }
 
 /** False in case of doubt, because the transactions of such a topic are rolled back. Rejects with ObjectStoreError or TidemarkError. */
@@ -162,15 +168,22 @@ async function planTopics(planner: TopicPlanner, source: MetadataImage): Promise
   return plans;
 }
 
-async function restoreStates(
+/** Resolves with warnings about records that were given up. */
+async function restoreRecords(
   context: BackupContext,
-  writer: StateWriter,
+  writers: RestoreWriters,
   backup: StoredBackup,
-): Promise<void> {
+  { allowIncomplete }: ClusterRestoreRequest,
+): Promise<readonly string[]> {
   const source = orThrow(imageFromEntries(backup.manifest.entries));
   const states = new RestoredStates(backup, source, context.clock.wallMs());
-  for await (const batch of states.batches(context.scanner.store)) await writer.write(batch);
+  for await (const batch of states.batches(context.scanner.store)) await writers.states.write(batch);
+  const losses = await writers.logs.finish(
+    [...source.topics()].map(({ id }) => id),
+    allowIncomplete,
+  );
   await submit(context, { type: 'finishRestore' });
+  return losses;
 }
 
 async function submit({ metadata }: BackupContext, command: ControllerCommand): Promise<void> {

@@ -85,7 +85,12 @@ export class RestoredStates {
   #hasEventLog(topicId: TopicId): boolean {
     const jobs = this.#source.topicById(topicId);
     const events = jobs && this.#source.topicByName(jobEventsTopicName(jobs.name));
-    return events !== undefined && this.#source.remoteTopic(events.id) !== undefined;
+    if (events === undefined) return false;
+    const { copiedTopics } = this.#backup.manifest;
+    return (
+      this.#source.remoteTopic(events.id) !== undefined ||
+      copiedTopics.some((each) => each.topicId === events.id)
+    );
   }
 }
 

@@ -20,7 +20,7 @@ import {
   type RestoredTopic,
   type TopicImage,
 } from '@tidemark/controller';
-import { hostCount, isInternalTopic, partitionName, TidemarkError } from '@tidemark/core';
+import { hostCount, isInternalTopic, partitionName, TidemarkError, type TopicId } from '@tidemark/core';
 import {
   finishUploads,
   generationId,
@@ -34,6 +34,7 @@ import {
 import type { BackupContext } from '../backup-context.ts';
 import { EMPTY_CUT, type BackupManifest, type StoredPartition } from '../backup-format.ts';
 import type { BackedUpTopicReport, ClusterRestoreRequest } from './restore-types.ts';
+import { planCopy } from './restored-copies.ts';
 
 export interface TopicPlan {
   readonly topic: RestoredTopic;
@@ -44,7 +45,8 @@ export interface TopicPlan {
 }
 
 type PartitionPlan = RestoredTopic['partitions'][number];
-type Cut = Omit<StoredPartition, 'leaderEpoch' | 'partition' | 'topicId'>;
+type Retention = ReadonlyMap<string, string>;
+type Cut = Omit<StoredPartition, 'partition' | 'topicId'>;
 
 export class TopicPlanner {
   /** The number of hosts that can have replicas. */
@@ -54,6 +56,8 @@ export class TopicPlanner {
   readonly #manifest: BackupManifest;
   readonly #source: MetadataImage;
   readonly #cuts: ReadonlyMap<string, Cut>;
+  /** The retention settings of each copied topic. */
+  readonly #copied: ReadonlyMap<TopicId, Retention>;
 
   /** `source` is the image of the backup. */
   constructor(
@@ -68,6 +72,7 @@ export class TopicPlanner {
     this.#request = request;
     this.#manifest = manifest;
     this.#source = source;
+    this.#copied = new Map(manifest.copiedTopics.map(({ topicId, retention }) => [topicId, retention]));
     this.#cuts = new Map(
       manifest.partitions.map((each) => [partitionName(each.topicId, each.partition), each]),
     );
@@ -77,6 +82,7 @@ export class TopicPlanner {
   async plan(topic: TopicImage): Promise<TopicPlan> {
     const remote = this.#source.remoteTopic(topic.id);
     if (remote !== undefined) return this.#planTiered(topic, remote);
+    if (this.#copied.has(topic.id)) return this.#planCopied(topic);
     // The records of an internal topic are written again, from offset 0 on.
     const cuts = topic.partitions.map(({ partition }) =>
       isInternalTopic(topic.name) ? EMPTY_CUT : this.#cutOf(topic, partition),
@@ -94,11 +100,37 @@ export class TopicPlanner {
     };
   }
 
+  async #planCopied(topic: TopicImage): Promise<TopicPlan> {
+    const { scanner } = this.#context;
+    const { configs } = this.#settings(topic, this.#copied.get(topic.id));
+    const planned = await scanner.mapPartitions(
+      topic.partitions.map(({ partition }) => partition),
+      (partition) =>
+        planCopy(scanner.store, this.#manifest, { ...this.#cutOf(topic, partition), partition }, false),
+    );
+    const partitions = planned.map(({ copy }, partition) => ({
+      restored: copy && {
+        minEndOffset: 0,
+        tails: [],
+        internalBatches: this.#internalBatches(topic, partition),
+        copy,
+      },
+    }));
+    const reports = planned.map(({ report }) => report);
+    const lostOffsets = sum(reports.map(({ unreadableOffsets }) => unreadableOffsets));
+    return {
+      topic: { ...this.#placed(topic), configs, partitions },
+      report: { ...this.#named(topic), hasRecords: true, lostOffsets, partitions: reports },
+      warnings: [],
+      hasLaterCommits: false,
+    };
+  }
+
   async #planTiered(topic: TopicImage, remote: RemoteTopic): Promise<TopicPlan> {
     const { clock, scanner } = this.#context;
     const { takenMs } = this.#manifest;
     const { generation, others } = await this.#generations(remote);
-    const { configs, retentionMs } = this.#settings(topic, generation);
+    const { configs, retentionMs } = this.#settings(topic, generation?.topic.retention);
     const count = Math.max(topic.partitions.length, generation?.partitionCount ?? 0);
     const inspected = await scanner.mapPartitions(
       Array.from({ length: count }, (_, partition) => partition),
@@ -187,15 +219,19 @@ export class TopicPlanner {
       ...(earlier?.tails ?? []),
       this.#tailOf(topic, cut, state.endOffset, scheduledEndOffset),
     ].filter(({ fromOffset, endOffset }) => Math.max(fromOffset, state.startOffset) < endOffset);
-    const internalBatches = [
-      ...(earlier?.internalBatches ?? []).filter(
-        ({ producerId }) => !cut.internalBatches.some((each) => each.producerId === producerId),
-      ),
-      ...cut.internalBatches,
-    ];
+    const internalBatches = this.#internalBatches(topic, report.partition);
     const restored =
       tails.length + internalBatches.length === 0 ? undefined : { minEndOffset: 0, tails, internalBatches };
     return { plan: { remoteLog: state, restored }, report, lostOffsets: 0 };
+  }
+
+  #internalBatches(topic: TopicImage, partition: number): Cut['internalBatches'] {
+    const latest = this.#cutOf(topic, partition).internalBatches;
+    const earlier = this.#source.restoredPartition(topic.id, partition)?.internalBatches ?? [];
+    return [
+      ...earlier.filter(({ producerId }) => !latest.some((each) => each.producerId === producerId)),
+      ...latest,
+    ];
   }
 
   #tailOf({ name }: TopicImage, cut: Cut, endOffset: number, scheduledEndOffset: number): RestoredTail {
@@ -214,16 +250,18 @@ export class TopicPlanner {
   /** The defaults of this cluster must not delete what the source would have kept. */
   #settings(
     topic: TopicImage,
-    generation: Generation | undefined,
+    retention: Retention | undefined,
   ): { readonly configs: ReadonlyMap<string, string>; readonly retentionMs: number } {
     const { config, metadata } = this.#context;
     const clusterWide = new Map([...this.#source.brokerConfigs(''), ...metadata.image.brokerConfigs('')]);
     const defaults = brokerConfigWith(config, clusterWide, new Map());
     const configs = lastingConfigs(topic);
     const inherited = topicConfigOf(defaults, configs);
-    if (inherited.get('cleanup.policy').includes('compact')) configs.set('cleanup.policy', 'delete');
+    const policy = retention?.get('cleanup.policy') ?? 'delete';
+    if (inherited.get('cleanup.policy').some((each) => !policy.split(',').includes(each)))
+      configs.set('cleanup.policy', policy);
     for (const name of ['retention.ms', 'retention.bytes'] as const) {
-      const former = generation?.topic.retention.get(name);
+      const former = retention?.get(name);
       if (former !== undefined && inherited.get(name) < (former === '-1' ? NO_LIMIT : Number(former)))
         configs.set(name, former);
     }
@@ -233,7 +271,16 @@ export class TopicPlanner {
     const problems = checkTopicOverrides(configs);
     if (problems.length > 0) throw new TidemarkError('INVALID_CONFIG', describeProblems(problems));
     const applied = topicConfigOf(defaults, configs);
-    if (!applied.get(REMOTE_STORAGE_CONFIG) || applied.get('cleanup.policy').includes('compact'))
+    const isTiered = !this.#copied.has(topic.id);
+    if (!isTiered && applied.get(REMOTE_STORAGE_CONFIG))
+      throw new TidemarkError(
+        'INVALID_CONFIG',
+        `A restore cannot switch on tiered storage for ${topic.name}. Use "tidemark topic alter" afterwards.`,
+      );
+    if (
+      isTiered &&
+      (!applied.get(REMOTE_STORAGE_CONFIG) || applied.get('cleanup.policy').includes('compact'))
+    )
       throw new TidemarkError(
         'INVALID_CONFIG',
         `A restore cannot switch off tiered storage or compact ${topic.name}. Leave out that setting.`,
@@ -245,10 +292,18 @@ export class TopicPlanner {
     return this.#cuts.get(partitionName(id, partition)) ?? EMPTY_CUT;
   }
 
-  #placed({ id, partitions }: TopicImage): Pick<RestoredTopic, 'replicationFactor' | 'topicId'> {
+  #placed({
+    id,
+    name,
+    partitions,
+  }: TopicImage): Pick<RestoredTopic, 'hasNewId' | 'replicationFactor' | 'topicId'> {
     const replicationFactor =
       this.#request.replicationFactor || Math.min(originalReplicas(partitions[0]!).length, this.hosts);
-    return { topicId: id, replicationFactor };
+    const owner = this.#source.queueOwning(name);
+    const jobs = owner?.role === 'job-events' ? this.#source.topicByName(owner.queue.name) : undefined;
+    const hasNewId =
+      jobs !== undefined && this.#source.remoteTopic(jobs.id) === undefined && !this.#copied.has(jobs.id);
+    return { topicId: id, replicationFactor, hasNewId };
   }
 
   #named({ name }: TopicImage): Pick<BackedUpTopicReport, 'queue' | 'topic'> {

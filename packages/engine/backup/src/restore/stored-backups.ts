@@ -11,6 +11,7 @@ import {
   type BackupManifest,
   type StateChunk,
 } from '../backup-format.ts';
+import { LOGS_FOLDER_NAME } from '../copy/copy-format.ts';
 
 export interface StoredBackup {
   readonly prefix: string;
@@ -22,6 +23,10 @@ const MAX_OBJECT_BYTES = 128 * 1024 * 1024;
 
 /** The last folder of the prefix, by which operators select a backup. */
 export const backupId = (prefix: string): string => prefix.split('/').at(-2)!;
+
+/** The backups of a history, complete or not, oldest first. */
+export const listBackupIds = async (store: ObjectStore, history: string): Promise<readonly string[]> =>
+  (await listFolderNames(store, history)).filter((name) => name !== LOGS_FOLDER_NAME);
 
 /** The backup with this ID, or without one the only latest backup of `cluster`. Undefined if the bucket has none. */
 export async function chooseBackup(
@@ -59,7 +64,7 @@ async function latestBackup(
   history: string,
   id: string,
 ): Promise<StoredBackup | undefined> {
-  const names = (await listFolderNames(store, history)).filter((name) => id === '' || name === id).reverse();
+  const names = (await listBackupIds(store, history)).filter((name) => id === '' || name === id).reverse();
   for (const name of names) {
     const backup = await readBackup(store, `${history}${name}/`);
     if (backup !== undefined) return backup;
@@ -76,6 +81,13 @@ export async function readBackup(store: ObjectStore, prefix: string): Promise<St
     manifest: await readObject(store, backupManifestCodec, prefix, { name: MANIFEST_NAME, sizeBytes }),
   };
 }
+
+/** Also undefined if the manifest is damaged. */
+export const readIntactBackup = (store: ObjectStore, prefix: string): Promise<StoredBackup | undefined> =>
+  readBackup(store, prefix).catch((cause: unknown) => {
+    if (cause instanceof TidemarkError) return undefined;
+    throw cause;
+  });
 
 /** Keeps one object in memory. */
 export async function* stateChunks(
@@ -104,7 +116,7 @@ async function readObject<T>(
     return decodeObject(codec, new Uint8Array(buffer, byteOffset, sizeBytes));
   } catch (cause) {
     if (!(cause instanceof MalformedRecord) && !isNotFound(cause)) throw cause;
-    const older = (await listFolderNames(store, historyOf(prefix)))
+    const older = (await listBackupIds(store, historyOf(prefix)))
       .filter((each) => each < backupId(prefix))
       .at(-1);
     const remedy =

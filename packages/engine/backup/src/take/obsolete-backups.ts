@@ -6,6 +6,7 @@ import { TidemarkError } from '@tidemark/core';
 import { CONTROLLER_TIMEOUT_MS, deleteObjects, listSizes, orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import { MANIFEST_NAME } from '../backup-format.ts';
+import { deleteAbandonedCopies } from '../copy/abandoned-copies.ts';
 
 /** The one before the latest helps if that is damaged. */
 const KEPT_BACKUPS = 2;
@@ -54,5 +55,6 @@ export class ObsoleteBackups {
       orThrow(await metadata.submit({ type: 'forgetBackup', prefix }, CONTROLLER_TIMEOUT_MS));
     }
     await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
+    await deleteAbandonedCopies(this.#context);
   }
 }

@@ -1,12 +1,13 @@
-// Takes one backup: a cut, the internal topics below it, the uploads of the tiered ones, and then the manifest.
+// Takes one backup: a cut, the internal topics below it, the records of the other topics, and then the manifest.
 // Contract: a backup that has its manifest is complete. The controller knows the prefix before it has an object.
 
 import { backedUpImage, historyOf, imageEntriesCodec } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
-import { CONTROLLER_TIMEOUT_MS, encodeObject, listFolderNames, orThrow } from '@tidemark/tiering';
+import { CONTROLLER_TIMEOUT_MS, encodeObject, orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import { backupManifestCodec, MANIFEST_NAME, type BackupManifest } from '../backup-format.ts';
-import type { StoredBackup } from '../restore/stored-backups.ts';
+import type { LogCopies } from '../copy/log-copies.ts';
+import { listBackupIds, type StoredBackup } from '../restore/stored-backups.ts';
 import { planBackup } from './backup-plan.ts';
 import type { ClusterCut, ClusterCuts } from './cluster-cut.ts';
 import type { CutUploads } from './cut-uploads.ts';
@@ -14,6 +15,7 @@ import { storeStates } from './state-objects.ts';
 import type { StateReader } from './state-reader.ts';
 
 export interface BackupSources {
+  readonly copies: LogCopies;
   readonly cuts: ClusterCuts;
   readonly states: StateReader;
   readonly uploads: CutUploads;
@@ -25,7 +27,7 @@ const MAX_METADATA_BYTES = 48 * 1024 * 1024;
 /** Rejects with ObjectStoreError or TidemarkError. */
 export async function takeBackup(
   context: BackupContext,
-  { cuts, states, uploads }: BackupSources,
+  { copies, cuts, states, uploads }: BackupSources,
 ): Promise<StoredBackup> {
   const { metadata } = context;
   // This comes first, so that no traffic is paused during an outage of the store.
@@ -39,18 +41,24 @@ export async function takeBackup(
   const { prefix } = orThrow(
     await metadata.submit({ type: 'beginBackup', isShared, isPartial }, CONTROLLER_TIMEOUT_MS),
   );
-  const stored = await storeStates(context, states, plan, (name, bytes) =>
-    put(context, prefix + name, bytes),
-  );
+  const [stored, copied] = await Promise.all([
+    storeStates(context, states, plan, (name, bytes) => put(context, prefix + name, bytes)),
+    copies.copy(cut, prefix),
+  ]);
   const uploaded = await uploads.upload(cut);
   const manifest: BackupManifest = {
     ...definitions,
     takenMs: cut.takenMs,
     parent: cut.image.clusterRestore?.prefix ?? '',
     partitions: [
-      ...cut.partitions.map((each) => ({ ...each, isUploaded: uploaded.has(each) })),
+      ...cut.partitions.map((each) => ({
+        ...each,
+        isUploaded: uploaded.has(each),
+        copy: orThrow(copied.partitions.get(each)),
+      })),
       ...heldPartitions,
     ],
+    copiedTopics: copied.topics,
     heldProducers,
     states: stored,
   };
@@ -72,7 +80,7 @@ async function newestFolder({ metadata, scanner: { store } }: BackupContext): Pr
     return undefined;
   }
   const history = historyOf(last.prefix);
-  const name = (await listFolderNames(store, history)).at(-1);
+  const name = (await listBackupIds(store, history)).at(-1);
   return name && `${history}${name}/`;
 }
 

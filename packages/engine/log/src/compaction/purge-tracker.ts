@@ -36,24 +36,32 @@ export class PurgeTracker {
   }
 }
 
+interface NamedLog {
+  readonly config: LogConfig;
+  readonly name: string;
+}
+
+export const mayBeCleaned = (context: LogContext, { config, name }: NamedLog): boolean =>
+  isCompacted(config) || context.firstDirtyOffset(name) !== undefined;
+
 /**
  * Finds the first gap that compaction may have left in consecutive batches that were read from `offset` on. Returns an offset at or below
  * it, or Infinity if there is none.
  */
 export function firstCompactionGap(
   context: LogContext,
-  { config, name }: { readonly config: LogConfig; readonly name: string },
+  log: NamedLog,
   parts: readonly Uint8Array[],
   offset: number,
 ): number {
   // Scheduled records also leave gaps within a batch, but never an empty batch.
-  const mayBeCleaned = isCompacted(config) || context.firstDirtyOffset(name) !== undefined;
+  const hasCleanedBatches = mayBeCleaned(context, log);
   let expected = offset;
   for (const bytes of parts) {
     for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at)) {
       const baseOffset = batchBaseOffset(bytes, at);
       const endOffset = batchLastOffset(bytes, at) + 1;
-      const minRecords = mayBeCleaned ? endOffset - baseOffset : 1;
+      const minRecords = hasCleanedBatches ? endOffset - baseOffset : 1;
       if (baseOffset > expected || batchRecordCount(bytes, at) < minRecords) return expected;
       expected = endOffset;
     }

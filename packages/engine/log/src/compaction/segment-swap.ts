@@ -58,6 +58,7 @@ export async function swapInCleanedSegment(
     // Also in the same turn: a follower that begins its copy before this one can read what the purged records have ended.
     if (purgedEnd !== undefined) state.purges.purged(purgedEnd);
     state.truncations += 1;
+    cleaned.rewriteVersion = state.truncations;
     const removed: string[] = [];
     for (const segment of old) {
       const { file } = segment;

@@ -51,6 +51,8 @@ export class Segment {
   writtenMs: number;
   /** A cleaning has found records with IDs in the segment. */
   hasRecordIds = false;
+  /** The `PartitionLog.version` with which this segment has replaced others; 0 if it has not. */
+  rewriteVersion = 0;
   /** Whether there are batches without any record timestamp. Undefined if unknown, for segments written before the last start. */
   hasUntimed: boolean | undefined = false;
   /** Largest timestamp of the first batch; -1 if there is none. */

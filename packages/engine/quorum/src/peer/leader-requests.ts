@@ -65,6 +65,8 @@ export const requestKinds = {
   backupStates: 80,
   backupUploads: 81,
   restoredStates: 82,
+  backupCopies: 86,
+  restoredLogs: 87,
   healthReport: 88,
   healthPing: 89,
   jobEvents: 95,

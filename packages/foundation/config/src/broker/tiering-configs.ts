@@ -1,6 +1,6 @@
 // The broker settings of tiered storage (KIP-405), apart from those of the object store.
 
-import { int, long } from '../descriptor.ts';
+import { boolean, int, long } from '../descriptor.ts';
 import { NO_LIMIT } from '../no-limit.ts';
 
 const MIB = 1_048_576;
@@ -11,6 +11,12 @@ export const SAME_AS_TOTAL = -2;
 const localLimit = { min: SAME_AS_TOTAL, noLimit: -1, dynamic: true } as const;
 
 export const tieringSpecs = {
+  'log.backup.enable': boolean(true, {
+    own: true,
+    dynamic: true,
+    topicOverride: 'backup.enable',
+    doc: 'Whether backups include the records of a topic, if the cluster has a bucket. An excluded topic is restored empty, unless it is tiered. The dead letters and events of a queue follow the topic of its jobs.',
+  }),
   'log.local.retention.ms': long(SAME_AS_TOTAL, {
     ...localLimit,
     unit: 'ms',

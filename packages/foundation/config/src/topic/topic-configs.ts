@@ -19,6 +19,7 @@ export const MAX_RECORD_ID_WINDOW_MS = 600_000;
 
 /** Maps each topic setting to the broker setting that it overrides. */
 export const topicToBrokerConfig = {
+  'backup.enable': 'log.backup.enable',
   'cleanup.policy': 'log.cleanup.policy',
   'compression.type': 'compression.type',
   'delete.retention.ms': 'log.cleaner.delete.retention.ms',
@@ -45,6 +46,8 @@ export const topicToBrokerConfig = {
   'segment.ms': 'log.roll.ms',
   'unclean.leader.election.enable': 'unclean.leader.election.enable',
 } as const satisfies Record<string, ConfigName<BrokerSpecs>>;
+
+export const BACKUP_CONFIG = 'backup.enable';
 
 export const RETENTION_GROUPS_CONFIG = 'share.retention.groups';
 const MAX_RETENTION_GROUPS = 1_000;

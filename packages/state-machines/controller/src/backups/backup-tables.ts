@@ -1,6 +1,6 @@
 // What the cluster knows about its backups in the object store, and about the backup from which it was restored.
 
-import { flag, listOf, struct, text, type CodecValue, type FieldsOf } from '@tidemark/codec';
+import { flag, listOf, optional, struct, text, type CodecValue, type FieldsOf } from '@tidemark/codec';
 import type { PartitionIndex, TopicId } from '@tidemark/core';
 import { int64, signedVarint } from '../field-codecs.ts';
 import { ImageTable } from '../image/image-table.ts';
@@ -67,6 +67,37 @@ const restoredTailCodec = struct({
 /** The last records of a restored partition, which can be newer than the backup. See `restored-tail.ts` in `replica`. */
 export type RestoredTail = CodecValue<typeof restoredTailCodec>;
 
+const logCopyFields = {
+  /** The object that lists the chunks. Empty if the log had no records. */
+  indexKey: text,
+  indexBytes: int64<number>(),
+  startOffset: offset,
+  /** The high watermark at the moment of the backup. */
+  endOffset: offset,
+  /** The size of all chunks. */
+  sizeBytes: int64<number>(),
+};
+export const logCopyCodec = struct(logCopyFields);
+/** The records of a partition in a backup. */
+export type LogCopy = CodecValue<typeof logCopyCodec>;
+
+export const restoredCopyCodec = struct({
+  ...logCopyFields,
+  /** The transactions that are rolled back. */
+  undecided: listOf(openTransactionCodec),
+  /** Each of these producers gets a commit marker after the copy, with the following leader epoch and time. */
+  committedProducerIds: listOf(int64<number>()),
+  leaderEpoch: signedVarint,
+  takenMs: int64<number>(),
+  /** The topic is restored without its cluster, and so without the states of producers and schedules. */
+  isSingleTopic: flag,
+});
+export type RestoredCopy = CodecValue<typeof restoredCopyCodec>;
+
+/** The end of a log that has the whole copy and its markers. */
+export const restoredEndOffset = ({ endOffset, committedProducerIds }: RestoredCopy): number =>
+  endOffset + committedProducerIds.length;
+
 export const restoredPartitionFields = {
   /** The log does not end below this offset, even if its records were lost. So no stored position points beyond its end. */
   minEndOffset: offset,
@@ -74,6 +105,8 @@ export const restoredPartitionFields = {
   tails: listOf(restoredTailCodec),
   /** The restored cluster may write these again, and its log has no state of their producers. */
   internalBatches: listOf(internalBatchCodec),
+  /** The records that a replica must have before it leads. Undefined once they are committed. */
+  copy: optional(restoredCopyCodec),
 };
 export type RestoredPartition = FieldsOf<typeof restoredPartitionFields>;
 

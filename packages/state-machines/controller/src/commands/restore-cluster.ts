@@ -34,6 +34,11 @@ const restoredTopicCodec = struct({
   topicId: uuid<TopicId>(),
   replicationFactor: signedVarint,
   configs: textMap,
+  /**
+   * For the event log of a queue whose jobs are not restored. Parents know their children by its ID, and then
+   * stop waiting, as after the deletion of the queue.
+   */
+  hasNewId: flag,
   /** Only for a tiered topic, whose partitions then have `remoteLog`. */
   source: optional(restoreSourceCodec),
   partitions: listOf(
@@ -66,7 +71,7 @@ export const restoreCluster = defineCommand({
     const created: (readonly MetadataRecord[])[] = [];
     for (const topic of topics) {
       const former = source.topicById(topic.topicId)!;
-      const id = isLogOfLostJobs(source, former) ? generateTopicId(context.prng, source) : former.id;
+      const id = topic.hasNewId ? generateTopicId(context.prng, source) : former.id;
       const records = topicRecords(context, { ...former, id }, topic);
       if (isFailure(records)) return records;
       created.push(records);
@@ -157,13 +162,6 @@ const clusterConfigRecords = (image: MetadataImage, source: MetadataImage): read
   [...source.brokerConfigs('')]
     .filter(([name]) => !image.brokerConfigs('').has(name))
     .map(([name, value]) => ({ type: 'brokerConfig', brokerId: null, name, value }));
-
-/** Such an event log gets a new ID. Parents know their children by it, and then stop waiting, as after the deletion of the queue. */
-function isLogOfLostJobs(source: MetadataImage, { name }: TopicImage): boolean {
-  const owner = source.queueOwning(name);
-  const jobs = owner?.role === 'job-events' ? source.topicByName(owner.queue.name) : undefined;
-  return jobs !== undefined && source.remoteTopic(jobs.id) === undefined;
-}
 
 function topicRecords(
   context: CommandContext,

@@ -1,0 +1,81 @@
+// Keeps a leader from removing records because of events after a cut, until it has copied its log.
+//
+// For example, a job is unfinished at the cut, then finishes, and retention removes it. The backup would have
+// the job as unfinished, but lack its record. Records that only expire by age or size are not held.
+
+import type { Clock, Offset } from '@tidemark/core';
+import type { Partition, RecordRemovalKind, RetentionFloors, RetentionHolder } from '@tidemark/replica';
+
+/** A hold ends if the broker that takes the backup does not ask for the copy for this time. */
+const LEASE_MS = 60_000;
+/** A client waits for DeleteRecords, so a slow store may delay it only briefly. */
+const MAX_DELETE_DELAY_MS = 5_000;
+
+export interface CopyHold {
+  readonly leaderEpoch: number;
+  readonly highWatermark: number;
+  readonly compactionFloor: number;
+  readonly retentionFloor: number;
+  /** Both times are monotonic. */
+  readonly deletableMs: number;
+  expiryMs: number;
+}
+
+export class CopyHolds implements RetentionHolder {
+  readonly name = 'a backup that is being written';
+  readonly #clock: Clock;
+  readonly #floors: RetentionFloors;
+  readonly #holds = new WeakMap<Partition, CopyHold>();
+
+  constructor(clock: Clock, floors: RetentionFloors) {
+    this.#clock = clock;
+    this.#floors = floors;
+  }
+
+  /** Call this at the moment of a cut. It replaces the hold of an earlier cut. */
+  hold(partition: Partition): void {
+    const { leaderEpoch, highWatermark, lastStableOffset } = partition;
+    const [replaced, nowMs] = [this.current(partition), this.#clock.monotonicMs()];
+    this.#holds.delete(partition);
+    this.#holds.set(partition, {
+      leaderEpoch,
+      highWatermark,
+      // A restore rolls back open transactions, so their records must not replace earlier ones either.
+      compactionFloor: Math.min(lastStableOffset, this.#floors.removableEnd(partition, 'compaction')),
+      retentionFloor: this.#floors.of(partition, 'retention')?.offset ?? Infinity,
+      // Cuts that fail again and again must not add up their delays.
+      deletableMs: replaced?.deletableMs ?? nowMs + MAX_DELETE_DELAY_MS,
+      expiryMs: nowMs + LEASE_MS,
+    });
+  }
+
+  current(partition: Partition): CopyHold | undefined {
+    const hold = this.#holds.get(partition);
+    const isValid = hold?.leaderEpoch === partition.leaderEpoch && this.#clock.monotonicMs() < hold.expiryMs;
+    return isValid ? hold : undefined;
+  }
+
+  renew(partition: Partition): void {
+    const hold = this.current(partition);
+    if (hold !== undefined) hold.expiryMs = this.#clock.monotonicMs() + LEASE_MS;
+  }
+
+  release(partition: Partition, hold: CopyHold | undefined): void {
+    if (this.#holds.get(partition) === hold) this.#holds.delete(partition);
+  }
+
+  neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number {
+    const hold = this.current(partition);
+    if (hold === undefined) return Infinity;
+    switch (removal) {
+      case 'compaction':
+        return hold.compactionFloor;
+      case 'retention':
+        return hold.retentionFloor;
+      case 'deleteRecords':
+        return this.#clock.monotonicMs() < hold.deletableMs ? from : Infinity;
+      case 'remoteRetention':
+        return Infinity;
+    }
+  }
+}

@@ -1,0 +1,147 @@
+// Copies the logs that this broker leads, on request of the broker that takes a backup.
+// Contract: a request can be repeated, and then reports on the copies that the first one has started.
+
+import { settledWithin } from '@tidemark/async';
+import { listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
+import { logCopyCodec } from '@tidemark/controller';
+import { isFailure, ObjectStoreError, TidemarkError } from '@tidemark/core';
+import type { LeadingReplica, Partition } from '@tidemark/replica';
+import { toFailure } from '@tidemark/tiering';
+import type { BackupContext } from '../backup-context.ts';
+import { partitionId, unsigned } from '../backup-format.ts';
+import { BackupScope } from './backup-scope.ts';
+import { logsFolder } from './copy-format.ts';
+import { CopyHolds } from './copy-holds.ts';
+import { PartitionCopier, type CopyOrder } from './partition-copier.ts';
+import type { Transfers } from './transfers.ts';
+
+/** A backup has thousands of requests, so one that fails must not fail it. */
+const MAX_ATTEMPTS = 3;
+const RETRY_BACKOFF_MS = 200;
+
+const requestedCopyCodec = struct({
+  ...partitionId,
+  leaderEpoch: unsigned,
+  fromOffset: unsigned,
+  highWatermark: unsigned,
+  previous: optional(logCopyCodec),
+});
+export type RequestedCopy = CodecValue<typeof requestedCopyCodec>;
+export const copyRequestCodec = struct({
+  history: text,
+  backupMs: unsigned,
+  partitions: listOf(requestedCopyCodec),
+});
+export type CopyRequest = CodecValue<typeof copyRequestCodec>;
+
+/** Has neither field while the copy is running. */
+export const copyStatusCodec = struct({ copy: optional(logCopyCodec), error: optional(text) });
+export type CopyStatus = CodecValue<typeof copyStatusCodec>;
+
+interface CopyTask {
+  readonly backupMs: number;
+  readonly copier: PartitionCopier;
+  status: CopyStatus;
+  /** Resolves when the status is final, and unused objects are deleted. */
+  done: Promise<void>;
+}
+
+export class LedCopies {
+  readonly #context: BackupContext;
+  readonly #transfers: Transfers;
+  readonly #holds: CopyHolds;
+  readonly #tasks = new WeakMap<LeadingReplica, CopyTask>();
+  #scope: BackupScope | undefined;
+
+  constructor(context: BackupContext, transfers: Transfers) {
+    this.#context = context;
+    this.#transfers = transfers;
+    this.#holds = new CopyHolds(context.clock, context.replicas.floors);
+    context.replicas.floors.add(this.#holds);
+  }
+
+  /** Call this at the moment of a cut. */
+  hold(partition: Partition): void {
+    const { config, metadata } = this.#context;
+    if (this.#scope?.image !== metadata.image) this.#scope = new BackupScope(config, metadata.image);
+    const topic = metadata.image.topicById(partition.topicId);
+    if (topic === undefined || partition.highWatermark === 0) return;
+    if (this.#scope.isCopied(topic)) this.#holds.hold(partition);
+    // The chunks of a topic that is no longer copied will be deleted, so a later copy must not rely on them.
+    else if (partition.leading !== undefined) this.#tasks.delete(partition.leading);
+  }
+
+  /** Resolves when all copies have ended, or after `waitMs`. */
+  async serve(request: CopyRequest, waitMs: number): Promise<readonly CopyStatus[]> {
+    const tasks = request.partitions.map((each) => this.#task(request, each));
+    await settledWithin(
+      this.#context.clock,
+      tasks.map(({ done }) => done),
+      waitMs,
+    );
+    return tasks.map(({ status }) => status);
+  }
+
+  #task({ history, backupMs }: CopyRequest, requested: RequestedCopy): Pick<CopyTask, 'done' | 'status'> {
+    const { replicas, onFatal } = this.#context;
+    const refuse = (error: string) => ({ status: { error }, done: Promise.resolve() });
+    const partition = replicas.findPartition({ ...requested, topic: undefined });
+    if (isFailure(partition)) return refuse(partition.message);
+    const { leading, topicId, index } = partition;
+    if (leading?.leaderEpoch !== requested.leaderEpoch) return refuse('it has a new leader');
+    const last = this.#tasks.get(leading);
+    if (last !== undefined && last.backupMs > backupMs) return refuse('a later backup has begun');
+    this.#holds.renew(partition);
+    if (last?.backupMs === backupMs) return last;
+
+    const folder = `${logsFolder(history)}${topicId}/${index}/`;
+    const copier =
+      last?.copier.folder === folder
+        ? last.copier
+        : new PartitionCopier(this.#context, this.#transfers, partition, folder);
+    const task: CopyTask = { backupMs, copier, status: {}, done: Promise.resolve() };
+    this.#tasks.set(leading, task);
+    task.done = this.#run(task, partition, requested, last?.done).catch(onFatal);
+    return task;
+  }
+
+  async #run(
+    task: CopyTask,
+    partition: Partition,
+    { fromOffset, highWatermark, previous }: RequestedCopy,
+    predecessor: Promise<void> | undefined,
+  ): Promise<void> {
+    const { onError, sleeper } = this.#context;
+    const [{ leading }, hold] = [partition, this.#holds.current(partition)];
+    const assertWanted = (): void => {
+      if (sleeper.isClosed || partition.leading !== leading)
+        throw new TidemarkError('NOT_LEADER_OR_FOLLOWER', 'it has a new leader');
+      const isHeld = hold?.highWatermark === highWatermark && this.#holds.current(partition) === hold;
+      // A tiered log is not compacted, and keeps its records until they are uploaded.
+      if (isHeld || partition.log.remote !== undefined) return;
+      const message =
+        'its leader has not kept the records for this backup. If that repeats, check that log.backup.enable is the same on all brokers';
+      throw new TidemarkError('OFFSET_NOT_AVAILABLE', message);
+    };
+    await predecessor;
+    const order = { backupMs: task.backupMs, fromOffset, endOffset: highWatermark, previous, assertWanted };
+    task.status = await this.#copy(task.copier, order);
+    this.#holds.release(partition, hold);
+    await task.copier.deleteUnused().catch((cause: unknown) => {
+      if (!(cause instanceof ObjectStoreError)) throw cause;
+      if (!sleeper.isClosed) onError(cause, 'deleting an old backup');
+    });
+  }
+
+  async #copy(copier: PartitionCopier, order: CopyOrder): Promise<CopyStatus> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return { copy: await copier.copy(order) };
+      } catch (cause) {
+        const isRetriable = cause instanceof ObjectStoreError && cause.code === 'unavailable';
+        if (!isRetriable || attempt === MAX_ATTEMPTS) return { error: toFailure(cause).message };
+        await this.#context.sleeper.sleep(attempt * RETRY_BACKOFF_MS);
+      }
+    }
+  }
+}

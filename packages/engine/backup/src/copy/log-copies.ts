@@ -1,0 +1,168 @@
+// Has the leaders copy their logs up to a cut, and collects the results for the manifest.
+
+import { listOf } from '@tidemark/codec';
+import { historyOf, type LogCopy } from '@tidemark/controller';
+import {
+  failure,
+  isFailure,
+  partitionName,
+  TidemarkError,
+  type BrokerId,
+  type Failure,
+} from '@tidemark/core';
+import { requestKinds } from '@tidemark/quorum';
+import { brokerCalls, type BrokerCalls, type Partition } from '@tidemark/replica';
+import { currentImage } from '@tidemark/tiering';
+import type { BackupContext } from '../backup-context.ts';
+import type { BackupManifest, PartitionCut } from '../backup-format.ts';
+import { readIntactBackup } from '../restore/stored-backups.ts';
+import type { ClusterCut } from '../take/cluster-cut.ts';
+import { BackupScope } from './backup-scope.ts';
+import { emptyCopy } from './copy-format.ts';
+import {
+  copyRequestCodec,
+  copyStatusCodec,
+  LedCopies,
+  type CopyRequest,
+  type CopyStatus,
+  type RequestedCopy,
+} from './led-copies.ts';
+import type { Transfers } from './transfers.ts';
+
+/** Compaction waits for a copy, so a long one is given up. The next backup continues with its chunks. */
+const MAX_COPY_MS = 600_000;
+const TIMEOUT_MS = 10_000;
+/** How long a leader waits for its copies before it responds. */
+const POLL_MS = 1_000;
+const RETRY_BACKOFF_MS = 200;
+
+export interface CopiedLogs {
+  readonly topics: BackupManifest['copiedTopics'];
+  /** Has an entry for each partition that needs a copy, unless its topic was deleted during the copy. */
+  readonly partitions: ReadonlyMap<PartitionCut, LogCopy | Failure>;
+}
+
+interface AwaitedCopy extends RequestedCopy {
+  readonly name: string;
+  readonly settle: (outcome: LogCopy | Failure) => void;
+}
+
+export class LogCopies {
+  /** What the running backup waits for. */
+  delay: string | undefined;
+  readonly #context: BackupContext;
+  readonly #led: LedCopies;
+  readonly #calls: BrokerCalls<CopyRequest, readonly CopyStatus[]>;
+
+  constructor(context: BackupContext, transfers: Transfers) {
+    this.#context = context;
+    this.#led = new LedCopies(context, transfers);
+    this.#calls = brokerCalls(context.calls, {
+      kind: requestKinds.backupCopies,
+      timeoutMs: TIMEOUT_MS,
+      request: copyRequestCodec,
+      response: () => listOf(copyStatusCodec),
+      handle: (request) => this.#led.serve(request, POLL_MS),
+    });
+  }
+
+  /** Call this for each led partition at the moment of a cut. */
+  hold(partition: Partition): void {
+    this.#led.hold(partition);
+  }
+
+  /**
+   * Call this right after the backup with this prefix has begun. `tieredFrom` can name an offset from which a
+   * tiered partition is copied, too. Rejects with ObjectStoreError or TidemarkError.
+   */
+  async copy(
+    { image, partitions: cuts }: Pick<ClusterCut, 'image' | 'partitions'>,
+    prefix: string,
+    tieredFrom: (cut: PartitionCut) => number | undefined = () => undefined,
+  ): Promise<CopiedLogs> {
+    const scope = new BackupScope(this.#context.config, image);
+    const copied = new Set([...image.topics()].filter((topic) => scope.isCopied(topic)));
+    const { backupMs, previous } = await this.#previousCopies(prefix);
+    const partitions = new Map<PartitionCut, LogCopy | Failure>();
+    const byLeader = new Map<BrokerId, AwaitedCopy[]>();
+    for (const cut of cuts) {
+      const topic = image.topicById(cut.topicId)!;
+      const fromOffset = copied.has(topic) ? 0 : tieredFrom(cut);
+      if (fromOffset === undefined) continue;
+      if (cut.highWatermark === 0) {
+        partitions.set(cut, emptyCopy(0));
+        continue;
+      }
+      const leader = topic.partitions[cut.partition]!.leader as BrokerId;
+      if (!byLeader.has(leader)) byLeader.set(leader, []);
+      byLeader.get(leader)!.push({
+        ...cut,
+        fromOffset,
+        previous: previous.get(partitionName(cut.topicId, cut.partition)),
+        name: partitionName(topic.name, cut.partition),
+        settle: (outcome) => partitions.set(cut, outcome),
+      });
+    }
+    await Promise.all([...byLeader].map(([leader, led]) => this.#await(leader, prefix, backupMs, led)));
+    this.delay = undefined;
+    // Otherwise, an application with temporary topics could make every backup fail.
+    for (const [cut, outcome] of partitions) {
+      if (!isFailure(outcome) || this.#context.metadata.image.topicById(cut.topicId) !== undefined) continue;
+      partitions.delete(cut);
+      copied.delete(image.topicById(cut.topicId)!);
+    }
+    return {
+      partitions,
+      topics: [...copied].map((each) => ({ topicId: each.id, retention: scope.retention(each) })),
+    };
+  }
+
+  /** No earlier backup can become complete after this one has begun, so the result stays the latest. */
+  async #previousCopies(
+    prefix: string,
+  ): Promise<{ readonly backupMs: number; readonly previous: ReadonlyMap<string, LogCopy | undefined> }> {
+    const image = await currentImage(this.#context);
+    const [begun, latest] = [image.backups().at(-1), image.latestBackup];
+    if (begun?.prefix !== prefix)
+      throw new TidemarkError('INVALID_UPDATE_VERSION', 'Another broker has begun a later backup.');
+    // A damaged backup must not prevent the next one.
+    const backup = latest && (await readIntactBackup(this.#context.scanner.store, latest.prefix));
+    const stored = backup?.manifest.partitions ?? [];
+    const previous = new Map(stored.map((each) => [partitionName(each.topicId, each.partition), each.copy]));
+    return { backupMs: begun.startedMs, previous };
+  }
+
+  async #await(
+    leader: BrokerId,
+    prefix: string,
+    backupMs: number,
+    led: readonly AwaitedCopy[],
+  ): Promise<void> {
+    const { clock, metadata, sleeper } = this.#context;
+    const endMs = clock.monotonicMs() + MAX_COPY_MS;
+    const reasonToStop = ({ topicId, partition, leaderEpoch }: AwaitedCopy): string | undefined => {
+      const { image } = metadata;
+      if (sleeper.isClosed || image.backups().at(-1)?.prefix !== prefix) return 'the backup was given up';
+      if (image.topicById(topicId)?.partitions[partition]?.leaderEpoch !== leaderEpoch)
+        return 'it has a new leader';
+      if (clock.monotonicMs() < endMs) return undefined;
+      return `broker ${leader} has not finished within ${MAX_COPY_MS} ms. The next backup continues the copy`;
+    };
+    for (let awaited = led; awaited.length > 0;) {
+      this.delay = `the records of ${awaited[0]!.name} are still being copied`;
+      const response = await this.#calls.call(leader, {
+        history: historyOf(prefix),
+        backupMs,
+        partitions: awaited,
+      });
+      if (isFailure(response)) await sleeper.sleep(RETRY_BACKOFF_MS);
+      const running: AwaitedCopy[] = [];
+      for (const [at, each] of awaited.entries()) {
+        const { copy, error = reasonToStop(each) } = (isFailure(response) ? undefined : response[at]) ?? {};
+        if (copy === undefined && error === undefined) running.push(each);
+        else each.settle(copy ?? failure('OFFSET_NOT_AVAILABLE', `${each.name} is not copied: ${error}`));
+      }
+      awaited = running;
+    }
+  }
+}

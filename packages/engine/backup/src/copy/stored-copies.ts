@@ -1,0 +1,89 @@
+// Reads and checks the copy of a log. Functions reject with ObjectStoreError if the store fails, and return
+// CORRUPT_MESSAGE for an object that is missing or damaged.
+
+import { MalformedRecord } from '@tidemark/codec';
+import type { LogCopy } from '@tidemark/controller';
+import { failure, isFailure, type Failure, type ObjectStore } from '@tidemark/core';
+import { crc32cOfParts } from '@tidemark/record';
+import { decodeObject, isNotFound, listSizes } from '@tidemark/tiering';
+import { copyIndexCodec, parentFolder, type Chunk } from './copy-format.ts';
+
+/** Above the size of any index, and of a chunk that ends with the largest batch. */
+const MAX_OBJECT_BYTES = 256 * 1024 * 1024;
+/** An intact object can be damaged on its way, and a restore must not give it up for that. */
+const MAX_DOWNLOADS = 3;
+
+export interface CopyInspection {
+  /** Names the last missing or damaged object. Empty if there is none. */
+  readonly damage: string;
+  /** The records from here on are intact. Earlier ones may lack the tombstones or markers that end them. */
+  readonly intactOffset: number;
+}
+
+const damaged = (key: string, problem: string): Failure => failure('CORRUPT_MESSAGE', `${key} ${problem}`);
+
+export async function readCopyIndex(
+  store: ObjectStore,
+  { indexKey, indexBytes }: LogCopy,
+): Promise<readonly Chunk[] | Failure> {
+  if (indexKey === '') return [];
+  return download(store, indexKey, indexBytes, (bytes) => decodeObject(copyIndexCodec, bytes));
+}
+
+/** Resolves with whole batches. Those of the first chunk can be below the start of the copy. */
+export function readChunk(
+  store: ObjectStore,
+  { indexKey }: LogCopy,
+  { name, sizeBytes, crc }: Chunk,
+): Promise<Uint8Array | Failure> {
+  return download(store, parentFolder(indexKey) + name, sizeBytes, (bytes) => {
+    if (crc32cOfParts([bytes]) !== crc) throw new MalformedRecord('does not match its CRC');
+    return bytes;
+  });
+}
+
+/** Checks that all objects exist with their sizes. With `readsRecords`, it also downloads them, one at a time. */
+export async function inspectCopy(
+  store: ObjectStore,
+  copy: LogCopy,
+  { readsRecords }: { readonly readsRecords: boolean },
+): Promise<CopyInspection> {
+  const intact = { damage: '', intactOffset: copy.startOffset };
+  if (copy.indexKey === '') return intact;
+  const folder = parentFolder(copy.indexKey);
+  const sizes = await listSizes(store, folder);
+  const checkSize = (key: string, expected: number): Failure | undefined => {
+    const found = sizes.get(key);
+    if (found === expected) return undefined;
+    return damaged(key, found === undefined ? 'is missing' : `has ${found} bytes instead of ${expected}`);
+  };
+  const chunks = checkSize(copy.indexKey, copy.indexBytes) ?? (await readCopyIndex(store, copy));
+  if (isFailure(chunks)) return { damage: chunks.message, intactOffset: copy.endOffset };
+  for (const chunk of chunks.toReversed()) {
+    const checked =
+      checkSize(folder + chunk.name, chunk.sizeBytes) ??
+      (readsRecords ? await readChunk(store, copy, chunk) : undefined);
+    if (isFailure(checked)) return { damage: checked.message, intactOffset: chunk.endOffset };
+  }
+  return intact;
+}
+
+/** `decode` throws MalformedRecord. */
+async function download<T>(
+  store: ObjectStore,
+  key: string,
+  sizeBytes: number,
+  decode: (bytes: Uint8Array) => T,
+): Promise<T | Failure> {
+  if (sizeBytes === 0 || sizeBytes > MAX_OBJECT_BYTES)
+    return damaged(key, `is listed with ${sizeBytes} bytes`);
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return decode(await store.get(key, 0, sizeBytes));
+    } catch (cause) {
+      if (isNotFound(cause)) return damaged(key, 'is missing');
+      if (!(cause instanceof MalformedRecord)) throw cause;
+      if (attempt === MAX_DOWNLOADS) return damaged(key, cause.message);
+    }
+  }
+}

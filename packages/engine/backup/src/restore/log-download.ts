@@ -1,0 +1,101 @@
+// Appends the copy in a backup to the log of a replica that is about to lead. Followers then replicate it.
+// Contract: it continues at the end of the log, so it can be repeated after any failure, also on another replica.
+
+import type { RestoredCopy } from '@tidemark/controller';
+import {
+  isFailure,
+  joinBytes,
+  TidemarkError,
+  totalByteLength,
+  type LeaderEpoch,
+  type Offset,
+} from '@tidemark/core';
+import { batchBaseOffset, batchLastOffset, batchSizeBytes, readBatchHeader } from '@tidemark/record';
+import type { Partition } from '@tidemark/replica';
+import { orThrow } from '@tidemark/tiering';
+import type { BackupContext } from '../backup-context.ts';
+import type { Chunk } from '../copy/copy-format.ts';
+import { readChunk, readCopyIndex, type CopyInspection } from '../copy/stored-copies.ts';
+import type { Transfers } from '../copy/transfers.ts';
+import { closingBatches, restoredBatch } from './restored-batches.ts';
+
+/** Small, so that other requests are served in between. */
+const APPEND_BYTES = 512 * 1024;
+
+export class LogDownload {
+  readonly #context: BackupContext;
+  readonly #log: Partition['localLog'];
+  readonly #copy: RestoredCopy;
+  readonly #isWanted: () => boolean;
+
+  /** The log is changed only while `isWanted` returns true. */
+  constructor(context: BackupContext, { localLog }: Partition, copy: RestoredCopy, isWanted: () => boolean) {
+    this.#context = context;
+    this.#log = localLog;
+    this.#copy = copy;
+    this.#isWanted = isWanted;
+  }
+
+  /** Resolves with the damage that has stopped it, if any. Rejects with ObjectStoreError or TidemarkError. */
+  async run(transfers: Transfers): Promise<CopyInspection | undefined> {
+    const [copy, log] = [this.#copy, this.#log];
+    if (log.nextOffset < copy.startOffset) await this.#restartAt(copy.startOffset, copy.startOffset);
+    const readIndex = () => readCopyIndex(this.#context.scanner.store, copy);
+    const chunks = log.nextOffset < copy.endOffset ? await transfers.run(copy.indexBytes, readIndex) : [];
+    if (isFailure(chunks)) return { damage: chunks.message, intactOffset: copy.endOffset };
+    for (const chunk of chunks.filter(({ endOffset }) => endOffset > log.nextOffset)) {
+      const damage = await transfers.run(chunk.sizeBytes, () => this.#appendChunk(chunk));
+      if (damage !== undefined) return { damage, intactOffset: chunk.endOffset };
+    }
+    await this.#append(closingBatches(copy, log.nextOffset, (id) => log.producers.get(id)?.epoch));
+    await log.flush();
+    return undefined;
+  }
+
+  /** Resolves with a message if the chunk is damaged. */
+  async #appendChunk(chunk: Chunk): Promise<string | undefined> {
+    const { codecs, remoteLogs, scanner } = this.#context;
+    this.#assertWanted();
+    await remoteLogs.downloadQuota.acquire(chunk.sizeBytes);
+    const bytes = await readChunk(scanner.store, this.#copy, chunk);
+    if (isFailure(bytes)) return bytes.message;
+    for (let at = 0; at < bytes.length;) {
+      const batches: Uint8Array[] = [];
+      for (const end = Math.min(bytes.length, at + APPEND_BYTES); at < end;) {
+        const batch = bytes.subarray(at, at + batchSizeBytes(bytes, at));
+        at += batch.length;
+        if (batchLastOffset(batch, 0) >= this.#log.nextOffset)
+          batches.push(restoredBatch(batch, this.#copy, codecs));
+      }
+      await this.#append(batches);
+    }
+    return undefined;
+  }
+
+  async #append(batches: readonly Uint8Array[]): Promise<void> {
+    if (batches.length === 0) return;
+    // DeleteRecords can leave the start of a log inside its first batch.
+    const baseOffset = batchBaseOffset(batches[0]!, 0);
+    if (baseOffset < this.#log.nextOffset) await this.#restartAt(this.#log.nextOffset, baseOffset);
+    const bytes = joinBytes(batches, totalByteLength(batches));
+    const headers = [];
+    for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at))
+      headers.push({ at, ...readBatchHeader(bytes, at) });
+    this.#assertWanted();
+    const leaderEpoch = this.#copy.leaderEpoch as LeaderEpoch;
+    // Like those of a follower, the batches keep their offsets. `Transfers` limits their memory.
+    const options = { leaderEpoch, origin: 'follower', skipCache: true, isUrgent: true } as const;
+    await orThrow(this.#log.append(bytes, headers, options)).written;
+  }
+
+  async #restartAt(offset: number, firstBatchOffset: number): Promise<void> {
+    this.#assertWanted();
+    await this.#log.truncateFullyAndStartAt(offset as Offset, {
+      firstBatchOffset: firstBatchOffset as Offset,
+    });
+  }
+
+  #assertWanted(): void {
+    if (!this.#isWanted()) throw new TidemarkError('NOT_LEADER_OR_FOLLOWER', 'it has a new leader');
+  }
+}
