@@ -186,7 +186,9 @@ queues: [{ name: shop.mails, ${options} }]`;
 
   it('says which existing topics a new queue takes over', async () => {
     await run('topic create mails -p 2');
-    expect(await apply('queues: [{ name: mails }]')).to.equal(
+    expect((await cli('queue create mails')).stderr).to.include('--adopt');
+    await run('queue create mails --adopt --dry-run');
+    expect(await apply('queues: [{ name: mails, adopt: true }]')).to.equal(
       '+ queue mails (takes over the existing mails)\n',
     );
   });

@@ -131,7 +131,7 @@ describe('tidemark restore', () => {
     expect(report)
       .to.match(/mails-job-events +skipped/)
       .and.include('--topics-only --take-over');
-    await run(target, 'queue create mails');
+    await run(target, 'queue create mails --adopt');
   });
 
   it('deletes records only after it has named them @extended', async () => {

@@ -221,7 +221,7 @@ describe('users of namespaces, without ACLs @extended', () => {
       expect(stdout, line).not.to.match(/team\.|outside/);
       return stdout;
     };
-    await cli('topic create jobs -p 1');
+    await cli('queue create jobs -p 1');
     await cli('produce jobs', '"first"\n');
     const queue = broker
       .own(connect(userBrokers(), { namespace: 'team', config, onError: () => undefined }))

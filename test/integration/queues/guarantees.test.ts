@@ -281,7 +281,8 @@ describe('the guarantees of job queues', () => {
     };
     await steps[order.first]();
     const isKafkaFirst = (order.first === 'work' ? order.worker : order.adder) === 'Kafka';
-    if (order.first !== 'declare' && (isKafkaFirst || options !== undefined)) await steps.declare();
+    if (order.first !== 'declare' && isKafkaFirst) await admin.queues.create(name, options, { adopt: true });
+    else if (options !== undefined) await steps.declare();
     for (const step of ['add', 'work'] as const) if (step !== order.first) await steps[step]();
 
     const queue = operator.queue(name);

@@ -196,6 +196,7 @@ function declareDefinitionCommands(host: ProgramHost, queues: Command): void {
         'replication factor (default: default.replication.factor)',
         countArgument('--replicas', 1),
       )
+      .option('--adopt', 'take over existing topics and a group with its names; their records become jobs')
       .option('--if-not-exists', 'succeed without a change if the queue exists'),
     async () => (await loadDefinition()).createQueue,
   );

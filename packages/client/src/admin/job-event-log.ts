@@ -1,4 +1,5 @@
 // Reads the event logs of queues, within time limits.
+import { retryOnThrow } from '@tidemark/async';
 import { deadLetterTopicName, jobEventsTopicName, TidemarkError } from '@tidemark/core';
 import type { JobEventOutput, JobEventQuery, JobEventType as WireType } from '@tidemark/messages';
 import { readDeadLetterHeaders } from '@tidemark/record';
@@ -19,13 +20,14 @@ export interface ReadLimits {
 
 /** Longer timers of Node.js fire at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
+const CREATION_POLL = { firstMs: 50, maxMs: 1_000 };
 
 export class JobEventLog {
   readonly #context: AdminContext;
   readonly #readers = new Map<string, JobEventReader>();
   readonly #requesters: RequesterLiveness;
   #readerId: string | undefined;
-  #isClosed = false;
+  readonly #closing = new AbortController();
 
   constructor(context: AdminContext) {
     this.#context = context;
@@ -77,13 +79,21 @@ export class JobEventLog {
     return this.#readers.get(queue)?.endOffset ?? (await this.read(queue, {}, limits)).nextOffset;
   }
 
+  /** Waits until the queue exists, and resolves with the ID of its event log. */
+  async created(queue: string, stop: AbortSignal | undefined): Promise<string> {
+    const signal = AbortSignal.any([this.#closing.signal, ...(stop ? [stop] : [])]);
+    const policy = { ...CREATION_POLL, isRetriable: isNotFound, signal };
+    const read = () => this.read(queue, {}, { timeoutMs: Infinity, signal });
+    return (await retryOnThrow(this.#context.wiring.clock, policy, read)).topicId;
+  }
+
   close(): void {
-    this.#isClosed = true;
+    this.#closing.abort(closedError());
     for (const reader of this.#readers.values()) reader.close(closedError());
   }
 
   #reader(queue: string): JobEventReader {
-    if (this.#isClosed) throw closedError();
+    if (this.#closing.signal.aborted) throw closedError();
     let reader = this.#readers.get(queue);
     if (reader === undefined) {
       reader = new JobEventReader(this.#context, queue, this.readerId, () => this.#readers.delete(queue));
@@ -92,6 +102,9 @@ export class JobEventLog {
     return reader;
   }
 }
+
+export const isNotFound = (error: unknown): boolean =>
+  error instanceof TidemarkError && error.error === 'RESOURCE_NOT_FOUND';
 
 const closedError = (): TidemarkError => new TidemarkError('NETWORK_EXCEPTION', 'the client is closed');
 

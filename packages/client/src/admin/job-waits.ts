@@ -12,6 +12,7 @@ import {
   finalEventOf,
   hasReason,
   isEventOf,
+  isNotFound,
   positionOf,
   type EventQuery,
   type JobEventLog,
@@ -74,6 +75,9 @@ interface Start extends EventPosition {
   /** Only for the events of one job. */
   readonly job?: JobPosition;
 }
+
+/** The position of a listener whose queue does not exist yet. It precedes all events. */
+const BEFORE_QUEUE: Start = { topicId: 'none', nextOffset: 0 };
 
 /** How often a wait checks that its job still exists, in ms. Retention and operators can remove a job without an event. */
 const CHECK = { firstMs: 1_000, maxMs: 30_000 };
@@ -139,7 +143,7 @@ export class JobWaits {
     }
   }
 
-  /** See `Queue.events`. `onMissing` is called if the queue does not exist, and can create it. */
+  /** See `Queue.events`. The listener waits for a missing queue if `onMissing` is given and resolves. */
   events(queue: string, options: JobEventsOptions, onMissing?: () => Promise<void>): JobEvents {
     requireKnownProperties('events', eventsOptions, options);
     const { id, after } = options;
@@ -148,10 +152,10 @@ export class JobWaits {
     if (after !== undefined && given === undefined)
       throw new TidemarkError('INVALID_REQUEST', `after is ${inspect(after)}; pass the position of an event`);
     const start = this.#start(queue, options, given).catch(async (error: unknown) => {
-      if (onMissing === undefined || (error as TidemarkError).error !== 'RESOURCE_NOT_FOUND') throw error;
+      const mayWait = id === undefined && (given ?? BEFORE_QUEUE).topicId === BEFORE_QUEUE.topicId;
+      if (onMissing === undefined || !mayWait || !isNotFound(error)) throw error;
       await onMissing();
-      const created = await this.#start(queue, options, given);
-      return { ...created, nextOffset: 0, lastEpoch: undefined };
+      return BEFORE_QUEUE;
     });
     const ready = start.then(eventPosition);
     // The iteration reports the error, too.
@@ -247,7 +251,9 @@ export class JobWaits {
     const end = await this.#log.read(queue, {}, { signal });
     const { topicId } = end;
     const start =
-      given === undefined || given.topicId === topicId ? given : { topicId, nextOffset: 0, hasGap: true };
+      given === undefined || given.topicId === topicId
+        ? given
+        : { topicId, nextOffset: 0, hasGap: given.topicId !== BEFORE_QUEUE.topicId };
     if (id === undefined) return start ?? end;
     const located = await this.#ids.locate(queue, id);
     const { events } = await this.#log.last(queue, id, FINAL_TYPES, 1, { signal });
@@ -286,7 +292,7 @@ export class JobWaits {
   ): AsyncGenerator<JobEvent> {
     try {
       const start = await starting;
-      const { topicId } = start;
+      const topicId = start === BEFORE_QUEUE ? await this.#log.created(queue, signal) : start.topicId;
       let { nextOffset: fromOffset, lastEpoch, job, hasGap = false } = start;
       const maxCount = id === undefined ? PAGE_EVENTS.ofQueue : PAGE_EVENTS.ofJob;
       // Retention has usually deleted the beginning of the log, which says nothing about one job.

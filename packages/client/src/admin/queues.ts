@@ -89,13 +89,20 @@ export class QueueCalls {
   }
 
   /**
-   * Creates a queue with its topics. An existing topic with one of their names becomes part of it. Rejects with DUPLICATE_RESOURCE if the queue exists,
+   * Creates a queue with its topics. Rejects with DUPLICATE_RESOURCE if the queue exists,
    * with INVALID_REQUEST or INVALID_CONFIG for an invalid option, and with the errors of `topics.create`.
+   *
+   * If a topic or group has one of its names, the call rejects with INVALID_CONFIG. With `adopt`, they become part of the
+   * queue instead: the records of the topic are then jobs, and are deleted with the queue.
    */
-  async create(queue: string, options: NewQueueOptions = {}, { validateOnly = false } = {}): Promise<void> {
+  async create(
+    queue: string,
+    options: NewQueueOptions = {},
+    { validateOnly = false, adopt = false } = {},
+  ): Promise<void> {
     requireQueueName(queue);
     requireKnownProperties('queues.create', newQueueOptions, options);
-    const request = { queue, ...toWireDeclaration(options), createOnly: true, validateOnly };
+    const request = { queue, ...toWireDeclaration(options), createOnly: true, adopt, validateOnly };
     const { error, isCreated } = await this.#context.any.change(adminService.EnsureQueue, request);
     throwFromDetail(error);
     if (!isCreated) throw new TidemarkError('DUPLICATE_RESOURCE', `the queue ${queue} already exists`);
@@ -228,7 +235,7 @@ export class QueueCalls {
     return this.#waits.wait(queue, id, options);
   }
 
-  /** Like `Queue.events`, but it does not create the queue. */
+  /** Like `Queue.events`, but it does not wait for a missing queue. */
   jobEvents(queue: string, options: JobEventsOptions = {}): JobEvents {
     return this.#waits.events(queue, options);
   }
@@ -282,7 +289,9 @@ export class QueueCalls {
    * Removes the waiting and retrying jobs of a queue, also if it never had a worker. Active and dead jobs stay. Rejects with the first
    * error of a partition; others may have been drained.
    */
-  drain(queue: string, options: DrainOptions = {}): Promise<void> {
+  async drain(queue: string, options: DrainOptions = {}): Promise<void> {
+    // For a topic that is no queue, this call would create a share group.
+    await this.describe(queue, { allowStale: true });
     return drainQueue(this.#context, this.#admin, queue, options);
   }
 

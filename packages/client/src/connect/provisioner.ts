@@ -2,7 +2,7 @@
 // no permission to create.
 import { setMaxListeners } from 'node:events';
 import { fixedBackoff, retryOnThrow } from '@tidemark/async';
-import { type Clock, TidemarkError } from '@tidemark/core';
+import { type Clock, parseQueueTopicName, TidemarkError } from '@tidemark/core';
 import type { NewTopicSpec } from '../admin/admin-types.ts';
 import { Admin } from '../admin/admin.ts';
 import { isDenied } from '../admin/denied.ts';
@@ -60,9 +60,17 @@ export class Provisioner {
     return once(() => this.#createTopic((topic.spec = spec)));
   }
 
-  /** Creates a topic whose options the caller does not know, unless it exists. */
-  async ensureTopicNamed(name: string): Promise<void> {
-    await this.#createTopic(this.#topics.find(name)?.spec ?? { name });
+  /**
+   * Prepares a topic for a reader. A plain topic would keep a queue with that name from being created. So this waits
+   * for a queue that this client is creating, and never creates a topic for dead letters or job events.
+   */
+  async ensureSourceTopic(
+    name: string,
+    create = () => this.#createTopic(this.#topics.find(name)?.spec ?? { name }),
+  ): Promise<void> {
+    const { queue, role } = parseQueueTopicName(name);
+    await this.#queues.find(queue)?.settled;
+    if (role === 'jobs') await create();
   }
 
   #createTopic(topic: NewTopicSpec): Promise<void> {

@@ -19,6 +19,10 @@ export class QueueDeclaration {
   /** Settles when the requests so far have ended. */
   #previous: Promise<unknown> = Promise.resolve();
   #topicId: string | undefined;
+  /** The declaration that a new topic has caused, while it runs. */
+  #checking: Promise<void> | undefined;
+  /** The topic with the name is no queue any more, so each use has to ask the broker again. */
+  #isLost = false;
 
   constructor(name: string, queues: Pick<QueueCalls, 'declare'>, clock: Clock) {
     this.#name = name;
@@ -40,7 +44,7 @@ export class QueueDeclaration {
     const key = JSON.stringify(toWireDeclaration(options));
     const declare = this.#declarations.get(key) ?? once(() => this.#inTurn(() => this.#declare(options)));
     this.#declarations.set(key, declare);
-    return declare;
+    return () => (this.#isLost ? this.renew().then(declare) : declare());
   }
 
   /** Makes later `Queue` objects declare the queue again. */
@@ -51,18 +55,23 @@ export class QueueDeclaration {
   /** Creates the queue again if it was deleted. Changes nothing otherwise. */
   async renew(): Promise<void> {
     await this.#inTurn(() => this.#queues.declare(this.#name, this.#options));
+    this.#isLost = false;
   }
 
-  /** Another ID means that the queue was deleted. A Kafka client may have created the new topic, which is then no queue yet. */
+  /** Another ID means that the queue was deleted. Rejects if the new topic is a plain one. */
   usesTopic(topicId: string): Promise<void> | undefined {
-    if (topicId === (this.#topicId ??= topicId)) return undefined;
+    if (topicId === (this.#topicId ??= topicId)) return this.#checking;
     const previous = this.#topicId;
     this.#topicId = topicId;
-    return this.renew().catch((error: unknown) => {
-      // The next job tries again. Until then, the topic has none of the guarantees of a queue.
-      if (error instanceof TidemarkError && error.retriable) this.#topicId = previous;
-      throw error;
-    });
+    this.#checking = this.renew()
+      .catch((error: unknown) => {
+        // After a retriable error, the next job checks the topic again.
+        if (error instanceof TidemarkError && error.retriable) this.#topicId = previous;
+        else this.#isLost = true;
+        throw error;
+      })
+      .finally(() => (this.#checking = undefined));
+    return this.#checking;
   }
 
   async #declare(options: NewQueueOptions): ReturnType<Declare> {

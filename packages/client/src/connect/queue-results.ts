@@ -51,17 +51,27 @@ export class QueueResults {
     return this.#waits.waitForEnd(this.#queue, id, signal);
   }
 
-  /** `create` is called if the queue does not exist. */
-  events(options: JobEventsOptions, create: () => Promise<void>): JobEvents {
+  events(options: JobEventsOptions): JobEvents {
     this.#clients.requireOpen();
     const isLive = options.id === undefined && options.after === undefined;
-    const events = this.#waits.events(this.#queue, options, isLive ? create : undefined);
+    const events = this.#waits.events(this.#queue, options, () => this.#requireNoPlainTopic());
     if (!isLive) return events;
     const subscribing = Promise.allSettled([this.subscribing, events.ready]).then(() => {
       if (this.subscribing === subscribing) this.subscribing = undefined;
     });
     this.subscribing = subscribing;
     return events;
+  }
+
+  /** A listener would wait for ever, because no queue can be created with the name of an existing topic. */
+  async #requireNoPlainTopic(): Promise<void> {
+    const { topics, queues } = this.#clients.provisioner.admin;
+    const [topic] = await topics.describeMany([this.#queue]);
+    if (topic!.error !== undefined || (await queues.find(this.#queue)) !== undefined) return;
+    throw new TidemarkError(
+      'RESOURCE_NOT_FOUND',
+      `${this.#queue} is a topic and not a queue, so it has no job events; read it as a topic`,
+    );
   }
 
   /** Adds a job that expires after `timeoutMs`, and waits for it. */

@@ -327,9 +327,11 @@ export class Queue<T = unknown, R = unknown> {
   /**
    * The events of all jobs from this call on, or those of one job. The iteration continues through failovers and reconnects, and misses no event without
    * reporting a `gap`. It fails with RESOURCE_NOT_FOUND if the job does not exist or the queue is deleted, and with NETWORK_EXCEPTION when the client is closed.
+   *
+   * Without `id`, it waits for a queue that does not exist yet, and fails with RESOURCE_NOT_FOUND for a topic that is no queue.
    */
   events(options: JobEventsOptions = {}): JobEvents<R> {
-    return this.#results.events(options, () => this.#ensureExists()) as JobEvents<R>;
+    return this.#results.events(options) as JobEvents<R>;
   }
 
   /** See `keepResultsAsBytes` in internal-queue-calls.ts. @internal */
@@ -377,7 +379,7 @@ export class Queue<T = unknown, R = unknown> {
 
   /**
    * Makes the matching records of another topic jobs of this queue, from now on and for all its workers. A string is a pattern for the routing key,
-   * in which `*` is one word and `#` any number of words. Creates the topic if it does not exist, and makes it keep unfinished jobs. Resolves with
+   * in which `*` is one word and `#` any number of words. Creates a missing topic unless it is for dead letters, and makes it keep unfinished jobs. Resolves with
    * false if the queue already had these bindings. Rejects with INVALID_REQUEST for an invalid binding, and for the queue's own topic or its
    * dead-letter topic. Rejects with POLICY_VIOLATION above a limit, such as 1,000 queues per topic. The first binding needs
    * `alter-configs` on the topic.
@@ -387,21 +389,20 @@ export class Queue<T = unknown, R = unknown> {
       requireName('topic', topic);
       const { provisioner } = this.#clients;
       await this.#ensureExists();
-      await provisioner.ensureTopicNamed(topic);
+      await provisioner.ensureSourceTopic(topic);
       return provisioner.admin.groups.bind(this.name, topic, binding);
     });
   }
 
   /** Removes bindings. Records that have matched before remain jobs. Resolves with false if the queue had none of these bindings. */
-  unbind(topic: string, binding: Binding | readonly Binding[]): Promise<boolean> {
-    const { provisioner } = this.#clients;
-    return this.#clients.call(async () => {
-      requireName('topic', topic);
-      return provisioner.admin.groups.unbind(this.name, topic, binding).catch((error: unknown) => {
+  async unbind(topic: string, binding: Binding | readonly Binding[]): Promise<boolean> {
+    requireName('topic', topic);
+    return this.#ifExists(({ groups }) => groups.unbind(this.name, topic, binding), false).catch(
+      (error: unknown) => {
         if (error instanceof TidemarkError && error.error === 'UNKNOWN_TOPIC_OR_PARTITION') return false;
         throw error;
-      });
-    });
+      },
+    );
   }
 
   /** The current bindings, by topic. */

@@ -98,7 +98,8 @@ export class RecordWriter {
     try {
       const receipt = await producer.sendUntil(record, deadline.atMs, deadline.signal);
       const checking = onStored?.(receipt.topicId);
-      if (checking !== undefined) await deadline.isMetBy(checking);
+      // If a plain topic has replaced the queue, the record is no job. The setup then rejects with the reason.
+      if (checking !== undefined && (await deadline.isMetBy(checking))) await write.setUp();
       return receipt;
     } catch (error) {
       if (error instanceof PartitionsChanged && deadline.leftMs > 0) return await this.#send(write, deadline);

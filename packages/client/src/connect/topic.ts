@@ -129,7 +129,7 @@ export class Topic<T = unknown> {
       retries: retryPolicy(backoff),
       deadLetterTopic,
       maxProcessingMs: timeLimitMs(options),
-      setUp: this.#setUp,
+      setUp: () => this.#clients.provisioner.ensureSourceTopic(this.name, this.#setUp),
     };
     return this.#clients.startWorker(() => new TopicProcessor(this.#clients, processor));
   }

@@ -113,7 +113,7 @@ export class Producer<K = Bytes, V = Bytes> {
   /** Throws INVALID_CONFIG for an invalid address or setting. */
   constructor(options: ProducerOptions<K, V>) {
     this.#settings = { ...producerSettings(options.config), freesBuffers: options.freesBuffers };
-    this.#wiring = createWiring(options);
+    this.#wiring = createWiring(options, { writes: true });
     const { clock, random, connections, metadata } = this.#wiring;
     const settings = this.#settings;
     this.#clock = clock;

@@ -40,7 +40,7 @@ export interface ClientOptions extends MisplacedSettings {
   readonly freesBuffers?: boolean | undefined;
   /** The same object for all clients of one `connect()`. @internal */
   readonly sharedAddresses?: SharedAddresses | undefined;
-  /** Metadata refreshes create no topics, even with `auto.create.topics.enable`. Default: false. */
+  /** A producer creates no topics, even with `auto.create.topics.enable`. Other clients never do. Default: false. */
   readonly skipTopicCreation?: boolean | undefined;
 }
 
@@ -77,7 +77,8 @@ export function sharedOptions(options: ClientOptions): ClientOptions {
   };
 }
 
-export function createWiring(options: ClientOptions): Wiring {
+/** Only a client that writes lets brokers create the topics that it asks for. */
+export function createWiring(options: ClientOptions, { writes = false } = {}): Wiring {
   requireClientProperties(options);
   requireNonEmptyList('brokers', options.brokers, 'host:port');
   const bootstrap = options.brokers.map(checkedAddress);
@@ -111,7 +112,7 @@ export function createWiring(options: ClientOptions): Wiring {
     clock,
     random,
     requestTimeoutMs,
-    skipTopicCreation: options.skipTopicCreation,
+    skipTopicCreation: !writes || options.skipTopicCreation,
     sharedAddresses: options.sharedAddresses,
     maxAgeMs: config.getInt('metadata.max.age.ms'),
     unknownTopicTimeoutMs: config.getInt('unknown.topic.timeout.ms'),

@@ -41,9 +41,9 @@ describe('the permissions of a queue', () => {
   it('keep a user from taking the topic of another one', async () => {
     await secured.broker.createTopic('taken-dead');
     await secured.allow(topic('all', 'taken'), group('all', 'taken'));
-    expect(await declare({ queue: 'taken' })).to.equal(TOPIC);
+    expect(await declare({ queue: 'taken', adopt: true })).to.equal(TOPIC);
     await secured.allow(topic('alter-configs', 'taken-dead'));
-    expect(await declare({ queue: 'taken' })).to.equal('created');
+    expect(await declare({ queue: 'taken', adopt: true })).to.equal('created');
   });
 
   it('let a producer share the declaration, but not change it', async () => {

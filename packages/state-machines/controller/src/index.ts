@@ -109,7 +109,7 @@ export {
 } from './bindings/binding-table.ts';
 export { topicsToAdopt } from './commands/declare-queue.ts';
 export { newlyDeclared, type ConfigChange } from './queues/queue-changes.ts';
-export { queueNotFound } from './queues/queue-parts.ts';
+export { adoptionRequired, queueNotFound } from './queues/queue-parts.ts';
 export type { QueueImage } from './queues/queue-table.ts';
 export { textMap } from './field-codecs.ts';
 export {

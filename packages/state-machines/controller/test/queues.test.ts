@@ -38,6 +38,7 @@ describe('queues', () => {
         changes: [],
         ageMs: 0,
         createOnly: false,
+        adopt: true,
         mayCreate: true,
         alterableTopics: ['mails', 'mails-dead', 'mails-job-events', 'orders'],
         validateOnly: false,
@@ -162,6 +163,15 @@ describe('queues', () => {
       expect(declare({ name: 'mails-job-events' })).to.contain('reserved for the job events');
       expect(declare({ name: '__consumer_offsets' })).to.contain('internal topic');
       expect(declare({ name: 'x'.repeat(239) })).to.contain('1 to 238');
+    });
+
+    it('takes over no topic or binding unless it asks for that', () => {
+      for (const name of ['orders', 'texts-dead']) createTopic(name);
+      bind('orders');
+      for (const name of ['orders', 'texts', 'mails'])
+        for (const createOnly of [false, true])
+          expect(declare({ name, createOnly, adopt: false })).to.match(/^INVALID_CONFIG.*--adopt$/);
+      expect(topicNames()).to.deep.equal(['orders', 'texts-dead']);
     });
 
     it('adopts topics, settings and bindings that were first', () => {
@@ -316,7 +326,7 @@ describe('queues', () => {
         1,
       );
 
-      declare({ alterableTopics: [] });
+      declare({ adopt: false, alterableTopics: [] });
       expect(cluster.image.boundTopics('mails')).to.deep.equal([]);
       expect(limit()).to.equal('undefined/undefined');
       expect(remove(id), 'a late copy of the first deletion').to.contain('RESOURCE_NOT_FOUND');

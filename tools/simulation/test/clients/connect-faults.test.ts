@@ -205,7 +205,7 @@ describe('close() of connect() @extended', () => {
 
 describe('the setup of a queue @extended', () => {
   it(
-    'is repeated by a transaction if another client has recreated the topic',
+    'stops later transactions if another client has replaced the queue with a plain topic',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       const add = (): Promise<unknown> =>
@@ -214,10 +214,7 @@ describe('the setup of a queue @extended', () => {
       await fixture.admin.queues.delete('jobs');
       await fixture.admin.topics.create({ name: 'jobs' });
       await add();
-      const [described] = await fixture.admin.configs.describeMany([{ type: 'topic', name: 'jobs' }]);
-      expect(described!.entries.find(({ name }) => name === 'share.retention.groups')!.value).to.equal(
-        'jobs',
-      );
+      expect(await failureOf(add())).to.include('--adopt');
     }),
   );
 
@@ -283,7 +280,6 @@ describe('the setup of a queue @extended', () => {
         ['first', '1s'],
         ['second', ['1s']],
       ] as const) {
-        await fixture.admin.topics.create({ name });
         let isDone = false;
         connected(fixture.process(name))
           .queue(name)
@@ -441,7 +437,7 @@ describe('a record for a partition that the metadata lacks @extended', () => {
       await fixture.pause(10_000);
       await admin.topics.describe('jobs');
       await admin.topics.delete('jobs');
-      await admin.topics.create({ name: 'jobs', partitions: 8, replicationFactor: 2 });
+      await admin.queues.create('jobs', { partitions: 8, replicationFactor: 2 });
       const producer = new Producer(fixture.process('application').options);
       const queue = tidemark.queue('jobs');
       const send = (): Promise<string[]> =>

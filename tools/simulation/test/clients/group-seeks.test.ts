@@ -60,6 +60,7 @@ describe('moving a running group', () => {
           expect([...new Set(seen.splice(0))]).to.have.members(expected);
         };
         await fill(fixture);
+        if (protocol === 'share') await fixture.admin.queues.create('jobs', {}, { adopt: true });
         startMember(fixture, protocol, seen);
         await expectSeen([0, 1, 2, 3, 4, 5, 6, 7, 8]);
         await seek(fixture, 1);

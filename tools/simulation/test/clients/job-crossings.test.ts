@@ -136,6 +136,7 @@ describe('job IDs with other features @extended', () => {
     'do not make a job too large for a resend by adding its owner',
     scenario(async (fixture, tidemark) => {
       await fixture.admin.topics.createMany([{ name: 'jobs', configs: { 'max.message.bytes': '300' } }]);
+      await fixture.admin.queues.create('jobs', {}, { adopt: true });
       const queue = tidemark.queue<string>('jobs');
       await queue.add('x'.repeat(189), { id: 'x', headers: { 'tidemark.job.owner': '?' } });
       await reject(fixture, queue, 1);

@@ -59,7 +59,6 @@ describe('job IDs', () => {
       expect(done.filter((each) => each !== 'once x')).to.deep.equal(['first -', '0 a', '1 -', '3 b', '5 -']);
       expect(done).to.have.length(6);
       await fixture.admin.queues.delete('jobs');
-      await fixture.admin.topics.createMany([{ name: 'jobs' }]);
       expect(await isDuplicate(connected(fixture.process('later')).queue('jobs'), 'x')).to.equal(false);
       expect(await failureOf(queue.add('', { id: 'ä'.repeat(129) }))).to.include(
         '258 bytes, above the maximum of 256',

@@ -204,6 +204,7 @@ describe('a bound queue', () => {
       await fixture.admin.queues.delete('mails');
       expect(await queue.bindings()).to.deep.equal([]);
       await fixture.admin.groups.bind('e', 'events', '#');
+      await fixture.admin.queues.create('e', {}, { adopt: true });
       work('e');
       await fixture.until(async () => (await retentionGroups(fixture)).join() === 'a,b,c,e');
     }),

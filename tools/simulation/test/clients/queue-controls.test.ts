@@ -251,12 +251,12 @@ describe('retention of a queue @extended', () => {
     ClientFixture.run(
       async (fixture) => {
         await fixture.admin.topics.create({ name: 'jobs', configs: { 'retention.bytes': '0' } });
+        await fixture.admin.queues.create('jobs', {}, { adopt: true });
         const queue = queueIn(fixture, 'producer');
         for (const data of [1, 2, 3]) await queue.add(data);
         await fixture.admin.topics.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 1 }]);
         expect(await startsOf(fixture)).to.deep.equal([1, 1, 1]);
         await fixture.admin.queues.delete('jobs');
-        await fixture.admin.topics.create({ name: 'jobs' });
         await queue.add(4);
         expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
       },
@@ -267,7 +267,9 @@ describe('retention of a queue @extended', () => {
     ClientFixture.run(async (fixture) => {
       await fixture.admin.topics.create({ name: 'jobs' });
       await deny(fixture, 'alter-configs');
-      expect(await failureOf(queueIn(fixture, 'producer').add(1))).to.contain('tidemark queue create jobs');
+      expect(await failureOf(fixture.admin.queues.create('jobs', {}, { adopt: true }))).to.contain(
+        'a user with alter-configs',
+      );
       expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': '' });
     }));
 });

@@ -72,12 +72,68 @@ describe('calls that look for jobs', () => {
           queue.find('a'),
           queue.isPaused(),
           queue.bindings(),
+          failureOf(queue.events().ready),
+          failureOf(queue.wait('a')),
         ]);
       }
       const { entries } = await fixture.admin.configs.describe({ type: 'topic', name: 'clicks' });
       expect(entries.filter(({ source }) => source === 'dynamic-topic')).to.deep.equal([]);
       expect((await fixture.admin.queues.list()).map(({ name }) => name)).to.deep.equal(['jobs']);
       expect(await rateOf(fixture)).to.equal(5);
+    }),
+  );
+});
+
+describe('a stream and its share group', () => {
+  it(
+    'become a queue by no call that does not ask for that',
+    scenario(async (fixture, app) => {
+      const tidemark = app();
+      await tidemark.topic('clicks').send(1);
+      void new ShareConsumer({ ...fixture.main.options, groupId: 'counters', topics: ['clicks'] }).run(
+        () => undefined,
+      );
+      await fixture.pause(2_000);
+      for (const name of ['clicks', 'counters']) {
+        const queue = tidemark.queue(name);
+        queue.process(() => undefined);
+        const calls: Promise<unknown>[] = [
+          queue.add(1),
+          queue.request(1),
+          queue.cron('nightly', '0 3 * * *', 1),
+          queue.bind('other', '#'),
+          queue.pause(),
+          queue.setMaxActive(1),
+          tidemark.addFlow({ queue }),
+          fixture.admin.queues.create(name),
+        ];
+        for (const failure of await Promise.all(calls.map(failureOf))) expect(failure).to.include('--adopt');
+      }
+      expect(await failureOf(tidemark.queue('clicks').events().ready)).to.include('not a queue');
+      expect(await fixture.admin.queues.list()).to.deep.equal([]);
+      expect(await fixture.values('clicks')).to.deep.equal(['1']);
+    }),
+  );
+});
+
+describe('a listener that starts before its queue', () => {
+  it(
+    'gets the first event, can continue in another process, and ends with its client',
+    scenario(async (fixture, app) => {
+      const first = async (events: AsyncIterable<unknown>): Promise<unknown> =>
+        (await events[Symbol.asyncIterator]().next()).value;
+      const [events, closing] = [app().queue('jobs').events(), app()];
+      const after = await events.ready;
+      const resumed = () => first(app().queue('jobs').events({ after }));
+      const [early, closed] = [[first(events), resumed()], failureOf(first(closing.queue('jobs').events()))];
+      await fixture.pause(3_000);
+      await closing.close();
+      expect(await closed).to.include('closed');
+      const queue = app().queue('jobs');
+      queue.process(() => 'done');
+      await queue.request(1);
+      for (const event of await Promise.all([...early, resumed()]))
+        expect(event).to.include({ result: 'done' });
     }),
   );
 });
@@ -129,13 +185,18 @@ describe('the options of a queue', () => {
 
 describe('the parts of a queue', () => {
   it(
-    'get its settings if a reader was first',
+    'are not created by a reader that is first',
     scenario(async (fixture, app) => {
-      await app().queue('alerts').bind('jobs-dead', '#');
-      await app().queue('jobs').add(1);
-      const { entries } = await fixture.admin.configs.describe({ type: 'topic', name: 'jobs-dead' });
-      const settings = Object.fromEntries(entries.map(({ name, value }) => [name, value]));
-      expect(settings).to.include({ 'retention.ms': '-1', 'share.retention.groups': 'alerts' });
+      expect(await failureOf(app().queue('alerts').bind('jobs-dead', '#'))).to.include('UNKNOWN_TOPIC');
+      const seen: unknown[] = [];
+      app()
+        .topic('jobs-dead')
+        .process('audit', ({ data }) => seen.push(data));
+      await fixture.pause(1_000);
+      const queue = app().queue('jobs', { attempts: 1 });
+      await queue.add(1);
+      queue.process(() => Promise.reject(new Error('no')));
+      await fixture.until(() => seen.length > 0);
     }),
   );
 
@@ -217,6 +278,7 @@ describe('a bound queue', () => {
     scenario(async (fixture, app) => {
       const tidemark = app();
       const [prices, audit] = [tidemark.queue('prices'), tidemark.queue('audit')];
+      await fixture.admin.queues.create('prices');
       await audit.bind('prices', { type: 'fanout' });
       let audited = 0;
       prices.process(() => fixture.pause(500).then(() => 3));
@@ -302,17 +364,20 @@ describe('a deleted queue', () => {
   );
 
   it(
-    'becomes a queue again for its worker if a plain client creates the topic',
+    'does not take over a plain topic that has replaced it',
     scenario(async (fixture, app) => {
-      app()
-        .queue('jobs', { attempts: 2 })
-        .process(() => undefined);
+      const queue = app().queue('jobs');
+      queue.process(() => undefined);
+      const adder = app().queue('jobs');
+      await adder.add(0);
       await fixture.pause(1_000);
       await fixture.admin.queues.delete('jobs');
-      await fixture.pause(2_000);
-      expect(await fixture.admin.queues.list()).to.deep.equal([]);
       await fixture.admin.topics.create({ name: 'jobs' });
-      await fixture.until(async () => (await fixture.admin.queues.find('jobs'))?.options.attempts === 2);
+      await fixture.pause(2_000);
+      for (const data of [1, 2]) expect(await failureOf(adder.add(data))).to.include('--adopt');
+      expect(await fixture.admin.queues.list()).to.deep.equal([]);
+      await fixture.admin.queues.create('jobs', {}, { adopt: true });
+      await adder.add(3);
     }),
   );
 });

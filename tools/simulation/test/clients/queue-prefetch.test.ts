@@ -74,6 +74,7 @@ describe('a worker of a queue', () => {
   it('gets the urgent jobs of all partitions of a broker first', () =>
     ClientFixture.run(async (fixture) => {
       await fixture.admin.topics.createMany([{ name: 'jobs', assignments: [[1], [1], [1], [1]] }]);
+      await fixture.admin.queues.create('jobs', {}, { adopt: true });
       const queue = queueOf(fixture, 'worker');
       for (let at = 0; at < 30; at++) {
         const priority = at < 24 ? 4 : 9;

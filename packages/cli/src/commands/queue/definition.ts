@@ -47,19 +47,21 @@ export async function createQueue(
   flags: OptionFlags & {
     readonly partitions?: number;
     readonly replicas?: number;
+    readonly adopt?: boolean;
     readonly ifNotExists?: boolean;
   },
 ): Promise<undefined> {
   const {
     partitions,
     replicas: replicationFactor,
+    adopt = false,
     ifNotExists = false,
     dryRun: validateOnly = false,
   } = flags;
   const options = parseQueueFlags(flags);
   try {
     await withAdmin(context.cluster, (admin) =>
-      admin.queues.create(name!, { ...options, partitions, replicationFactor }, { validateOnly }),
+      admin.queues.create(name!, { ...options, partitions, replicationFactor }, { validateOnly, adopt }),
     );
   } catch (error) {
     if (!(ifNotExists && error instanceof TidemarkError && error.error === 'DUPLICATE_RESOURCE')) throw error;

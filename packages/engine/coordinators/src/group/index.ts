@@ -17,4 +17,5 @@ export type { UninitializedPartition } from './share-initializer.ts';
 export type { ShareStatePort } from './share-state-port.ts';
 export { offsetsTopicSettings } from './offsets-topic.ts';
 export { consumerLag, type ConsumerLag } from './consumer-lag.ts';
+export { queueGroupChecks, type CheckQueueGroup } from './queue-group-checks.ts';
 export { queueGroupRemovals, type RemoveQueueGroup } from './queue-group-removals.ts';

@@ -12,7 +12,9 @@ import {
   InternalTopic,
   memberOverrides,
   offsetsTopicSettings,
+  queueGroupChecks,
   queueGroupRemovals,
+  type CheckQueueGroup,
   type RemoveQueueGroup,
   shareOffsetResetPolicy,
   ShareStartOffsetResolver,
@@ -26,6 +28,7 @@ export interface GroupServices {
   readonly bindings: BindingCoordinator;
   readonly consumerLag: ConsumerLag;
   readonly offsetsTopic: InternalTopic;
+  readonly checkQueueGroup: CheckQueueGroup;
   readonly removeQueueGroup: RemoveQueueGroup;
 }
 
@@ -102,6 +105,7 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
       bindings,
       groups,
       offsetsTopic,
+      checkQueueGroup: queueGroupChecks({ ...calls, groups }),
       removeQueueGroup: queueGroupRemovals({ ...calls, groups }),
       consumerLag: consumerLag({ ...calls, groups, replicas }),
     },

@@ -51,6 +51,7 @@ export const requestKinds = {
   backlogReports: 62,
   shareSubscriptions: 63,
   queueGroupRemovals: 64,
+  queueGroupChecks: 61,
   deadLetterOrigins: 65,
   brokerBarrier: 70,
   sharePermits: 71,

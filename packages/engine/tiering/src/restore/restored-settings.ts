@@ -59,7 +59,7 @@ export function restoredSettings(
   }
   if (queues.includes(topic))
     warnings.push(
-      `If ${source.name} was a queue, its options and its event log are not restored. Run "tidemark queue create ${topic}" before you start workers.`,
+      `If ${source.name} was a queue, its options and its event log are not restored. Run "tidemark queue create ${topic} --adopt" before you start workers.`,
     );
   for (const [name, value] of Object.entries(request.configs)) configs.set(name, value);
   const problems = checkTopicOverrides(configs);

@@ -2135,6 +2135,7 @@ export interface EnsureQueueRequest {
   'replicationFactor'?: (number);
   'createOnly'?: (boolean);
   'validateOnly'?: (boolean);
+  'adopt'?: (boolean);
 }
 
 export interface EnsureQueueRequestOutput {
@@ -2145,6 +2146,7 @@ export interface EnsureQueueRequestOutput {
   'replicationFactor': (number);
   'createOnly': (boolean);
   'validateOnly': (boolean);
+  'adopt': (boolean);
 }
 
 export interface EnsureQueueResponse {
@@ -6680,6 +6682,7 @@ export interface DeclareQueueRequest {
   'partitionCount'?: (number);
   'replicationFactor'?: (number);
   'processAgeMs'?: (number);
+  'adopt'?: (boolean);
 }
 
 export interface DeclareQueueRequestOutput {
@@ -6688,6 +6691,7 @@ export interface DeclareQueueRequestOutput {
   'partitionCount': (number);
   'replicationFactor': (number);
   'processAgeMs': (number);
+  'adopt': (boolean);
 }
 
 export interface DeclareQueueResponse {

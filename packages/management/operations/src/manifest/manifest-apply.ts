@@ -36,7 +36,7 @@ export async function refusedChanges(
     try {
       if (action.type === 'createQueue') {
         newTopics.add(deadLetterTopicName(action.name));
-        await admin.queues.create(action.name, action.options, only);
+        await admin.queues.create(action.name, action.options, { ...only, adopt: action.adopt });
       } else if (action.type === 'alterQueue') await admin.queues.alter(action.name, action.options, only);
       else if (action.type === 'addPartitions' && !newTopics.has(action.name))
         await admin.topics.createPartitions(action, only);
@@ -60,7 +60,7 @@ async function applyAction(admin: Admin, action: ManifestAction): Promise<void> 
     case 'alterNamespace':
       return admin.namespaces.alter(action.name, action.changes);
     case 'createQueue':
-      return admin.queues.create(action.name, action.options);
+      return admin.queues.create(action.name, action.options, { adopt: action.adopt });
     case 'alterQueue':
       return admin.queues.alter(action.name, action.options);
     case 'createTopic':

@@ -23,7 +23,13 @@ export interface ManifestChange {
 export type ManifestAction =
   | { readonly type: 'createNamespace'; readonly name: string; readonly options: NewNamespace }
   | { readonly type: 'alterNamespace'; readonly name: string; readonly changes: NamespaceChanges }
-  | { readonly type: 'createQueue' | 'alterQueue'; readonly name: string; readonly options: NewQueueOptions }
+  | {
+      readonly type: 'createQueue';
+      readonly name: string;
+      readonly options: NewQueueOptions;
+      readonly adopt: boolean;
+    }
+  | { readonly type: 'alterQueue'; readonly name: string; readonly options: NewQueueOptions }
   | { readonly type: 'createTopic'; readonly topic: NewTopicSpec }
   | { readonly type: 'addPartitions'; readonly name: string; readonly totalCount: number }
   | { readonly type: 'alterConfigs'; readonly alteration: ConfigAlteration }

@@ -24,6 +24,8 @@ export interface QueueManifest extends QueueOptions {
   /** `partitions` and `replicas` cannot change. If absent, a new queue gets the cluster's default. */
   readonly partitions?: number;
   readonly replicas?: number;
+  /** Applies to the creation, as in `admin.queues.create`. It is not exported. */
+  readonly adopt?: boolean | undefined;
 }
 
 export interface GroupManifest {
@@ -181,11 +183,12 @@ function bindingSetOf(value: unknown, index: number): BindingSet {
 
 function queueOf(value: unknown, index: number): QueueManifest {
   const where = `queues[${index}]`;
-  const fields = fieldsOf(value, where, ['name', 'partitions', 'replicas', ...queueOptionNames]);
+  const fields = fieldsOf(value, where, ['name', 'partitions', 'replicas', 'adopt', ...queueOptionNames]);
   return {
     name: textOf(fields['name'], `${where}.name`),
     ...countOf(fields, 'partitions', where),
     ...countOf(fields, 'replicas', where),
+    ...(flagOf(fields['adopt'], `${where}.adopt`) === true && { adopt: true }),
     ...parseQueueOptions(fields, `${where}.`),
   };
 }

@@ -95,12 +95,12 @@ export function queueChanges(current: Manifest, wanted: Manifest, conflicts: str
     const dead = listed.get(deadLetterTopicName(name));
     if (dead?.replicas !== undefined && dead.replicas !== replicas && !existing.has(dead.name))
       conflicts.push(`topic ${dead.name} gets the replicas of the queue ${name}: set replicas only there`);
-    return [
-      creation(
-        layout,
-        topicsOfQueue(name).filter((topic) => existing.has(topic)),
-      ),
-    ];
+    const adopted = topicsOfQueue(name).filter((topic) => existing.has(topic));
+    if (adopted.length > 0 && queue.adopt !== true)
+      conflicts.push(
+        `queue ${name} would take over the existing ${adopted.join(' and ')}: use another name, or set adopt: true`,
+      );
+    return [creation(layout, adopted)];
   });
 }
 
@@ -134,7 +134,7 @@ function groupConflicts({ name, configs = {} }: GroupManifest, queue: QueueManif
 
 /** `adopted` are the existing topics that become part of the queue, and would be deleted with it. */
 function creation(queue: QueueManifest, adopted: readonly string[]): ManifestChange {
-  const { name, partitions, replicas } = queue;
+  const { name, partitions, replicas, adopt = false } = queue;
   const details = [
     ...(partitions === undefined ? [] : [`partitions=${partitions}`]),
     ...(replicas === undefined ? [] : [`replicas=${replicas}`]),
@@ -145,7 +145,7 @@ function creation(queue: QueueManifest, adopted: readonly string[]): ManifestCha
   return {
     kind: 'add',
     text: ['queue', name, ...details].join(' '),
-    action: { type: 'createQueue', name, options },
+    action: { type: 'createQueue', name, options, adopt },
   };
 }
 

@@ -43,7 +43,7 @@ export async function planApplication(admin: Admin, application: Application): P
       if (topics.has(topic)) {
         throw invalidInputError(
           `there is no queue ${queue}, and the topic ${topic} would become part of it`,
-          `choose another name, or run \`tidemark queue create ${queue}\` if you want that`,
+          `choose another name, or run \`tidemark queue create ${queue} --adopt\` if you want that`,
         );
       }
       topics.add(topic);

@@ -87,7 +87,7 @@ export class ReadingClient {
       new SharingFetchStream(context.gateway.fetches, policy, leader);
     this.#links = new BrokerLinks({ ...connection, openFetchStream }, (error) => this.fail(error));
     const transport = (address: string) => this.#links.connect(address);
-    this.wiring = createWiring({ ...connection, transport, skipTopicCreation: true });
+    this.wiring = createWiring({ ...connection, transport });
     this.leaders = new LeaderCalls({ ...this.wiring, requestTimeoutMs, retryBackoff });
     this.#release = release;
     this.#onFailed = onFailed;

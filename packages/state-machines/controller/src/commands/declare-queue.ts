@@ -1,7 +1,7 @@
 // DeclareQueue: creates a queue with everything that it needs, or merges the options in the code of a process into an existing one. It can be repeated.
 //
-// An existing topic for its jobs or dead letters becomes part of the queue, because a Kafka client, a reader or a restore may have been first. Its event
-// log is always new, because brokers trust its records.
+// Existing topics and bindings become part of a new queue only with `adopt`, because their records become jobs, and
+// deleting the queue deletes them. The event log is always new, because brokers trust its records.
 
 import { flag, listOf, text } from '@tidemark/codec';
 import {
@@ -32,7 +32,7 @@ import type { MetadataRecord } from '../metadata-record.ts';
 import { ConfiguredGroupQuota } from '../namespaces/configured-group-quota.ts';
 import { originalReplicas } from '../partitions/reassignment.ts';
 import { alteredQueue, configChange, declaredQueue } from '../queues/queue-changes.ts';
-import { eventLogSettings, queueRecords } from '../queues/queue-parts.ts';
+import { adoptionRequired, eventLogSettings, queueRecords } from '../queues/queue-parts.ts';
 import type { QueueImage } from '../queues/queue-table.ts';
 import { hasTieredJobs, queueTieringRecords } from '../queues/queue-tiering.ts';
 import { commandResult, defineCommand, type CommandContext } from './command.ts';
@@ -52,6 +52,8 @@ export const declareQueue = defineCommand({
     ageMs: int64<number>(),
     /** Leaves an existing queue unchanged. The changes count as those of an operator. */
     createOnly: flag,
+    /** Lets a new queue take over existing topics with its names, and the bindings of its group. */
+    adopt: flag,
     /** Whether the client may create the queue, and the existing topics whose settings it may change. */
     mayCreate: flag,
     alterableTopics: listOf(text),
@@ -79,6 +81,7 @@ interface Declaration {
   readonly name: string;
   readonly partitionCount: number;
   readonly replicationFactor: number;
+  readonly adopt: boolean;
   readonly mayCreate: boolean;
   readonly alterableTopics: readonly string[];
 }
@@ -96,7 +99,7 @@ function newParts(
   queue: QueueImage,
   context: CommandContext,
 ): readonly MetadataRecord[] | Failure {
-  const { name, mayCreate, alterableTopics } = declaration;
+  const { name, adopt, mayCreate, alterableTopics } = declaration;
   const { image } = context;
   const problem = queueNameProblem(name);
   if (problem !== undefined)
@@ -107,10 +110,12 @@ function newParts(
     const message = `The queue ${name} needs the name ${events} for its event log, but that topic exists. Use another name, or delete the topic first.`;
     return failure('INVALID_CONFIG', message);
   }
+  const taken = adopt ? undefined : checkNamesUnused(image, name);
+  if (taken !== undefined) return taken;
   const adopted = topicsToAdopt(image, name);
   const foreign = adopted.find(({ topic }) => !alterableTopics.includes(topic.name));
   if (foreign !== undefined) {
-    const message = `Topic ${foreign.topic.name} already exists. To make it part of the queue ${name}, a user with alter-configs on that topic must run: tidemark queue create ${name}`;
+    const message = `Topic ${foreign.topic.name} already exists. To make it part of the queue ${name}, a user with alter-configs on that topic must run: tidemark queue create ${name} --adopt`;
     return failure('TOPIC_AUTHORIZATION_FAILED', message);
   }
   const created =
@@ -125,6 +130,14 @@ function newParts(
     ...(hasTieredJobs(image, name) ? queueTieringRecords(context, name) : []),
     ...groupRemovals(image, name),
   ];
+}
+
+function checkNamesUnused(image: MetadataImage, queue: string): Failure | undefined {
+  const topic = image.topicByName(queue) ?? image.topicByName(deadLetterTopicName(queue));
+  if (topic !== undefined) return adoptionRequired(queue, `the topic ${topic.name} already exists`);
+  // A deleted queue leaves placeholders, which must not keep it from being created again.
+  const isBound = image.boundTopics(queue).some(({ id }) => !hasOnlyPlaceholder(image, id, queue));
+  return isBound ? adoptionRequired(queue, `the group ${queue} already has bindings`) : undefined;
 }
 
 interface Adoption {

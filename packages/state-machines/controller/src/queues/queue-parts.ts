@@ -88,3 +88,10 @@ export function checkAddedPartitions(image: MetadataImage, topic: TopicImage): F
 
 export const queueNotFound = (name: string): Failure =>
   failure('RESOURCE_NOT_FOUND', `The queue ${name.slice(0, 249)} does not exist.`);
+
+/** `conflict` says which existing topic or group the new queue would take over. */
+export const adoptionRequired = (name: string, conflict: string): Failure =>
+  failure(
+    'INVALID_CONFIG',
+    `There is no queue ${name}, and ${conflict}. Use another name. To make it part of a queue, with which it would also be deleted, run: tidemark queue create ${name} --adopt`,
+  );

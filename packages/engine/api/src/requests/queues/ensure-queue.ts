@@ -1,20 +1,28 @@
 // AdminService.EnsureQueue. Every process sends it for each queue that it uses, so a declaration that changes nothing does not reach the controller.
 
+import { retry, Sleeper } from '@tidemark/async';
 import { queueOptionChanges } from '@tidemark/config';
 import { CLUSTER_RESOURCE, newlyDeclared, topicsToAdopt, type ConfigChange } from '@tidemark/controller';
-import { deadLetterTopicName, failure, isFailure, type Failure } from '@tidemark/core';
+import { deadLetterTopicName, failure, isFailure, queueNameProblem, type Failure } from '@tidemark/core';
 import { failureDetail, type EnsureQueueRequestOutput, type EnsureQueueResponse } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { authorizationErrorMessage, withHint } from '../../access/authorization-messages.ts';
 import type { Caller } from '../../access/caller.ts';
-import type { NodeContext } from '../../node-context.ts';
+import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkBacklogLimit } from '../admin/backlog-limit.ts';
 import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
 import { checkNoRestoreAwaited } from '../restore/awaited-restore.ts';
 import { catchUp } from '../linearizable-reads.ts';
 import { authorizeOptions, chargeMutations } from './queue-requests.ts';
+
+const GROUP_CHECK_RETRY = {
+  firstMs: 20,
+  maxMs: 200,
+  timeoutMs: 10_000,
+  isRetriable: ({ error }: Failure): boolean => error !== 'INVALID_CONFIG',
+};
 
 export const ensureQueue = defineRequest({
   name: 'EnsureQueue',
@@ -53,7 +61,12 @@ async function declare(
   const submit = () => submitDeclaration(context, request, call, changes, cannotCreate === undefined);
   if (queue === undefined) {
     if (cannotCreate === undefined)
-      return checkNoRestoreAwaited(context) ?? chargeCreation(context, request, caller) ?? submit();
+      return (
+        checkNoRestoreAwaited(context) ??
+        (await checkGroup(context, request)) ??
+        chargeCreation(context, request, caller) ??
+        submit()
+      );
     const message = `the queue ${name.slice(0, 249)} does not exist, and ${cannotCreate.message}: let an operator run "tidemark queue create"`;
     return failure(cannotCreate.error, message);
   }
@@ -62,6 +75,15 @@ async function declare(
   if (denied === undefined) return checkBacklogLimit(context, name, changes) ?? submit();
   const differs = changes.some((change) => queue.settings.get(change.name) !== change.value);
   return differs ? { optionsError: failureDetail(denied) } : {};
+}
+
+/** Outlasts a failover of the group's coordinator. The controller reports an invalid name. */
+async function checkGroup(
+  context: NodeContext,
+  { queue, adopt }: EnsureQueueRequestOutput,
+): Promise<Failure | undefined> {
+  if (adopt || !isBrokerContext(context) || queueNameProblem(queue) !== undefined) return undefined;
+  return retry(new Sleeper(context.clock), GROUP_CHECK_RETRY, () => context.checkQueueGroup(queue));
 }
 
 async function submitDeclaration(
@@ -78,6 +100,7 @@ async function submitDeclaration(
     replicationFactor,
     processAgeMs: ageMs,
     createOnly,
+    adopt,
     validateOnly,
   } = request;
   const adopted = topicsToAdopt(metadata.image, name).map(({ topic }) => topic.name);
@@ -86,7 +109,7 @@ async function submitDeclaration(
     authorizer.allows(call.caller, 'alter-configs', 'topic', topic),
   );
   const fields = { name, partitionCount, replicationFactor, changes, ageMs, createOnly, validateOnly };
-  const command = { type: 'declareQueue', ...fields, mayCreate, alterableTopics } as const;
+  const command = { type: 'declareQueue', ...fields, adopt, mayCreate, alterableTopics } as const;
   const response = await submitToController(context, call, command, 0);
   if (isFailure(response) || validateOnly) return response;
   // Other brokers already serve the topics, with the previous settings.
