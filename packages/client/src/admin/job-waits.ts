@@ -7,6 +7,7 @@ import { TidemarkError, type Clock } from '@tidemark/core';
 import type { JobEventOutput } from '@tidemark/messages';
 import { parseDerivedJobId } from '@tidemark/record';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
+import { deadJobEvent } from './dead-job-event.ts';
 import { isDenied } from './denied.ts';
 import {
   finalEventOf,
@@ -74,6 +75,8 @@ interface Start extends EventPosition {
   readonly hasGap?: boolean;
   /** Only for the events of one job. */
   readonly job?: JobPosition;
+  /** Only for a dead job whose events were deleted. The listener gets no other event. */
+  readonly dead?: JobEventOutput;
 }
 
 /** The position of a listener whose queue does not exist yet. It precedes all events. */
@@ -172,14 +175,23 @@ export class JobWaits {
     let looksUp = !isDerived;
     /** The final events before this offset are not those of the job. */
     let earlierEnd = 0;
+    let unfinished: JobPosition | undefined;
+    let wasMissing = false;
     for (let checkMs = CHECK.firstMs; ; looksUp = true) {
       const job = looksUp ? await this.#locate(queue, id, limits) : undefined;
       const { events, nextOffset } = await this.#log.last(queue, id, FINAL_TYPES, 1, limits);
       const end = finalEventOf(events);
       if (looksUp && job?.isFinished !== false) {
         // A job that was removed without an event must not get the result of an earlier one with its ID.
-        return end !== undefined && end.offset >= earlierEnd ? end : notFound(queue, id);
+        if (end !== undefined && end.offset >= earlierEnd) return end;
+        if (wasMissing) notFound(queue, id);
+        const dead = await this.#outlast(queue, limits, () => this.#deadEvent(queue, id));
+        if (dead !== undefined && (unfinished === undefined || isEventOf(dead, unfinished))) return dead;
+        // An operator may have resent the job after it was located, and before its dead letter was searched.
+        wasMissing = true;
+        continue;
       }
+      unfinished = job;
       const isEnd = (event: JobEventOutput | undefined): event is JobEventOutput =>
         event !== undefined && !hasReason(event, 'replaced') && (job === undefined || isEventOf(event, job));
       if (isEnd(end)) {
@@ -207,11 +219,23 @@ export class JobWaits {
     }
   }
 
-  /** Outlasts an outage of the job's leader. The event log reports a queue that does not exist. */
-  async #locate(queue: string, id: string, { signal }: ReadLimits): ReturnType<JobIds['locate']> {
+  /** A user who may not list jobs finds no dead letters. */
+  async #deadEvent(queue: string, id: string): Promise<JobEventOutput | undefined> {
+    const job = await this.#ids.findDead(queue, id).catch((error: unknown): undefined => {
+      if (!isDenied(error)) throw error;
+    });
+    return job && deadJobEvent(job, this.#clock.wallMs());
+  }
+
+  #locate(queue: string, id: string, limits: ReadLimits): ReturnType<JobIds['locate']> {
+    return this.#outlast(queue, limits, () => this.#ids.locate(queue, id));
+  }
+
+  /** Repeats `lookUp` during an outage of a leader. The event log reports a queue that does not exist. */
+  async #outlast<T>(queue: string, { signal }: ReadLimits, lookUp: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
-        return await this.#ids.locate(queue, id);
+        return await lookUp();
       } catch (error) {
         if (!(error instanceof TidemarkError) || !error.retriable) throw error;
         await this.#log.read(queue, {}, { timeoutMs: Infinity, signal });
@@ -258,7 +282,9 @@ export class JobWaits {
     const located = await this.#ids.locate(queue, id);
     const { events } = await this.#log.last(queue, id, FINAL_TYPES, 1, { signal });
     const final = finalEventOf(events);
-    const job = located?.isFinished === false ? located : positionOf(final ?? notFound(queue, id));
+    if (final === undefined && located?.isFinished !== false)
+      return { topicId, nextOffset: 0, dead: (await this.#deadEvent(queue, id)) ?? notFound(queue, id) };
+    const job = located?.isFinished === false ? located : positionOf(final!);
     const earlier = events.findLast((event) => !isEventOf(event, job) && !hasReason(event, 'discarded'));
     // The listener has had the final event already. It gets that again, so that its iteration ends.
     const finalOffset = job === located ? Infinity : final!.offset;
@@ -292,6 +318,10 @@ export class JobWaits {
   ): AsyncGenerator<JobEvent> {
     try {
       const start = await starting;
+      if (start.dead !== undefined) {
+        yield toJobEvent(start.topicId, start.dead, this.#decode)!;
+        return;
+      }
       const topicId = start === BEFORE_QUEUE ? await this.#log.created(queue, signal) : start.topicId;
       let { nextOffset: fromOffset, lastEpoch, job, hasGap = false } = start;
       const maxCount = id === undefined ? PAGE_EVENTS.ofQueue : PAGE_EVENTS.ofJob;

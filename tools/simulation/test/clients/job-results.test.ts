@@ -260,6 +260,43 @@ describe('events', () => {
   );
 });
 
+describe('a dead job whose events were deleted', () => {
+  it(
+    'is found by wait and by a listener, and has its result after a resend',
+    scenario(async (fixture, app) => {
+      const queue = app('app').queue('jobs', { attempts: 1, deduplicationWindow: 0 });
+      const added = [await queue.add(1), await queue.add(2, { id: 'named' })];
+      let runs = 0;
+      queue.process(() => (++runs > 2 ? 'done' : Promise.reject(new Error('broken'))));
+      await fixture.until(async () => (await queue.counts()).dead === 2);
+      const beforeOffset = Number.parseInt(await queue.events().ready, 10);
+      await fixture.pause(10_000);
+      await fixture.admin.topics.deleteRecords([{ topic: 'jobs-job-events', partition: 0, beforeOffset }]);
+      for (const { id } of added) {
+        expect((await queue.find(id))!.failures).to.deep.equal([]);
+        expect(await failureOf(queue.wait(id))).to.equal('HandlerError: broken');
+        const [event] = await collect(queue.events({ id }));
+        expect(event).to.include({ type: 'dead', id, reason: 'deliveries exhausted', error: 'broken' });
+        await queue.resend(id);
+        expect(await queue.wait(id)).to.equal('done');
+      }
+    }),
+  );
+});
+
+describe('a result that JSON would empty', () => {
+  it(
+    'makes its job dead after one run',
+    scenario(async (_, app) => {
+      const queue = app('app').queue('jobs');
+      queue.process(() => ({ sizes: new Map([[1, 2]]) }));
+      const { id } = await queue.add(1);
+      expect(await failureOf(queue.wait(id))).to.include('"sizes" is a Map');
+      expect(await queue.find(id)).to.include({ state: 'dead', attempts: 1 });
+    }),
+  );
+});
+
 describe('a request whose handler throws @extended', () => {
   it(
     'becomes a dead letter only if its caller has left',
