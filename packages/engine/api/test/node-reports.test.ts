@@ -26,6 +26,7 @@ function health(report: (id: number) => Partial<NodeReport>, more: Partial<Healt
       settings: [],
       slowFollowers: [],
       hasRefusedCallers: false,
+      oversizedLogs: [],
       freeDiskBytes: undefined,
       ...report(nodeId),
     })),

@@ -130,6 +130,7 @@ export class ShareNode extends ReplicaNode {
       replicas: this.replicas,
       states: this.#states,
       settings: () => this.settings,
+      subscribe: () => Promise.resolve(undefined),
       lacksBinding: () => false,
       eventLogs: { logOf: () => undefined, call: () => Promise.reject(new Error('there is no queue')) },
       permits: new RateLimiterClient({ ...shared, requests }, this.#coordinator),

@@ -37,6 +37,7 @@ export type { ProducerMarker } from './producer/producer-state.ts';
 export { findRecordByTime, largestRecordTime, type TimestampedOffset } from './read/record-time.ts';
 export { LeaderEpochCache } from './recovery/leader-epoch-cache.ts';
 export { isExpired } from './retention/retention.ts';
+export { countWorthThinning, presentAfter, type ThinningSets } from './retention/thinning-plan.ts';
 export type { SearchPlan } from './search/log-search.ts';
 export type { IndexingOptions } from './search/search-index-builder.ts';
 export type { RecoveryReport } from './recovery/recovery.ts';

@@ -12,6 +12,7 @@ import type { BackgroundWork, LogMaintenance } from './log-maintenance.ts';
 import { lastStableOffset, type LogState } from './log-state.ts';
 import type { TimeLookup } from './read/time-lookup.ts';
 import { LogRetention, NOTHING_EXPIRED, type ExpiredSegments } from './retention/log-retention.ts';
+import { LogThinning } from './retention/log-thinning.ts';
 import type { RetentionLimits } from './retention/retention.ts';
 
 interface LogParts {
@@ -23,6 +24,7 @@ interface LogParts {
 
 export class LogCleanup implements BackgroundWork {
   readonly compaction: LogCompaction;
+  readonly thinning: LogThinning;
   readonly #context: LogContext;
   readonly #state: LogState;
   readonly #writer: LogWriter;
@@ -46,6 +48,8 @@ export class LogCleanup implements BackgroundWork {
         await files.attempt('The indexes of cleaned segments', () => files.finishRolled());
       },
     });
+    const parts = { writer, maintenance, retention: this.#retention, compaction: this.compaction };
+    this.thinning = new LogThinning(context, state, parts);
   }
 
   idle(): Promise<void> {

@@ -31,6 +31,7 @@ import { TailCache } from './read/tail-cache.ts';
 import { TimeLookup } from './read/time-lookup.ts';
 import type { RecoveredLog, RecoveryReport } from './recovery/recovery.ts';
 import type { ExpiredSegments } from './retention/log-retention.ts';
+import type { LogThinning } from './retention/log-thinning.ts';
 import type { RetentionLimits } from './retention/retention.ts';
 import { LogSearch } from './search/log-search.ts';
 import { type SizeFrom, sizeFrom } from './segment/size-from.ts';
@@ -339,6 +340,11 @@ export class PartitionLog {
   /** The segments below `endOffset` that exceed the retention time or size. See `LogRetention.expiredSegments` for `limits`. */
   expiredSegments(nowMs: number, endOffset: Offset, limits?: RetentionLimits): Promise<ExpiredSegments> {
     return this.#cleanup.expiredSegments(nowMs, endOffset, limits);
+  }
+
+  /** Removes expired records between those that have to stay. */
+  get thinning(): LogThinning {
+    return this.#cleanup.thinning;
   }
 
   /** The end of the part that the cleaner of this log has compacted. The log start offset if there is none, or if that is unknown. */

@@ -146,6 +146,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   parts.replicas = replicas;
   const context = createFeatureContext(ports, settings, { self, metadata, replicas, epoch });
   replicas.floors.connect(context.calls);
+  replicas.thinning.connect(context.calls);
   parts.features = openFeatures(context, settings);
   const { services } = parts.features;
   const producePath = createProducePath(context, services);

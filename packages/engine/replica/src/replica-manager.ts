@@ -66,6 +66,7 @@ import type {
   PartitionAddress,
   ReplicaDescription,
 } from './requests.ts';
+import { ReplicaThinning } from './replica-thinning.ts';
 import { RetentionFloors } from './retention-floors.ts';
 import { GroupRoutes } from './routing/group-routes.ts';
 import { GroupSelectors } from './routing/group-selectors.ts';
@@ -108,6 +109,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly unroutable: UnroutableRecords;
   /** What retention, compaction and DeleteRecords must keep. */
   readonly floors: RetentionFloors;
+  readonly thinning: ReplicaThinning;
   readonly routes = new GroupRoutes(() => this.image);
   readonly groupSelectors = new GroupSelectors(() => this.image, this.routes);
   readonly trimmer: BatchTrimmer;
@@ -190,6 +192,7 @@ export class ReplicaManager implements TransactionPartitions {
     });
     const find = (address: PartitionAddress): Partition | Failure => this.#hosted.find(address);
     this.floors = new RetentionFloors({ clock, find, image: () => this.image });
+    this.thinning = new ReplicaThinning({ clock, find, floors: this.floors, onError: options.onError });
     const { maxRequestBytes } = limits;
     this.buffers = options.logManager.buffers;
     this.requestBudget = new ByteBudget(maxRequestBytes, limits.maxQueuedForMemory, maxRequestBytes);
@@ -493,6 +496,7 @@ export class ReplicaManager implements TransactionPartitions {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#options.logManager.stopBackgroundWork();
+    this.thinning.close();
     this.#unfollow();
     this.drain();
     this.#hosted.close(failure('NOT_LEADER_OR_FOLLOWER', 'this broker is shutting down'));
@@ -545,6 +549,7 @@ export class ReplicaManager implements TransactionPartitions {
         this.#options.onError(cause, `retention of ${partition.log.name}`);
       }
     }
+    this.thinning.start([...this.#hosted.all()]);
   }
 
   /** Cleans until no log is left to clean. Logs whose cleaning was stopped or failed wait for the next run. */

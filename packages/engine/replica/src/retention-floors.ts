@@ -8,6 +8,7 @@ import { integer, listOf, struct, uuid } from '@tidemark/codec';
 import type { MetadataImage } from '@tidemark/controller';
 import {
   isFailure,
+  OffsetSet,
   type BrokerId,
   type Clock,
   type Failure,
@@ -32,6 +33,11 @@ export interface RetentionHolder {
    * all partitions. Followers get a `from` that their leader has reported for compaction. A holder whose result can fall again must not rely on it.
    */
   neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number;
+  /**
+   * The offsets that the holder needs on the leader, if those are fewer than all from `neededFrom` on. Retention then
+   * thins out the others. If the set has a record, it must also have each control record that ends it, except markers.
+   */
+  needed?(partition: Partition, removal: RecordRemovalKind): OffsetSet | undefined;
   /** Called on the leader before retention or compaction, and when DeleteRecords meets the floor. They wait for it. */
   update?(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined;
 }
@@ -47,7 +53,7 @@ export interface RetentionFloorsOptions {
   readonly find: (address: PartitionAddress) => Partition | Failure;
 }
 
-interface FloorQuery {
+export interface FloorQuery {
   readonly topicId: TopicId;
   readonly partition: PartitionIndex;
   readonly leaderEpoch: LeaderEpoch;
@@ -56,13 +62,12 @@ interface FloorQuery {
 const TIMEOUT_MS = 10_000;
 const POLL_MS = 10;
 
-const requestCodec = listOf(
-  struct<FloorQuery>({
-    topicId: uuid<TopicId>(),
-    partition: integer<PartitionIndex>(2 ** 31 - 1),
-    leaderEpoch: integer<LeaderEpoch>(2 ** 31 - 1),
-  }),
-);
+export const floorQueryCodec = struct<FloorQuery>({
+  topicId: uuid<TopicId>(),
+  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  leaderEpoch: integer<LeaderEpoch>(2 ** 31 - 1),
+});
+const requestCodec = listOf(floorQueryCodec);
 /** For each query, the offset below which nothing is needed. 0 if the broker is not the leader in that epoch. */
 const responseCodec = listOf(integer<Offset>(Number.MAX_SAFE_INTEGER));
 
@@ -114,6 +119,19 @@ export class RetentionFloors {
   /** Records below this offset are committed and not held, so that they may be removed. */
   removableEnd(partition: Partition, removal: RecordRemovalKind): Offset {
     return Math.min(partition.highWatermark, this.of(partition, removal)?.offset ?? Infinity) as Offset;
+  }
+
+  /** On the leader: the offsets that are held or not committed. The first one is `removableEnd`. */
+  needed(partition: Partition, removal: RecordRemovalKind): OffsetSet {
+    const { localLog, highWatermark } = partition;
+    return this.#holders
+      .map(
+        (holder) =>
+          holder.needed?.(partition, removal) ??
+          OffsetSet.allFrom(holder.neededFrom(partition, localLog.logStartOffset, removal)),
+      )
+      .filter(({ first }) => first < highWatermark)
+      .reduce((all, each) => all.union(each), OffsetSet.allFrom(highWatermark));
   }
 
   /** Lets the holders find out what they need. Undefined if there is nothing to wait for. */

@@ -17,6 +17,7 @@ export * from './isolation-level.ts';
 export * from './join-bytes.ts';
 export * from './link-window.ts';
 export * from './namespace-names.ts';
+export * from './offset-set.ts';
 export * from './queue-names.ts';
 export * from './recent-map.ts';
 export * from './shared-capacity.ts';

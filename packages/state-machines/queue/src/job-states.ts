@@ -2,6 +2,7 @@
 //
 // Contract: offsets from `endOffset` on have not been read. They are waiting if the log has a record there.
 
+import { OffsetSet, type OffsetInterval } from '@tidemark/core';
 import { AcquisitionLocks } from './acquisition-locks.ts';
 import type { OffsetRange } from './acquisition.ts';
 import { BlockedResults } from './blocked-results.ts';
@@ -102,6 +103,14 @@ export class JobStates {
       if (found !== undefined && found === (state ?? found)) return run.first;
     }
     return includesUnread ? Math.max(from, this.endOffset) : Infinity;
+  }
+
+  /** The offsets whose records the group may still read, to deliver them or to write their dead letters. */
+  unfinished(): OffsetSet {
+    const ranges: OffsetInterval[] = [[this.endOffset, Infinity]];
+    for (const run of this.#states.runsFrom(this.#states.start, false))
+      if (!isFinished(run.state)) ranges.push([run.first, run.last + 1]);
+    return OffsetSet.fromRanges(ranges);
   }
 
   /** Undefined for a finished record. */

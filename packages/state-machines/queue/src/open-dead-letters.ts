@@ -3,6 +3,8 @@
 // Contract: the caller reports dead letters and closures in the order of the log, from `rewind` on again. A record has at most one open dead letter, the
 // latest, because brokers can write one twice. The earlier ones stand for it until it is closed. At the limit, later dead letters are only counted, until earlier ones are closed.
 
+import { OffsetSet, type OffsetInterval } from '@tidemark/core';
+
 /** The partition from which dead letters come. */
 export interface DeadLetterSource {
   readonly topic: string;
@@ -65,6 +67,14 @@ export class OpenDeadLetters {
       for (const offset of firsts.values()) first = Math.min(first, offset);
     }
     return first;
+  }
+
+  /** The offsets from which a reader of the log finds the same open dead letters. They begin at `firstOffset`. */
+  offsets(): OffsetSet {
+    const ranges: OffsetInterval[] = [[this.#unindexedFrom, Infinity]];
+    for (const { letters, firsts } of this.#sources.values())
+      for (const offset of [...firsts.values(), ...letters.values()]) ranges.push([offset, offset + 1]);
+    return OffsetSet.fromRanges(ranges);
   }
 
   get #size(): number {

@@ -177,9 +177,9 @@ export class QueueHistory implements RequestObserver {
     return undefined;
   }
 
-  /** A record below the offset that no member has tried to finish, and that has attempts left. */
-  unfinishedBefore(partition: number, endOffset: number): string | undefined {
-    for (let offset = 0; offset < endOffset; offset++) {
+  /** A record from `from` to before `to` that no member has tried to finish, and that has attempts left. */
+  unfinishedBetween(partition: number, from: number, to: number): string | undefined {
+    for (let offset = from; offset < to; offset++) {
       if (!this.positions.has(`${partition}:${offset}`)) continue;
       const { name, acceptances, isRejected, attempts } = this.#job(partition, offset);
       if (acceptances === 0 && !isRejected && attempts < this.#options.deliveryLimit) return name;

@@ -13,6 +13,7 @@ import type { ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
 import { JobIdLoad } from './job-id-load.ts';
 import { JobLimitLoad } from './job-limit-load.ts';
+import { JobRetentionChecks } from './job-retention-checks.ts';
 import { QueueHistory } from './queue-history.ts';
 import { QueueWorker } from './queue-worker.ts';
 import { STUCK_JOB_GROUP, STUCK_JOB_SETTINGS, StuckJobGroup } from './stuck-job-group.ts';
@@ -56,7 +57,6 @@ type Alter = (resource: ConfigChange['resource'], changes: ConfigChange['changes
 const DEAD = `${JOB_TOPIC_PREFIX}dead`;
 const AUDITOR = 'queue-auditor';
 const AFTER_ERROR_MS = 50;
-const RETENTION_CHECK_MS = 250;
 const LOCK_MS = 1_000;
 const MAX_DEAD_BYTES = 600;
 const PADDING = `/${'x'.repeat(MAX_DEAD_BYTES)}`;
@@ -131,7 +131,7 @@ export class QueueLoad {
 
   start(): void {
     void this.#begin();
-    if (this.#options.hasRetention === true) this.#checkRetention();
+    if (this.#options.hasRetention === true) new JobRetentionChecks(this.#world, this.#history).run();
   }
 
   stopFaults(): void {
@@ -259,18 +259,6 @@ export class QueueLoad {
       }
       this.#change();
     });
-  }
-
-  /** Also checks followers, because each can become the leader. */
-  #checkRetention(): void {
-    for (const { id, node } of this.#world.hosts) {
-      for (const { partition, logStartOffset } of node?.replicas?.describeReplicas(new Set([JOBS])) ?? []) {
-        const job = this.#history.unfinishedBefore(partition, logStartOffset);
-        if (job !== undefined)
-          this.#world.violations.report('unfinished-job-deleted', `broker ${id} has deleted ${job}`);
-      }
-    }
-    this.#world.clock.after(RETENTION_CHECK_MS, () => this.#checkRetention());
   }
 
   /** Records that the group has not finished, according to the leaders of their partitions. */

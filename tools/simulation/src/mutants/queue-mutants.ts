@@ -126,8 +126,22 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'retention does not wait for a share group whose state is unknown',
     file: 'delivery/dist/share-partition/share-retention.js',
-    find: '(groupId) => startOffsets.get(groupId) ?? 0',
-    replace: '(groupId) => startOffsets.get(groupId) ?? Infinity',
+    find: '(groupId) => unfinished.get(groupId)?.first ?? 0',
+    replace: '(groupId) => unfinished.get(groupId)?.first ?? Infinity',
+    expected: ['unfinished-job-deleted'],
+  },
+  {
+    name: 'thinning removes the locked jobs behind the oldest one',
+    file: 'queue/dist/job-states.js',
+    find: 'if (!isFinished(run.state))',
+    replace: 'if (!isFinished(run.state) && (run.state !== ACQUIRED || ranges.length === 1))',
+    expected: ['unfinished-job-deleted'],
+  },
+  {
+    name: 'a follower thins out jobs that its leader keeps',
+    file: 'replica/dist/replica-thinning.js',
+    find: '[from, from + length]',
+    replace: '[from, from + length + 1]',
     expected: ['unfinished-job-deleted'],
   },
   {

@@ -24,6 +24,7 @@ export type HealthProblem =
   | 'missing-listeners'
   | 'refused-connections'
   | 'full-disks'
+  | 'held-retention'
   | 'differing-settings'
   | 'clock-offset'
   | 'expiring-certificates'

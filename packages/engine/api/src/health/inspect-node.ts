@@ -33,6 +33,7 @@ export async function inspectNode(context: NodeContext, request: ReportRequest):
     settings: sharedSettings(config),
     slowFollowers,
     hasRefusedCallers: streamMemory.hasRefusedRecently,
+    oversizedLogs: context.replicas?.thinning.oversized ?? [],
     freeDiskBytes,
   };
 }

@@ -63,6 +63,8 @@ export const nodeReportCodec = struct({
   settings: listOf(struct({ name: text, value: text })),
   slowFollowers: listOf(slowFollowerCodec),
   hasRefusedCallers: flag,
+  /** The largest ones among the partitions that the node leads. */
+  oversizedLogs: listOf(struct({ name: text, holder: text, heldBytes: wholeNumber })),
   freeDiskBytes: optional(wholeNumber),
 });
 export type NodeReport = CodecValue<typeof nodeReportCodec>;

@@ -1,7 +1,7 @@
 // Reports nodes whose disk, memory or connection limit keeps them from serving clients.
 
 import type { NodeId } from '@tidemark/core';
-import { counted, listed, named, type HealthInputs, type HealthReason } from './health-reason.ts';
+import { counted, grouped, listed, named, type HealthInputs, type HealthReason } from './health-reason.ts';
 
 /** A write fails when it does not fit, so a full disk rarely has no free byte at all. */
 const FULL_DISK_MIB = 4;
@@ -10,6 +10,7 @@ export function resourceReasons(inputs: HealthInputs): HealthReason[] {
   return [
     ...diskReasons(inputs),
     ...spaceReasons(inputs),
+    ...retentionReasons(inputs),
     ...memoryReasons(inputs),
     ...connectionReasons(inputs),
   ];
@@ -61,6 +62,23 @@ function spaceReasons({ image, reports = [] }: HealthInputs): HealthReason[] {
       command: 'tidemark disk',
     },
   ];
+}
+
+function retentionReasons({ reports = [] }: HealthInputs): HealthReason[] {
+  const logs = reports
+    .flatMap(({ oversizedLogs }) => oversizedLogs)
+    .sort((one, other) => other.heldBytes - one.heldBytes);
+  return [...grouped(logs, ({ holder }) => holder)].map(([holder, held]) => {
+    const sizes = held.map(({ name, heldBytes }) => `${name} (${Math.ceil(heldBytes / 2 ** 20)} MiB)`);
+    return {
+      severity: 'warning',
+      what: 'held-retention',
+      detail: `disk space beyond the retention limits is kept for ${holder}: ${named(sizes)}`,
+      remedy:
+        'let workers finish the backlog, resend or discard dead jobs, or raise the retention limits (docs/reference/queues.md)',
+      command: 'tidemark queue list',
+    };
+  });
 }
 
 function connectionReasons({ reports = [] }: HealthInputs): HealthReason[] {

@@ -37,6 +37,7 @@ export class BacklogCounter {
   /** Consecutive chunks, without gaps between them. */
   #chunks: Chunk[] = [];
   #selection: JobSelection | undefined;
+  #thinningPasses = 0;
   readonly #mutex = new Mutex();
 
   constructor(source: ScanSource) {
@@ -50,12 +51,15 @@ export class BacklogCounter {
   async #count({ selection, from, to, deadlineMs }: BacklogRange): Promise<BacklogCount | Failure> {
     const { clock, partition } = this.#source;
     const kept = this.#chunks.filter((chunk) => chunk.to > from);
+    const { passes } = partition.localLog.thinning;
     const isUsable =
+      (passes.count === this.#thinningPasses || from >= passes.endOffset) &&
       selection.isCommitted === this.#selection?.isCommitted &&
       selection.filter === this.#selection.filter &&
       (kept[0]?.from ?? from) <= from;
     this.#chunks = isUsable ? kept : [];
     this.#selection = selection;
+    this.#thinningPasses = passes.count;
     let [at, count] = [from, 0];
     for (const chunk of this.#chunks) {
       if (at >= to) break;

@@ -4,7 +4,7 @@
 // decided is carried out also if its client and this broker fail.
 
 import { Mutex, retry } from '@tidemark/async';
-import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
+import { failure, isFailure, type Clock, type Failure, type OffsetSet } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type { FoundRecord, Partition } from '@tidemark/replica';
 import {
@@ -86,6 +86,11 @@ export class DeadLetterIndex {
   /** See `DeadLetterScan.neededFrom`. */
   get neededFrom(): number {
     return this.#log.scan.neededFrom;
+  }
+
+  /** See `DeadLetterScan.needed`. */
+  needed(): OffsetSet {
+    return this.#log.scan.needed();
   }
 
   /** Reads what was appended, for a limited time. After an error, `neededFrom` only stays lower. */

@@ -1,10 +1,10 @@
 // Keeps the open dead letters of a queue, so that the retention of its dead-letter topic deletes only closed ones.
 //
 // Contract: the leader reads the log before it removes records, and keeps everything that it has not read. Followers apply no retention themselves:
-// they follow the log start offset of the leader.
+// they remove what the leader has removed.
 
 import type { MetadataImage } from '@tidemark/controller';
-import { isFailure, type Offset } from '@tidemark/core';
+import { isFailure, OffsetSet, type Offset } from '@tidemark/core';
 import type { Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/replica';
 import type { DeadLetterIndex } from './dead-letter-index.ts';
 import type { DeadLetterIndexes } from './dead-letter-indexes.ts';
@@ -25,6 +25,13 @@ export class DeadLetterRetention implements RetentionHolder {
   neededFrom(partition: Partition, _from: Offset, removal: RecordRemovalKind): number {
     const offsets = this.#indexesOf(partition, removal).map((index) => index?.neededFrom ?? 0);
     return Math.max(partition.log.logStartOffset, Math.min(...offsets));
+  }
+
+  needed(partition: Partition, removal: RecordRemovalKind): OffsetSet {
+    return this.#indexesOf(partition, removal).reduce(
+      (all, index) => all.union(index?.needed() ?? OffsetSet.ALL),
+      OffsetSet.EMPTY,
+    );
   }
 
   update(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined {

@@ -1,6 +1,6 @@
 // What the log of a dead-letter topic says about the dead letters of one group. Each call reads only what was appended since the last one.
 
-import { isFailure, type Failure } from '@tidemark/core';
+import { isFailure, OffsetSet, type Failure, type OffsetInterval } from '@tidemark/core';
 import { OpenDeadLetters } from '@tidemark/queue';
 import { batchIsTransactional, type RecordCursor } from '@tidemark/record';
 import { ALL_RECORDS } from '../scan/job-selection.ts';
@@ -54,12 +54,30 @@ export class DeadLetterScan {
     return first;
   }
 
+  /** The open dead letters, the incomplete resends with their dead letters, and all that was not read. */
+  needed(): OffsetSet {
+    const ranges: OffsetInterval[] = [[this.#endOffset, Infinity]];
+    for (const [decidedAt, { mode, closure }] of this.pending) {
+      // The decision to copy is the closure itself. The closure of a redelivery is somewhere after its decision.
+      ranges.push([decidedAt, mode === 'copy' ? decidedAt + 1 : Infinity]);
+      for (const offset of closure.offsets) ranges.push([offset, offset + 1]);
+    }
+    return this.open.offsets().union(OffsetSet.fromRanges(ranges));
+  }
+
   closedBy(requestId: string): readonly number[] {
     return [...(this.#requests.get(requestId) ?? [])];
   }
 
   /** Reads up to `endOffset`, which must be committed, unless `deadlineMs` comes first. Calls must not overlap. */
-  async readTo(endOffset: number, deadlineMs: number): Promise<Failure | undefined> {
+  readTo(endOffset: number, deadlineMs: number): Promise<Failure | undefined> {
+    const read = (): Promise<Failure | undefined> => this.#readTo(endOffset, deadlineMs);
+    // A pass that began before this scan does not respect `needed`. The scan could read a closed dead letter, the
+    // pass could then remove its closure, and the dead letter would stay open.
+    return this.#endOffset === 0 ? this.#source.partition.localLog.thinning.pausedDuring(read) : read();
+  }
+
+  async #readTo(endOffset: number, deadlineMs: number): Promise<Failure | undefined> {
     const { log } = this.#source.partition;
     for (;;) {
       const range = { selection: ALL_RECORDS, from: this.#endOffset, to: endOffset };

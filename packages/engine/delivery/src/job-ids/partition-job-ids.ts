@@ -290,7 +290,9 @@ export class PartitionJobIds {
     if (isFailure(accepted)) return accepted;
     const progress = await sharePartitions.progress(this.#partition);
     if (isFailure(progress)) return progress;
-    const unread = await this.#loadLog(endOffset, accepted, progress);
+    // Thinning could remove the marker of a transaction after its jobs were read, and they would stay undecided.
+    const { thinning } = this.#partition.localLog;
+    const unread = await thinning.pausedDuring(() => this.#loadLog(endOffset, accepted, progress));
     if (unread !== undefined) return unread;
     for (const effect of this.#deferred!) effect();
     this.#deferred = undefined;

@@ -2,7 +2,7 @@
 //
 // Contract: every call settles, and waits until the state is loaded.
 
-import { isFailure, MAX_PREFETCHED_MS, type Failure, type TopicId } from '@tidemark/core';
+import { isFailure, MAX_PREFETCHED_MS, type Failure, type OffsetSet, type TopicId } from '@tidemark/core';
 import type { ShareSeek } from '@tidemark/queue';
 import type { LeaderState } from './leader-state.ts';
 import type { StoreCancellation } from './record-cancellations.ts';
@@ -152,6 +152,14 @@ export class ShareControls {
     }
     const hasPausedDeadLetters = deadLetters.paused !== undefined;
     return state.ended ?? { ok: true, records, settings: state.groupSettings, hasPausedDeadLetters };
+  }
+
+  /** See `JobStates.unfinished`. Resolves when it is stored that all other records are finished. */
+  async unfinished(deadlineMs: number): Promise<OffsetSet | Failure> {
+    const observed = await this.observe(deadlineMs);
+    if (isFailure(observed)) return observed;
+    const unfinished = observed.records.jobs.unfinished();
+    return (await this.#state.store.stored()) ?? unfinished;
   }
 
   async progress(): Promise<RecordProgress | Failure> {

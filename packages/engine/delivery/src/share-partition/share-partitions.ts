@@ -23,6 +23,7 @@ import type {
   ReplicaManager,
   PartitionAddress,
 } from '@tidemark/replica';
+import type { Subscribe } from '../backlog/share-subscriptions.ts';
 import type { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts';
 import type { PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
 import type { EventLogs } from '../job-events/event-logs.ts';
@@ -58,6 +59,7 @@ export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onR
   readonly settings: (groupId: string) => ShareGroupSettings;
   /** The group is a queue that neither owns the topic nor is bound to it. Its members can still subscribe to it. */
   readonly lacksBinding: (groupId: string, topicId: TopicId) => boolean;
+  readonly subscribe: Subscribe;
   /** `share.coordinator.write.timeout.ms` */
   readonly writeTimeoutMs: number;
   /** Maximum number of waiting requests. */
@@ -115,9 +117,17 @@ export class SharePartitions implements LeadershipListener {
     this.#options = options;
     this.retention = new ShareRetention({
       ...options,
-      skipUnmatched: (partition, groupId) => {
-        if (replicas.routes.stored(partition, groupId) !== undefined)
-          this.activate({ groupId, topicId: partition.topicId, partition: partition.index });
+      unfinished: async ({ topic, topicId, index }, groupId, deadlineMs) => {
+        const leader = this.find(groupId, { topic, topicId, partition: index });
+        return isFailure(leader) ? leader : leader.controls.unfinished(deadlineMs);
+      },
+      skipUnmatched: (partition, groupId, hasStarted) => {
+        if (replicas.routes.stored(partition, groupId) === undefined) return;
+        const { topicId, index } = partition;
+        if (hasStarted) this.activate({ groupId, topicId, partition: index });
+        // A queue begins at its binding, so it need not wait for its first worker. The next check retries a failure.
+        else if (options.settings(groupId).isQueue === true)
+          options.subscribe({ groupId, topicId }).catch(options.onFatal);
       },
     });
     this.#fetches = new ShareFetchPath(clock, replicas, maxWaitingFetches);

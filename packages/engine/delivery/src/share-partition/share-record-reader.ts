@@ -118,12 +118,12 @@ export class ShareRecordReader {
     );
   }
 
-  /** Records expire only after they were inspected. A bound group also moves on to its first matching record, so that retention can continue. */
+  /** Records expire only after they were inspected. A bound group also finishes those that it does not get, so that retention can remove them. */
   async inspectInBackground(records: SharePartition): Promise<void> {
     const isNeeded = (): boolean => {
       const { rules } = this.#options.settings();
       if (rules?.isBound === true && records.window.inspectFrom === records.startOffset) return true;
-      return rules?.expiration !== undefined && records.window.canInspectAhead;
+      return (rules?.isBound === true || rules?.expiration !== undefined) && records.window.canInspectAhead;
     };
     await this.#inspectWhile(isNeeded, records);
   }

@@ -1,12 +1,21 @@
 // Keeps the records that the groups in `share.retention.groups` have not finished. The topic names the groups, so a user who may only read it cannot
 // fill the disk, and every replica knows them from the start.
 //
-// Contract: the leader reads the stored start offsets of the groups before it removes records, and keeps everything while it does not know them. A
-// resend can move a start offset back, so followers apply no retention themselves: they follow the log start offset of the leader.
+// Contract: the leader reads the stored states of the groups before it removes records, and keeps everything while it
+// does not know them. A resend makes finished records unfinished again, so followers apply no retention themselves:
+// they remove what the leader has removed.
 
-import { Sleeper } from '@tidemark/async';
+import { Sleeper, withTimeout } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
-import { failure, isFailure, type Clock, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
+import {
+  failure,
+  isFailure,
+  OffsetSet,
+  type Clock,
+  type Failure,
+  type LeaderEpoch,
+  type Offset,
+} from '@tidemark/core';
 import type { Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/replica';
 
 /** What a group keeps beyond the retention limits of a partition. */
@@ -23,8 +32,14 @@ export interface RetentionHold {
 export interface ShareRetentionOptions {
   readonly clock: Clock;
   readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty'>;
-  /** Called at each check for a group that has started and holds retention back, perhaps with records that it will never get. */
-  readonly skipUnmatched: (partition: Partition, groupId: string) => void;
+  /** See `ShareControls.unfinished`. */
+  readonly unfinished: (
+    partition: Partition,
+    groupId: string,
+    deadlineMs: number,
+  ) => Promise<OffsetSet | Failure>;
+  /** Called at each check for a group that holds retention back, perhaps with records that it will never get. */
+  readonly skipUnmatched: (partition: Partition, groupId: string, hasStarted: boolean) => void;
   /** Called when a group begins to hold retention back, and then every hour. */
   readonly onRetentionHeld?: ((partition: Partition, hold: RetentionHold) => void) | undefined;
 }
@@ -32,8 +47,8 @@ export interface ShareRetentionOptions {
 /** What this broker knows about a partition in one leader epoch. */
 interface LedPartition {
   readonly leaderEpoch: LeaderEpoch;
-  /** By group. */
-  readonly startOffsets: Map<string, number>;
+  /** By group. A group without an entry needs all records. */
+  readonly unfinished: Map<string, OffsetSet>;
   holds: readonly RetentionHold[];
   loggedAtMs: number;
   runningResends: number;
@@ -41,6 +56,9 @@ interface LedPartition {
 }
 
 const LOG_INTERVAL_MS = 3_600_000;
+/** The retention of other partitions waits for a group's state, so both its inspection and the whole wait are short. */
+const INSPECTION_MS = 200;
+const STATE_TIMEOUT_MS = 2_000;
 const NOT_STARTED = failure('RESOURCE_NOT_FOUND', 'no worker of the group has started yet');
 
 export class ShareRetention implements RetentionHolder {
@@ -59,8 +77,20 @@ export class ShareRetention implements RetentionHolder {
     if (groups.length === 0 || removal === 'deleteRecords') return Infinity;
     const { logStartOffset } = partition.log;
     if (!partition.isLeader) return removal === 'retention' ? logStartOffset : from;
-    const { startOffsets } = this.#stateOf(partition);
-    return Math.max(logStartOffset, Math.min(...groups.map((groupId) => startOffsets.get(groupId) ?? 0)));
+    const { unfinished } = this.#stateOf(partition);
+    return Math.max(
+      logStartOffset,
+      Math.min(...groups.map((groupId) => unfinished.get(groupId)?.first ?? 0)),
+    );
+  }
+
+  needed(partition: Partition, removal: RecordRemovalKind): OffsetSet | undefined {
+    const groups = partition.settings.retentionGroups;
+    if (groups.length === 0 || removal === 'deleteRecords') return undefined;
+    const { unfinished } = this.#stateOf(partition);
+    return OffsetSet.fromRanges(
+      groups.flatMap((groupId) => [...(unfinished.get(groupId) ?? OffsetSet.ALL).ranges()]),
+    );
   }
 
   update(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined {
@@ -69,7 +99,7 @@ export class ShareRetention implements RetentionHolder {
     if (removal === 'retention') return this.#updateHolds(partition);
     return removal === 'compaction' && log.cleanupPolicy === 'delete'
       ? undefined
-      : this.#readStartOffsets(partition).then(() => undefined);
+      : this.#readStates(partition).then(() => undefined);
   }
 
   /** As of the last retention check. Empty on followers. */
@@ -95,10 +125,10 @@ export class ShareRetention implements RetentionHolder {
         `retention is deleting the records of ${log.name} below offset ${expiringEnd}: try again`,
       );
     const led = this.#stateOf(partition);
-    led.startOffsets.set(groupId, Math.min(offset, led.startOffsets.get(groupId) ?? 0));
+    led.unfinished.set(groupId, led.unfinished.get(groupId)?.withAllFrom(offset) ?? OffsetSet.ALL);
     led.runningResends += 1;
     try {
-      return await resend();
+      return await partition.localLog.thinning.pausedDuring(resend);
     } finally {
       led.runningResends -= 1;
       led.endedResends += 1;
@@ -111,7 +141,7 @@ export class ShareRetention implements RetentionHolder {
     if (led?.leaderEpoch !== leaderEpoch) {
       led = {
         leaderEpoch,
-        startOffsets: new Map(),
+        unfinished: new Map(),
         holds: [],
         loggedAtMs: -Infinity,
         runningResends: 0,
@@ -129,12 +159,13 @@ export class ShareRetention implements RetentionHolder {
     const nowMs = clock.wallMs();
     const { sizeBytes: expiredBytes } = await log.expiredSegments(nowMs, partition.highWatermark);
     const holds: RetentionHold[] = [];
-    for (const [groupId, error] of expiredBytes === 0 ? [] : await this.#readStartOffsets(partition)) {
-      const offset = Math.max(log.logStartOffset, led.startOffsets.get(groupId) ?? 0) as Offset;
+    for (const [groupId, error] of expiredBytes === 0 ? [] : await this.#readStates(partition)) {
+      const offset = Math.max(log.logStartOffset, led.unfinished.get(groupId)?.first ?? 0) as Offset;
       const bytes = expiredBytes - (await log.expiredSegments(nowMs, offset)).sizeBytes;
       if (bytes <= 0) continue;
       holds.push({ groupId, offset, bytes, error });
-      if ((led.startOffsets.get(groupId) ?? -1) >= 0) skipUnmatched(partition, groupId);
+      const hasStarted = led.unfinished.has(groupId);
+      if (hasStarted || error === NOT_STARTED) skipUnmatched(partition, groupId, hasStarted);
     }
     led.holds = holds;
     if (holds.length === 0 || clock.monotonicMs() - led.loggedAtMs < LOG_INTERVAL_MS) return;
@@ -142,25 +173,38 @@ export class ShareRetention implements RetentionHolder {
     for (const hold of holds) onRetentionHeld?.(partition, hold);
   }
 
-  /** Returns each group with the reason why it has no start offset. */
-  #readStartOffsets(partition: Partition): Promise<readonly (readonly [string, Failure | undefined])[]> {
-    const { states } = this.#options;
-    const { topicId, index, settings } = partition;
+  /** Returns each group with the reason why its state is not known. */
+  #readStates(partition: Partition): Promise<readonly (readonly [string, Failure | undefined])[]> {
     const led = this.#stateOf(partition);
     const { endedResends } = led;
     return Promise.all(
-      settings.retentionGroups.map(async (groupId) => {
-        const id = { groupId, topicId, partition: index };
-        const state = states.isEmpty ? NOT_STARTED : await states.committed(id, this.#sleeper, 0);
-        if (isFailure(state)) {
-          led.startOffsets.delete(groupId);
-          return [groupId, state.error === NOT_STARTED.error ? NOT_STARTED : state] as const;
+      partition.settings.retentionGroups.map(async (groupId) => {
+        const unfinished = await this.#readUnfinished(partition, groupId);
+        if (unfinished === undefined || isFailure(unfinished)) {
+          led.unfinished.delete(groupId);
+          return [groupId, unfinished] as const;
         }
         // The state may be from before a resend.
         const isCurrent = led.runningResends === 0 && led.endedResends === endedResends;
-        if (isCurrent) led.startOffsets.set(groupId, state.startOffset);
+        if (isCurrent) led.unfinished.set(groupId, unfinished);
         return [groupId, undefined] as const;
       }),
     );
+  }
+
+  /** Undefined if the start offset of the group is not decided yet. */
+  async #readUnfinished(partition: Partition, groupId: string): Promise<OffsetSet | Failure | undefined> {
+    const { clock, states, unfinished } = this.#options;
+    const { topicId, index, settings } = partition;
+    const id = { groupId, topicId, partition: index };
+    const summary = states.isEmpty ? NOT_STARTED : await states.committed(id, this.#sleeper, 0);
+    if (isFailure(summary)) return summary.error === NOT_STARTED.error ? NOT_STARTED : summary;
+    if (summary.startOffset < 0) return undefined;
+    const fromStart = OffsetSet.allFrom(summary.startOffset);
+    if (summary.completeCount === 0 || settings.log.cleanupPolicy !== 'delete') return fromStart;
+    // The stored state joins waiting records with finished neighbors, so only the loaded one is exact.
+    const read = () => unfinished(partition, groupId, clock.monotonicMs() + INSPECTION_MS);
+    const exact = await withTimeout(clock, STATE_TIMEOUT_MS, read, () => fromStart);
+    return isFailure(exact) ? fromStart : exact;
   }
 }

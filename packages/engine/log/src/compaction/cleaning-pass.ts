@@ -12,9 +12,7 @@
 // - Segments are replaced from oldest to newest, so that deleted values are removed before their tombstones.
 // - A batch with an invalid CRC is never rewritten.
 
-import { sleep, TokenBucket } from '@tidemark/async';
 import { NO_LIMIT } from '@tidemark/config';
-import { TidemarkError, type DiskFile } from '@tidemark/core';
 import {
   batchEndTxnMarker,
   batchHasDeleteHorizon,
@@ -24,32 +22,17 @@ import {
   readBatchHeader,
   type BatchHeader,
 } from '@tidemark/record';
-import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
-import { BatchScanner } from '../segment/batch-scanner.ts';
 import type { Segment } from '../segment/segment.ts';
-import { findAbortedTransactions } from '../transaction/aborted-transaction-search.ts';
-import { BatchCleaner, type CleanedBatch } from './batch-cleaner.ts';
+import type { BatchCleaner, CleanedBatch } from './batch-cleaner.ts';
 import type { CleanableRange } from './cleanable-range.ts';
-import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
 import { isInRecordIdWindow } from './held-record-ids.ts';
 import { OffsetMap } from './offset-map.ts';
 import { groupSegments, type GroupedSegment } from './segment-groups.ts';
-
-/** A throttled cleaning notices within this time that it is no longer wanted, in ms. */
-const THROTTLE_CHECK_MS = 250;
+import { SegmentRewriter, type CleaningHost } from './segment-rewriter.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
-
-export interface CleaningHost {
-  readonly context: LogContext;
-  readonly state: LogState;
-  /** False once the log was closed, truncated or changed otherwise. The pass then stops, and segments that were already replaced stay. */
-  isWanted(): boolean;
-  /** Replaces the old segments. Returns false if they no longer exist. `purgedEnd`: see `PurgeTracker.purged`. */
-  swap(old: readonly Segment[], cleaned: Segment, purgedEnd: number | undefined): Promise<boolean>;
-}
 
 export interface CleaningResult {
   /** False if interrupted. Nothing is lost and the next pass starts at the same offset. */
@@ -64,12 +47,10 @@ export interface CleaningResult {
 }
 
 export class CleaningPass {
-  readonly #host: CleaningHost;
-  readonly #context: LogContext;
+  readonly #rewriter: SegmentRewriter;
   readonly #state: LogState;
   readonly #part: CleanableRange;
   readonly #nowMs: number;
-  readonly #ioQuota = new TokenBucket();
   readonly #keys: OffsetMap;
   readonly #batches: BatchCleaner;
   readonly #transactions = new CleanedTransactions();
@@ -81,14 +62,12 @@ export class CleaningPass {
 
   constructor(host: CleaningHost, part: CleanableRange, nowMs: number) {
     const { context } = host;
-    this.#host = host;
-    this.#context = context;
+    this.#rewriter = new SegmentRewriter(host);
     this.#state = host.state;
     this.#part = part;
     this.#nowMs = nowMs;
-    this.#ioQuota.setRate(context.cleaner.ioBytesPerSecond, context.clock.monotonicMs());
     this.#keys = new OffsetMap(context.cleaner.dedupeBufferBytes);
-    this.#batches = new BatchCleaner(context);
+    this.#batches = this.#rewriter.batches;
     this.#mappedEnd = part.endOffset;
   }
 
@@ -96,7 +75,7 @@ export class CleaningPass {
     const grouped: GroupedSegment[] = [];
     let [bytesBefore, bytesAfter, segmentsAfter] = [0, 0, 0];
     let isComplete = await this.#mapKeys();
-    for (const each of await this.#segments()) {
+    for (const each of await this.#rewriter.measure(this.#part)) {
       if (each.segment.baseOffset >= this.#mappedEnd) break;
       grouped.push(each);
       bytesBefore += each.segment.sizeBytes;
@@ -119,21 +98,6 @@ export class CleaningPass {
     };
   }
 
-  async #segments(): Promise<GroupedSegment[]> {
-    const { segments, endOffset } = this.#part;
-    const all: GroupedSegment[] = [];
-    for (const [index, segment] of segments.entries()) {
-      const end = segments[index + 1]?.baseOffset ?? endOffset;
-      const { offsets, times } = await this.#context.indexes.load(segment, end);
-      const indexBytes = Math.max(
-        offsets.count * offsets.entries.entryBytes,
-        times.count * times.entries.entryBytes,
-      );
-      all.push({ segment, endOffset: end, indexBytes });
-    }
-    return all;
-  }
-
   /** Maps the keys of the dirty part to their last offsets. Returns false if interrupted. */
   async #mapKeys(): Promise<boolean> {
     const { firstDirtyOffset, segments, endOffset } = this.#part;
@@ -142,9 +106,9 @@ export class CleaningPass {
       const segmentEnd = segments[index + 1]?.baseOffset ?? endOffset;
       if (segmentEnd <= firstDirtyOffset) continue;
       if (this.#mappedEnd < endOffset) break;
-      await this.#enter(transactions, segment, segmentEnd);
+      await this.#rewriter.enter(transactions, segment, segmentEnd);
       const isRecent = isInRecordIdWindow(segment, this.#state.config, this.#nowMs);
-      const isDone = await this.#eachBatch(segment, (batch) => {
+      const isDone = await this.#rewriter.eachBatch(segment, (batch) => {
         const header = readBatchHeader(batch);
         const marker = batchEndTxnMarker(batch);
         if (marker !== undefined) transactions.markerRead(header, marker.type);
@@ -175,57 +139,14 @@ export class CleaningPass {
     });
   }
 
-  /** Finds the aborted transactions of the segment, before its batches are read. */
-  async #enter(transactions: CleanedTransactions, segment: Segment, endOffset: number): Promise<void> {
-    const range = { from: segment.baseOffset, upTo: endOffset };
-    transactions.enter(await findAbortedTransactions(this.#context, this.#state, range));
-  }
-
   /** Returns the segments that replace the group, or undefined if interrupted. */
-  async #cleanGroup(grouped: readonly GroupedSegment[]): Promise<readonly Segment[] | undefined> {
-    const group = grouped.map(({ segment }) => segment);
-    const cleaned = await CleanedSegment.begin(this.#context, this.#state, group);
-    let isSynced = false;
+  #cleanGroup(group: readonly GroupedSegment[]): Promise<readonly Segment[] | undefined> {
     this.#purgedEnd = undefined;
-    try {
-      let isChanged = group.length > 1;
-      const add = (batch: Uint8Array, kept: CleanedBatch): Promise<void> | undefined => {
-        if (kept !== batch) isChanged = true;
-        return kept === undefined || cleaned.add(kept) ? undefined : this.#write(cleaned, kept);
-      };
-      for (const { segment, endOffset } of grouped) {
-        await this.#enter(this.#transactions, segment, endOffset);
-        const isDone = await this.#eachBatch(segment, (batch) => {
-          const kept = this.#clean(batch, cleaned.segment);
-          return kept instanceof Promise ? kept.then((later) => add(batch, later)) : add(batch, kept);
-        });
-        if (!isDone) return undefined;
-      }
-      if (!isChanged) return group;
-      await cleaned.finish();
-      isSynced = true;
-      const { segment } = cleaned;
-      return (await this.#host.swap(group, segment, this.#purgedEnd)) ? [segment] : undefined;
-    } finally {
-      if (!isSynced) await cleaned.abandon();
-    }
-  }
-
-  async #write(cleaned: CleanedSegment, batch: Uint8Array): Promise<void> {
-    const before = cleaned.segment.sizeBytes;
-    await cleaned.flush(batch);
-    await this.#throttle(Math.min(before, 1024 * 1024));
-  }
-
-  /** Waits until the bytes that were read or written are within `log.cleaner.io.max.bytes.per.second`. */
-  async #throttle(bytes: number): Promise<void> {
-    const { clock } = this.#context;
-    this.#ioQuota.charge(bytes, clock.monotonicMs());
-    for (;;) {
-      const waitMs = this.#ioQuota.waitMs(clock.monotonicMs());
-      if (waitMs === 0 || !this.#host.isWanted()) return;
-      await sleep(clock, Math.min(waitMs, THROTTLE_CHECK_MS));
-    }
+    return this.#rewriter.rewrite(group, {
+      transactions: this.#transactions,
+      clean: (batch, into) => this.#clean(batch, into),
+      purgedEnd: () => this.#purgedEnd,
+    });
   }
 
   /** Returns the batch unchanged, a smaller batch, or undefined if it can be removed. `into` is the new segment. */
@@ -295,62 +216,8 @@ export class CleaningPass {
 
   /** Returns undefined if the batch can be removed completely. */
   #withoutRecords(batch: Uint8Array, header: BatchHeader): Uint8Array | undefined {
-    if (header.lastOffset !== this.#part.endOffset - 1 && !this.#isLastOfProducer(header)) return undefined;
+    if (header.lastOffset !== this.#part.endOffset - 1 && !this.#rewriter.isLastOfProducer(header))
+      return undefined;
     return header.recordCount === 0 ? batch : toEmptyBatch(batch);
-  }
-
-  /** Whether a follower needs this batch to know the latest epoch and sequence of the producer. */
-  #isLastOfProducer({ producerId, producerEpoch, isControl, lastOffset }: BatchHeader): boolean {
-    const { producers, flushedOffset } = this.#state;
-    const entry = producerId < 0 ? undefined : producers.entry(producerId);
-    if (entry === undefined) return false;
-    // Batches that are not synced can still be reverted.
-    const last = entry.batches.findLast((batch) => batch.lastOffset < flushedOffset);
-    // The marker has begun a new epoch.
-    if (entry.transactionEpoch > (last?.epoch ?? -1)) {
-      return isControl && producerEpoch === entry.transactionEpoch;
-    }
-    return last?.lastOffset === lastOffset;
-  }
-
-  /** Calls `visit` for each batch. The bytes are valid until the next call. Returns false if interrupted. */
-  async #eachBatch(
-    segment: Segment,
-    visit: (batch: Uint8Array) => Promise<void> | undefined,
-  ): Promise<boolean> {
-    const held = await this.#context.files.hold(segment.path);
-    try {
-      return await this.#scan(segment, held.file, visit);
-    } finally {
-      await held.release();
-    }
-  }
-
-  async #scan(
-    segment: Segment,
-    file: DiskFile,
-    visit: (batch: Uint8Array) => Promise<void> | undefined,
-  ): Promise<boolean> {
-    const scanner = new BatchScanner(file, segment.sizeBytes, {
-      checkCrc: true,
-      expectedOffset: segment.baseOffset,
-    });
-    for (;;) {
-      if (!this.#host.isWanted()) return false;
-      const step = scanner.next();
-      if (step === 'end') return true;
-      if (step === 'corrupt') {
-        const where = `${segment.path} at byte ${scanner.position}`;
-        throw new TidemarkError('CORRUPT_MESSAGE', `The batch in ${where} is damaged: ${scanner.fault}.`);
-      }
-      if (step === 'fill') {
-        await scanner.fill();
-        await this.#throttle(scanner.filledBytes);
-      } else {
-        const writing = visit(scanner.bytes.subarray(scanner.at, scanner.at + scanner.sizeBytes));
-        if (writing !== undefined) await writing;
-        if (this.#batches.pause !== undefined) await this.#batches.pause;
-      }
-    }
   }
 }

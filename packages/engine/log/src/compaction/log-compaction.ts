@@ -8,14 +8,20 @@ import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { CleanableRange } from './cleanable-range.ts';
-import { CleaningPass, type CleaningHost, type CleaningResult } from './cleaning-pass.ts';
+import { CleaningPass, type CleaningResult } from './cleaning-pass.ts';
+import type { CleaningHost, LogPrefix } from './segment-rewriter.ts';
 import { swapInCleanedSegment } from './segment-swap.ts';
 
 export type CleaningReport =
   | ({ readonly type: 'cleaned' | 'interrupted'; readonly name: string } & CleaningResult)
+  | FailedPass;
+
+type FailedPass =
   /** `postponed`: the disk is full. `overtaken`: the segments were removed in the meantime. */
   | { readonly type: 'postponed' | 'overtaken'; readonly name: string }
   | { readonly type: 'uncleanable'; readonly name: string; readonly failure: Failure };
+
+type Pass<T> = (host: CleaningHost) => Promise<T>;
 
 export interface CompactionHost {
   /** Whether the log is closed or being truncated. */
@@ -49,11 +55,21 @@ export class LogCompaction {
     while (this.#running !== undefined) await this.#running;
   }
 
-  async clean(part: CleanableRange, nowMs: number): Promise<CleaningReport> {
-    await this.idle();
+  clean(part: CleanableRange, nowMs: number): Promise<CleaningReport> {
+    return this.runPass(part, async (host): Promise<CleaningReport> => {
+      await this.#begin(part.firstDirtyOffset, host.isWanted);
+      const result = await new CleaningPass(host, part, nowMs).run();
+      if (result.isComplete) await this.#finish(result.firstDirtyOffset, host.isWanted);
+      return { type: result.isComplete ? 'cleaned' : 'interrupted', name: this.#state.name, ...result };
+    });
+  }
+
+  /** Lets `pass` replace the segments of `part`, after any running pass, and only while `isAllowed`. */
+  async runPass<T>(part: LogPrefix, pass: Pass<T>, isAllowed = (): boolean => true): Promise<T | FailedPass> {
+    while (this.#running !== undefined) await this.#running;
     // The folder may contain another log of the same name by now.
     if (this.#state.isReleased) return { type: 'overtaken', name: this.#state.name };
-    const cleaning = this.#clean(part, nowMs);
+    const cleaning = this.#run(part, pass, isAllowed);
     this.#running = cleaning.then(
       () => undefined,
       () => undefined,
@@ -65,11 +81,12 @@ export class LogCompaction {
     }
   }
 
-  async #clean(part: CleanableRange, nowMs: number): Promise<CleaningReport> {
-    const { name, segments } = this.#state;
+  async #run<T>(part: LogPrefix, pass: Pass<T>, isAllowed: () => boolean): Promise<T | FailedPass> {
+    const { segments } = this.#state;
     let { truncations } = this.#state;
     let expected: readonly Segment[] = part.segments;
     const isWanted = (): boolean =>
+      isAllowed() &&
       this.#context.offline === undefined &&
       !this.#context.isStopping &&
       !this.#host.isClosed() &&
@@ -87,10 +104,7 @@ export class LogCompaction {
       });
     const host = { context: this.#context, state: this.#state, isWanted, swap };
     try {
-      await this.#begin(part.firstDirtyOffset, isWanted);
-      const result = await new CleaningPass(host, part, nowMs).run();
-      if (result.isComplete) await this.#finish(result.firstDirtyOffset, isWanted);
-      return { type: result.isComplete ? 'cleaned' : 'interrupted', name, ...result };
+      return await pass(host);
     } catch (error) {
       return this.#failed(error, isWanted());
     }
@@ -122,7 +136,7 @@ export class LogCompaction {
     });
   }
 
-  #failed(error: unknown, isWanted: boolean): CleaningReport {
+  #failed(error: unknown, isWanted: boolean): FailedPass {
     const { name } = this.#state;
     const cause = error instanceof TidemarkError ? error.cause : error;
     if (cause instanceof DiskError && cause.code === 'ENOENT' && !isWanted) {

@@ -121,6 +121,11 @@ export function openShareGroups(
     replicas,
     transactions: addPartitionsToTxnManager,
   });
+  const subscribeShareGroup = shareSubscriptions({
+    ...calls,
+    groups,
+    ensureTopic: (timeoutMs) => offsetsTopic.ensure(timeoutMs),
+  });
   const sharePartitions = new SharePartitions({
     ...shares,
     clock,
@@ -135,6 +140,7 @@ export function openShareGroups(
     permits: new RateLimiterClient(calls, shareStateCoordinator),
     slots: new ActiveLimiterClient(calls, shareStateCoordinator),
     settings: (groupId) => shares.settings(metadata.image, groupId),
+    subscribe: subscribeShareGroup,
     lacksBinding: (groupId, topicId) => lacksBinding(metadata.image, groupId, topicId),
     onRetentionHeld: ({ log: { name } }, { groupId, offset, bytes, error }) =>
       log.warn(
@@ -145,11 +151,6 @@ export function openShareGroups(
   sharePartitions.follow();
   replicas.floors.add(sharePartitions.retention);
   replicas.floors.add(new EventLogRetention({ ...calls, sharePartitions }));
-  const subscribeShareGroup = shareSubscriptions({
-    ...calls,
-    groups,
-    ensureTopic: (timeoutMs) => offsetsTopic.ensure(timeoutMs),
-  });
   const backlogLimits = new BacklogLimits({
     ...calls,
     codecs,

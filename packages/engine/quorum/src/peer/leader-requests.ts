@@ -48,6 +48,7 @@ export const requestKinds = {
   retentionFloors: 50,
   logRanges: 51,
   boundStarts: 52,
+  thinnedOffsets: 57,
   backlogReports: 62,
   shareSubscriptions: 63,
   queueGroupRemovals: 64,

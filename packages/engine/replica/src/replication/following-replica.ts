@@ -57,7 +57,7 @@ const THROTTLE_CHECK_MS = 1_000;
 
 const COPY_REASONS = {
   purged:
-    'compaction on the leader may have removed tombstones or transaction markers that this replica has not received',
+    'compaction or retention on the leader may have removed tombstones or control records that this replica has not received',
   diverged:
     "it differs from the leader's log in a part that is already compacted, as after an unclean election",
 } as const;

@@ -1,0 +1,126 @@
+// Thinning is retention behind a record that has to stay: it removes the other expired records, and leaves gaps.
+//
+// Contract: it changes only closed segments below the last stable offset and the durable recovery point. A compacted
+// log is never thinned, because an old value that stays would become the latest one of its key again.
+
+import type { Offset } from '@tidemark/core';
+import type { LogWriter } from '../append/log-writer.ts';
+import type { LogCompaction } from '../compaction/log-compaction.ts';
+import type { LogPrefix } from '../compaction/segment-rewriter.ts';
+import { isCompacted } from '../log-config.ts';
+import type { LogContext } from '../log-context.ts';
+import type { LogMaintenance } from '../log-maintenance.ts';
+import { lastStableOffset, type LogState } from '../log-state.ts';
+import type { LogRetention } from './log-retention.ts';
+import { ThinningPass } from './thinning-pass.ts';
+import { countWorthThinning, type ThinningSets } from './thinning-plan.ts';
+
+export interface ThinningRequest extends ThinningSets {
+  /** The wall clock. */
+  readonly nowMs: number;
+  readonly highWatermark: Offset;
+}
+
+interface LogParts {
+  readonly writer: LogWriter;
+  readonly maintenance: LogMaintenance;
+  readonly retention: LogRetention;
+  readonly compaction: LogCompaction;
+}
+
+export class LogThinning {
+  readonly #context: LogContext;
+  readonly #state: LogState;
+  readonly #parts: LogParts;
+  #pauses = 0;
+  /** Identifies the call of `run` that may still replace segments. */
+  #current: ThinningRequest | undefined;
+  #pass: Promise<unknown> | undefined;
+  #passes = { count: 0, endOffset: 0 };
+
+  constructor(context: LogContext, state: LogState, parts: LogParts) {
+    this.#context = context;
+    this.#state = state;
+    this.#parts = parts;
+  }
+
+  /** The passes since the log was opened, for callers that cache what they have read below `endOffset`. */
+  get passes(): { readonly count: number; readonly endOffset: number } {
+    return this.#passes;
+  }
+
+  /** The offset up to which `run` would thin the log; 0 if that would free too little. */
+  plannedEnd(request: ThinningRequest): Promise<number> {
+    const { maintenance, retention, compaction } = this.#parts;
+    return maintenance.run(async () => {
+      const { config, segments } = this.#state;
+      if (maintenance.isStopped || isCompacted(config) || compaction.uncleanable !== undefined) return 0;
+      const stableEnd = lastStableOffset(this.#state, request.highWatermark);
+      const expiredEnd = (await retention.expiredSegments(request.nowMs, stableEnd)).endOffset;
+      const expired = segments
+        .all()
+        .filter(({ baseOffset }) => baseOffset < expiredEnd)
+        .map(({ baseOffset, sizeBytes }, index) => ({
+          baseOffset,
+          sizeBytes,
+          endOffset: segments.endOffsetOf(index, this.#state.nextOffset),
+        }))
+        .filter(({ endOffset }) => endOffset <= stableEnd);
+      return expired[countWorthThinning(expired, request) - 1]?.endOffset ?? 0;
+    });
+  }
+
+  /**
+   * Resolves with the offset up to which the log was thinned, or with 0. Calls must not overlap, and `needed` must be
+   * from the same turn of the event loop. Rejects with KAFKA_STORAGE_ERROR if the disk fails.
+   */
+  async run(request: ThinningRequest, isWanted = (): boolean => true): Promise<number> {
+    if (this.#pauses > 0) return 0;
+    this.#current = request;
+    const { truncations } = this.#state;
+    const isAllowed = (): boolean => this.#current === request && isWanted();
+    const endOffset = await this.plannedEnd(request);
+    const part = endOffset === 0 ? undefined : await this.#closeSegments(endOffset);
+    if (part === undefined || !isAllowed() || this.#state.truncations !== truncations) return 0;
+    const pass = this.#parts.compaction.runPass(
+      part,
+      (host) => new ThinningPass(host, request.needed).run(part),
+      isAllowed,
+    );
+    this.#pass = Promise.allSettled([pass]);
+    await this.#pass;
+    this.#pass = undefined;
+    this.#passes = { count: this.#passes.count + 1, endOffset: Math.max(this.#passes.endOffset, endOffset) };
+    const outcome = await pass;
+    return typeof outcome === 'number' ? outcome : 0;
+  }
+
+  /** Interrupts a running pass, and then runs `work`, during which no record is thinned out. */
+  async pausedDuring<T>(work: () => Promise<T>): Promise<T> {
+    this.#current = undefined;
+    this.#pauses += 1;
+    try {
+      if (this.#pass !== undefined) await this.#pass;
+      return await work();
+    } finally {
+      this.#pauses -= 1;
+    }
+  }
+
+  /** Rolls and checkpoints the log as far as necessary. Returns the segments below `endOffset` that can be replaced. */
+  async #closeSegments(endOffset: number): Promise<LogPrefix | undefined> {
+    const { writer, maintenance } = this.#parts;
+    const { name, segments } = this.#state;
+    await maintenance.run(async () => {
+      if (!maintenance.isStopped && segments.active.baseOffset < endOffset) await writer.rollIdle();
+    });
+    await maintenance.checkpoint();
+    return maintenance.run(async () => {
+      if (maintenance.isStopped) return undefined;
+      const limit = Math.min(endOffset, await this.#context.durableRecoveryPoint(name));
+      const count = segments.all().findLastIndex((next) => next.isCreated && next.baseOffset <= limit);
+      if (count <= 0) return undefined;
+      return { segments: segments.slice(0, count), endOffset: segments.at(count)!.baseOffset };
+    });
+  }
+}

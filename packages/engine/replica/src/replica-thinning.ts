@@ -1,0 +1,168 @@
+// Thins the local logs whose retention a holder has stopped, so that one old record does not keep all later ones.
+//
+// Contract: the leader keeps what the holders need. A follower removes only what its leader has already removed,
+// because a resend can make the leader need any record that it still has. Nothing is stored: a new leader thins its
+// log again, and so finds out what it lacks.
+
+import { integer, listOf, struct } from '@tidemark/codec';
+import {
+  isFailure,
+  OffsetSet,
+  type BrokerId,
+  type Clock,
+  type Failure,
+  type LeaderEpoch,
+} from '@tidemark/core';
+import { presentAfter } from '@tidemark/log';
+import { requestKinds } from '@tidemark/quorum';
+import { brokerCalls, type BrokerCalls, type CallContext } from './calls/index.ts';
+import type { Partition } from './partition.ts';
+import type { PartitionAddress } from './requests.ts';
+import { floorQueryCodec, type FloorQuery, type RetentionFloors } from './retention-floors.ts';
+
+export interface ReplicaThinningOptions {
+  readonly clock: Clock;
+  readonly floors: RetentionFloors;
+  readonly find: (address: PartitionAddress) => Partition | Failure;
+  readonly onError: (cause: unknown, doing: string) => void;
+}
+
+/** A led partition whose expired records take much space, although it was thinned. */
+export interface OversizedLog {
+  readonly name: string;
+  /** See `RetentionHolder.name`. */
+  readonly holder: string;
+  readonly heldBytes: number;
+}
+
+interface Gap {
+  readonly from: number;
+  readonly length: number;
+}
+
+const TIMEOUT_MS = 10_000;
+/** Limits a response to about 2 MiB. A follower keeps the records in later gaps. */
+const MAX_GAPS = 250_000;
+/** A log is oversized if it holds more than this many full segments, and more than its unexpired size. */
+const TOLERATED_SEGMENTS = 2;
+const MAX_OVERSIZED = 100;
+
+const whole = integer<number>(Number.MAX_SAFE_INTEGER);
+const gapsCodec = listOf(struct<Gap>({ from: whole, length: whole }));
+
+export class ReplicaThinning {
+  readonly #options: ReplicaThinningOptions;
+  /** What the passes of one leader epoch have left. After an unclean election, an offset can have another record. */
+  readonly #thinned = new WeakMap<Partition, { leaderEpoch: LeaderEpoch; present: OffsetSet }>();
+  /** The leaders that have not responded in the current run. */
+  readonly #unavailable = new Set<BrokerId>();
+  #calls: BrokerCalls<FloorQuery, readonly Gap[]> | undefined;
+  #running: Promise<void> | undefined;
+  #oversized: readonly OversizedLog[] = [];
+  /** Whether the current run has thinned a log. */
+  #hasThinned = false;
+  #isClosed = false;
+
+  constructor(options: ReplicaThinningOptions) {
+    this.#options = options;
+  }
+
+  /** The largest ones, as of the last run. */
+  get oversized(): readonly OversizedLog[] {
+    return this.#oversized;
+  }
+
+  /** From now on, this broker exchanges the gaps of its logs with other brokers. */
+  connect(context: CallContext): void {
+    this.#calls = brokerCalls(context, {
+      kind: requestKinds.thinnedOffsets,
+      timeoutMs: TIMEOUT_MS,
+      request: floorQueryCodec,
+      response: () => gapsCodec,
+      handle: (query) => Promise.resolve(this.#report(query)),
+    });
+  }
+
+  /** Call this after retention. It works in the background, so that a long pass does not delay the next retention. */
+  start(partitions: readonly Partition[]): void {
+    this.#running ??= this.#run(partitions).finally(() => (this.#running = undefined));
+  }
+
+  /** Closing a log waits for its running pass. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #run(partitions: readonly Partition[]): Promise<void> {
+    const oversized: OversizedLog[] = [];
+    this.#unavailable.clear();
+    this.#hasThinned = false;
+    for (const partition of partitions) {
+      try {
+        if (this.#isClosed || (await this.#measure(partition)) === undefined) continue;
+        await this.#thin(partition);
+        const held = partition.isLeader ? await this.#measure(partition) : undefined;
+        const { config, sizeBytes } = partition.localLog;
+        const toleratedBytes = Math.max(TOLERATED_SEGMENTS * config.segmentBytes, sizeBytes / 2);
+        if (held !== undefined && held.heldBytes > toleratedBytes) oversized.push(held);
+      } catch (cause) {
+        this.#options.onError(cause, `retention of ${partition.log.name}`);
+      }
+    }
+    this.#oversized = oversized.sort((one, other) => other.heldBytes - one.heldBytes).slice(0, MAX_OVERSIZED);
+  }
+
+  /** Undefined if no holder keeps an expired segment. */
+  async #measure(partition: Partition): Promise<OversizedLog | undefined> {
+    const { clock, floors } = this.#options;
+    const { localLog, highWatermark } = partition;
+    const floor = floors.of(partition, 'retention');
+    if (floor === undefined || floor.offset >= highWatermark) return undefined;
+    const expired = await localLog.expiredSegments(clock.wallMs(), highWatermark);
+    if (expired.endOffset <= floor.offset) return undefined;
+    const removable = await localLog.expiredSegments(clock.wallMs(), floor.offset);
+    return { name: localLog.name, holder: floor.holder, heldBytes: expired.sizeBytes - removable.sizeBytes };
+  }
+
+  async #thin(partition: Partition): Promise<void> {
+    const { clock, floors } = this.#options;
+    const { leaderEpoch, settings, localLog } = partition;
+    if (settings.tiering !== undefined) return;
+    // The passes over other logs can have taken minutes, in which an operator may have reset a group.
+    if (this.#hasThinned) await floors.update(partition, 'retention');
+    const needed = partition.isLeader
+      ? floors.needed(partition, 'retention')
+      : await this.#askLeader(partition);
+    const sets = { needed, present: this.#present(partition) };
+    const endOffset = await localLog.thinning.run(
+      { ...sets, nowMs: clock.wallMs(), highWatermark: partition.highWatermark },
+      () => partition.leaderEpoch === leaderEpoch && partition.settings === settings,
+    );
+    if (endOffset === 0) return;
+    this.#hasThinned = true;
+    this.#thinned.set(partition, { leaderEpoch, present: presentAfter(sets, endOffset) });
+  }
+
+  #present(partition: Partition): OffsetSet {
+    const thinned = this.#thinned.get(partition);
+    return thinned?.leaderEpoch === partition.leaderEpoch ? thinned.present : OffsetSet.ALL;
+  }
+
+  /** Resolves with the offsets that the leader may still have. */
+  async #askLeader({ topicId, index, leaderEpoch, leaderHint }: Partition): Promise<OffsetSet> {
+    const leader = (leaderHint?.leaderId ?? -1) as BrokerId;
+    if (this.#calls === undefined || leader < 0 || this.#unavailable.has(leader)) return OffsetSet.ALL;
+    const gaps = await this.#calls.call(leader, { topicId, partition: index, leaderEpoch });
+    if (!isFailure(gaps))
+      return OffsetSet.fromRanges(gaps.map(({ from, length }) => [from, from + length])).complement();
+    this.#unavailable.add(leader);
+    return OffsetSet.ALL;
+  }
+
+  #report({ topicId, partition: index, leaderEpoch }: FloorQuery): readonly Gap[] {
+    const partition = this.#options.find({ topic: undefined, topicId, partition: index });
+    if (isFailure(partition) || partition.checkLeader(leaderEpoch) !== undefined) return [];
+    const gaps = [...this.#present(partition).complement().ranges()].slice(0, MAX_GAPS);
+    return gaps.map(([from, to]) => ({ from, length: to - from }));
+  }
+}

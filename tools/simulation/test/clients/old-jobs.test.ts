@@ -1,0 +1,174 @@
+// One old job does not keep the later ones on the disks or in the bucket, and loses nothing by that.
+import { expect } from 'chai';
+import { connect, Postpone, UnrecoverableError, type Queue, type Tidemark } from '@tidemark/client';
+import { ClientFixture, type FixtureOptions } from './client-fixture.ts';
+
+const NONE = { waiting: 0, delayed: 0, active: 0, retrying: 0, dead: 0 };
+const LATER_JOBS = 30;
+/** The later jobs take five times as much. */
+const BOUND_BYTES = 6_000;
+const padded = (name: string): string => name.padEnd(1_000);
+
+class Scenario {
+  readonly fixture: ClientFixture;
+  readonly tidemark: Tidemark;
+  readonly queue: Queue<string>;
+  /** The data and the attempt of each job that was started. */
+  readonly started: string[] = [];
+  /** From now on, all jobs succeed. */
+  isRepaired = false;
+
+  constructor(fixture: ClientFixture) {
+    const { brokers, clock, random, transport } = fixture.process('application').options;
+    this.fixture = fixture;
+    this.tidemark = connect(brokers, { clock, random, transport, onError: () => undefined });
+    this.queue = this.tidemark.queue('jobs', { attempts: 2, backoff: '30s' });
+  }
+
+  work(): void {
+    const handle = async ({ data, attempt }: { data: string; attempt: number }): Promise<void> => {
+      const kind = data.trim();
+      this.started.push(`${kind} ${attempt}`);
+      if (this.isRepaired) return;
+      if (kind === 'postponed') throw new Postpone('30s');
+      if (kind === 'retrying') throw new Error('no luck');
+      if (kind === 'dead') throw new UnrecoverableError('broken');
+      if (kind === 'running') await this.fixture.until(() => this.isRepaired);
+    };
+    this.queue.process(handle, { concurrency: 10 });
+  }
+
+  async runLaterJobs(kind = 'quick'): Promise<void> {
+    const count = (): number => this.started.filter((each) => each === `${kind} 1`).length;
+    const expected = count() + LATER_JOBS;
+    for (let added = 0; added < LATER_JOBS; added++) await this.queue.add(padded(kind));
+    await this.fixture.until(() => count() >= expected);
+  }
+
+  /** Leaves only the dead job `old` open. */
+  async discardLaterJobs(): Promise<void> {
+    const { fixture, queue } = this;
+    await fixture.until(async () => (await queue.counts()).active === 0);
+    for (const job of await queue.list('dead')) if (job.id !== 'old') await queue.discard(job);
+  }
+
+  expire(topic: string): Promise<void> {
+    return this.fixture.configureTopic(topic, { 'retention.bytes': '0' });
+  }
+
+  freed(topic: string, hosts = this.fixture.hosts): Promise<void> {
+    return this.fixture.until(() =>
+      hosts.every((host) => host.fileSizes(`${topic}-0`, '.log').writtenBytes < BOUND_BYTES),
+    );
+  }
+
+  async replicas(topic: string) {
+    const { admin, hosts } = this.fixture;
+    const { replicas } = await admin.topics.describeReplicas([topic]);
+    const leader = hosts.find(({ id }) => id === replicas.find(({ isLeader }) => isLeader)!.brokerId)!;
+    return { leader, followers: hosts.filter((host) => host !== leader) };
+  }
+}
+
+const scenario =
+  (body: (scenario: Scenario) => Promise<void>, options?: FixtureOptions) => (): Promise<void> =>
+    ClientFixture.run((fixture) => body(new Scenario(fixture)), {
+      hasCleanup: true,
+      segmentBytes: 8_192,
+      maxEvents: 500_000,
+      ...options,
+    });
+
+describe('the space behind an old job @extended', () => {
+  it(
+    'is freed on all replicas, and the job continues with its ID and attempts after a restart',
+    scenario(async (test) => {
+      const { fixture, queue, started } = test;
+      test.work();
+      for (const id of ['postponed', 'retrying', 'running']) await queue.add(id, { id });
+      await queue.add('delayed', { id: 'delayed', delay: '30s' });
+      await test.expire('jobs');
+      await test.runLaterJobs();
+      await test.freed('jobs');
+      const counts = await queue.counts();
+      await fixture.restartBrokers();
+      await fixture.pause(3_000);
+      expect(await queue.counts()).to.deep.equal(counts);
+      expect((await queue.add('again', { id: 'retrying' })).isDuplicate).to.equal(true);
+      started.length = 0;
+      test.isRepaired = true;
+      await fixture.until(() => started.length === 3);
+      expect(started).to.have.members(['postponed 1', 'retrying 2', 'delayed 1']);
+      await fixture.pause(500);
+      expect(await queue.counts()).to.include(NONE);
+    }),
+  );
+
+  it(
+    'is freed behind a dead job, and a replica that has missed the closures reopens nothing',
+    scenario(async (test) => {
+      const { fixture, queue, started } = test;
+      await queue.add('dead', { id: 'old' });
+      test.work();
+      await test.runLaterJobs('dead');
+      await fixture.pause(1_000);
+      const {
+        leader,
+        followers: [away, other],
+      } = await test.replicas('jobs-dead');
+      away!.end('kill');
+      await fixture.pause(3_000);
+      await test.discardLaterJobs();
+      await test.expire('jobs-dead');
+      await test.freed('jobs-dead', [leader, other!]);
+      // The returning replica must not depend on thinning its own log.
+      await fixture.configureTopic('jobs-dead', { 'retention.bytes': '-1' });
+      away!.start();
+      await test.freed('jobs-dead');
+      await fixture.pause(2_000);
+      leader.end('kill');
+      await fixture.pause(3_000);
+      const dead = await queue.list('dead');
+      expect(dead.map(({ id }) => id)).to.deep.equal(['old']);
+      started.length = 0;
+      test.isRepaired = true;
+      await queue.resend(dead[0]!);
+      await fixture.until(() => started.length === 1);
+    }),
+  );
+
+  it(
+    'shows in the health check if it is a real backlog',
+    scenario(async (test) => {
+      const { fixture, queue } = test;
+      const held = async () =>
+        (await fixture.admin.cluster.health()).reasons.find(({ what }) => what === 'held-retention');
+      await queue.add('postponed');
+      for (let added = 0; added < LATER_JOBS; added++) await queue.add(padded('quick'));
+      await test.expire('jobs');
+      await fixture.until(held);
+      expect((await held())!.detail).to.include('has not finished: jobs-0');
+      test.work();
+      await fixture.until(async () => (await held()) === undefined);
+    }),
+  );
+
+  it(
+    'is freed in a bound topic while no worker runs',
+    scenario(async (test) => {
+      const { fixture, queue, started, tidemark } = test;
+      const events = tidemark.topic('events', { partitions: 1 });
+      await events.send('earlier', { routingKey: 'other' });
+      await queue.bind('events', 'order');
+      await events.send('old', { routingKey: 'order' });
+      for (let sent = 0; sent < LATER_JOBS; sent++)
+        await events.send(padded('later'), { routingKey: 'other' });
+      await test.expire('events');
+      await test.freed('events');
+      expect(await queue.counts()).to.include({ ...NONE, waiting: 1 });
+      test.work();
+      await fixture.until(() => started.length > 0);
+      expect(started).to.deep.equal(['old 1']);
+    }),
+  );
+});
