@@ -571,7 +571,9 @@ describe('QueueService', () => {
     await until(
       async () =>
         values.push(
-          ...(await consumer.poll({ timeoutMs: 100 })).map(({ value }) => textOf({ data: value! })),
+          ...(await consumer.poll({ timeoutMs: 100 }))
+            .filter(({ topic, key }) => key !== null || topic.endsWith('-audit'))
+            .map(({ value }) => textOf({ data: value! })),
         ) === 6,
     );
     await consumer.close();

@@ -10,6 +10,7 @@ export { DeadLetterIndexes, type DeadLetterIndexesOptions } from './dead-letters
 export { DeadLetterRetention } from './dead-letters/dead-letter-retention.ts';
 export { DeadLetterWriter, type DeadLetterWriterOptions } from './dead-letters/dead-letter-writer.ts';
 export { EventLogRetention } from './job-events/event-log-retention.ts';
+export { QueueCheckpoints } from './job-events/queue-checkpoints.ts';
 export { EventLogs } from './job-events/event-logs.ts';
 export { identifyJob } from './job-events/job-identity.ts';
 export { JobIdMemory } from './job-ids/job-id-memory.ts';

@@ -15,16 +15,14 @@ describe('the retention of an event log', () => {
       bound0: failure('LEADER_NOT_AVAILABLE'),
     };
     const retention = new EventLogRetention({
-      self: 1,
       clock: { wallMs: () => 0 },
-      requests: { serve: () => undefined },
       image: () => ({
         queueOwning: () => ({ role: 'job-events', queue: { name: 'mails' } }),
         topicByName: () => topic('own', 2),
         boundTopics: () => [topic('bound', 1)],
       }),
-      sharePartitions: {
-        checkpoint: (_queue: string, { topicId, partition }: { topicId: string; partition: number }) =>
+      checkpoints: {
+        request: ({ topicId, partition }: { topicId: string; partition: number }) =>
           Promise.resolve(applied[topicId + `${partition}`]),
       },
     } as unknown as EventLogRetentionOptions);

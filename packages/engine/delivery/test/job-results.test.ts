@@ -12,6 +12,7 @@ describe('JobResults', () => {
     const partition = {
       leading: { isHighWatermarkKnown: true },
       checkLeader: ignore,
+      appendListeners: new Set(),
       watch: ignore,
       unwatch: ignore,
     };

@@ -26,6 +26,7 @@ export {
   deadLetterReasons,
   includesOffset,
   mergeBatches,
+  mergeChanges,
   splitStateChange,
   type DeadLetterReason,
   type ShareState,
@@ -58,3 +59,7 @@ export * from './backlog/backlog-limit.ts';
 export * from './events/job-event.ts';
 export type { JobOutcome } from './events/job-outcomes.ts';
 export { FlowParents, type FlowParent } from './events/flow-parents.ts';
+export * from './events/logged-change.ts';
+export { applyStateChange, stateChangeOnLoad } from './state/loaded-state.ts';
+export { StateRecovery } from './state/state-recovery.ts';
+export * from './state/state-writes.ts';

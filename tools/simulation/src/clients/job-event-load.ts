@@ -10,10 +10,11 @@ import {
   type Tidemark,
 } from '@tidemark/client';
 import { decodeUtf8, isFailure, jobEventsTopicName, TidemarkError } from '@tidemark/core';
-import { decodeJobEvent, isFinalJobEvent, type JobEvent } from '@tidemark/queue';
+import { decodeJobEvent, decodeLoggedChange, isFinalJobEvent, type JobEvent } from '@tidemark/queue';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { ApplicationLoad, CLIENT_CONFIG, unless } from './application-load.ts';
 import type { ClientProcess } from './client-process.ts';
+import { LoggedStates } from './logged-states.ts';
 
 /** The data of a job. */
 type Plan = 'completed' | 'dead' | 'retried' | 'transactional';
@@ -47,6 +48,7 @@ export class JobEventLoad extends ApplicationLoad {
   /** The number of the run that has written the record of a job. */
   readonly #effects = new Map<string, number>();
   readonly #runs: Run[] = [];
+  readonly #states = new LoggedStates();
   /** Workers that are to freeze between the pin of their job and their commit, with the topic of their next write. */
   readonly #committing = new Map<ClientProcess, string>();
 
@@ -149,14 +151,19 @@ export class JobEventLoad extends ApplicationLoad {
     await this.until(process, () => consumer.assignAll([topic]));
     for (;;) {
       for (const { key, value } of await this.until(process, () => consumer.poll({ timeoutMs: 1_000 })))
-        onRecord(decodeUtf8(key!), value!);
+        onRecord(key === null ? '' : decodeUtf8(key), value!);
     }
   }
 
   #onEvent(id: string, value: Uint8Array): void {
     const { report } = this.world.violations;
-    const event = decodeJobEvent(value);
+    const event = decodeLoggedChange(value) ?? decodeJobEvent(value);
     if (isFailure(event)) throw TidemarkError.from(event);
+    if (!('type' in event)) {
+      const problem = this.#states.add(event);
+      if (problem !== undefined) report('job-state-lost', `partition ${event.partition}: ${problem}`);
+      return;
+    }
     const end = this.#ends.get(id);
     if (end !== undefined)
       report('job-ended-twice', `job ${id} has the event ${event.type} after ${end.type}`);

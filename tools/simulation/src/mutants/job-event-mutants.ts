@@ -2,13 +2,20 @@
 
 import type { Mutant } from './mutant.ts';
 
+const REPEATED_JOB: Mutant['expected'] = [
+  'job-state-lost',
+  'job-ended-twice',
+  'ended-job-started',
+  'job-effect-wrong',
+];
+
 const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'job events: a new leader does not replay them',
     file: 'delivery/dist/job-events/job-journal.js',
-    find: 'this.#session.open(appliedOffset,',
+    find: 'this.#session.open(eventOffset,',
     replace: 'this.#session.open(Infinity,',
-    expected: ['job-ended-twice', 'ended-job-started', 'job-effect-wrong'],
+    expected: REPEATED_JOB,
   },
   {
     name: 'job events: an append with an unknown outcome is repeated',
@@ -26,25 +33,38 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   },
   {
     name: 'job events: the stored state passes the event of a pinned job',
-    file: 'delivery/dist/share-partition/share-state-store.js',
-    find: 'Math.min(pinnedFrom, journal.endOffset)',
-    replace: 'journal.endOffset',
-    also: [{ find: 'Math.min(journal.endOffset, journal.pinnedFrom)', replace: 'journal.endOffset' }],
-    expected: ['job-ended-twice', 'ended-job-started', 'job-effect-wrong'],
+    file: 'queue/dist/state/state-writes.js',
+    find: 'eventOffset: pinnedFrom',
+    replace: 'eventOffset: undefined',
+    expected: REPEATED_JOB,
   },
   {
-    name: 'job events: the state forgets completions whose events were written first',
-    file: 'delivery/dist/job-events/deferred-completions.js',
-    find: 'this.#last = all;',
-    replace: 'this.#last = { ...all, batches: [] };',
-    expected: ['job-ended-twice', 'ended-job-started', 'job-effect-wrong'],
+    name: 'job events: a new leader applies only the last state record',
+    file: 'queue/dist/state/state-recovery.js',
+    find: 'mergeChanges([this.change, ...changes])',
+    replace: 'changes.at(-1) ?? this.change',
+    expected: REPEATED_JOB,
+  },
+  {
+    name: 'job events: a checkpoint has only the last change',
+    file: 'queue/dist/state/state-writes.js',
+    find: 'const change = mergeChanges(changes);',
+    replace: 'const change = changes.at(-1);',
+    expected: REPEATED_JOB,
+  },
+  {
+    name: 'job events: the first checkpoint of a leader omits what it has recovered',
+    file: 'delivery/dist/share-partition/share-state-store.js',
+    find: 'mergeChanges([logged, correction])',
+    replace: 'correction',
+    expected: REPEATED_JOB,
   },
   {
     name: 'job events: the lock of a pinned job expires',
     file: 'queue/dist/acquisition-locks.js',
     find: 'this.#pins.add(hold);',
     replace: '{ this.#pins.add(hold); this.#deadlines.set(String(hold.id), deadlineMs); }',
-    expected: ['job-ended-twice', 'ended-job-started', 'job-effect-wrong'],
+    expected: REPEATED_JOB,
   },
   {
     name: 'job events: a worker that has lost its job commits',

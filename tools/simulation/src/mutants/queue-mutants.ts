@@ -13,7 +13,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'an acknowledgement of a queue is confirmed before it is stored',
     file: 'delivery/dist/share-partition/share-partition-leader.js',
-    find: 'const unstored = await state.store.stored({ mayLinger: lingers, mayDefer: !releases });',
+    find: 'const unstored = await state.store.stored({ mayLinger: lingers });',
     replace: 'void state.store.stored(); const unstored = undefined;',
     also: [{ find: 'if (onlyCompletes)', replace: 'if (false)' }],
     expected: ['finished-record-delivered'],
@@ -21,7 +21,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'records are sent before their delivery is stored',
     file: 'delivery/dist/share-partition/deliveries.js',
-    find: 'const failed = await this.#state.store.stored({ mayDefer: true });',
+    find: 'const failed = await this.#state.store.stored();',
     replace: 'void this.#state.store.stored(); const failed = undefined;',
     expected: ['delivery-not-counted', 'record-locked-twice'],
   },

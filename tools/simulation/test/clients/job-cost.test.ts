@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { connect, type Queue } from '@tidemark/client';
 import type { Transport } from '@tidemark/client/internal';
 import type { ShareStreamResponseOutput } from '@tidemark/messages';
+import { CHECKPOINT_AFTER } from '@tidemark/queue';
 import { ClientFixture } from './client-fixture.ts';
 
 const JOBS = 200;
@@ -69,7 +70,7 @@ class Costs {
 }
 
 describe('the cost of a job', () => {
-  it('is two messages each way, and three writes and syncs on each broker, while jobs keep arriving', () =>
+  it('is two messages each way, and two writes and syncs on each broker, while jobs keep arriving', () =>
     ClientFixture.run(async (fixture) => {
       const costs = new Costs(fixture);
       let onStart = (): void => undefined;
@@ -81,10 +82,10 @@ describe('the cost of a job', () => {
       for (let at = 0; at < JOBS; at++) await run();
       const { sent, received, writes, syncs } = costs;
       expect(Math.max(sent, received) / JOBS).to.be.within(2, 2.1);
-      expect(Math.max(writes, syncs) / JOBS / 3).to.be.within(2, 3.1);
+      expect(Math.max(writes, syncs) / JOBS / 3).to.be.within(1.9, 2.1);
     }));
 
-  it('is three writes on each broker for a request, too, because the state waits for the next lock @extended', () =>
+  it('is three writes on each broker for a request, whose result does not wait for the next lock @extended', () =>
     ClientFixture.run(async (fixture) => {
       const costs = new Costs(fixture);
       costs.queue.process(({ data }) => data);
@@ -101,7 +102,7 @@ describe('the cost of a job', () => {
       costs.queue.process(() => (isDone = true));
       await costs.queue.add(1);
       await fixture.until(() => isDone);
-      await fixture.pause(1_000);
+      await fixture.pause(CHECKPOINT_AFTER.ms + 1_000);
       costs.reset();
       await fixture.pause(60_000);
       expect(costs).to.include({ sent: 2, writes: 0 });

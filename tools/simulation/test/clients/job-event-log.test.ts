@@ -27,7 +27,9 @@ async function eventsOf({ main }: ClientFixture): Promise<(JobEvent & { readonly
   const events: (JobEvent & { readonly id: string })[] = [];
   for (let polled; (polled = await consumer.poll({ timeoutMs: 500 })).length > 0;)
     events.push(
-      ...polled.map(({ key, value }) => ({ ...(decodeJobEvent(value!) as JobEvent), id: decodeUtf8(key!) })),
+      ...polled
+        .filter(({ key }) => key !== null)
+        .map(({ key, value }) => ({ ...(decodeJobEvent(value!) as JobEvent), id: decodeUtf8(key!) })),
     );
   await consumer.close();
   return events.filter(({ type }) => type !== 'cancelling');
@@ -152,19 +154,23 @@ describe('the event log of a queue', () => {
       ]);
     }));
 
-  it('completes a job whose leader has stopped before it stored the state', () =>
+  it('completes a job whose leader has stopped before its checkpoint', () =>
     ClientFixture.run(async (fixture) => {
       const { queue } = await prepare(fixture);
       const worker = fixture.process('worker');
       let restarted: Promise<void> | undefined;
+      let hasStarted = false;
       fixture.onCommitted((topic) => {
-        if (topic !== 'jobs-job-events' || restarted !== undefined) return;
+        if (topic !== 'jobs-job-events' || !hasStarted || restarted !== undefined) return;
         worker.kill();
         restarted = fixture.pause(0).then(() => fixture.restartBrokers());
       });
       connected(worker)
         .queue('jobs')
-        .process(() => 'first');
+        .process(() => {
+          hasStarted = true;
+          return 'first';
+        });
       await queue.add('photo', { id: 'a' });
       await fixture.until(() => restarted !== undefined);
       queue.process(() => 'second');
@@ -279,15 +285,17 @@ describe('the transaction of a job', () => {
       ClientFixture.run(async (fixture) => {
         const { queue } = await prepare(fixture);
         let cancelling: Promise<string> | undefined;
+        let hasStarted = false;
         fixture.onCommitted((topic) => {
-          if (topic !== 'jobs-job-events' || cancelling !== undefined) return;
+          if (topic !== 'jobs-job-events' || !hasStarted || cancelling !== undefined) return;
           fixture.isolate('worker');
           cancelling = queue.cancel('a');
         });
         const worker = connected(fixture.process('worker'));
-        worker
-          .queue('jobs')
-          .process(({ transaction }) => worker.topic('effects').send('first', { transaction }));
+        worker.queue('jobs').process(({ transaction }) => {
+          hasStarted = true;
+          return worker.topic('effects').send('first', { transaction });
+        });
         await queue.add('photo', { id: 'a' });
         await fixture.until(() => cancelling !== undefined);
         await fixture.pause(1_000);
@@ -306,13 +314,17 @@ describe('the transaction of a job', () => {
       const { tidemark, queue } = await prepare(fixture, 5);
       const worker = fixture.process('worker');
       let pinnedMs: number | undefined;
+      let hasStarted = false;
       fixture.onCommitted((topic) => {
-        if (topic !== 'jobs-job-events' || pinnedMs !== undefined) return;
+        if (topic !== 'jobs-job-events' || !hasStarted || pinnedMs !== undefined) return;
         pinnedMs = fixture.nowMs;
         worker.kill();
       });
       const first = connected(worker);
-      first.queue('jobs').process(({ transaction }) => first.topic('effects').send('first', { transaction }));
+      first.queue('jobs').process(({ transaction }) => {
+        hasStarted = true;
+        return first.topic('effects').send('first', { transaction });
+      });
       await queue.add('photo', { id: 'a' });
       await fixture.until(() => pinnedMs);
       let startedMs: number | undefined;

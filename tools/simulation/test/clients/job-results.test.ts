@@ -248,7 +248,11 @@ describe('events', () => {
         return undefined;
       };
       expect(await firstAfter(seen[0]!.position)).to.deep.equal(seen[1]);
-      const second = { topic: 'jobs-job-events', partition: 0, beforeOffset: 2 };
+      const second = {
+        topic: 'jobs-job-events',
+        partition: 0,
+        beforeOffset: Number.parseInt(seen[1]!.position),
+      };
       await fixture.admin.topics.deleteRecords([second]);
       const gap = (await firstAfter(seen[0]!.position))!;
       expect([gap.type, await firstAfter(gap.position)]).to.deep.equal(['gap', seen[2]]);

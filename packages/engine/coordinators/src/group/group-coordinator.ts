@@ -97,9 +97,14 @@ export class GroupCoordinator {
       open: (partition) =>
         new GroupPartition(partition, settings, image, {
           initialize: (share) => this.#initializeShare(share),
-          delete: async (share) => this.#shareStates?.delete(share),
-          reset: async (share) => this.#shareStates?.initialize(share),
-          describe: async (share) => this.#shareStates?.summary(share) ?? NO_SHARE_STATES,
+          delete: async (share) =>
+            this.#shareStates?.delete(share).finally(() => this.#shareStates?.refresh?.(share)),
+          reset: async (share) =>
+            this.#shareStates?.initialize(share).finally(() => this.#shareStates?.refresh?.(share)),
+          describe: async (share) => {
+            await this.#shareStates?.refresh?.(share);
+            return this.#shareStates?.summary(share) ?? NO_SHARE_STATES;
+          },
           end: async (share) => options.shareOffsets?.end(share) ?? START,
         }),
     });

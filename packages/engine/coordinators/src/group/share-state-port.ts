@@ -31,4 +31,9 @@ export interface ShareStatePort {
   /** Resolves with undefined when there is no state. */
   delete(id: SharePartitionRef): Promise<Failure | undefined>;
   summary(id: SharePartitionRef): Promise<ShareOffsets | Failure>;
+  /**
+   * The leader of a queue's partition contacts the stored state only every few seconds. This call makes it write
+   * its changes, or notice that the state was replaced. It gives up quickly if the leader does not respond.
+   */
+  refresh?(id: SharePartitionRef): Promise<void>;
 }

@@ -13,7 +13,7 @@ import {
   type PartitionIndex,
   type ProducerId,
 } from '@tidemark/core';
-import { decodeJobEvent, type JobEvent } from '@tidemark/queue';
+import { decodeJobEvent, decodeLoggedChange, type JobEvent, type LoggedChange } from '@tidemark/queue';
 import { readBatchHeader, type Codecs, type ValidatedBatch } from '@tidemark/record';
 import {
   CpuThrottle,
@@ -23,6 +23,7 @@ import {
   type ReplicaManager,
   type TransactionVerifier,
 } from '@tidemark/replica';
+import type { JobResults } from '../job-results/job-results.ts';
 import { COMMITTED_RECORDS, openTransactionOffset } from '../scan/job-selection.ts';
 import { checkLeaderCaughtUp, scanRecords } from '../scan/scan-records.ts';
 import { batchBytes, type ScannedRecords } from '../scan/scanned-records.ts';
@@ -38,6 +39,7 @@ export interface EventLogLeaderOptions extends CallContext {
   readonly codecs: Codecs;
   readonly replicas: Pick<ReplicaManager, 'findPartition' | 'joinTransaction'>;
   readonly transactions: TransactionVerifier;
+  readonly results: Pick<JobResults, 'hasSessions'>;
 }
 
 type AppendResult = EventLogResponse<'append'>['results'][number];
@@ -105,7 +107,7 @@ export class EventLogLeader {
       bytes: Uint8Array,
       transactionalId: string | undefined,
     ): Promise<AppendResult | Failure> => {
-      const header: readonly ValidatedBatch[] = [{ at: 0, ...readBatchHeader(bytes) }];
+      const header: readonly ValidatedBatch[] = [Object.assign(readBatchHeader(bytes), { at: 0 })];
       const joining =
         transactionalId === undefined
           ? undefined
@@ -119,10 +121,10 @@ export class EventLogLeader {
       endOffset = appended.lastOffset + 1;
       return (await waitForCommit(log, appended, { clock, timeoutMs })) ?? { offset: appended.baseOffset };
     };
-    const results = await Promise.all(
-      batches.map(({ bytes, transactionalId }) => append(bytes, transactionalId)),
-    );
-    return results.find(isFailure) ?? { results: results as readonly AppendResult[], endOffset };
+    const appends = batches.map(({ bytes, transactionalId }) => append(bytes, transactionalId));
+    const results = appends.length === 1 ? [await appends[0]!] : await Promise.all(appends);
+    const hasReaders = this.#options.results.hasSessions(log);
+    return results.find(isFailure) ?? { results: results as readonly AppendResult[], endOffset, hasReaders };
   }
 
   async #read(
@@ -139,18 +141,18 @@ export class EventLogLeader {
     const { leading } = log;
     // After an unclean election, the log can end earlier.
     const endOffset = Math.min(to, log.highWatermark);
-    const events: ReplayedEvent[] = [];
+    const found: Found = { events: [], changes: [] };
     const range = { selection: COMMITTED_RECORDS, from, to: endOffset };
     const budget = { maxBytes: to - from === 1 ? 1 : READ_BYTES, throttle: new CpuThrottle(clock, 0) };
     const scanned = await scanRecords(
       { partition: log, clock, codecs },
       range,
       budget,
-      (records) => collect(records, source, decidedTo, events) ?? 'continue',
+      (records) => collect(records, source, decidedTo, found) ?? 'continue',
     );
     if (isFailure(scanned)) return scanned;
     if (log.leading !== leading) return SESSION_ENDED;
-    return { events, nextOffset: scanned.nextOffset < endOffset ? scanned.nextOffset : to };
+    return { ...found, nextOffset: scanned.nextOffset < endOffset ? scanned.nextOffset : to };
   }
 
   #checkSession(
@@ -204,12 +206,20 @@ export class EventLogLeader {
   }
 }
 
-/** Adds the events that the sessions of `source` have written. All events of such a batch are from the same session. From `decidedTo` on, transactions count as open. */
+interface Found {
+  readonly events: ReplayedEvent[];
+  readonly changes: LoggedChange[];
+}
+
+/**
+ * Adds the records that the sessions of `source` have written. All records of such a batch are from the same
+ * session. From `decidedTo` on, transactions count as open.
+ */
 function collect(
   records: ScannedRecords,
   source: EventSource,
   decidedTo: number,
-  events: ReplayedEvent[],
+  { events, changes }: Found,
 ): Failure | undefined {
   for (const batch of records.batches) {
     const bytes = batchBytes(batch);
@@ -218,11 +228,14 @@ function collect(
       ? { producerId, producerEpoch, isOpen: batch.firstOffset >= decidedTo || records.undecided.has(batch) }
       : undefined;
     for (const record of records.records([bytes])) {
-      const event = decodeJobEvent(record.value() ?? NOTHING);
-      if (isFailure(event)) return event;
-      if (event.leaderEpoch < 0 || event.topicId !== source.topicId || event.partition !== source.partition)
-        break;
-      events.push({ eventOffset: record.offset, event: withoutContent(event), transaction });
+      const value = record.value() ?? NOTHING;
+      const entry = decodeLoggedChange(value) ?? decodeJobEvent(value);
+      if (isFailure(entry)) return entry;
+      if (entry.topicId !== source.topicId || entry.partition !== source.partition) break;
+      if (!('type' in entry))
+        changes.push({ ...entry, eventOffset: entry.eventOffset ?? batch.lastOffset + 1 });
+      else if (entry.leaderEpoch < 0) break;
+      else events.push({ eventOffset: record.offset, event: withoutContent(entry), transaction });
     }
     if (records.failure !== undefined) return records.failure;
   }

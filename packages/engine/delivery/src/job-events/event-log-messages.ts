@@ -14,7 +14,7 @@ import {
   type FieldCodec,
 } from '@tidemark/codec';
 import { type LeaderEpoch, type PartitionIndex, type TimestampMs, type TopicId } from '@tidemark/core';
-import { jobEventCodec, type JobTransaction } from '@tidemark/queue';
+import { jobEventCodec, loggedChangeCodec, type JobTransaction } from '@tidemark/queue';
 import { BatchBuilder, writeUtf8, type RecordHeader } from '@tidemark/record';
 
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
@@ -45,7 +45,7 @@ const calls = {
   /** With `waitsFor`, the response waits a moment for the end of that producer's open transaction. */
   read: {
     request: struct({ log, source, from: count, to: count, waitsFor: optional(count) }),
-    response: struct({ events: listOf(replayed), nextOffset: count }),
+    response: struct({ events: listOf(replayed), changes: listOf(loggedChangeCodec), nextOffset: count }),
   },
   /** Responds when the batches are committed. Only a transactional batch can have an `error`. Without a session, nothing is fenced. */
   append: {
@@ -58,6 +58,8 @@ const calls = {
       results: listOf(struct({ offset: count, error: optional(struct({ error: text, message: text })) })),
       /** The offset after the last batch, or 0. */
       endOffset: count,
+      /** A client has an open stream for the results or events of the queue. */
+      hasReaders: flag,
     }),
   },
 };
@@ -88,7 +90,8 @@ export const eventLogResponseCodec = ({ call }: EventLogMessage): FieldCodec<obj
 
 /** An event as the record of the log. */
 export interface EncodedEvent {
-  readonly id: string;
+  /** The ID of the job, which is the key of the record. A state record has none. */
+  readonly id: string | undefined;
   readonly value: Uint8Array;
   /** Only the events that flows need have headers. */
   readonly headers?: readonly RecordHeader[] | undefined;
@@ -97,7 +100,7 @@ export interface EncodedEvent {
 /** Without the ID, whose size in bytes is not known yet, a record has up to 16 bytes beside its value. */
 export const encodedEventBytes = ({ id, value, headers }: EncodedEvent): number =>
   16 +
-  3 * id.length +
+  3 * (id?.length ?? 0) +
   value.length +
   (headers?.reduce((sum, header) => sum + 32 + header.value!.length, 0) ?? 0);
 
@@ -111,11 +114,11 @@ export function buildEventBatch(
   let keyBytes = 0;
   for (const event of events) {
     capacityBytes += encodedEventBytes(event);
-    keyBytes = Math.max(keyBytes, 3 * event.id.length);
+    keyBytes = Math.max(keyBytes, 3 * (event.id?.length ?? 0));
   }
   const key = new Uint8Array(keyBytes);
   const builder = new BatchBuilder({ capacityBytes });
   for (const { id, value, headers } of events)
-    builder.append(nowMs, key.subarray(0, writeUtf8(key, 0, id)), value, headers);
+    builder.append(nowMs, id === undefined ? null : key.subarray(0, writeUtf8(key, 0, id)), value, headers);
   return builder.build(transaction && { ...transaction, isTransactional: true });
 }

@@ -1,60 +1,31 @@
-// Keeps the events that a leader of jobs may still have to replay.
+// Keeps the records of an event log that a leader of jobs may still have to replay.
 //
-// Contract: before it removes records, the leader of an event log has every partition of the queue store that it has applied them. It does the same
-// when the log has grown, so that the replay of an idle partition stays short. Followers follow the log start offset of the leader.
+// Contract: before it removes records, the leader of an event log asks every partition of the queue for a
+// checkpoint. It does the same when the log has grown, so that the replay of an idle partition stays short.
+// Followers follow the log start offset of the leader.
 
-import { integer, struct, text, uuid, type CodecValue } from '@tidemark/codec';
-import { isFailure, type Failure, type Offset, type PartitionIndex, type TopicId } from '@tidemark/core';
-import { requestKinds } from '@tidemark/quorum';
-import {
-  brokerCalls,
-  type BrokerCalls,
-  type CallContext,
-  type Partition,
-  type RecordRemovalKind,
-  type RetentionHolder,
-} from '@tidemark/replica';
-import type { SharePartitions } from '../share-partition/share-partitions.ts';
+import { isFailure, type Failure, type Offset } from '@tidemark/core';
+import type { CallContext, Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/replica';
+import type { QueueCheckpoints } from './queue-checkpoints.ts';
 
-export interface EventLogRetentionOptions extends CallContext {
-  readonly sharePartitions: Pick<SharePartitions, 'checkpoint'>;
+export interface EventLogRetentionOptions extends Pick<CallContext, 'clock' | 'image'> {
+  readonly checkpoints: Pick<QueueCheckpoints, 'request'>;
 }
 
-const offsetCodec = integer<number>(Number.MAX_SAFE_INTEGER);
-const checkpointCodec = struct({
-  queue: text,
-  topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
-  logId: uuid<TopicId>(),
-  offset: offsetCodec,
-});
-type Checkpoint = CodecValue<typeof checkpointCodec>;
-
-const TIMEOUT_MS = 10_000;
 const CHECKPOINT_EVENTS = 50_000;
 
 export class EventLogRetention implements RetentionHolder {
   readonly name = 'events that a leader of jobs has not applied';
   readonly #options: EventLogRetentionOptions;
-  readonly #calls: BrokerCalls<Checkpoint, number>;
   /** By leadership. */
   readonly #applied = new WeakMap<object, number>();
 
   constructor(options: EventLogRetentionOptions) {
     this.#options = options;
-    this.#calls = brokerCalls(options, {
-      kind: requestKinds.jobEventCheckpoints,
-      timeoutMs: TIMEOUT_MS,
-      request: checkpointCodec,
-      response: () => offsetCodec,
-      handle: ({ queue, topicId, partition, logId, offset }) =>
-        options.sharePartitions.checkpoint(queue, { topic: undefined, topicId, partition }, logId, offset),
-    });
   }
 
   neededFrom(partition: Partition, _from: Offset, removal: RecordRemovalKind): number {
-    if (removal === 'compaction' || removal === 'deleteRecords' || this.#queueOf(partition) === undefined)
-      return Infinity;
+    if (removal === 'compaction' || this.#queueOf(partition) === undefined) return Infinity;
     return Math.max(partition.log.logStartOffset, this.#applied.get(partition.leading ?? partition) ?? 0);
   }
 
@@ -69,7 +40,7 @@ export class EventLogRetention implements RetentionHolder {
   }
 
   async #checkpoint(log: Partition, queue: string, removal: RecordRemovalKind): Promise<void> {
-    const { clock, image } = this.#options;
+    const { checkpoints, clock, image } = this.#options;
     const { leading, localLog, highWatermark: offset, topicId: logId } = log;
     const applied = this.neededFrom(log, offset, removal);
     if (leading === undefined || applied >= offset) return;
@@ -81,13 +52,19 @@ export class EventLogRetention implements RetentionHolder {
     const own = image().topicByName(queue);
     const calls = [...(own === undefined ? [] : [own]), ...image().boundTopics(queue)].flatMap((topic) =>
       topic.partitions.map(({ partition }) =>
-        this.#calls.callLeader(topic, partition, { queue, topicId: topic.id, partition, logId, offset }),
+        checkpoints.request({ queue, topicId: topic.id, partition, logId, offset }),
       ),
     );
     const results: readonly (number | Failure)[] = await Promise.all(calls);
+    // A damaged record keeps a leader from loading its state, and DeleteRecords is the remedy for that.
+    const failedAt = ({ error }: Failure): number =>
+      removal === 'deleteRecords' && error === 'REQUEST_TIMED_OUT' ? offset : applied;
     this.#applied.set(
       leading,
-      results.reduce<number>((least, each) => Math.min(least, isFailure(each) ? applied : each), offset),
+      results.reduce<number>(
+        (least, each) => Math.min(least, isFailure(each) ? failedAt(each) : each),
+        offset,
+      ),
     );
   }
 }

@@ -1,6 +1,6 @@
 // The connection of one share partition to the event log of its queue.
 //
-// Contract: each batch is appended at most once. After an error, the session is opened again, which fences the failed attempt, and the log shows
+// Contract: each event is appended at most once. After an error, the session is opened again, which fences the failed attempt, and the log shows
 // whether that has succeeded. Calls retry until the sleeper is closed or the queue is deleted. Only `isCommitted` may run beside another call.
 
 import { Backoff, retry, type Sleeper } from '@tidemark/async';
@@ -9,8 +9,8 @@ import type { JobTransaction } from '@tidemark/queue';
 import {
   buildEventBatch,
   type EncodedEvent,
+  type EventLogResponse,
   type EventSource,
-  type ReplayedEvent,
 } from './event-log-messages.ts';
 import { EVENT_LOG_DELETED, EVENT_LOG_RETRY, type EventLogs } from './event-logs.ts';
 
@@ -37,6 +37,8 @@ export const SESSION_CLOSED = failure(
 export class EventLogSession {
   /** All events of the source are before this offset, except those of a running `append`. */
   endOffset = 0;
+  /** Whether a client was reading results or events at the last append. */
+  hasReaders = true;
   readonly #options: EventLogSessionOptions;
   #session = 0;
 
@@ -44,8 +46,8 @@ export class EventLogSession {
     this.#options = options;
   }
 
-  /** Fences all earlier writers of the source, and visits its events from `from` on. */
-  async open(from: number, visit: (replayed: ReplayedEvent) => void): Promise<Failure | undefined> {
+  /** Fences all earlier writers of the source, and visits its records from `from` on. */
+  async open(from: number, visit: (page: EventLogResponse<'read'>) => void): Promise<Failure | undefined> {
     const { logs, topicId, source, sleeper } = this.#options;
     const opened = await retry(sleeper, RETRY, () => logs.call(topicId, 'open', { source }));
     if (isFailure(opened)) return opened;
@@ -53,7 +55,7 @@ export class EventLogSession {
       const request = { source, from: next, to: opened.endOffset };
       const page = await retry(sleeper, RETRY, () => logs.call(topicId, 'read', request));
       if (isFailure(page)) return page;
-      page.events.forEach(visit);
+      visit(page);
       next = page.nextOffset;
     }
     this.#session = opened.session;
@@ -77,6 +79,7 @@ export class EventLogSession {
       });
       if (!isFailure(response)) {
         this.endOffset = Math.max(this.endOffset, response.endOffset);
+        this.hasReaders = response.hasReaders;
         for (const [at, { offset, error }] of response.results.entries())
           results.set(
             left[at]!,
@@ -86,9 +89,14 @@ export class EventLogSession {
       }
       await sleeper.sleep((backoff ??= new Backoff(RETRY)).next());
       const sent = left;
-      const failed = await this.open(this.endOffset, ({ eventOffset, event, transaction }) => {
-        const stored = sent.find(({ completion }) => completion?.offset === (transaction && event.offset));
+      const found = (jobOffset: number | undefined, eventOffset: number): void => {
+        const stored = sent.find(({ completion }) => completion?.offset === jobOffset);
         if (stored !== undefined) results.set(stored, eventOffset);
+      };
+      // A batch with only state records is simply appended again, which has no further effect.
+      const failed = await this.open(this.endOffset, ({ events }) => {
+        for (const { eventOffset, event, transaction } of events)
+          found(transaction && event.offset, eventOffset);
       });
       if (failed !== undefined) return failed;
     }

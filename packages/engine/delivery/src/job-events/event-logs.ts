@@ -47,7 +47,10 @@ export class EventLogs {
   ): Promise<EventLogResponse<Call> | Failure> {
     const topic = this.#options.image().topicById(topicId);
     if (topic === undefined) return Promise.resolve(EVENT_LOG_DELETED);
-    const request = { log: { topicId, leaderEpoch: topic.partitions[0]!.leaderEpoch }, ...fields };
+    const request = Object.assign(
+      { log: { topicId, leaderEpoch: topic.partitions[0]!.leaderEpoch } },
+      fields,
+    );
     return this.#calls.callLeader(topic, 0, { call, request } as unknown as EventLogMessage) as Promise<
       EventLogResponse<Call> | Failure
     >;

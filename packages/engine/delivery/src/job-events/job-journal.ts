@@ -1,9 +1,11 @@
-// Writes what happens to the jobs of one share partition to the event log of their queue, and replays it for a new leader.
+// Writes the events and the state changes of one share partition to the event log of its queue, and reads
+// them for a new leader.
 //
-// Contract: the state is stored after the events that it reflects, with `appliedOffset`. So a job whose final event is in the log never runs again,
-// and gets no second one. A job that is completed in a transaction stays pinned until the event log has the marker. One `write` runs at a time.
+// Contract: a change is never committed before the events that it reflects. So a job whose final event is in the
+// log never runs again, and gets no second one. A job that is completed in a transaction stays pinned until the
+// event log has the marker. One `write` runs at a time.
 
-import { deferred, type Deferred, type Sleeper } from '@tidemark/async';
+import type { Sleeper } from '@tidemark/async';
 import { FieldWriter } from '@tidemark/codec';
 import {
   failure,
@@ -16,10 +18,15 @@ import {
 } from '@tidemark/core';
 import {
   encodeJobEvent,
+  encodeLoggedChange,
   isFinalJobEvent,
+  splitStateChange,
+  StateRecovery,
   type JobOutcome,
   type JobTransaction,
   type SharePartition,
+  type ShareSnapshot,
+  type ShareStateChange,
 } from '@tidemark/queue';
 import type { RecordCursor } from '@tidemark/record';
 import type { JobSelection } from '../scan/job-selection.ts';
@@ -57,7 +64,6 @@ export interface Pin extends Pick<JobTransaction, 'producerEpoch' | 'producerId'
   readonly from: number;
   /** `unwritten` until the event is in the log. A failure says why it never will be. */
   state: 'unwritten' | 'written' | Failure;
-  readonly ended: Deferred;
 }
 
 /** An append has this size, and one more event. */
@@ -73,10 +79,11 @@ export class JobJournal {
   readonly #session: EventLogSession;
   readonly #pins = new Map<number, Pin>();
   #records!: SharePartition;
+  #stateEpoch = 0;
   /** The events that wait for the next append. */
   #events: (EncodedEvent & Pick<EventBatch, 'completion'>)[] = [];
   #eventBytes = 0;
-  /** Has their values. */
+  /** The buffer that holds the values of `#events`. */
   #writer: FieldWriter | undefined;
 
   constructor(options: JobJournalOptions) {
@@ -92,15 +99,30 @@ export class JobJournal {
     return this.#session.endOffset;
   }
 
-  /** The next leader has to replay from here on at the latest, to find the pinned jobs. Infinity without one. */
-  get pinnedFrom(): number {
-    return this.#pins.size === 0 ? Infinity : this.#pins.values().next().value!.from;
+  /** The next leader has to replay from this offset on, to find the pinned jobs. Undefined without one. */
+  get pinnedFrom(): number | undefined {
+    return this.#pins.values().next().value?.from;
   }
 
-  /** Applies the events from `appliedOffset` on. A state without that offset has written none. */
-  async load(records: SharePartition, appliedOffset = Infinity): Promise<Failure | undefined> {
+  /** Whether a client or the parent of a flow may be waiting for the next events. */
+  get isAwaited(): boolean {
+    return this.#session.hasReaders || this.running.hasFlows;
+  }
+
+  /** Fences earlier leaders, and reads what they wrote after the checkpoint. A new state has no `eventOffset`. */
+  async open({
+    stateEpoch,
+    eventOffset = Infinity,
+  }: ShareSnapshot): Promise<StateRecovery<ReplayedEvent> | Failure> {
+    const recovery = new StateRecovery<ReplayedEvent>(stateEpoch);
+    this.#stateEpoch = stateEpoch;
+    return (await this.#session.open(eventOffset, (page) => recovery.add(page))) ?? recovery;
+  }
+
+  /** Applies the events that `open` has found. Call it before outcomes are written. */
+  replay(records: SharePartition, events: readonly ReplayedEvent[]): void {
     this.#records = records;
-    return this.#session.open(appliedOffset, (replayed) => this.#replay(replayed));
+    for (const event of events) this.#replay(event);
   }
 
   /** The log has reached `offset` while no `write` was running. */
@@ -118,19 +140,18 @@ export class JobJournal {
     { producerId, producerEpoch }: Pick<JobTransaction, 'producerEpoch' | 'producerId'>,
     from = this.endOffset,
   ): Pin {
-    const pin: Pin = { producerId, producerEpoch, from, state: 'unwritten', ended: deferred() };
+    const pin: Pin = { producerId, producerEpoch, from, state: 'unwritten' };
     this.#pins.set(offset, pin);
     return pin;
   }
 
-  /** Resolves when the jobs that are pinned now are not any more, or the sleeper is closed. Their outcomes must be written. */
-  async pinsEnded(): Promise<void> {
-    await Promise.all([...this.#pins.values()].map(({ ended }) => ended.promise));
-  }
-
-  /** Resolves when the events are committed. After an error, this instance must not be used any more. */
-  async write(outcomes: readonly JobOutcome[]): Promise<Failure | undefined> {
-    const time = this.#options.time();
+  /** Resolves when the records are committed. After an error, this instance must not be used any more. */
+  async write(
+    outcomes: readonly JobOutcome[],
+    change: ShareStateChange | undefined,
+    time: ShardTime,
+  ): Promise<Failure | undefined> {
+    const { endOffset } = this;
     const unknown: JobOutcome[] = [];
     const ended: number[] = [];
     for (const outcome of outcomes) {
@@ -149,8 +170,10 @@ export class JobJournal {
       if (unknownFrom <= lastOffset) unknown.push({ ...outcome, firstOffset: unknownFrom });
     }
     for (const offset of ended) this.running.delete(offset);
-    const failed =
-      (unknown.length === 0 ? undefined : await this.#addUnknown(unknown, time)) ?? (await this.#append());
+    const unread = unknown.length === 0 ? undefined : await this.#addUnknown(unknown, time);
+    if (unread !== undefined) return unread;
+    if (change !== undefined) this.#addChange(change, endOffset);
+    const failed = await this.#append();
     if (failed !== undefined) return failed;
     for (const { firstOffset, detail } of unknown) {
       const isMissing =
@@ -200,6 +223,29 @@ export class JobJournal {
     }
   }
 
+  /** Only the last part of a large change reflects the events of its write, which begin at `firstOffset`. */
+  #addChange(change: ShareStateChange, firstOffset: number): void {
+    const { topicId, partition, leaderEpoch } = this.#source;
+    const stateEpoch = this.#stateEpoch;
+    const parts = splitStateChange(change);
+    for (const part of parts) {
+      const { startOffset, completeCount, batches } = part;
+      const eventOffset = change.eventOffset ?? (part === parts.at(-1) ? undefined : firstOffset);
+      const logged = {
+        topicId,
+        partition,
+        leaderEpoch,
+        stateEpoch,
+        startOffset,
+        completeCount,
+        eventOffset,
+        batches,
+      };
+      const value = encodeLoggedChange(logged, (this.#writer ??= new FieldWriter(WRITER_BYTES)));
+      this.#events.push({ id: undefined, value, headers: undefined, completion: undefined });
+    }
+  }
+
   async #append(): Promise<Failure | undefined> {
     const all = this.#events;
     this.#events = [];
@@ -208,10 +254,13 @@ export class JobJournal {
     for (let at = 0; at < all.length;) {
       const events: EncodedEvent[] = [];
       const completions: EventBatch[] = [];
-      for (let bytes = 0; at < all.length && bytes < APPEND_BYTES; at++) {
+      for (let bytes = 0, changeCount = 0; at < all.length && bytes < APPEND_BYTES; at++) {
         const event = all[at]!;
         bytes += encodedEventBytes(event);
-        if (event.completion === undefined) events.push(event);
+        // A batch is atomic, so its state records can come first. The position after its last event is then the
+        // end of the log, and a listener that resumes there sees no gap after retention has emptied the log.
+        if (event.id === undefined) events.splice(changeCount++, 0, event);
+        else if (event.completion === undefined) events.push(event);
         else completions.push({ events: [event], completion: event.completion });
       }
       const results = await this.#session.append(
@@ -243,7 +292,6 @@ export class JobJournal {
     const following = this.#session.isCommitted(eventOffset, pin.producerId).then((isCommitted) => {
       if (isFailure(isCommitted)) this.#options.onLost();
       else this.#unpin(offset, isCommitted);
-      pin.ended.resolve();
     });
     following.catch(this.#options.onFatal);
   }
@@ -252,7 +300,6 @@ export class JobJournal {
     const pin = this.#pins.get(offset)!;
     pin.state = why;
     this.#unpin(offset, false);
-    pin.ended.resolve();
   }
 
   #unpin(offset: number, isCommitted: boolean): void {

@@ -22,6 +22,8 @@ export interface RunningJob {
 const MIN_ENTRIES = 1_024;
 
 export class RunningJobs {
+  /** Whether any of the jobs so far was part of a flow. */
+  hasFlows = false;
   readonly #partition: Partition;
   readonly #clock: Clock;
   readonly #codecs: Codecs;
@@ -74,7 +76,10 @@ export class RunningJobs {
   identify(record: RecordCursor): JobIdentity {
     const { topicId, index: partition } = this.#partition;
     const { offset, leaderEpoch } = record;
-    return identifyJob({ topicId, partition, offset, leaderEpoch }, record.headers(), record.timestampMs);
+    const position = { topicId, partition, offset, leaderEpoch };
+    const identity = identifyJob(position, record.headers(), record.timestampMs);
+    this.hasFlows ||= identity.flow !== undefined;
+    return identity;
   }
 
   /** Call this after the outcomes so far are written. */

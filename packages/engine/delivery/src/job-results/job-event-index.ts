@@ -5,11 +5,11 @@
 
 import { decodeUtf8, encodeUtf8, isFailure, type Failure } from '@tidemark/core';
 import { jobEventTypeOf, jobEventTypes, type JobEventType } from '@tidemark/queue';
-import type { RecordCursor } from '@tidemark/record';
 import { COMMITTED_RECORDS } from '../scan/job-selection.ts';
 import { KeyIndex } from '../scan/key-index.ts';
 import { scanRecords, type ScanSource } from '../scan/scan-records.ts';
 import { JobActivity } from './job-activity.ts';
+import { RecentAppends } from './recent-appends.ts';
 
 /** An event that may belong to the job. */
 export interface Candidate {
@@ -23,6 +23,7 @@ export type IndexListener = (event: Candidate, value: Uint8Array) => void;
 export class JobEventIndex {
   readonly source: ScanSource;
   readonly activity: JobActivity;
+  readonly appends: RecentAppends;
   readonly #earlier = new KeyIndex();
   readonly #recent = new KeyIndex();
   /** Where `#recent` begins. */
@@ -36,6 +37,7 @@ export class JobEventIndex {
   constructor(source: ScanSource) {
     this.source = source;
     this.activity = new JobActivity(source);
+    this.appends = new RecentAppends(source);
     this.#firstRecent = this.#endOffset = source.partition.lastStableOffset;
   }
 
@@ -72,6 +74,12 @@ export class JobEventIndex {
     const { lastStableOffset: to, log } = this.source.partition;
     for (const index of [this.#earlier, this.#recent]) index.dropBefore(log.logStartOffset);
     while (this.#endOffset < to) {
+      const append = this.#updating === undefined ? this.appends.startingAt(this.#endOffset) : undefined;
+      if (append !== undefined && append.endOffset <= to) {
+        for (const { offset, key, value } of append.events) this.#add(this.#recent, offset, key, value);
+        this.#endOffset = append.endOffset;
+        continue;
+      }
       this.#updating ??= this.#scan(this.#recent, this.#endOffset, to, (offset) => {
         this.#endOffset = offset;
       }).finally(() => (this.#updating = undefined));
@@ -99,7 +107,7 @@ export class JobEventIndex {
     const range = { selection: COMMITTED_RECORDS, from, to };
     const scanned = await scanRecords(this.source, range, { reusesBuffers: true }, (records) => {
       for (const record of records.jobs()) {
-        this.#add(index, record);
+        this.#add(index, record.offset, record.key(), record.value());
         advance(record.offset + 1);
       }
       return 'continue';
@@ -109,11 +117,9 @@ export class JobEventIndex {
     return partition.checkLeader(leaderEpoch);
   }
 
-  #add(index: KeyIndex, record: RecordCursor): void {
-    const [key, value] = [record.key(), record.value()];
+  #add(index: KeyIndex, offset: number, key: Uint8Array | null, value: Uint8Array | null): void {
     const type = value === null ? undefined : jobEventTypeOf(value);
     if (key === null || type === undefined) return;
-    const { offset } = record;
     index.add(key, offset, jobEventTypes.indexOf(type));
     if (index !== this.#recent || this.#listeners.size === 0) return;
     for (const listener of this.#listeners.get(decodeUtf8(key)) ?? []) listener({ offset, type }, value!);

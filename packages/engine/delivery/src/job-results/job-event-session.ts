@@ -72,6 +72,8 @@ export class JobEventSession {
   /** Queries that are looked at again after any change of the log or the index. The others listen for their job. */
   readonly #parked = new Set<Pending>();
   #changed = deferred();
+  /** The last stable offset at the last commit. */
+  #stableOffset: number;
   #isLoading = false;
   #isClosed = false;
   #failure: Failure | undefined;
@@ -79,6 +81,8 @@ export class JobEventSession {
   constructor(index: JobEventIndex) {
     this.#index = index;
     this.#leaderEpoch = index.source.partition.leaderEpoch;
+    this.#stableOffset = index.source.partition.lastStableOffset;
+    index.appends.addReader(this);
     index.source.partition.watch(this.#watcher);
   }
 
@@ -116,6 +120,7 @@ export class JobEventSession {
 
   close(): void {
     this.#isClosed = true;
+    this.#index.appends.removeReader(this);
     this.#index.source.partition.unwatch(this.#watcher);
     for (const correlationId of this.#pending.keys()) this.cancel(correlationId);
     this.#changed.resolve();
@@ -157,7 +162,19 @@ export class JobEventSession {
     this.#changed.resolve();
   };
 
-  readonly #watcher = { onHighWatermark: this.#onChange, onInvalidated: this.#onChange };
+  /** State records answer no query, so listeners only move past them. */
+  readonly #onCommit = (): void => {
+    const [from, to] = [this.#stableOffset, this.#index.source.partition.lastStableOffset];
+    this.#stableOffset = to;
+    let mayAnswer = !this.#index.appends.hasOnlyStates(from, to);
+    for (const query of this.#parked) {
+      mayAnswer ||= query.mode !== 'wait' || query.from !== from;
+      if (!mayAnswer) query.from = to;
+    }
+    if (mayAnswer) this.#onChange();
+  };
+
+  readonly #watcher = { onHighWatermark: this.#onCommit, onInvalidated: this.#onChange };
 
   #wake(query: Pending): void {
     query.stopListening?.();

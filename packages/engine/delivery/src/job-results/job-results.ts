@@ -40,6 +40,11 @@ export class JobResults {
     session.close();
   }
 
+  /** Whether a client has an open stream on this event log, and so may be waiting for its next events. */
+  hasSessions(partition: Partition): boolean {
+    return this.#indexes.get(partition.leading ?? partition)?.appends.isUsed === true;
+  }
+
   /** THROTTLING_QUOTA_EXCEEDED if the session cannot take `count` more queries. */
   checkRoom(session: JobEventSession, count: number): Failure | undefined {
     let total = count;

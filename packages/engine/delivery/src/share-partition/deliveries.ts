@@ -118,7 +118,7 @@ export class Deliveries {
   /** Resolves with the delivery when it is stored, or without records if the member has gone meanwhile. */
   async confirm(member: string, delivery: AcquiredBatches): Promise<AcquiredBatches | Failure> {
     if (delivery.acquired.length === 0) return delivery;
-    const failed = await this.#state.store.stored({ mayDefer: true });
+    const failed = await this.#state.store.stored();
     if (!this.#unconfirmed.delete(delivery)) return failed ?? NOTHING;
     if (failed === undefined) return delivery;
     this.takeBack(member, delivery.acquired);

@@ -182,7 +182,8 @@ export class LeaderState {
       writer: deadLetters,
       onFatal,
       topic: () => this.#deadLetterTopic,
-      stored: () => this.store.stored(),
+      // `ShareActivator` looks for pending dead letters in the checkpoint.
+      stored: () => this.store.checkpointed(),
       clock: this.#options.clock,
       onError: this.#options.onError,
     });

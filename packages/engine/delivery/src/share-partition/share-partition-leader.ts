@@ -37,8 +37,6 @@ const RECORD_LOST = failure(
   'the acknowledgement had no effect: its record was lost in a restore or an unclean election',
 );
 
-const isAccept = ({ types }: Acknowledgement): boolean => types.length === 1 && types[0] === 'accept';
-
 export class SharePartitionLeader implements PartitionWatcher {
   readonly deliveries: Deliveries;
   readonly controls: ShareControls;
@@ -227,8 +225,6 @@ export class SharePartitionLeader implements PartitionWatcher {
       return this.#onceFinal(
         await completeInTransaction(state, member, { ...acknowledgements[0]!, transaction }),
       );
-    // The end of a cancelled job has no event here.
-    const onlyCompletes = state.records!.cancelledLocks.isEmpty && acknowledgements.every(isAccept);
     const valid = state.store.withoutRevoked(member, acknowledgements);
     const failed =
       state.store.admit(valid) ??
@@ -237,11 +233,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (failed !== undefined) return this.#onceFinal(failed);
     this.#throttle.acknowledged(acknowledgements);
     this.sendCancellations(member);
-    if (onlyCompletes) return state.store.completionsStored(mayLinger);
     const lingers = mayLinger && state.records!.status.locked === 0;
     const releases = acknowledgements.some(({ types }) => types.includes('release'));
     if (releases) this.controls.continueDrains();
-    const unstored = await state.store.stored({ mayLinger: lingers, mayDefer: !releases });
+    const unstored = await state.store.stored({ mayLinger: lingers });
     if (unstored === undefined || !releases) return unstored;
     // The write may still succeed, and clients repeat a request after errors such as NOT_LEADER_OR_FOLLOWER. A repeated release could end the
     // next delivery to the same member, which has the same delivery count.

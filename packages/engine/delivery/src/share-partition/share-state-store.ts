@@ -1,25 +1,36 @@
-// The stored state of one share partition, as its leader uses it: loaded once, and then changed by one write at a time.
+// The stored state of one share partition, as its leader uses it. It loads the state once, and then carries out
+// the appends and checkpoints that `StateWrites` decides on.
 //
-// Contract: every call settles. In a queue, the stored state never gets ahead of the event log. After a failed write, or when the state was replaced, `end` is called, and the owner must call `close`.
+// Contract: every call settles. After a failed write, or when the state was replaced, `end` is called, and the
+// owner must call `close`.
 
 import type { Sleeper } from '@tidemark/async';
-import { failure, isFailure, type Failure, type ShardTime, type Timer, type TopicId } from '@tidemark/core';
 import {
-  rewindStateChange,
+  DeadlineTimer,
+  failure,
+  isFailure,
+  type Failure,
+  type ShardTime,
+  type Timer,
+  type TopicId,
+} from '@tidemark/core';
+import {
+  applyStateChange,
+  mergeChanges,
   SharePartition,
+  stateChangeOnLoad,
+  StateWrites,
   type Acknowledgement,
-  type JobOutcome,
+  type Reopening,
   type ShareSeek,
   type ShareStateChange,
   type SharePartitionSettings,
   type ShareSnapshot,
 } from '@tidemark/queue';
-import { DeferredCompletions } from '../job-events/deferred-completions.ts';
 import { JobJournal } from '../job-events/job-journal.ts';
 import type { JobSelection } from '../scan/job-selection.ts';
-import { applyStateChange, redeliveryStateChange, stateChangeOnLoad } from './loaded-state.ts';
 import type { SharePartitionLeaderOptions } from './share-leader-types.ts';
-import { StoreWaiters, TOO_LATE } from './store-waiters.ts';
+import { StoreWaiters, TOO_LATE, type StoreWaiter } from './store-waiters.ts';
 
 export interface ShareStateStoreOptions extends Pick<
   SharePartitionLeaderOptions,
@@ -46,10 +57,8 @@ export interface ShareStateStoreOptions extends Pick<
 }
 
 export interface StoreOptions {
-  /** The write begins with that of another caller, or after `LINGER_MS`. */
+  /** The write begins with that of another caller, or after `LINGER_MS`, unless its events are awaited. */
   readonly mayLinger?: boolean;
-  /** For completed jobs of a queue, it is enough that they are in its event log. */
-  readonly mayDefer?: boolean;
 }
 
 /** How long changes that no client waits for can wait for the next write, in ms. */
@@ -72,28 +81,23 @@ export class ShareStateStore {
   /** Without batches: writes need only the epochs. */
   #state: ShareSnapshot | undefined;
   readonly #waiters: StoreWaiters;
-  #linger: Timer | undefined;
-  /** What the next write, which is to begin as soon as possible, has to store. The state comes with its events. */
-  #due: 'state' | 'events' | undefined;
-  #isWriting = false;
-  /** Offsets of finished records that are to be delivered again. */
-  readonly #redelivered: number[] = [];
-  /** The records from this offset on are to be delivered as if they were new. */
-  #rewindOffset = Infinity;
+  #writes: StateWrites<StoreWaiter> | undefined;
+  /** Fires at the end of the event loop's turn, so that the results and the delivery of a request share a write. */
+  #turnTimer: Timer | undefined;
+  readonly #dueTimer: DeadlineTimer;
   /** Unlocked records whose cancellation is being stored. */
   readonly #cancelling = new Set<number>();
-  readonly #deferred = new DeferredCompletions();
-  /** A waiter of the next write needs the finished records in the state, and not only in the event log. */
-  #needsEverything = false;
   #unwrittenBytes = 0;
-  /** The stored `eventOffset`, and the one that the next write has to reach. */
+  /** The `eventOffset` of the stored checkpoint. */
   #eventOffset = 0;
-  #checkpointOffset: number | undefined;
+  /** The event log is known to be committed up to this offset. The next append takes it over. */
+  #committedOffset = 0;
   #closed: Failure | undefined;
 
   constructor(options: ShareStateStoreOptions) {
     this.#options = options;
-    this.#waiters = new StoreWaiters(options.clock, options.writeTimeoutMs);
+    this.#waiters = new StoreWaiters(options.clock);
+    this.#dueTimer = new DeadlineTimer(options.clock, () => this.#beginWrites());
     const topicId = options.eventLogs.logOf(options.id.groupId);
     this.eventLogId = topicId;
     this.journal =
@@ -112,15 +116,20 @@ export class ShareStateStore {
     if (this.#closed !== undefined) return this.#closed;
     if (isFailure(state)) return state;
     this.#state = { ...state, batches: [], pages: undefined, eventOffset: undefined } as ShareSnapshot;
-    const change = stateChangeOnLoad(state, partition.highWatermark, partition.log.logEndOffset);
-    const failed = change && (await states.write(id, state, change, sleeper));
+    const { journal } = this;
+    const [{ highWatermark }, { logEndOffset }] = [partition, partition.log];
+    const logged = journal && (await journal.open(state));
+    if (isFailure(logged)) return { ...logged, error: RELOADING.error };
+    const recovered = applyStateChange(state, logged?.change);
+    const correction = stateChangeOnLoad(recovered, highWatermark, logEndOffset);
+    const failed = await this.#storeLoaded(state, logged?.change, correction);
     const cancelled = failed ?? (this.#options.cancelled && (await this.#options.cancelled())) ?? [];
     if (isFailure(cancelled)) return cancelled;
-    const records = new SharePartition(applyStateChange(state, change), settings(), time());
+    const records = new SharePartition(applyStateChange(recovered, correction), settings(), time());
     this.#records = records;
+    this.#writes = new StateWrites(records, journal && this.#eventOffset);
     records.logStartMoved(partition.log.logStartOffset);
-    const unreplayed = this.journal && (await this.#replay(this.journal, state.eventOffset));
-    if (unreplayed !== undefined) return unreplayed;
+    journal?.replay(records, logged!.events);
     for (const { firstOffset, lastOffset } of cancelled) {
       records.cancel(firstOffset, Math.min(lastOffset, partition.log.logEndOffset - 1));
     }
@@ -128,26 +137,37 @@ export class ShareStateStore {
     return records;
   }
 
-  async #replay(journal: JobJournal, eventOffset: number | undefined): Promise<Failure | undefined> {
-    const { id, states, sleeper } = this.#options;
-    const { completion } = this.#records!;
-    const failed = await journal.load(this.#records!, eventOffset);
-    if (failed !== undefined) return this.#closed ?? { ...failed, error: RELOADING.error };
-    this.#eventOffset = Math.min(eventOffset ?? Infinity, journal.endOffset);
-    if (this.#eventOffset === eventOffset) return undefined;
-    // The next leader must find the first event.
-    return states.write(
-      id,
-      this.#state!,
-      { ...completion, batches: [], eventOffset: this.#eventOffset },
-      sleeper,
-    );
+  /** Brings the checkpoint up to date. That includes where the next leader finds the appends of this one. */
+  async #storeLoaded(
+    state: ShareSnapshot,
+    logged: ShareStateChange | undefined,
+    correction: ShareStateChange | undefined,
+  ): Promise<Failure | undefined> {
+    const { journal } = this;
+    const change = mergeChanges([logged, correction]);
+    if (journal === undefined) return change && this.#writeCheckpoint(change);
+    // After an unclean election or a restore, the event log can end before the offset in the checkpoint.
+    const eventOffset = Math.min((logged ?? state).eventOffset ?? Infinity, journal.endOffset);
+    this.#eventOffset = eventOffset;
+    if (change === undefined && eventOffset === state.eventOffset) return undefined;
+    // While a job is pinned, the next leader applies the same state records again, so the correction must follow them.
+    if (
+      logged &&
+      correction &&
+      (await journal.write([], { ...correction, eventOffset }, this.#options.time()))
+    )
+      return RELOADING;
+    const { startOffset, completeCount } = change ?? state;
+    return this.#writeCheckpoint({ startOffset, completeCount, batches: change?.batches ?? [], eventOffset });
   }
 
-  /** Stores that the events before this committed offset are applied, except those of pinned jobs. Returns the stored offset. */
+  /**
+   * Like `checkpointed`, for a caller that knows the event log to be committed up to `offset`. Returns the offset
+   * from which the next leader would replay, which is lower than that only while a job is pinned.
+   */
   async checkpoint(offset: number): Promise<number | Failure> {
-    this.#checkpointOffset = Math.max(offset, this.#checkpointOffset ?? 0);
-    return (await this.stored()) ?? this.#eventOffset;
+    this.#committedOffset = Math.max(offset, this.#committedOffset);
+    return (await this.checkpointed()) ?? this.#eventOffset;
   }
 
   /** While `cancel` runs, a worker that has lost the lock of the record cannot get it back, and so cannot complete it. */
@@ -164,13 +184,13 @@ export class ShareStateStore {
     for (const { firstOffset, lastOffset, result, stack, progress, logs, transaction } of acknowledgements) {
       for (const offset of this.#cancelling)
         if (offset >= firstOffset && offset <= lastOffset) return CANCELLING;
-      if (transaction !== undefined && this.#movesBack) return RELOADING;
+      if (transaction !== undefined && this.#writes!.reopening !== undefined) return RELOADING;
       bytes += (result?.length ?? 0) + (stack?.length ?? 0) + (progress?.length ?? 0);
       for (const line of logs ?? []) bytes += 16 + line.length;
     }
     if (bytes > 0 && this.#unwrittenBytes >= MAX_UNWRITTEN_BYTES) return BEHIND;
     this.#unwrittenBytes += bytes;
-    if (this.#unwrittenBytes >= MAX_UNWRITTEN_BYTES) this.#writeSoon('events');
+    if (this.#unwrittenBytes >= MAX_UNWRITTEN_BYTES) void this.stored();
     return undefined;
   }
 
@@ -188,39 +208,26 @@ export class ShareStateStore {
   }
 
   /** Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. */
-  stored({ mayLinger = false, mayDefer = false }: StoreOptions = {}): Promise<Failure | undefined> {
-    if (this.#closed !== undefined) return Promise.resolve(this.#closed);
-    this.#needsEverything ||= !mayDefer;
-    if (mayLinger) this.#writeLater();
-    else this.#writeSoon('state');
-    return this.#waiters.add('state');
+  stored(options?: StoreOptions): Promise<Failure | undefined> {
+    const lingers =
+      options?.mayLinger === true && !(this.#records!.hasOutcomes && this.journal?.isAwaited === true);
+    return this.#request((waiter, nowMs) => this.#writes!.store(waiter, nowMs + (lingers ? LINGER_MS : 0)));
   }
 
-  /**
-   * Like `stored`, for a caller that has only completed jobs. They need only their events, so the state waits for the next delivery, or for
-   * `LINGER_MS`. After the last running job, the caller waits for it too, so that the offsets of an idle queue are exact.
-   */
-  completionsStored(mayLinger: boolean): Promise<Failure | undefined> {
-    const records = this.#records!;
-    const isIdle = records.status.locked === 0;
-    if (
-      this.#closed !== undefined ||
-      this.journal === undefined ||
-      !records.hasOutcomes ||
-      (isIdle && !mayLinger)
-    )
-      return this.stored({ mayLinger: mayLinger && isIdle, mayDefer: true });
-    this.#writeSoon('events');
-    return this.#waiters.add(isIdle ? 'both' : 'events');
+  /** Like `stored`, but the changes of a queue are then in `__share_group_state`, too. */
+  checkpointed(): Promise<Failure | undefined> {
+    return this.#request((waiter, nowMs) => this.#writes!.checkpoint(waiter, nowMs));
   }
 
   /** Stores finished records as available, after which the state has to be loaded again. See `RecordWindow.checkRedelivery` for the errors. */
   redeliver(offsets: readonly number[]): Promise<Failure | undefined> {
     const records = this.#records!;
-    const error = this.#closed ?? records.window.checkRedelivery([...this.#redelivered, ...offsets]);
+    const error =
+      this.#closed ??
+      records.window.checkRedelivery([...(this.#writes!.reopening?.offsets ?? []), ...offsets]);
     if (error !== undefined) return Promise.resolve(error);
-    this.#redelivered.push(...records.window.finishedOf(offsets));
-    return this.stored();
+    const finished = records.window.finishedOf(offsets);
+    return finished.length === 0 ? this.checkpointed() : this.#reopen({ offsets: finished });
   }
 
   /**
@@ -236,8 +243,12 @@ export class ShareStateStore {
     const error = this.#closed ?? checkSeekOffset(partition, offset) ?? records.skip(seek);
     if (error !== undefined) return error;
     this.#revoke(locked);
-    if (skipFrom === undefined) this.#rewindOffset = Math.max(offset, partition.log.logStartOffset);
-    return this.stored();
+    const rewindOffset = Math.max(offset, partition.log.logStartOffset);
+    // A seek also replaces an earlier one that is not stored yet.
+    const reopens = rewindOffset < records.endOffset || this.#writes!.reopening !== undefined;
+    return skipFrom === undefined && reopens
+      ? this.#reopen({ offsets: [], rewindOffset })
+      : this.checkpointed();
   }
 
   /** See `RevokedLocks`. */
@@ -264,9 +275,9 @@ export class ShareStateStore {
 
   close(why: Failure): void {
     this.#closed = why;
-    this.#due = undefined;
-    this.#linger?.cancel();
-    this.#waiters.close(why);
+    this.#turnTimer?.cancel();
+    this.#dueTimer.cancel();
+    this.#waiters.close(this.#writes?.close() ?? [], why);
   }
 
   #revoke(locked: ReturnType<SharePartition['locked']>): void {
@@ -274,135 +285,65 @@ export class ShareStateStore {
     revoked.add(locked, clock.monotonicMs() + settings().lockMs);
   }
 
-  #writeLater(): void {
-    if (this.#due !== 'state' && this.#closed === undefined)
-      this.#linger ??= this.#options.clock.setTimer(LINGER_MS, () => this.#writeSoon('state'));
+  #reopen(reopening: Reopening): Promise<Failure | undefined> {
+    return this.#request((waiter, nowMs) => this.#writes!.reopen(waiter, reopening, nowMs));
   }
 
-  #writeSoon(what: 'state' | 'events'): void {
-    const { clock, onFatal } = this.#options;
-    if (what === 'state') {
-      this.#linger?.cancel();
-      this.#linger = undefined;
-    }
-    if (this.#due !== 'state') this.#due = what;
-    if (this.#isWriting) return;
-    this.#isWriting = true;
-    // At the end of the event loop's turn, so that the acknowledgements and the delivery of a request are written together.
-    clock.setTimer(0, () => void this.#store().catch(onFatal));
+  #request(register: (waiter: StoreWaiter, nowMs: number) => void): Promise<Failure | undefined> {
+    if (this.#closed !== undefined) return Promise.resolve(this.#closed);
+    const { clock, writeTimeoutMs } = this.#options;
+    const nowMs = clock.monotonicMs();
+    return new Promise((waiter) => {
+      this.#waiters.add(waiter, nowMs + writeTimeoutMs);
+      register(waiter, nowMs);
+      const { appendDueMs } = this.#writes!;
+      if (appendDueMs > nowMs) this.#dueTimer.setAt(appendDueMs);
+      else this.#turnTimer ??= clock.setTimer(0, this.#onTurnEnd);
+    });
   }
 
-  /** Writes changes one after the other. Changes that arrive during a write are written together. */
-  async #store(): Promise<void> {
-    const { id, states, sleeper, time, end } = this.#options;
+  readonly #onTurnEnd = (): void => {
+    this.#turnTimer = undefined;
+    this.#beginWrites();
+  };
+
+  #beginWrites(time = this.#options.time()): void {
+    const { onFatal } = this.#options;
+    const writes = this.#writes!;
+    if (writes.checkpointDueMs <= time.nowMs) this.#checkpoint(writes, time).catch(onFatal);
+    if (writes.appendDueMs <= time.nowMs) this.#append(writes, time).catch(onFatal);
+    this.#dueTimer.setAt(Math.min(writes.appendDueMs, writes.checkpointDueMs));
+  }
+
+  async #append(writes: StateWrites<StoreWaiter>, time: ShardTime): Promise<void> {
     const { journal } = this;
-    while (this.#due !== undefined) {
-      const records = this.#records!;
-      if (this.#due === 'events' && journal !== undefined) {
-        await this.#writeEvents(journal);
-        continue;
-      }
-      // The next leader replays from the event of a pinned job on, and would so finish again what is to be delivered again.
-      if (this.#movesBack && journal !== undefined && journal.pinnedFrom < Infinity) {
-        const failed = await journal.write(records.takeOutcomes());
-        if (failed === undefined) await journal.pinsEnded();
-        else end(RELOADING);
-        continue;
-      }
-      this.#due = undefined;
-      const outcomes = records.takeOutcomes();
-      // The last results of a queue are stored at once, so that its offsets are exact when it is idle.
-      const mayDefer = !this.#needsEverything && outcomes.length > 0 && records.status.locked > 0;
-      this.#needsEverything = false;
-      let change = records.takeChanges(time());
-      const isSplit =
-        journal !== undefined && mayDefer && change !== undefined && this.#deferred.allows(outcomes);
-      if (journal !== undefined && !isSplit) change = this.#deferred.whole(change);
-      const redelivered = records.window.finishedOf(this.#redelivered.splice(0));
-      if (redelivered.length > 0) {
-        change = redeliveryStateChange(change ?? { ...records.completion, batches: [] }, redelivered);
-      }
-      const rewinds = this.#rewindOffset < records.endOffset;
-      if (rewinds) {
-        this.#revoke(records.locked(this.#rewindOffset, Infinity));
-        change = rewindStateChange(
-          change ?? { ...records.completion, batches: [] },
-          this.#rewindOffset,
-          records.endOffset,
-        );
-      }
-      this.#rewindOffset = Infinity;
-      this.#waiters.begin();
-      const failed = await (journal === undefined
-        ? change && states.write(id, this.#state!, change, sleeper)
-        : isSplit
-          ? this.#writeBesideEvents(journal, outcomes, change!)
-          : this.#writeWithEvents(journal, outcomes, change));
-      if (failed !== undefined) end(failed);
-      this.#waiters.finish(failed === undefined ? 'state' : this.#closed!);
-      if (redelivered.length > 0 || rewinds) end(RELOADING);
-    }
-    this.#isWriting = false;
+    const { outcomes, change, rewindOffset, waiters } = writes.beginAppend(time, journal?.pinnedFrom);
+    if (rewindOffset !== undefined) this.#revoke(this.#records!.locked(rewindOffset, Infinity));
+    journal?.advanceTo(this.#committedOffset);
+    this.#committedOffset = this.#unwrittenBytes = 0;
+    const failed = journal && (await journal.write(outcomes, change, time));
+    const endTime = journal === undefined ? time : this.#options.time();
+    if (failed === undefined) writes.endAppend(journal?.endOffset, endTime.nowMs);
+    else this.#options.end(RELOADING);
+    this.#waiters.answer(waiters, failed && this.#closed);
+    this.#beginWrites(endTime);
   }
 
-  async #writeEvents(journal: JobJournal): Promise<void> {
-    const records = this.#records!;
-    const outcomes = records.takeOutcomes();
-    this.#deferred.hold(records.takeChanges(this.#options.time()));
-    this.#due = undefined;
-    this.#unwrittenBytes = 0;
-    this.#waiters.begin();
-    const failed = await journal.write(outcomes);
-    if (failed !== undefined) this.#options.end(RELOADING);
-    this.#waiters.finish(failed === undefined ? 'events' : this.#closed!);
-    this.#writeLater();
+  async #checkpoint(writes: StateWrites<StoreWaiter>, { nowMs }: ShardTime): Promise<void> {
+    const { change, isLast, waiters } = writes.beginCheckpoint(nowMs);
+    const failed = change && (await this.#writeCheckpoint(change));
+    if (failed !== undefined || isLast) this.#options.end(failed ?? RELOADING);
+    else writes.endCheckpoint();
+    this.#waiters.answer(waiters, failed && this.#closed);
+    this.#beginWrites();
   }
 
-  /** Must be called in the turn in which `change` was taken. */
-  async #writeWithEvents(
-    journal: JobJournal,
-    outcomes: readonly JobOutcome[],
-    change: ShareStateChange | undefined,
-  ): Promise<Failure | undefined> {
+  async #writeCheckpoint(change: ShareStateChange): Promise<Failure | undefined> {
     const { id, states, sleeper } = this.#options;
-    const records = this.#records!;
-    const written =
-      change ?? (this.#checkpointOffset === undefined ? undefined : { ...records.completion, batches: [] });
-    if (this.#checkpointOffset !== undefined) journal.advanceTo(this.#checkpointOffset);
-    this.#checkpointOffset = undefined;
-    this.#unwrittenBytes = 0;
-    const { pinnedFrom } = journal;
-    // The instance that replaces this one may have loaded the state in the meantime.
-    if (outcomes.length > 0 && ((await journal.write(outcomes)) ?? this.#closed) !== undefined)
-      return RELOADING;
-    if (written === undefined) return undefined;
-    const eventOffset = Math.min(pinnedFrom, journal.endOffset);
-    const failed = await states.write(id, this.#state!, { ...written, eventOffset }, sleeper);
-    if (failed === undefined) this.#eventOffset = eventOffset;
+    // The instance that replaces a closed one may have loaded the state already.
+    const failed = this.#closed ?? (await states.write(id, this.#state!, change, sleeper));
+    if (failed === undefined) this.#eventOffset = change.eventOffset ?? 0;
     return failed;
-  }
-
-  /** See `DeferredCompletions`. Must be called in the turn in which `change` was taken. */
-  async #writeBesideEvents(
-    journal: JobJournal,
-    outcomes: readonly JobOutcome[],
-    change: ShareStateChange,
-  ): Promise<Failure | undefined> {
-    const { id, states, sleeper } = this.#options;
-    const eventOffset = Math.min(journal.endOffset, journal.pinnedFrom);
-    this.#unwrittenBytes = 0;
-    const [unwritten, failed] = await Promise.all([
-      journal.write(outcomes),
-      states.write(id, this.#state!, { ...this.#deferred.split(change), eventOffset }, sleeper),
-    ]);
-    if (failed !== undefined || unwritten !== undefined) return failed ?? RELOADING;
-    this.#eventOffset = eventOffset;
-    this.#writeLater();
-    return undefined;
-  }
-
-  get #movesBack(): boolean {
-    return this.#redelivered.length > 0 || this.#rewindOffset < Infinity;
   }
 }
 

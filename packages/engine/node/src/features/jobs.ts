@@ -14,7 +14,7 @@ import {
   JobIds,
   JobMetrics,
   JobQueries,
-  JobResults,
+  type JobResults,
   LedEventLogs,
   WaitingJobs,
 } from '@tidemark/delivery';
@@ -40,7 +40,7 @@ export interface JobServices {
 export function openJobs(
   context: FeatureContext,
   shares: ShareFeatureSettings,
-  { eventLogs, sharePartitions, shareStates, subscribeShareGroup }: ShareServices,
+  { eventLogs, jobResults: results, sharePartitions, shareStates, subscribeShareGroup }: ShareServices,
   { schedules, scheduleForwarder }: ScheduleServices,
 ): Feature<JobServices> {
   const {
@@ -74,7 +74,6 @@ export function openJobs(
   const options = { ...sources, jobIds, onError, onFatal: context.fatalIn('counting or resending jobs') };
   const queries = new JobQueries(options);
   const derivedIds = new DerivedJobIds({ ...sources, queries, forwarder: scheduleForwarder });
-  const results = new JobResults({ clock, codecs });
   const flows = new FlowCalls({ ...calls, eventLogs, ledLog, readBarrier });
   const deadLetters = new DeadLetterIndexes({
     ...options,

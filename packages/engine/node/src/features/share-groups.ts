@@ -23,6 +23,8 @@ import {
   DeadLetterWriter,
   EventLogRetention,
   EventLogs,
+  JobResults,
+  QueueCheckpoints,
   RecordInspector,
   ShareActivator,
   queueSettings,
@@ -47,6 +49,8 @@ export interface ShareServices {
   readonly backlogLimits: BacklogLimits;
   /** Writes to the event logs of queues. */
   readonly eventLogs: EventLogs;
+  /** Reads the event logs that this broker leads. */
+  readonly jobResults: JobResults;
   readonly shareMembers: ShareMemberVerifier;
   /** The stored states of all share partitions. */
   readonly shareStates: ShareStateClient;
@@ -115,8 +119,10 @@ export function openShareGroups(
     ensureTopic: (timeoutMs) => topic.ensure(timeoutMs),
   });
   const deadLetters = new DeadLetterWriter({ ...calls, codecs, producer: internalProducer });
+  const jobResults = new JobResults({ clock, codecs });
   const eventLogs = new EventLogs({
     ...calls,
+    results: jobResults,
     codecs,
     replicas,
     transactions: addPartitionsToTxnManager,
@@ -150,7 +156,8 @@ export function openShareGroups(
   });
   sharePartitions.follow();
   replicas.floors.add(sharePartitions.retention);
-  replicas.floors.add(new EventLogRetention({ ...calls, sharePartitions }));
+  const checkpoints = new QueueCheckpoints({ ...calls, sharePartitions });
+  replicas.floors.add(new EventLogRetention({ ...calls, checkpoints }));
   const backlogLimits = new BacklogLimits({
     ...calls,
     codecs,
@@ -171,7 +178,12 @@ export function openShareGroups(
     shareStateCoordinator.settingsChanged(groupIds);
   });
   serveBrokerBarriers(metadata);
-  groups.useShareStates(shareStates);
+  groups.useShareStates({
+    initialize: (state) => shareStates.initialize(state),
+    delete: (id) => shareStates.delete(id),
+    summary: (id) => shareStates.summary(id),
+    refresh: (id) => checkpoints.refresh(id),
+  });
   const shareMembers = new ShareMemberVerifier({
     ...calls,
     check: (groupId, memberId) => groups.checkShareMember(groupId, memberId),
@@ -188,6 +200,7 @@ export function openShareGroups(
       subscribeShareGroup,
       backlogLimits,
       eventLogs,
+      jobResults,
       sharePartitions,
       shareMembers,
       shareStates,

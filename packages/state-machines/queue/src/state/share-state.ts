@@ -79,6 +79,20 @@ export function splitStateChange(
   return parts.reverse();
 }
 
+/** Returns one change with the effect of these changes in their order, or undefined if there is none. */
+export function mergeChanges(
+  changes: readonly (ShareStateChange | undefined)[],
+): ShareStateChange | undefined {
+  if (changes.length <= 1) return changes[0];
+  // Merging one after the other would copy the batches of a growing state once for each change.
+  const half = changes.length >> 1;
+  const [earlier, later] = [mergeChanges(changes.slice(0, half)), mergeChanges(changes.slice(half))];
+  if (earlier === undefined || later === undefined) return earlier ?? later;
+  const { startOffset } = later;
+  if ((earlier.batches.at(-1)?.lastOffset ?? -1) < startOffset) return later;
+  return { ...later, batches: mergeBatches(earlier.batches, later.batches, startOffset) };
+}
+
 /** The batches with changed ones, from `startOffset` on. Both lists are in offset order without overlaps, and so is the result. */
 export function mergeBatches(
   batches: readonly StateBatch[],

@@ -96,6 +96,7 @@ export const checkerNames = [
   'namespace-not-deleted',
   /** The event log of a queue has an event of a job after its final one. */
   'job-ended-twice',
+  'job-state-lost',
   /** A worker has resumed in time, but a job was delivered again or has used an attempt. */
   'resumed-job-repeated',
   /** A job was started after its final event was committed. */

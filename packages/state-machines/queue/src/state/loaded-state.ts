@@ -1,12 +1,7 @@
 // Changes of a stored state that take effect when it is loaded.
 
-import {
-  allStateBatches,
-  mergeBatches,
-  type PagedState,
-  type ShareStateChange,
-  type StateBatch,
-} from '@tidemark/queue';
+import { allStateBatches, type PagedState } from './paged-state.ts';
+import { mergeBatches, type ShareStateChange, type StateBatch } from './share-state.ts';
 
 /** Returns what has to be stored before the state is used, if anything. */
 export function stateChangeOnLoad(
