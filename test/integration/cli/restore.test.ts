@@ -59,6 +59,23 @@ describe('tidemark restore', () => {
     expect(await run(target, `${takeOver} --yes`)).to.include('taken-over');
   });
 
+  it('has commands that take, show and verify its backup @extended', async () => {
+    await run(source, 'topic create orders -p 1');
+    await run(source, 'topic create scratch -p 1 -c backup.enable=false');
+    await run(source, 'produce orders', 'a\n');
+    expect(await source.cli(['backup', 'verify'])).to.include({ code: 4 });
+    expect(await run(source, 'backup create')).to.match(/^Created backup \d+/);
+    expect(await run(source, 'backup status')).to.match(
+      /topic orders +current +\d.*\ntopic scratch +excluded/,
+    );
+    expect(await run(source, 'backup verify')).to.include('can be restored');
+    const records = (await readdir(bucket, { recursive: true })).find((each) => each.endsWith('.log'))!;
+    await rm(join(bucket, records));
+    const { code, stdout } = await source.cli(['backup', 'verify']);
+    expect(code).to.equal(3);
+    expect(stdout).to.include(records);
+  });
+
   async function setBackupInterval(ms: number): Promise<void> {
     const admin = new Admin({ brokers: [source.address] });
     const changes = { 'log.remote.upload.interval.ms': String(ms) };

@@ -3,7 +3,7 @@
 import type { Sleeper } from '@tidemark/async';
 import type { BrokerConfig } from '@tidemark/config';
 import type { ScheduleForwarder, TransactionCoordinator } from '@tidemark/coordinators';
-import type { Cipher, TopicId } from '@tidemark/core';
+import type { Cipher, Failure, ProducerId, TopicId } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type { CallContext, ReplicaManager } from '@tidemark/replica';
 import type { RemoteLogManager, RestoreContext, TieredStorageSettings } from '@tidemark/tiering';
@@ -24,6 +24,7 @@ export interface BackupOptions extends RestoreContext {
   readonly scheduleForwarder: Pick<ScheduleForwarder, 'neededFrom'>;
   /** Returns `awaitedLogs` of a cut for an event log that this broker leads. */
   readonly awaitedLogs: (logId: TopicId) => readonly TopicId[] | undefined;
+  readonly newProducerId: () => Promise<ProducerId | Failure>;
   readonly onError: (cause: unknown, doing: string) => void;
   readonly onFatal: (cause: unknown) => void;
 }

@@ -60,7 +60,7 @@ export type PartitionCut = FieldsOf<typeof partitionCutFields>;
 
 const storedPartitionCodec = struct({
   ...partitionCutFields,
-  /** The bucket had all records below the high watermark. */
+  /** The bucket had all records of the tiered partition below the high watermark, or below its copy. */
   isUploaded: flag,
   /** The records below the high watermark, unless the topic is tiered or excluded. */
   copy: optional(logCopyCodec),
@@ -103,6 +103,8 @@ export const backupManifestCodec = struct({
   takenMs: unsigned,
   /** The prefix of the backup from which the cluster was restored, or empty. */
   parent: text,
+  /** If included parts are held back, the prefix of the last backup without any. Otherwise empty. */
+  wholeBackup: text,
   /** The metadata image without credentials. */
   entries: imageEntriesCodec,
   /** The names of the users that had passwords. */

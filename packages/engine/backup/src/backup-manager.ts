@@ -1,7 +1,7 @@
 // Backups and restores of the whole cluster, on one broker. Every broker takes part, and the active one with the lowest ID does the work.
 
 import { Semaphore, Sleeper } from '@tidemark/async';
-import { failure, type BrokerId, type Failure, type Timer } from '@tidemark/core';
+import { failure, type BrokerId, type Failure, type Timer, type TopicId } from '@tidemark/core';
 import {
   isClusterFolder,
   RepeatedRequests,
@@ -13,6 +13,7 @@ import {
 import type { BackupContext, BackupOptions } from './backup-context.ts';
 import { describeParts, isUnhealthy, partText, type BackupStatus } from './check/backup-status.ts';
 import { BackupVerifier, type BackupVerification, type VerifyRequest } from './check/verify-backup.ts';
+import { BackupScope } from './copy/backup-scope.ts';
 import { LogCopies } from './copy/log-copies.ts';
 import { Transfers } from './copy/transfers.ts';
 import { AwaitedRestore } from './restore/awaited-restore.ts';
@@ -25,6 +26,7 @@ import { BackupRetention } from './take/backup-retention.ts';
 import { backupBroker, BackupSchedule } from './take/backup-schedule.ts';
 import { ClusterCuts } from './take/cluster-cut.ts';
 import { CutUploads } from './take/cut-uploads.ts';
+import { FailingCopies } from './take/failing-copies.ts';
 import { ObsoleteBackups } from './take/obsolete-backups.ts';
 import { StateReader } from './take/state-reader.ts';
 import { takeBackup, type BackupSources } from './take/take-backup.ts';
@@ -69,7 +71,7 @@ export class BackupManager {
     replicas.floors.add(states);
     replicas.floors.add(retention);
     replicas.followLeaderships(cuts);
-    this.#sources = { copies, cuts, states, uploads: new CutUploads(context) };
+    this.#sources = { copies, cuts, failing: new FailingCopies(), states, uploads: new CutUploads(context) };
     this.awaitedRestore = new AwaitedRestore(context);
     this.#writers = { states: new StateWriter(context), logs: new LogRestores(context, transfers) };
     replicas.useRestorer(this.#writers.logs);
@@ -151,6 +153,20 @@ export class BackupManager {
         .catch(toFailure)
         .finally(() => this.#runningVerifications--);
     });
+  }
+
+  /** Returns a test of whether the records of a topic reach the bucket, as of the current metadata. */
+  backedUpTopics(): (topicId: TopicId) => boolean {
+    if (this.#timer === undefined) return () => false;
+    const {
+      config,
+      metadata: { image },
+    } = this.#context;
+    const scope = new BackupScope(config, image);
+    return (topicId) => {
+      const topic = image.topicById(topicId);
+      return image.remoteTopic(topicId) !== undefined || (topic !== undefined && scope.includes(topic));
+    };
   }
 
   /** What the running backup waits for, or why the last attempt has failed. */

@@ -40,7 +40,7 @@ export interface Transaction {
   readonly lastProducerEpoch: ProducerEpoch;
   /** The producer ID before the current one; -1 if there was none. */
   readonly previousProducerId: ProducerId;
-  /** Replaces the producer ID when the transaction ends, because the epochs of the current one are used up. -1 if not needed. */
+  /** Replaces the producer ID when the transaction ends, because its epochs are used up or it was restored from a backup. -1 if not needed. */
   readonly nextProducerId: ProducerId;
   /** `transaction.timeout.ms` of the producer. */
   readonly timeoutMs: number;

@@ -16,7 +16,7 @@ const mistakes: readonly Mutant[] = [
     name: 'backups: the manifest is written before the uploads',
     file: 'backup/dist/take/take-backup.js',
     find: 'await uploads.upload(cut)',
-    replace: '(uploads.upload(cut).catch(() => undefined), new Set(cut.partitions))',
+    replace: '(uploads.upload(cut).catch(() => undefined), new Map(cut.partitions.map((each) => [each])))',
     expected: ['restore-failed'],
   },
   {

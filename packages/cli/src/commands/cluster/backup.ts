@@ -70,7 +70,7 @@ export async function verifyBackup(
   const headline =
     problemCount === 0
       ? `Backup ${backup} can be restored. ${formatBytes(sizeBytes)} were read and checked.`
-      : `Backup ${backup} cannot be restored completely. Put the objects back, or take a new one with \`tidemark backup create\`.`;
+      : `Backup ${backup} cannot be restored completely. docs/operations/backup.md has the remedies.`;
   const unlisted = problemCount - problems.length;
   const text = renderDocument(context.output ?? 'table', verification, () => [
     lines([headline]),

@@ -9,7 +9,7 @@ import {
   SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
 } from '@tidemark/core';
-import { isIncluded } from '../included-topics.ts';
+import { BackupScope } from '../copy/backup-scope.ts';
 import { usersOf } from '../take/take-backup.ts';
 import type { BackupSummary } from './backup-summary.ts';
 
@@ -74,17 +74,23 @@ export function describeParts(inputs: StatusInputs): BackupPart[] {
     const missing = absent('missing', 'remote.backup.secret is not set');
     add('cluster', 'passwords', hasSecret ? regular(inputs, summary?.hasPasswords === true) : missing);
   }
+  const scope = new BackupScope(inputs.config, image);
   for (const topic of image.topics()) {
     const [state, queue] = [STATE_NAMES.get(topic.name), image.queueOwning(topic.name)?.queue.name];
     const type = queue === undefined ? 'topic' : 'queue';
-    add(state === undefined ? type : 'cluster', state ?? queue ?? topic.name, topicCondition(inputs, topic));
+    add(
+      state === undefined ? type : 'cluster',
+      state ?? queue ?? topic.name,
+      topicCondition(inputs, scope, topic),
+    );
   }
   return [...parts.keys()].sort().map((key) => parts.get(key)!);
 }
 
-function topicCondition(inputs: StatusInputs, topic: TopicImage): Condition {
+function topicCondition(inputs: StatusInputs, scope: BackupScope, topic: TopicImage): Condition {
   const { config, image, summary, nowMs } = inputs;
-  if (!isIncluded(config, image, topic)) return absent('excluded', 'backup.enable is false');
+  if (!STATE_NAMES.has(topic.name) && !scope.includes(topic))
+    return absent('excluded', 'backup.enable is false');
   if (
     image.remoteTopic(topic.id) !== undefined &&
     topicConfigOf(config, topic.configs).get('remote.log.copy.disable')
@@ -95,8 +101,10 @@ function topicCondition(inputs: StatusInputs, topic: TopicImage): Condition {
   const { by, takenMs } = stored.held;
   const offline = partitionName(image.topicById(by.topicId)?.name ?? by.topicId, by.partition);
   const cause =
-    by.topicId === topic.id ? `${offline} was offline` : `it depends on ${offline}, which was offline`;
-  if (takenMs < 0) return absent('held-back', `${cause}, and no earlier backup has it`);
+    by.topicId === topic.id
+      ? `${offline} was offline or could not be copied`
+      : `it depends on ${offline}, which was not available`;
+  if (takenMs < 0 || !stored.hasRecords) return absent('held-back', `${cause}, and no earlier backup has it`);
   return { state: 'held-back', ageMs: Math.max(0, nowMs - takenMs), detail: cause };
 }
 

@@ -23,7 +23,10 @@ export function summarizeBackup({ prefix, manifest }: StoredBackup, image: Metad
   for (const partition of manifest.partitions) {
     const { topicId, held } = partition;
     const known = topics.get(topicId);
-    const isStored = partition.isUploaded || isInternalTopic(image.topicById(topicId)?.name ?? '');
+    const isStored =
+      partition.isUploaded ||
+      partition.copy !== undefined ||
+      isInternalTopic(image.topicById(topicId)?.name ?? '');
     topics.set(topicId, {
       hasRecords: isStored && known?.hasRecords !== false,
       held: (held?.takenMs ?? Infinity) < (known?.held?.takenMs ?? Infinity) ? held : known?.held,

@@ -1,11 +1,12 @@
 // Proves that a backup can be restored. It runs the checks of a restore, and also downloads all records, which a restore reads only later.
-// Contract: it changes nothing, keeps one object in memory, and never takes an outage of the store for damage.
+// Contract: it changes nothing, downloads one object with records at a time, and never takes an outage of the store for damage.
 
 import { imageFromEntries, type MetadataImage, type TopicImage } from '@tidemark/controller';
 import { isInternalTopic, partitionName, TidemarkError, type ObjectStore } from '@tidemark/core';
 import { BucketScanner, findDamagedObjects, orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import { MANIFEST_NAME } from '../backup-format.ts';
+import { inspectCopy } from '../copy/stored-copies.ts';
 import { decryptCredentials } from '../restore/cluster-restore.ts';
 import type { ClusterRestoreRequest } from '../restore/restore-types.ts';
 import { RestoredStates } from '../restore/restored-states.ts';
@@ -85,6 +86,12 @@ export class BackupVerifier {
     const planner = new TopicPlanner({ ...context, scanner }, this.#request, manifest, source);
     for (const topic of source.topics())
       if (!isInternalTopic(topic.name)) await this.#check(() => this.#verifyTopic(planner, source, topic));
+    for (const { topicId, partition, copy } of manifest.partitions) {
+      if (copy === undefined) continue;
+      const { damage } = await inspectCopy(this.#store, copy, { readsRecords: true });
+      if (damage !== '')
+        this.#report(`${partitionName(source.topicById(topicId)!.name, partition)}: ${damage}`);
+    }
     const summary = summarizeBackup(backup, source);
     const inputs = { config: context.config, image: source, summary, nowMs: manifest.takenMs };
     for (const part of describeParts({ ...inputs, hasSecret: true, overdueCause: undefined })) {
@@ -105,7 +112,7 @@ export class BackupVerifier {
       if (damage !== '') this.#report(`${name}: ${damage}`);
       if (prefix === undefined) continue;
       for await (const found of findDamagedObjects(this.#store, prefix, partition))
-        if (found !== damage) this.#report(`${name}: ${found}`);
+        this.#report(`${name}: ${found}`);
     }
   }
 
@@ -120,6 +127,8 @@ export class BackupVerifier {
   }
 
   #report(problem: string): void {
+    // The plan of a restore and the download both find a missing object.
+    if (this.#result.problems.includes(problem)) return;
     if (this.#result.problemCount++ < MAX_LISTED) this.#result.problems.push(problem);
   }
 }

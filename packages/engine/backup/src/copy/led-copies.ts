@@ -41,6 +41,8 @@ export type CopyStatus = CodecValue<typeof copyStatusCodec>;
 interface CopyTask {
   readonly backupMs: number;
   readonly copier: PartitionCopier;
+  /** It has copied only the open transactions of a tiered partition. */
+  readonly isTiered: boolean;
   status: CopyStatus;
   /** Resolves when the status is final, and unused objects are deleted. */
   done: Promise<void>;
@@ -66,9 +68,13 @@ export class LedCopies {
     if (this.#scope?.image !== metadata.image) this.#scope = new BackupScope(config, metadata.image);
     const topic = metadata.image.topicById(partition.topicId);
     if (topic === undefined || partition.highWatermark === 0) return;
-    if (this.#scope.isCopied(topic)) this.#holds.hold(partition);
+    const [{ leading }, isCopied] = [partition, this.#scope.isCopied(topic)];
+    if (isCopied) this.#holds.hold(partition);
     // The chunks of a topic that is no longer copied will be deleted, so a later copy must not rely on them.
-    else if (partition.leading !== undefined) this.#tasks.delete(partition.leading);
+    const continues =
+      leading &&
+      (this.#tasks.get(leading)?.isTiered === true ? partition.log.remote !== undefined : isCopied);
+    if (continues === false) this.#tasks.delete(leading!);
   }
 
   /** Resolves when all copies have ended, or after `waitMs`. */
@@ -99,7 +105,13 @@ export class LedCopies {
       last?.copier.folder === folder
         ? last.copier
         : new PartitionCopier(this.#context, this.#transfers, partition, folder);
-    const task: CopyTask = { backupMs, copier, status: {}, done: Promise.resolve() };
+    const task: CopyTask = {
+      backupMs,
+      copier,
+      isTiered: partition.log.remote !== undefined,
+      status: {},
+      done: Promise.resolve(),
+    };
     this.#tasks.set(leading, task);
     task.done = this.#run(task, partition, requested, last?.done).catch(onFatal);
     return task;

@@ -103,6 +103,7 @@ export async function restoreCluster(
     deletedTopics: await deletedTopics(context, request, source),
     warnings: [
       ...clusterWarnings(image, source, manifest, request, planner.hosts, credentials),
+      ...heldWarnings(manifest, source),
       ...topicWarnings(plans),
     ],
   };
@@ -177,7 +178,8 @@ async function restoreRecords(
 ): Promise<readonly string[]> {
   const source = orThrow(imageFromEntries(backup.manifest.entries));
   const states = new RestoredStates(backup, source, context.clock.wallMs());
-  for await (const batch of states.batches(context.scanner.store)) await writers.states.write(batch);
+  for await (const batch of states.batches(context.scanner.store, context.newProducerId))
+    await writers.states.write(batch);
   const losses = await writers.logs.finish(
     [...source.topics()].map(({ id }) => id),
     allowIncomplete,
@@ -261,6 +263,17 @@ function clusterWarnings(
       `The settings of single brokers are not restored. The source had some for ${configured.map(({ id }) => id).join(', ')}.`,
     );
   return warnings;
+}
+
+function heldWarnings({ partitions, wholeBackup }: BackupManifest, source: MetadataImage): readonly string[] {
+  const held = partitions.filter((each) => each.held !== undefined);
+  if (held.length === 0) return [];
+  const names = [...new Set(held.map(({ topicId }) => source.topicById(topicId)!.name))].sort();
+  const choice =
+    wholeBackup && ` For one moment of the whole cluster, use --backup=${backupId(wholeBackup)}.`;
+  return [
+    `Offline partitions have held back ${namesText(names)}. Their records and states are those of an earlier backup, or empty if none had them.${choice}`,
+  ];
 }
 
 function topicWarnings(plans: readonly TopicPlan[]): readonly string[] {

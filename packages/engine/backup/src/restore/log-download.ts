@@ -16,8 +16,9 @@ import { orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import type { Chunk } from '../copy/copy-format.ts';
 import { readChunk, readCopyIndex, type CopyInspection } from '../copy/stored-copies.ts';
-import type { Transfers } from '../copy/transfers.ts';
+import { MAX_CHUNK_BYTES, type Transfers } from '../copy/transfers.ts';
 import { closingBatches, restoredBatch } from './restored-batches.ts';
+import { movedBatches } from './unstable-records.ts';
 
 /** Small, so that other requests are served in between. */
 const APPEND_BYTES = 512 * 1024;
@@ -48,6 +49,7 @@ export class LogDownload {
       if (damage !== undefined) return { damage, intactOffset: chunk.endOffset };
     }
     await this.#append(closingBatches(copy, log.nextOffset, (id) => log.producers.get(id)?.epoch));
+    if (copy.moved !== undefined) await transfers.run(MAX_CHUNK_BYTES, () => this.#appendMoved());
     await log.flush();
     return undefined;
   }
@@ -70,6 +72,13 @@ export class LogDownload {
       await this.#append(batches);
     }
     return undefined;
+  }
+
+  async #appendMoved(): Promise<void> {
+    for await (const read of movedBatches(this.#context, this.#copy)) {
+      const batch = orThrow(read);
+      if (batchBaseOffset(batch) >= this.#log.nextOffset) await this.#append([batch]);
+    }
   }
 
   async #append(batches: readonly Uint8Array[]): Promise<void> {

@@ -1,10 +1,13 @@
-// The records that a restore writes to the internal topics. Contract: the same backup gives the same batches, so an interrupted restore can continue.
+// The records that a restore writes to the internal topics. Contract: the same backup gives batches with the same offsets, so an interrupted restore can continue.
 
 import type { MetadataImage } from '@tidemark/controller';
 import {
   jobEventsTopicName,
   OFFSETS_TOPIC,
   SCHEDULES_TOPIC,
+  TRANSACTIONS_TOPIC,
+  type Failure,
+  type ProducerId,
   type ObjectStore,
   type PartitionIndex,
   type TopicId,
@@ -13,6 +16,7 @@ import { decodeGroupRecord, encodeGroupRecord, restoredGroupRecord } from '@tide
 import { BatchBuilder, HELD_DUE_MS } from '@tidemark/record';
 import { decodeScheduleRecord } from '@tidemark/schedule';
 import { orThrow } from '@tidemark/tiering';
+import { decodeTransactionRecord, encodeTransactionRecord, NO_PRODUCER_ID } from '@tidemark/transaction';
 import type { StateChunk, StateRecord } from '../backup-format.ts';
 import type { BackupContents } from './restore-types.ts';
 import { stateChunks, type StoredBackup } from './stored-backups.ts';
@@ -24,6 +28,8 @@ export interface StateBatch {
   readonly baseOffset: number;
   readonly bytes: Uint8Array;
 }
+
+type NewProducerId = () => Promise<ProducerId | Failure>;
 
 /** Small, because the delivery of a scheduled record reads its whole batch. A larger record is alone in its batch. */
 const BATCH_BYTES = 64 * 1024;
@@ -45,19 +51,21 @@ export class RestoredStates {
   async verify(
     store: ObjectStore,
   ): Promise<Pick<BackupContents, 'groupOffsets' | 'recurringRecords' | 'scheduledRecords'>> {
-    const batches = this.batches(store);
+    const batches = this.batches(store, () => Promise.resolve(NO_PRODUCER_ID));
     while ((await batches.next()).done !== true) continue;
     return this.#counts;
   }
 
   /** Rejects with ObjectStoreError or TidemarkError. */
-  async *batches(store: ObjectStore): AsyncGenerator<StateBatch> {
+  async *batches(store: ObjectStore, newProducerId: NewProducerId): AsyncGenerator<StateBatch> {
     let current: PartitionBatches | undefined;
     for await (const chunk of stateChunks(store, this.#backup)) {
       const { name } = this.#source.topicById(chunk.topicId)!;
       if (current?.topicId !== chunk.topicId || current.partition !== chunk.partition)
         current = new PartitionBatches(chunk, this.#nowMs);
       if (name === OFFSETS_TOPIC) yield* current.add(this.#groupRecords(chunk));
+      else if (name === TRANSACTIONS_TOPIC)
+        yield* current.add(await preparedRecords(chunk, newProducerId, this.#nowMs));
       else yield* current.add(name === SCHEDULES_TOPIC ? this.#scheduleRecords(chunk) : chunk.records);
     }
   }
@@ -92,6 +100,24 @@ export class RestoredStates {
       copiedTopics.some((each) => each.topicId === events.id)
     );
   }
+}
+
+/**
+ * The producer of a prepared transaction continues with a new ID. The lost cluster may have used the next epochs of the old one, and an
+ * application would find their outcomes in its database, under the tokens of new transactions. The time for the outcome begins again at `nowMs`.
+ */
+async function preparedRecords(
+  { records }: StateChunk,
+  newProducerId: NewProducerId,
+  nowMs: number,
+): Promise<readonly StateRecord[]> {
+  const restored: StateRecord[] = [];
+  for (const each of records) {
+    const { transactionalId, value } = orThrow(decodeTransactionRecord(each.key, each.value)).record;
+    const changes = { nextProducerId: orThrow(await newProducerId()), updateTimestampMs: nowMs };
+    restored.push(encodeTransactionRecord({ transactionalId, value: value && { ...value, ...changes } }));
+  }
+  return restored;
 }
 
 class PartitionBatches {

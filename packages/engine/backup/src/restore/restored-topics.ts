@@ -14,6 +14,7 @@ import {
   EMPTY_REMOTE_LOG,
   originalReplicas,
   ownedPrefixesOf,
+  restoredEndOffset,
   type MetadataImage,
   type RemoteTopic,
   type RestoredTail,
@@ -35,6 +36,7 @@ import type { BackupContext } from '../backup-context.ts';
 import { EMPTY_CUT, type BackupManifest, type StoredPartition } from '../backup-format.ts';
 import type { BackedUpTopicReport, ClusterRestoreRequest } from './restore-types.ts';
 import { planCopy } from './restored-copies.ts';
+import { planUnstableRecords } from './unstable-records.ts';
 
 export interface TopicPlan {
   readonly topic: RestoredTopic;
@@ -136,7 +138,9 @@ export class TopicPlanner {
       Array.from({ length: count }, (_, partition) => partition),
       (partition) => inspectPartition(scanner.store, remote.prefix, partition, clock.wallMs() - retentionMs),
     );
-    const planned = inspected.map((each) => this.#planPartition(topic, each));
+    const planned = await scanner.mapPartitions([...inspected.keys()], (at) =>
+      this.#planPartition(topic, inspected[at]!),
+    );
     const lostOffsets = sum(planned.map((each) => each.lostOffsets));
     const source = {
       prefixes: generation?.topic.prefixes ?? ownedPrefixesOf(remote),
@@ -189,19 +193,30 @@ export class TopicPlanner {
     return { generation: (await scanner.generations([prefix]))[0], others };
   }
 
-  #planPartition(
+  async #planPartition(
     topic: TopicImage,
     { state, report, scheduledEndOffset = 0 }: InspectedPartition,
-  ): { readonly plan: PartitionPlan; readonly report: PartitionReport; readonly lostOffsets: number } {
+  ): Promise<{
+    readonly plan: PartitionPlan;
+    readonly report: PartitionReport;
+    readonly lostOffsets: number;
+  }> {
     const cut = this.#cutOf(topic, report.partition);
     const { highWatermark } = cut;
-    if (state.manifest === undefined || state.endOffset < highWatermark) {
+    const { copy, damage: copyDamage = '' } = await planUnstableRecords(
+      this.#context,
+      this.#manifest,
+      cut,
+      state,
+    );
+    if (state.manifest === undefined || (state.endOffset < highWatermark && copy === undefined)) {
       const [range, lostOffsets] = [
         { startOffset: highWatermark, endOffset: highWatermark },
         offsetCount(cut),
       ];
       const damage =
         report.damage ||
+        copyDamage ||
         `its uploads end at offset ${state.endOffset}, but reached ${highWatermark} at the backup`;
       return {
         plan: { remoteLog: { ...EMPTY_REMOTE_LOG, ...range, version: state.version } },
@@ -221,8 +236,16 @@ export class TopicPlanner {
     ].filter(({ fromOffset, endOffset }) => Math.max(fromOffset, state.startOffset) < endOffset);
     const internalBatches = this.#internalBatches(topic, report.partition);
     const restored =
-      tails.length + internalBatches.length === 0 ? undefined : { minEndOffset: 0, tails, internalBatches };
-    return { plan: { remoteLog: state, restored }, report, lostOffsets: 0 };
+      tails.length + internalBatches.length === 0 && copy === undefined
+        ? undefined
+        : { minEndOffset: 0, tails, internalBatches, copy };
+    const endOffset = copy === undefined ? report.endOffset : restoredEndOffset(copy);
+    const notUploadedOffsets = Math.max(0, report.endOffset + report.notUploadedOffsets - endOffset);
+    return {
+      plan: { remoteLog: state, restored },
+      report: { ...report, endOffset, notUploadedOffsets, damage: report.damage || copyDamage },
+      lostOffsets: 0,
+    };
   }
 
   #internalBatches(topic: TopicImage, partition: number): Cut['internalBatches'] {
@@ -235,7 +258,11 @@ export class TopicPlanner {
   }
 
   #tailOf({ name }: TopicImage, cut: Cut, endOffset: number, scheduledEndOffset: number): RestoredTail {
-    const undecided = cut.open.filter(({ outcome }) => outcome !== 'committing');
+    // A prepared transaction stays in its place unless it was uploaded (`unstable-records.ts`).
+    const undecided = cut.open.filter(
+      ({ outcome, firstOffset }) =>
+        outcome === 'undecided' || (outcome === 'prepared' && firstOffset < endOffset),
+    );
     const fromOffset = Math.min(cut.unscheduledOffset, ...undecided.map(({ firstOffset }) => firstOffset));
     return {
       fromOffset,

@@ -3,6 +3,7 @@
 
 import { imageFromEntries, type MetadataImage } from '@tidemark/controller';
 import {
+  isInternalTopic,
   partitionName,
   SHARE_STATE_TOPIC,
   TidemarkError,
@@ -21,8 +22,8 @@ import {
   type StateRecord,
   type StoredPartition,
 } from '../backup-format.ts';
-import { isIncluded } from '../included-topics.ts';
-import { readBackup, stateChunks, type StoredBackup } from '../restore/stored-backups.ts';
+import { BackupScope } from '../copy/backup-scope.ts';
+import { readIntactBackup, stateChunks, type StoredBackup } from '../restore/stored-backups.ts';
 import type { ClusterCut } from './cluster-cut.ts';
 import { findHeldParts, producerPart, type HeldParts } from './held-parts.ts';
 import { ProducerLinks } from './producer-links.ts';
@@ -51,15 +52,23 @@ export async function planBackup(
   if (offline.length === 0)
     return { cut, held: new Map(), heldPartitions: [], heldProducers: [], isPartial: false };
   const { store } = context.scanner;
-  const includes = (topicId: TopicId): boolean =>
-    isIncluded(context.config, image, image.topicById(topicId)!);
+  const scope = new BackupScope(context.config, image);
+  const includes = (topicId: TopicId): boolean => {
+    const topic = image.topicById(topicId)!;
+    return isInternalTopic(topic.name) || scope.includes(topic);
+  };
   const missing = offline.find(({ topicId }) => includes(topicId));
   const latest = image.latestBackup;
-  const previous = latest === undefined || isShared ? undefined : await readBackup(store, latest.prefix);
+  const previous =
+    latest === undefined || isShared ? undefined : await readIntactBackup(store, latest.prefix);
   // A backup with an empty partition must not replace one that has its records.
   const hasOlderBackup = latest !== undefined || image.clusterRestore !== undefined;
   if (missing !== undefined && previous === undefined && hasOlderBackup)
-    throw cannotHold(image, missing, 'this cluster has no backup of its own from which to take it over');
+    throw cannotHold(
+      image,
+      missing,
+      'this cluster has no intact backup of its own from which to take it over',
+    );
 
   const previousCuts = previous?.manifest.partitions ?? [];
   const cuts = new Map(previousCuts.map((each) => [partitionPart(each), each]));
@@ -81,7 +90,7 @@ export async function planBackup(
   return {
     cut: { ...cut, partitions: cut.partitions.filter((each) => !held.has(partitionPart(each))) },
     held,
-    heldPartitions: heldPartitions(cut, held, cuts, previous),
+    heldPartitions: heldPartitions(cut, held, cuts, previous, includes),
     heldProducers: producers.filter(({ producerId }) => held.has(producerPart(producerId))),
     isPartial: missing !== undefined,
     previous,
@@ -93,6 +102,7 @@ function heldPartitions(
   held: HeldParts,
   previousCuts: ReadonlyMap<string, StoredPartition>,
   previous: StoredBackup | undefined,
+  includes: (topicId: TopicId) => boolean,
 ): readonly StoredPartition[] {
   const before = previous && orThrow(imageFromEntries(previous.manifest.entries));
   return [...offline, ...partitions].flatMap(({ topicId, partition }) => {
@@ -102,6 +112,7 @@ function heldPartitions(
     if (stored === undefined) return { ...EMPTY_CUT, topicId, partition, held: { by, takenMs: -1 } };
     if (
       stored.highWatermark > 0 &&
+      includes(topicId) &&
       before!.remoteTopic(topicId)?.prefix !== image.remoteTopic(topicId)?.prefix
     )
       throw cannotHold(

@@ -141,12 +141,12 @@ export class ClusterCuts implements LeadershipListener {
     this.#led.delete(partition);
   }
 
-  /** Rejects with TidemarkError, for example during an election. */
-  async take(): Promise<ClusterCut> {
+  /** The `skipped` parts count as offline. Rejects with TidemarkError, for example during an election. */
+  async take(skipped: ReadonlySet<string>): Promise<ClusterCut> {
     const { clock, metadata, prng } = this.#context;
     const appointed = allLeaders(metadata.image);
     const leaders = [...appointed].filter((each): each is BrokerId => each !== -1);
-    const isPatient = this.#incompleteAttempts < PATIENT_ATTEMPTS;
+    const isPatient = this.#incompleteAttempts < PATIENT_ATTEMPTS && skipped.size === 0;
     const mayLackPartitions = appointed.has(-1) || !isPatient;
     const previousMs = metadata.image.backups().at(-1)?.startedMs ?? 0;
     const callAll = <R>(calls: BrokerCalls<CutRequest, R>, id: string) =>
@@ -166,7 +166,7 @@ export class ClusterCuts implements LeadershipListener {
     const responses = await callAll(this.#cuts, id);
     orThrow(frozen);
     const cuts = responses.map(orThrow);
-    const cut = { ...joinCuts(image, cuts), image, takenMs };
+    const cut = { ...joinCuts(image, cuts, skipped), image, takenMs };
     for (const { topicId, partition } of cut.offline) {
       const { name, partitions } = image.topicById(topicId)!;
       if (mayLackPartitions && (!isPatient || partitions[partition]!.leader === -1)) continue;
@@ -283,7 +283,11 @@ const allLeaders = (image: MetadataImage): ReadonlySet<BrokerId | -1> =>
   new Set([...image.topics()].flatMap(({ partitions }) => partitions.map(({ leader }) => leader)));
 
 /** A partition counts only if its leader in `image` reports it, and no earlier one. A replaced coordinator would report transactions that have ended. */
-function joinCuts(image: MetadataImage, cuts: readonly BrokerCut[]): Omit<ClusterCut, 'image' | 'takenMs'> {
+function joinCuts(
+  image: MetadataImage,
+  cuts: readonly BrokerCut[],
+  skipped: ReadonlySet<string>,
+): Omit<ClusterCut, 'image' | 'takenMs'> {
   const reported = new Map<string, ReportedPartition>();
   for (const cut of cuts.flatMap(({ partitions }) => partitions)) {
     const part = partitionPart(cut);
@@ -293,7 +297,7 @@ function joinCuts(image: MetadataImage, cuts: readonly BrokerCut[]): Omit<Cluste
   for (const { id: topicId, partitions } of image.topics()) {
     for (const { partition, leaderEpoch } of partitions) {
       const cut = reported.get(partitionPart({ topicId, partition }));
-      if (cut?.leaderEpoch === leaderEpoch) online.add(cut);
+      if (cut?.leaderEpoch === leaderEpoch && !skipped.has(partitionPart(cut))) online.add(cut);
       else offline.push({ topicId, partition });
     }
   }

@@ -1,4 +1,5 @@
 // Has the leaders upload the records below a cut, and waits until the controller has committed them.
+// Contract: it waits only briefly for an open transaction, whose records cannot be uploaded. The caller copies those.
 
 import { listOf, optional, struct, type CodecValue } from '@tidemark/codec';
 import { topicConfigOf } from '@tidemark/config';
@@ -12,6 +13,8 @@ import type { ClusterCut, PartitionCut } from './cluster-cut.ts';
 
 /** After this time, a new cut is more useful than this one. */
 const MAX_WAIT_MS = 3_600_000;
+/** Most transactions end within this time, which saves the copy of their records. */
+const TRANSACTION_WAIT_MS = 2_000;
 
 const requestCodec = listOf(struct({ ...partitionId, endOffset: unsigned }));
 /** Undefined if the broker is not the leader, or does not know its high watermark yet. */
@@ -26,7 +29,8 @@ interface AwaitedUpload {
   endOffset: number;
   /** `endOffset` is still to be moved behind the markers of the transactions that were being committed. */
   lacksMarkers: boolean;
-  isUnstable: boolean;
+  /** Set if the uploads stop at an open transaction. */
+  copyFrom?: number;
 }
 
 export class CutUploads {
@@ -46,28 +50,31 @@ export class CutUploads {
     });
   }
 
-  /** Resolves with the uploaded partitions. Skips partitions that are not tiered or stop uploading. Rejects with TidemarkError. */
-  async upload({ image, partitions }: ClusterCut): Promise<ReadonlySet<PartitionCut>> {
+  /** Resolves with the uploaded partitions, each with the offset from which it needs a copy, if any. Skips partitions that are not tiered or stop uploading. Rejects with TidemarkError. */
+  async upload({ image, partitions }: ClusterCut): Promise<ReadonlyMap<PartitionCut, number | undefined>> {
     const { clock, metadata, settings, sleeper } = this.#context;
-    const endMs = clock.monotonicMs() + MAX_WAIT_MS;
-    const uploaded = new Set<PartitionCut>();
+    const startMs = clock.monotonicMs();
+    const uploaded = new Map<PartitionCut, number | undefined>();
     let awaited = partitions.flatMap((cut): AwaitedUpload[] => {
       const prefix = image.remoteTopic(cut.topicId)?.prefix;
       if (prefix === undefined) return [];
       const name = partitionName(image.topicById(cut.topicId)!.name, cut.partition);
       const lacksMarkers = cut.open.some(({ outcome }) => outcome === 'committing');
-      return [{ cut, name, prefix, endOffset: cut.highWatermark, lacksMarkers, isUnstable: false }];
+      const upload = { cut, name, prefix, endOffset: cut.highWatermark, lacksMarkers };
+      if (hasPrepared(cut)) stopAtOpenTransactions(upload);
+      return [upload];
     });
     try {
       for (;;) {
-        for (const each of awaited) if (isUploaded(metadata.image, each)) uploaded.add(each.cut);
+        for (const each of awaited)
+          if (isUploaded(metadata.image, each)) uploaded.set(each.cut, each.copyFrom);
         awaited = awaited.filter((each) => !uploaded.has(each.cut) && this.#isUploading(each));
         const [first] = awaited;
         if (first === undefined) return uploaded;
-        await this.#request(awaited);
-        this.delay = `${first.name} is not uploaded up to offset ${first.endOffset}${first.isUnstable ? ', because it has an open transaction' : ''}`;
+        await this.#request(awaited, clock.monotonicMs() < startMs + TRANSACTION_WAIT_MS);
+        this.delay = `${first.name} is not uploaded up to offset ${first.endOffset}`;
         await sleeper.sleep(settings.taskIntervalMs);
-        if (sleeper.isClosed || clock.monotonicMs() >= endMs)
+        if (sleeper.isClosed || clock.monotonicMs() >= startMs + MAX_WAIT_MS)
           throw new TidemarkError('REQUEST_TIMED_OUT', this.delay);
       }
     } finally {
@@ -83,7 +90,7 @@ export class CutUploads {
   }
 
   /** A leader that does not respond is asked again in the next round. */
-  async #request(awaited: readonly AwaitedUpload[]): Promise<void> {
+  async #request(awaited: readonly AwaitedUpload[], isPatient: boolean): Promise<void> {
     const { image } = this.#context.metadata;
     const byLeader = new Map<BrokerId, AwaitedUpload[]>();
     for (const each of awaited) {
@@ -108,8 +115,9 @@ export class CutUploads {
             'OFFSET_OUT_OF_RANGE',
             `${each.name} has lost records in an unclean election`,
           );
-        each.isUnstable = ends.lastStableOffset < each.endOffset;
-        if (!each.lacksMarkers || each.isUnstable) continue;
+        const isUnstable = ends.lastStableOffset < each.endOffset;
+        if (isUnstable && !isPatient) stopAtOpenTransactions(each);
+        if (!each.lacksMarkers || isUnstable) continue;
         each.lacksMarkers = false;
         each.endOffset = ends.highWatermark;
       }
@@ -124,6 +132,20 @@ export class CutUploads {
     remoteLogs.uploadBelow(partition, endOffset);
     return { lastStableOffset: partition.lastStableOffset, highWatermark: partition.highWatermark };
   }
+}
+
+export const hasPrepared = ({ open }: PartitionCut): boolean =>
+  open.some(({ outcome }) => outcome === 'prepared');
+
+/** Where the open transactions begin. Their scheduled records can be in front of their first batch. */
+export const unstableOffset = ({ open, unscheduledOffset }: PartitionCut): number =>
+  Math.min(unscheduledOffset, ...open.map(({ firstOffset }) => firstOffset));
+
+function stopAtOpenTransactions(upload: AwaitedUpload): void {
+  const { highWatermark, open } = upload.cut;
+  upload.lacksMarkers = false;
+  upload.endOffset = Math.min(highWatermark, ...open.map(({ firstOffset }) => firstOffset));
+  upload.copyFrom = unstableOffset(upload.cut);
 }
 
 /** A restored partition uses the manifest of its source at first, which a later restore would not find. */

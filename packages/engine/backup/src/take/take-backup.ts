@@ -1,22 +1,29 @@
 // Takes one backup: a cut, the internal topics below it, the records of the other topics, and then the manifest.
 // Contract: a backup that has its manifest is complete. The controller knows the prefix before it has an object.
 
-import { backedUpImage, historyOf, imageEntriesCodec } from '@tidemark/controller';
-import { TidemarkError } from '@tidemark/core';
+import { backedUpImage, historyOf, imageEntriesCodec, type LogCopy } from '@tidemark/controller';
+import { TidemarkError, type Failure } from '@tidemark/core';
 import { CONTROLLER_TIMEOUT_MS, encodeObject, orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
-import { backupManifestCodec, MANIFEST_NAME, type BackupManifest } from '../backup-format.ts';
+import {
+  backupManifestCodec,
+  MANIFEST_NAME,
+  type BackupManifest,
+  type PartitionCut,
+} from '../backup-format.ts';
 import type { LogCopies } from '../copy/log-copies.ts';
 import { listBackupIds, type StoredBackup } from '../restore/stored-backups.ts';
 import { planBackup } from './backup-plan.ts';
 import type { ClusterCut, ClusterCuts } from './cluster-cut.ts';
-import type { CutUploads } from './cut-uploads.ts';
+import { hasPrepared, unstableOffset, type CutUploads } from './cut-uploads.ts';
+import type { FailingCopies } from './failing-copies.ts';
 import { storeStates } from './state-objects.ts';
 import type { StateReader } from './state-reader.ts';
 
 export interface BackupSources {
   readonly copies: LogCopies;
   readonly cuts: ClusterCuts;
+  readonly failing: FailingCopies;
   readonly states: StateReader;
   readonly uploads: CutUploads;
 }
@@ -27,12 +34,12 @@ const MAX_METADATA_BYTES = 48 * 1024 * 1024;
 /** Rejects with ObjectStoreError or TidemarkError. */
 export async function takeBackup(
   context: BackupContext,
-  { copies, cuts, states, uploads }: BackupSources,
+  { copies, cuts, failing, states, uploads }: BackupSources,
 ): Promise<StoredBackup> {
   const { metadata } = context;
   // This comes first, so that no traffic is paused during an outage of the store.
   const newest = await newestFolder(context);
-  const whole = await cuts.take();
+  const whole = await cuts.take(failing.skipped);
   const definitions = await definitionsOf(context, whole);
   const last = whole.image.backups().at(-1)?.prefix;
   const isShared = last !== undefined && newest?.startsWith(historyOf(last)) === true && newest > last;
@@ -43,18 +50,36 @@ export async function takeBackup(
   );
   const [stored, copied] = await Promise.all([
     storeStates(context, states, plan, (name, bytes) => put(context, prefix + name, bytes)),
-    copies.copy(cut, prefix),
+    // This cannot wait for the uploads, because the records of a prepared transaction may leave the disk once it has ended.
+    copies.copy(cut, prefix, (each) =>
+      hasPrepared(each) && cut.image.remoteTopic(each.topicId) !== undefined
+        ? unstableOffset(each)
+        : undefined,
+    ),
   ]);
+  failing.observe(copied.partitions);
   const uploaded = await uploads.upload(cut);
+  const unstable = cut.partitions.filter(
+    (each) => uploaded.get(each) !== undefined && !copied.partitions.has(each),
+  );
+  const late =
+    unstable.length === 0
+      ? undefined
+      : await copies.copy({ ...cut, partitions: unstable }, prefix, (each) => uploaded.get(each));
   const manifest: BackupManifest = {
     ...definitions,
     takenMs: cut.takenMs,
     parent: cut.image.clusterRestore?.prefix ?? '',
+    wholeBackup: (isPartial && cut.image.latestWholeBackup?.prefix) || '',
     partitions: [
       ...cut.partitions.map((each) => ({
         ...each,
         isUploaded: uploaded.has(each),
-        copy: orThrow(copied.partitions.get(each)),
+        copy: checkedCopy(
+          each,
+          uploaded.has(each),
+          copied.partitions.get(each) ?? late?.partitions.get(each),
+        ),
       })),
       ...heldPartitions,
     ],
@@ -70,6 +95,26 @@ export async function takeBackup(
   orThrow(await metadata.submit({ type: 'completeBackup', prefix }, CONTROLLER_TIMEOUT_MS));
   await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
   return { prefix, manifest };
+}
+
+/** A restore can keep a prepared transaction open only if the copy has all its records. */
+function checkedCopy(
+  { open, startOffset }: PartitionCut,
+  isTiered: boolean,
+  outcome: LogCopy | Failure | undefined,
+): LogCopy | undefined {
+  const copy = orThrow(outcome);
+  if (copy === undefined || !isTiered) return copy;
+  if (
+    open.some(
+      (each) => each.outcome === 'prepared' && Math.max(each.firstOffset, startOffset) < copy.startOffset,
+    )
+  )
+    throw new TidemarkError(
+      'OFFSET_NOT_AVAILABLE',
+      'a prepared transaction has left the disk before it was copied',
+    );
+  return copy;
 }
 
 /** The prefix of the last backup that the bucket has in the history of this cluster. */

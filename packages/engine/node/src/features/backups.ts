@@ -39,6 +39,7 @@ export function openBackups(
       const log = jobs.ledLogs.find(logId);
       return isFailure(log) ? undefined : log.parents.awaitedLogs;
     },
+    newProducerId: () => context.producerIds.next(),
     onError,
     cipher: context.backupCipher,
     intervalMs: () =>

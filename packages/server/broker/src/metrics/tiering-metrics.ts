@@ -49,16 +49,14 @@ export function writeTieringMetrics(page: PrometheusWriter, context: NodeContext
     'Number of topics, queues and kinds of state whose backup is overdue, held back or missing. Only the broker that takes backups reports it.',
     status?.unhealthyParts,
   );
-  const untiered = replicas
+  const isBackedUp = backups.backedUpTopics();
+  const excluded = replicas
     .describeReplicas()
-    .filter(
-      ({ isLeader, topic, topicId }) =>
-        isLeader && !isInternalTopic(topic) && metadata.image.remoteTopic(topicId) === undefined,
-    );
+    .filter(({ isLeader, topic, topicId }) => isLeader && !isInternalTopic(topic) && !isBackedUp(topicId));
   gauge(
-    'tidemark_untiered_bytes',
-    'Size of the led partitions that no restore from a bucket brings back, because they are not tiered. Without internal topics.',
-    sum(untiered.map(({ sizeBytes }) => sizeBytes)),
+    'tidemark_backup_excluded_bytes',
+    'Size of the led partitions that no restore brings back, because they are excluded or there is no bucket. Without internal topics.',
+    sum(excluded.map(({ sizeBytes }) => sizeBytes)),
   );
   gauge(
     'tidemark_remote_upload_overdue_partitions',

@@ -91,12 +91,14 @@ export const restoredCopyCodec = struct({
   takenMs: int64<number>(),
   /** The topic is restored without its cluster, and so without the states of producers and schedules. */
   isSingleTopic: flag,
+  /** Prepared transactions of a tiered partition whose records follow the markers, and take this many offsets there. */
+  moved: optional(struct({ transactions: listOf(openTransactionCodec), offsetCount: offset })),
 });
 export type RestoredCopy = CodecValue<typeof restoredCopyCodec>;
 
 /** The end of a log that has the whole copy and its markers. */
-export const restoredEndOffset = ({ endOffset, committedProducerIds }: RestoredCopy): number =>
-  endOffset + committedProducerIds.length;
+export const restoredEndOffset = ({ endOffset, committedProducerIds, moved }: RestoredCopy): number =>
+  endOffset + committedProducerIds.length + (moved?.offsetCount ?? 0);
 
 export const restoredPartitionFields = {
   /** The log does not end below this offset, even if its records were lost. So no stored position points beyond its end. */

@@ -68,7 +68,8 @@ export function isEndTxnRetry(request: EndingProducer, current: Transaction): bo
   if (producerEpoch < 0 || producerEpoch !== current.lastProducerEpoch) return false;
   return producerId === current.producerId
     ? producerEpoch < current.producerEpoch
-    : producerId === current.previousProducerId && isEpochExhausted(producerEpoch);
+    : producerId === current.previousProducerId &&
+        (isEpochExhausted(producerEpoch) || current.producerEpoch === 0);
 }
 
 function end(current: Transaction, request: EndTransactionRequest, time: ShardTime): TransactionDecision {
@@ -88,8 +89,10 @@ function nextId(
   { producerEpoch, nextProducerId }: Transaction,
   { clientVersion, newProducerId }: EndTransactionRequest,
 ): ProducerId | undefined {
-  if (clientVersion < 2 || !isEpochExhausted(producerEpoch)) return NO_PRODUCER_ID;
-  return nextProducerId === NO_PRODUCER_ID ? newProducerId : nextProducerId;
+  if (clientVersion < 2) return NO_PRODUCER_ID;
+  return nextProducerId === NO_PRODUCER_ID && isEpochExhausted(producerEpoch)
+    ? newProducerId
+    : nextProducerId;
 }
 
 /** The response to a request for a transaction whose outcome is already decided. */
