@@ -12,17 +12,20 @@ export function declareRestoreCommand(host: ProgramHost, program: Command): void
   setLazyAction(
     host,
     withClusterOptions(program.command('restore'))
-      .description('Restore a cluster, or tiered topics, from the object store')
+      .description('Restore a cluster, or single topics, from the object store')
       .argument('[topic...]', 'restore only these topics (default: the whole cluster)')
       .option('--dry-run', 'check the bucket and report, without changing anything')
       .option('--from-cluster <id>', 'the source cluster, if the bucket has several')
       .option('--backup <id>', 'the backup of the cluster (default: the latest)')
       .addOption(
-        new Option('--topics-only', 'restore all tiered topics, but not the backup of the cluster').conflicts(
+        new Option('--topics-only', 'restore all topics, but nothing else of the cluster').conflicts(
           'backup',
         ),
       )
-      .option('--generation <id>', 'one of several topics that had the same name (default: the latest)')
+      .option(
+        '--generation <id>',
+        'one of several tiered topics that had the same name (default: the latest)',
+      )
       .option('--as <name>', 'restore one topic under another name')
       .option(
         '-r, --replication-factor <count>',
@@ -75,9 +78,9 @@ export function declareRestoreCommand(host: ProgramHost, program: Command): void
         `
 The brokers read the bucket in remote.log.storage.url. A cluster without topics gets
 the definitions, users, offsets, schedules and job states of the latest backup, and
-the uploaded records. Keep applications away until the command has ended.
+the stored records. Keep applications away until the command has ended.
 
-A restore copies no records, and can be repeated. Without --take-over and
+An interrupted restore can be repeated. Without --take-over and
 --finish-uploads, it is safe while the source is running. -y accepts no loss.
 
 Examples:

@@ -4,8 +4,10 @@
 export interface StoredTopics {
   /** The folder of the cluster. */
   readonly sourceCluster: string;
-  /** Sorted. Some stores still list a topic whose objects are all deleted. */
+  /** The tiered topics, sorted. Some stores still list a topic whose objects are all deleted. */
   readonly topics: readonly string[];
+  /** The other topics whose records are in the latest backup, sorted. The cluster's own backups do not count. */
+  readonly backedUpTopics: readonly string[];
 }
 
 /** How a topic is restored. */

@@ -24,6 +24,7 @@ export class Restores {
   async list(clusterId: string): Promise<StoredTopics> {
     const brokerId = await this.#any.firstActiveBroker();
     const topics: string[] = [];
+    const backedUpTopics: string[] = [];
     let [sourceCluster, token] = [clusterId, ''];
     do {
       const page = await this.#any.readFromBroker(brokerId, adminService.ListStoredTopics, {
@@ -32,9 +33,10 @@ export class Restores {
       });
       if (page.error !== null) throw errorFromDetail(page.error)!;
       topics.push(...page.storedTopics);
+      for (const name of page.backedUpTopics) backedUpTopics.push(name);
       ({ sourceCluster, token } = page);
     } while (token !== '');
-    return { sourceCluster, topics: topics.sort() };
+    return { sourceCluster, topics: topics.sort(), backedUpTopics: backedUpTopics.sort() };
   }
 
   async restore(storedTopic: string, options: RestoreOptions): Promise<RestoredTopic> {

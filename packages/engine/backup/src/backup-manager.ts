@@ -8,6 +8,8 @@ import {
   RetriedTask,
   toFailure,
   type Generation,
+  type RestoreReport,
+  type RestoreRequest,
   type TieringProblem,
 } from '@tidemark/tiering';
 import type { BackupContext, BackupOptions } from './backup-context.ts';
@@ -20,6 +22,7 @@ import { AwaitedRestore } from './restore/awaited-restore.ts';
 import { isAfterBackup, restoreCluster, type RestoreWriters } from './restore/cluster-restore.ts';
 import { LogRestores } from './restore/log-restores.ts';
 import type { ClusterRestoreReport, ClusterRestoreRequest } from './restore/restore-types.ts';
+import { listCopiedTopics, restoreSingleTopic } from './restore/single-topic.ts';
 import { StateWriter } from './restore/state-writer.ts';
 import { backupId } from './restore/stored-backups.ts';
 import { BackupRetention } from './take/backup-retention.ts';
@@ -112,6 +115,16 @@ export class BackupManager {
     return this.#restores.run(id, waitMs, () =>
       restoreCluster(this.#context, this.#writers, request).catch(toFailure),
     );
+  }
+
+  /** See `restoreSingleTopic`. */
+  restoreTopic(request: RestoreRequest): Promise<RestoreReport | undefined> {
+    return restoreSingleTopic(this.#context, this.#writers.logs, request);
+  }
+
+  /** The topics of another cluster whose records are only in its latest backup. */
+  listTopics(sourceCluster: string): Promise<readonly string[] | Failure> {
+    return listCopiedTopics(this.#context, sourceCluster).catch(toFailure);
   }
 
   /** Whether this cluster was restored from a backup that is older than this topic of its source. */

@@ -12,6 +12,7 @@ export { inspectPartition, type InspectedPartition } from './restore/partition-i
 export { findDamagedObjects } from './restore/partition-verification.ts';
 export { RepeatedRequests } from './restore/repeated-requests.ts';
 export * from './restore/restore-context.ts';
+export { checkRepeatedJobs, restoredSettings } from './restore/restored-settings.ts';
 export { finishUploads } from './restore/unfinished-uploads.ts';
 export { deleteObjects, listFolderNames, listPartitions, listSizes } from './store-listing.ts';
 export { isTransient } from './write/topic-description.ts';

@@ -267,3 +267,43 @@ describe('the copy of a log in backups @extended', () => {
     });
   });
 });
+
+describe('a single topic in a backup @extended', () => {
+  it('comes back after it was deleted by mistake', () =>
+    BackedUpCluster.run(async (cluster) => {
+      const { topics } = cluster.admin;
+      await cluster.createTopics(['accounts'], COMPACTED);
+      await write(cluster, entries(3));
+      await cluster.backUp();
+      const { sourceCluster } = await topics.listStored();
+      expect((await topics.restore('accounts', { sourceCluster })).result).to.equal('exists');
+      await topics.delete('accounts');
+      for (const result of ['restored', 'already-restored'])
+        expect(await topics.restore('accounts', { sourceCluster })).to.include({ result });
+      expect(await read(cluster)).to.deep.equal(entries(3));
+    }));
+
+  it('gets another name in another cluster, which knows neither its producers nor its schedules', async () => {
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      await cluster.createTopics(['accounts'], {});
+      await write(cluster, entries(2));
+      const headers = { 'tidemark.delay.ms': '100' };
+      await new Producer(cluster.fixture.main.options).send({
+        topic: 'accounts',
+        key: 'due',
+        value: 'once',
+        headers,
+      });
+      await cluster.fixture.until(async () => (await read(cluster)).length === 3);
+      await cluster.backUp();
+    });
+    await lost.successor(async (cluster) => {
+      const { sourceCluster, backedUpTopics } = await cluster.admin.topics.listStored();
+      expect(backedUpTopics).to.deep.equal(['accounts']);
+      await cluster.admin.topics.restore('accounts', { sourceCluster, as: 'copy' });
+      await write(cluster, entries(2), 'copy');
+      await cluster.fixture.pause(3_000);
+      expect(await read(cluster, 'copy')).to.deep.equal([...entries(2), ['due', 'once'], ...entries(2)]);
+    });
+  });
+});

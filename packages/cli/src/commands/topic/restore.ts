@@ -38,11 +38,15 @@ export async function restore(
     throw usageFailure('--as and --generation need exactly one topic');
   if (options.acceptLoss !== undefined && !takeOver) throw usageFailure('--accept-loss needs --take-over');
   const isSelection = names.length > 0;
-  if (options.backup !== undefined && isSelection)
-    throw usageFailure('--backup restores the whole cluster, so it takes no topics');
+  if (options.backup !== undefined && options.generation !== undefined)
+    throw usageFailure('--generation selects a tiered topic and --backup any other, so use only one of them');
   const configs = parseKeyValues(options.topicConfig ?? []);
   return withAdmin(context.cluster, async (admin) => {
-    const { sourceCluster, topics: stored } = await admin.topics.listStored(
+    const {
+      sourceCluster,
+      topics: tiered,
+      backedUpTopics,
+    } = await admin.topics.listStored(
       detach ? (await admin.cluster.describe()).clusterId : options.fromCluster,
     );
     if (!dryRun && takeOver)
@@ -60,11 +64,14 @@ export async function restore(
       ...options,
       sourceCluster,
       configs,
+      generation: isSelection ? (options.generation ?? options.backup) : undefined,
       acceptedLosses: options.acceptLoss,
       validateOnly: dryRun,
     };
     const { cluster, note }: ClusterStep =
       isSelection || detach || options.topicsOnly === true ? {} : await restoreCluster(admin, request);
+    const stored =
+      cluster !== undefined || detach ? tiered : [...new Set([...tiered, ...backedUpTopics])].sort();
     const wanted = isSelection ? [...new Set(names)] : remainingTopics(stored, cluster, takeOver && !dryRun);
     const skipped = isSelection || detach ? new Set<string>() : await missingEventLogs(admin, stored);
     // The jobs of a queue that the backup lacks are all later than the backup, and such work is always repeated.

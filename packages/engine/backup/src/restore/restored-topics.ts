@@ -338,7 +338,7 @@ export class TopicPlanner {
   }
 }
 
-const lastingConfigs = ({ configs }: TopicImage): Map<string, string> =>
+export const lastingConfigs = ({ configs }: TopicImage): Map<string, string> =>
   new Map([...configs].filter(([name]) => !isTransient(name)));
 
 const emptyAt = ({ highWatermark }: Cut): PartitionPlan =>

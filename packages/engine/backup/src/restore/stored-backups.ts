@@ -121,7 +121,7 @@ async function readObject<T>(
       .at(-1);
     const remedy =
       older === undefined
-        ? 'restore only records with --topics-only'
+        ? 'restore only the tiered topics with --topics-only'
         : `use the previous one with --backup=${older}`;
     const problem = cause instanceof MalformedRecord ? cause.message : 'is missing';
     throw new TidemarkError(

@@ -3,6 +3,7 @@
 import { clusterFolderOf, HISTORY_FOLDER_PREFIX, historyOf } from '@tidemark/controller';
 import {
   failure,
+  isFailure,
   isInternalTopic,
   isTopicName,
   type Clock,
@@ -26,6 +27,13 @@ export interface StoredTopicPage {
   readonly token: string;
 }
 
+/** What the restore of a single topic needs from the backups of whole clusters. */
+export interface TopicBackups {
+  readonly isAfterBackup: IsAfterBackup;
+  /** Restores a topic that was not tiered. Undefined if no backup has it, or its name is taken. */
+  restoreTopic(request: RestoreRequest): Promise<RestoreReport | undefined>;
+}
+
 export class RestoreManager {
   readonly context: RestoreContext;
   readonly #restores: RepeatedRequests<RestoreReport>;
@@ -47,13 +55,11 @@ export class RestoreManager {
     id: string,
     request: RestoreRequest,
     waitMs: number,
-    isAfterBackup: IsAfterBackup = () => Promise.resolve(false),
+    backups?: TopicBackups,
   ): Promise<RestoreReport | Failure | undefined> {
     return (
       this.#validate(request) ??
-      this.#restores.run(id, waitMs, () =>
-        new TopicRestore(this.context, request, isAfterBackup).run().catch(toFailure),
-      )
+      this.#restores.run(id, waitMs, () => this.#restore(request, backups).catch(toFailure))
     );
   }
 
@@ -67,6 +73,19 @@ export class RestoreManager {
     return this.#reviews.run(id, waitMs, () =>
       resolveDoubtfulObjects(this.context, request).catch(toFailure),
     );
+  }
+
+  async #restore(
+    request: RestoreRequest,
+    backups: TopicBackups | undefined,
+  ): Promise<RestoreReport | Failure> {
+    const isAfterBackup: IsAfterBackup = async (generation) => backups?.isAfterBackup(generation) ?? false;
+    const tiered = await new TopicRestore(this.context, request, isAfterBackup).run().catch(toFailure);
+    const mayBeCopied = isFailure(tiered)
+      ? tiered.error === 'RESOURCE_NOT_FOUND'
+      : tiered.result === 'exists';
+    if (!mayBeCopied || request.detach) return tiered;
+    return (await backups?.restoreTopic(request)) ?? tiered;
   }
 
   #validate({ sourceCluster, storedTopic, topic }: RestoreRequest): Failure | undefined {

@@ -15,7 +15,7 @@ import {
 import type { MetadataImage } from '@tidemark/controller';
 import { failure, hostCount, type Failure } from '@tidemark/core';
 import type { TopicDescription } from '../format/object-formats.ts';
-import type { RestoreRequest } from './restore-types.ts';
+import type { PartitionReport, RestoreRequest } from './restore-types.ts';
 
 export interface RestoredSettings {
   readonly configs: ReadonlyMap<string, string>;
@@ -30,7 +30,7 @@ const ROUTING_CONFIGS = [UNROUTABLE_POLICY_CONFIG, UNROUTABLE_TOPIC_CONFIG];
 
 export function restoredSettings(
   image: MetadataImage,
-  source: TopicDescription,
+  source: Pick<TopicDescription, 'configs' | 'name' | 'replicationFactor' | 'retention'>,
   request: RestoreRequest,
 ): RestoredSettings | Failure {
   const { topic } = request;
@@ -72,6 +72,19 @@ export function restoredSettings(
       `The replication factor is ${hosts} instead of ${source.replicationFactor}, because this cluster has no more active hosts.`,
     );
   return { configs, replicationFactor, queues, warnings };
+}
+
+/** Returns POLICY_VIOLATION if these share groups would get records again, and the operator has not accepted that. */
+export function checkRepeatedJobs(
+  request: RestoreRequest,
+  queues: readonly string[],
+  reports: readonly PartitionReport[],
+): Failure | undefined {
+  if (queues.length === 0 || request.allowRepeatedJobs) return undefined;
+  const count = reports.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0);
+  if (count === 0) return undefined;
+  const message = `The progress of ${queues.join(', ')} is restored only with a backup of the whole cluster that has this topic, so workers can run up to ${count} finished jobs again. To accept that, stop them, add --allow-repeated-jobs, and set the offsets of these groups before you start them.`;
+  return failure('POLICY_VIOLATION', message);
 }
 
 /** The limits that the overrides of a topic set. Infinite without one. */

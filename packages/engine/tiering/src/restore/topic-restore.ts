@@ -20,8 +20,8 @@ import { chooseGeneration } from './generation-choice.ts';
 import { describeIncompleteTransactions, type PartnerTopic } from './incomplete-transactions.ts';
 import { inspectPartition, type InspectedPartition } from './partition-inspection.ts';
 import { CONTROLLER_TIMEOUT_MS, currentImage, orThrow, type RestoreContext } from './restore-context.ts';
-import type { PartitionReport, RestoreReport, RestoreRequest } from './restore-types.ts';
-import { restoredSettings, retentionOf } from './restored-settings.ts';
+import type { RestoreReport, RestoreRequest } from './restore-types.ts';
+import { checkRepeatedJobs, restoredSettings, retentionOf } from './restored-settings.ts';
 import { checkTakeOver } from './take-over-check.ts';
 import { finishUploads } from './unfinished-uploads.ts';
 import {
@@ -94,7 +94,7 @@ export class TopicRestore {
       await this.#assertReadable(prefixes);
       const message =
         checkNotOwned(metadata.image, prefixes)?.message ??
-        `The bucket has no valid manifest below ${sourceCluster}/${storedTopic}/${generation}. It has only tiered topics. List them with "tidemark restore --topics-only --dry-run".`;
+        `The bucket has no valid manifest below ${sourceCluster}/${storedTopic}/${generation}, and no backup has the topic. List the stored topics with "tidemark restore --topics-only --dry-run".`;
       throw new TidemarkError('RESOURCE_NOT_FOUND', message);
     }
     const chosen = orThrow(chooseGeneration(found));
@@ -151,7 +151,7 @@ export class TopicRestore {
       this.#warnings.push(
         `${name} is newer than the backup, so its transactions are rolled back. To see their records, restore it with --as NAME before a take-over.`,
       );
-    this.#checkQueues(queues, reports);
+    orThrow(checkRepeatedJobs(this.#request, queues, reports));
     const source = { prefixes: topic.prefixes, borrowedPrefixes: topic.borrowedPrefixes, fingerprint };
     const unused = await this.#findUnused(source, configs, (partition) => inspected[partition]?.state).catch(
       (cause: unknown) => {
@@ -211,14 +211,6 @@ export class TopicRestore {
       return restored.fingerprint === source?.fingerprint ? restored.transactionEnds : 'changed';
     this.#awaitedTopics.push(name);
     return found[0]!.transactionEnds;
-  }
-
-  #checkQueues(queues: readonly string[], reports: readonly PartitionReport[]): void {
-    if (queues.length === 0 || this.#request.allowRepeatedJobs) return;
-    const count = reports.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0);
-    if (count === 0) return;
-    const message = `The progress of ${queues.join(', ')} is restored only with a backup of the whole cluster that has this topic, so workers can run up to ${count} finished jobs again. To accept that, stop them, add --allow-repeated-jobs, and set the offsets of these groups before you start them.`;
-    throw new TidemarkError('POLICY_VIOLATION', message);
   }
 
   #findUnused(

@@ -3563,6 +3563,7 @@ export interface ListStoredTopicsResponse {
   'sourceCluster'?: (string);
   'storedTopics'?: (string)[];
   'token'?: (string);
+  'backedUpTopics'?: (string)[];
 }
 
 export interface ListStoredTopicsResponseOutput {
@@ -3570,6 +3571,7 @@ export interface ListStoredTopicsResponseOutput {
   'sourceCluster': (string);
   'storedTopics': (string)[];
   'token': (string);
+  'backedUpTopics': (string)[];
 }
 
 export interface ListTopicGroupsRequest {

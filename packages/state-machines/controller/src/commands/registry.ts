@@ -38,4 +38,4 @@ export { alterRemoteLogs, forgetRetiredPrefix, type RemoteLogChange } from './al
 export { detachRemoteTopic, restoreTopic, takeOverSource } from './restore-topic.ts';
 export { beginBackup, completeBackup, forgetBackup } from './alter-backups.ts';
 export { finishRestore, restoreCluster, type RestoredTopic } from './restore-cluster.ts';
-export { alterRestoredLogs } from './restore-logs.ts';
+export { alterRestoredLogs, restoreCopiedTopic } from './restore-logs.ts';

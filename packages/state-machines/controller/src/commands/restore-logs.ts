@@ -1,10 +1,55 @@
-// Commands for partitions whose leaders download the copy of their log from a backup. They can be repeated.
+// Commands for partitions whose leaders download the copy of their log from a backup.
 
-import { listOf, struct } from '@tidemark/codec';
-import { int64, partitionId } from '../field-codecs.ts';
+import { flag, listOf, optional, struct, text } from '@tidemark/codec';
+import { failure, type LeaderEpoch } from '@tidemark/core';
+import { restoredCopyCodec } from '../backups/backup-tables.ts';
+import { int64, partitionId, signedVarint, textMap } from '../field-codecs.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { commandResult, defineCommand } from './command.ts';
+import { createTopics } from './create-topics.ts';
 
+/** Creates a single topic from a backup. Has the errors of `createTopics`. */
+export const restoreCopiedTopic = defineCommand({
+  type: 'restoreCopiedTopic',
+  code: 109,
+  fields: {
+    name: text,
+    replicationFactor: signedVarint,
+    configs: textMap,
+    /** One for each partition. Undefined if it never had a record. */
+    copies: listOf(optional(restoredCopyCodec)),
+    validateOnly: flag,
+  },
+  response: {},
+  handle: ({ name, replicationFactor, configs, copies, validateOnly }, context) => {
+    const topic = { name, partitionCount: copies.length, replicationFactor, assignments: [], configs };
+    const created = createTopics.handle({ topics: [topic], validateOnly }, context);
+    if (!created.ok) return created;
+    const result = created.response.topics[0]!;
+    if (!result.ok) return failure(result.error, result.message);
+    const records = created.records.flatMap((record): MetadataRecord[] => {
+      if (record.type !== 'partition') return [record];
+      const { topicId, partition } = record;
+      const copy = copies[partition];
+      const leaderEpoch = Math.max(record.leaderEpoch, (copy?.leaderEpoch ?? -1) + 1) as LeaderEpoch;
+      return [
+        { ...record, leaderEpoch },
+        {
+          type: 'restoredPartition',
+          topicId,
+          partition,
+          minEndOffset: 0,
+          tails: [],
+          internalBatches: [],
+          copy,
+        },
+      ];
+    });
+    return commandResult({}, records);
+  },
+});
+
+/** Can be repeated. */
 export const alterRestoredLogs = defineCommand({
   type: 'alterRestoredLogs',
   code: 108,

@@ -18,9 +18,10 @@ export const listStoredTopics = defineRequest({
     context: NodeContext,
     { sourceCluster, token }: ListStoredTopicsRequestOutput,
   ): Promise<ListStoredTopicsResponse> {
-    const page = isBrokerContext(context)
-      ? await context.restores.listTopics(sourceCluster, token)
-      : NOT_A_BROKER;
-    return isFailure(page) ? { error: failureDetail(page) } : page;
+    if (!isBrokerContext(context)) return { error: failureDetail(NOT_A_BROKER) };
+    const page = await context.restores.listTopics(sourceCluster, token);
+    if (isFailure(page)) return { error: failureDetail(page) };
+    const copied = token === '' ? await context.backups.listTopics(page.sourceCluster) : [];
+    return isFailure(copied) ? { error: failureDetail(copied) } : { ...page, backedUpTopics: [...copied] };
   },
 });

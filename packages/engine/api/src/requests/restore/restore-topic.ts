@@ -27,7 +27,7 @@ export const restoreTopic = defineRequest({
       request.requestId,
       request,
       limitWait(maxWaitMs),
-      (generation) => context.backups.isAfterBackup(generation),
+      context.backups,
     );
     return isFailure(outcome) ? { error: failureDetail(outcome) } : (outcome ?? { result: 'running' });
   },
