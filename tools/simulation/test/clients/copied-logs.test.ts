@@ -186,6 +186,26 @@ describe('the copy of a log in backups @extended', () => {
       expect(objects(cluster)).to.deep.equal([]);
     }, CLEANING));
 
+  it('follows the default of the cluster, and for all topics of a queue the setting of its jobs', async () => {
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      const { admin, fixture } = cluster;
+      await admin.configs.alter({
+        resource: { type: 'broker', name: '' },
+        changes: { 'log.backup.enable': 'false' },
+      });
+      for (const name of ['mails', 'thumbnails']) await admin.queues.create(name, { partitions: 1 });
+      await fixture.configureTopic('mails', { 'backup.enable': 'true' });
+      expect(await failureOf(fixture.configureTopic('mails-dead', { 'backup.enable': 'false' }))).to.contain(
+        'for mails instead',
+      );
+      await cluster.backUp();
+    });
+    await lost.successor(async (cluster) => {
+      const included = (await cluster.restore()).topics.filter(({ hasRecords }) => hasRecords);
+      expect(included.map(({ topic }) => topic)).to.deep.equal(['mails', 'mails-dead', 'mails-job-events']);
+    });
+  });
+
   it('does not delay compaction while the store is down', () =>
     BackedUpCluster.run(async (cluster) => {
       await cluster.createTopics(['accounts'], COMPACTED);

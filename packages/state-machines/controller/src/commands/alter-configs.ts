@@ -3,6 +3,7 @@
 
 import { flag, listOf, ownerCodec, struct, text, type Owner, type CodecValue } from '@tidemark/codec';
 import {
+  BACKUP_CONFIG,
   plainConfigText,
   brokerConfigs,
   checkBrokerOverrides,
@@ -33,7 +34,7 @@ import { topicsOf } from '../partitions/partition-reconciliation.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { alteredQueue, configChange, type ConfigChange } from '../queues/queue-changes.ts';
 import { queueRecords, withQueueTopicSettings } from '../queues/queue-parts.ts';
-import { withQueueTiering } from '../queues/queue-tiering.ts';
+import { checkQueueBackup, withQueueTiering } from '../queues/queue-tiering.ts';
 import { checkTiering, tieringRecords } from '../tiering/tiering-rules.ts';
 import { UnroutableTopicChanges } from '../unroutable-topics.ts';
 import { defineCommand, commandResult, type CommandContext } from './command.ts';
@@ -152,6 +153,7 @@ function alterTiering(
   const { id } = context.image.topicByName(name)!;
   return (
     checkTiering(context, name, overrides) ??
+    checkQueueBackup(context.image, name, overrides.get(BACKUP_CONFIG)) ??
     withQueueTiering(context, name, tieringRecords(context, id, name, overrides))
   );
 }

@@ -1,7 +1,7 @@
 // A queue whose jobs are tiered also has its dead letters and its event log in the object store. A restore would otherwise bring back
 // unfinished jobs, but lose the dead ones, all results and the parents of flows.
 
-import { REMOTE_STORAGE_CONFIG } from '@tidemark/config';
+import { BACKUP_CONFIG, REMOTE_STORAGE_CONFIG } from '@tidemark/config';
 import { deadLetterTopicName, failure, jobEventsTopicName, type Failure } from '@tidemark/core';
 import type { CommandContext } from '../commands/command.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
@@ -42,5 +42,21 @@ export function withQueueTiering(
   return failure(
     'INVALID_CONFIG',
     `${topic} stays tiered as long as the jobs of the queue ${name} are. Switch off ${REMOTE_STORAGE_CONFIG} for ${name} first.`,
+  );
+}
+
+/** Returns INVALID_CONFIG for a new value of `backup.enable` that would be ignored, because the queue decides. */
+export function checkQueueBackup(
+  image: MetadataImage,
+  topic: string,
+  value: string | undefined,
+): Failure | undefined {
+  const owner = image.queueOwning(topic);
+  if (owner === undefined || owner.role === 'jobs') return undefined;
+  if (value === undefined || value === image.topicConfigs(topic).get(BACKUP_CONFIG)) return undefined;
+  const { name } = owner.queue;
+  return failure(
+    'INVALID_CONFIG',
+    `${topic} is backed up together with the jobs of its queue. Set ${BACKUP_CONFIG} for ${name} instead.`,
   );
 }
