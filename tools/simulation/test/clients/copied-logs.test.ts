@@ -1,7 +1,7 @@
 // Backups and restores of topics and queues that are not tiered.
 import { expect } from 'chai';
 import { Producer, UnrecoverableError } from '@tidemark/client';
-import type { PartitionIndex } from '@tidemark/core';
+import type { PartitionIndex, ProducerId } from '@tidemark/core';
 import { failureOf } from './client-fixture.ts';
 import { BackedUpCluster } from './lost-cluster.ts';
 
@@ -150,6 +150,61 @@ describe('the copy of a log in backups @extended', () => {
     await lost.restored(async (cluster) => {
       expect(new Map(await read(cluster)).get('balance')).to.equal('before');
     });
+  });
+
+  it('has the jobs that finish and expire while the copy is running', async () => {
+    const work = async ({ fixture, tidemark }: BackedUpCluster): Promise<void> => {
+      const ran = new Set<unknown>();
+      tidemark.queue('mails').process(({ data }) => void ran.add(data));
+      await fixture.until(() => ran.size === 10);
+    };
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      const { admin, fixture, tidemark } = cluster;
+      await admin.queues.create('mails', { partitions: 1 });
+      await fixture.configureTopic('mails', { 'retention.bytes': '1' });
+      for (const [, value] of entries(10)) await tidemark.queue('mails').add(value);
+      await limitRate(cluster, 'copy', 1);
+      // This uses up the quotas, so that the first chunk has to wait.
+      for (const { node } of fixture.hosts)
+        await node!.serving!.node.broker!.remoteLogs.uploadQuota.acquire(1_000);
+      await cluster.setInterval(1);
+      await fixture.until(() => fixture.hosts[0]!.node!.replicas!.image.backups().length > 0);
+      await cluster.setInterval(3_600_000);
+      await work(cluster);
+      await fixture.pause(8_000);
+      await limitRate(cluster, 'copy', 1e9);
+      await fixture.until(() => cluster.backups.length > 0);
+      await fixture.until(async () => (await fixture.values('mails')).length < 10);
+    }, CLEANING);
+    await lost.restored(work);
+  });
+
+  it('gets the marker of a decided transaction, and lets producers continue after their lost batches', async () => {
+    let [backup, producerId] = ['', 0];
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      const { admin, fixture } = cluster;
+      await cluster.createTopics(['accounts'], {});
+      await write(cluster, [['key', 'plain']]);
+      ({ producerId } = leader(cluster)!.partition.log.producers.all[0]!);
+      const producer = new Producer({ ...fixture.main.options, config: { 'transactional.id': 'billing' } });
+      const committing = producer.transaction(async (transaction) => {
+        await transaction.send({ topic: 'accounts', value: 'decided' });
+        cluster.freeze('accounts');
+      });
+      await fixture.until(
+        async () => (await admin.transactions.list()).transactions[0]?.state === 'PrepareCommit',
+      );
+      backup = await cluster.firstBackup();
+      await committing;
+    });
+    expect(lost.manifest(backup).partitions.flatMap(({ open }) => open)).to.have.length(1);
+    await lost.restored(async (cluster) => {
+      expect(await cluster.fixture.values('accounts')).to.deep.equal(['plain', 'decided']);
+      for (const { partition } of replicas(cluster)) {
+        expect(partition.log.producers.get(producerId as ProducerId)).to.equal(undefined);
+        expect(partition.log.producers.mayHaveForgotten(producerId as ProducerId)).to.equal(true);
+      }
+    }, backup);
   });
 
   it('is not uploaded again by an idle or a new leader, unless an object has disappeared', () =>
