@@ -47,6 +47,24 @@ describe('plans for hosts with several brokers', () => {
   });
 });
 
+describe('plans for queues', () => {
+  it('move an event log together with partition 0 of its jobs', () => {
+    const queues = ['a', 'b', 'c', 'd', 'e'];
+    const topics = queues.flatMap((queue) => [queue, `${queue}-job-events`]);
+    const before = topics.map((topic) => ({ ...partition(0, [1, 2]), topic }));
+    for (const plan of [
+      balanceReplicaPlan(before, brokers, 100),
+      expansionPlan(before, brokers),
+      evacuationPlan(before, 1, brokers.slice(1)),
+      balanceLeaderPlan(before),
+    ]) {
+      const moved = new Map(plan.map(({ topic, replicas }) => [topic, replicas]));
+      expect(moved.size).to.be.at.least(4);
+      for (const queue of queues) expect(moved.get(`${queue}-job-events`)).to.deep.equal(moved.get(queue));
+    }
+  });
+});
+
 describe('rebalance plan', () => {
   it('balances leaders by reordering as few replica lists as possible', () => {
     const before = [0, 1, 2, 3, 4, 5].map((at) => partition(at, [1, 2, 3]));

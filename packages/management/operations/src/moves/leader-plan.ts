@@ -1,6 +1,7 @@
 // Plans that balance leaders between brokers without copying data. Pure and deterministic, so that the displayed plan is the one that is
 // applied.
 import { formatPartition } from '../partitions/partition-names.ts';
+import { planWithQueuePairs, type WeightedPartition } from './queue-pairs.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
 
 /** Brokers that are drained or fenced get no additional leaders. */
@@ -38,14 +39,22 @@ export function balanceLeaderPlan(
   partitions: readonly PlannedPartition[],
   states: BrokerStates = ALL_UP,
 ): readonly PlannedPartition[] {
+  const weighted = partitions.map((each) => ({ ...each, weight: 1 }));
+  return planWithQueuePairs(weighted, (joined) => balanceLeaders(joined, states));
+}
+
+function balanceLeaders(
+  partitions: readonly WeightedPartition[],
+  states: BrokerStates,
+): readonly PlannedPartition[] {
   const leads = new Map<number, number>();
   const leadsOf = (id: number): number => leads.get(id) ?? 0;
-  for (const { replicas } of partitions) {
+  for (const { replicas, weight } of partitions) {
     const first = preferredLeader(replicas, states);
-    leads.set(first, leadsOf(first) + 1);
+    leads.set(first, leadsOf(first) + weight);
   }
   const changed = new Map<PlannedPartition, readonly number[]>();
-  // Each pass moves leaderships to brokers that have at least two fewer, until no such move is left.
+  // Each pass makes the moves that reduce the difference between two brokers, until no such move is left.
   for (let isMoving = true; isMoving;) {
     isMoving = false;
     for (const partition of partitions) {
@@ -54,10 +63,10 @@ export function balanceLeaderPlan(
       const next = replicas
         .filter((id) => !states.isDrained(id) && !states.isFenced(id))
         .reduce((least, id) => (leadsOf(id) < leadsOf(least) ? id : least), first);
-      if (leadsOf(first) - leadsOf(next) < 2) continue;
+      if (leadsOf(first) - leadsOf(next) <= partition.weight) continue;
       changed.set(partition, [next, ...replicas.filter((id) => id !== next)]);
-      leads.set(first, leadsOf(first) - 1);
-      leads.set(next, leadsOf(next) + 1);
+      leads.set(first, leadsOf(first) - partition.weight);
+      leads.set(next, leadsOf(next) + partition.weight);
       isMoving = true;
     }
   }

@@ -2,6 +2,7 @@
 // two replicas of a partition on one host.
 import { hostLookup, type HostLookup } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
+import { planWithQueuePairs, type WeightedPartition } from './queue-pairs.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
 
 export interface BrokerLocation {
@@ -10,10 +11,7 @@ export interface BrokerLocation {
   readonly rack: string;
 }
 
-/** A partition with the weight of each of its replicas: bytes on disk, or bytes per second. */
-export interface WeightedPartition extends PlannedPartition {
-  readonly weight: number;
-}
+export type { WeightedPartition };
 
 /**
  * Minimum weight of a move, as a fraction of the difference between the two brokers. Smaller moves would copy data for little effect.
@@ -24,13 +22,22 @@ const MIN_GAIN = 0.01;
 /**
  * Moves replicas from the brokers with the most weight to those with the least, starting with the largest suitable one, until no move helps
  * or `maxMoves` is reached. Partitions keep their number of racks. Brokers that are not in the list keep their replicas and get no new
- * ones.
+ * ones. The event log of a queue moves with its partition 0, and both count as one move.
  */
 export function balanceReplicaPlan(
   partitions: readonly WeightedPartition[],
   brokers: readonly BrokerLocation[],
   maxMoves: number,
   hostOf: HostLookup = hostLookup([]),
+): readonly PlannedPartition[] {
+  return planWithQueuePairs(partitions, (joined) => balanceReplicas(joined, brokers, maxMoves, hostOf));
+}
+
+function balanceReplicas(
+  partitions: readonly WeightedPartition[],
+  brokers: readonly BrokerLocation[],
+  maxMoves: number,
+  hostOf: HostLookup,
 ): readonly PlannedPartition[] {
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]));
   const loads = new Map(brokers.map(({ id }) => [id, 0]));
@@ -112,6 +119,15 @@ export function evacuationPlan(
   from: number,
   brokers: readonly BrokerLocation[],
   hostOf: HostLookup = hostLookup([]),
+): readonly PlannedPartition[] {
+  return planWithQueuePairs(partitions, (joined) => evacuate(joined, from, brokers, hostOf));
+}
+
+function evacuate(
+  partitions: readonly WeightedPartition[],
+  from: number,
+  brokers: readonly BrokerLocation[],
+  hostOf: HostLookup,
 ): readonly PlannedPartition[] {
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]));
   const loads = new Map(brokers.map(({ id }) => [id, 0]));

@@ -1,0 +1,36 @@
+// Keeps the event log of a queue beside partition 0 of its jobs. Each lock and each result is appended to that
+// log, so separating the two would add a call to another broker to both.
+import { jobEventsTopicName, parseQueueTopicName } from '@tidemark/core';
+import type { PlannedPartition } from './reassignment-plan.ts';
+
+/** A partition with the weight of each of its replicas: bytes on disk, or bytes per second. */
+export interface WeightedPartition extends PlannedPartition {
+  readonly weight: number;
+}
+
+/**
+ * Runs `plan` with each such pair as one partition that has the weight of both, and gives the event log the same
+ * move. Partitions that have different replicas already are planned separately.
+ */
+export function planWithQueuePairs(
+  partitions: readonly WeightedPartition[],
+  plan: (joined: readonly WeightedPartition[]) => readonly PlannedPartition[],
+): readonly PlannedPartition[] {
+  const firsts = new Map(
+    partitions.filter(({ partition }) => partition === 0).map((each) => [each.topic, each]),
+  );
+  const pairedLog = ({ topic, partition }: PlannedPartition): WeightedPartition | undefined => {
+    const log = partition === 0 ? firsts.get(jobEventsTopicName(topic)) : undefined;
+    // The name of an event log is not that of a queue, so no partition is in two pairs.
+    const isQueue = log !== undefined && parseQueueTopicName(topic).role === 'jobs';
+    return isQueue && log.replicas.join() === firsts.get(topic)!.replicas.join() ? log : undefined;
+  };
+  const logs = new Set(partitions.map(pairedLog));
+  const joined = partitions
+    .filter((each) => !logs.has(each))
+    .map((each) => ({ ...each, weight: each.weight + (pairedLog(each)?.weight ?? 0) }));
+  return plan(joined).flatMap((move) => {
+    const log = pairedLog(move);
+    return log === undefined ? [move] : [move, { ...move, topic: log.topic }];
+  });
+}
