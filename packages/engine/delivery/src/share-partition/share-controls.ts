@@ -79,6 +79,11 @@ export class ShareControls {
     return this.#state.records === undefined ? undefined : this.#state.store.stored();
   }
 
+  /** See `ShareStateStore.checkpointed`. It does not wait for a state that is still being loaded. */
+  async checkpointed(): Promise<Failure | undefined> {
+    return this.#state.records === undefined ? undefined : this.#state.store.checkpointed();
+  }
+
   /** See `ShareStateStore.seek`. */
   async seek(seek: ShareSeek): Promise<Failure | undefined> {
     const state = this.#state;

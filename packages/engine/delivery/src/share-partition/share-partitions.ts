@@ -117,6 +117,8 @@ export class SharePartitions implements LeadershipListener {
     this.#options = options;
     this.retention = new ShareRetention({
       ...options,
+      checkpoint: (partition, groupId) =>
+        this.#led.get(partition)?.groups.get(groupId)?.controls.checkpointed(),
       unfinished: async ({ topic, topicId, index }, groupId, deadlineMs) => {
         const leader = this.find(groupId, { topic, topicId, partition: index });
         return isFailure(leader) ? leader : leader.controls.unfinished(deadlineMs);

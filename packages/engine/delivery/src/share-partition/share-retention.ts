@@ -32,6 +32,8 @@ export interface RetentionHold {
 export interface ShareRetentionOptions {
   readonly clock: Clock;
   readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty'>;
+  /** Brings the stored state of a queue up to date. Without that, its finished jobs would stay for another check. */
+  readonly checkpoint: (partition: Partition, groupId: string) => Promise<unknown> | undefined;
   /** See `ShareControls.unfinished`. */
   readonly unfinished: (
     partition: Partition,
@@ -55,6 +57,7 @@ interface LedPartition {
   endedResends: number;
 }
 
+const CHECKPOINT_TIMEOUT_MS = 500;
 const LOG_INTERVAL_MS = 3_600_000;
 /** The retention of other partitions waits for a group's state, so both its inspection and the whole wait are short. */
 const INSPECTION_MS = 200;
@@ -194,9 +197,15 @@ export class ShareRetention implements RetentionHolder {
 
   /** Undefined if the start offset of the group is not decided yet. */
   async #readUnfinished(partition: Partition, groupId: string): Promise<OffsetSet | Failure | undefined> {
-    const { clock, states, unfinished } = this.#options;
+    const { checkpoint, clock, states, unfinished } = this.#options;
     const { topicId, index, settings } = partition;
     const id = { groupId, topicId, partition: index };
+    await withTimeout(
+      clock,
+      CHECKPOINT_TIMEOUT_MS,
+      () => checkpoint(partition, groupId),
+      () => undefined,
+    );
     const summary = states.isEmpty ? NOT_STARTED : await states.committed(id, this.#sleeper, 0);
     if (isFailure(summary)) return summary.error === NOT_STARTED.error ? NOT_STARTED : summary;
     if (summary.startOffset < 0) return undefined;
