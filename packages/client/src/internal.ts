@@ -48,3 +48,4 @@ export { requiredInSyncReplicas } from './admin/partition-status.ts';
 export { exchangeOf } from './request/request-headers.ts';
 export { ownHeaders } from './connect/record-options.ts';
 export { EncodedJson } from './connect/job-content.ts';
+export { CommitRejected } from './connect/job-committer.ts';

@@ -30,7 +30,7 @@ export const grpcCoverage: Coverage = {
     ShareGroupHeartbeatStream ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
     AddPartitions AlterConfig AlterQueue CreateTopic DeclareQueue DeleteConsumerGroup DeleteQueue DeleteTopic DescribeConfig
     DescribeConsumerGroup DescribeQueue DescribeTopic ResetConsumerGroup
-    CommitTransaction NotifyConsumer
+    CommitTransaction NotifyConsumer TxnHeartbeat
     CreateBackup DescribeBackup VerifyBackup
     AddFlow AddParents GetChildren
     AddJobs CancelJob DiscardJobs FindJob GetJobCounts ListQueueJobs ProcessJobs ResendJobs RunJobNow WaitForJob WatchJobs JobEventStream

@@ -13,6 +13,7 @@ import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { JobAttempt } from './job-attempt.ts';
+import { CommitRejected } from './job-committer.ts';
 import { encodeResult, stackOf } from './job-content.ts';
 import {
   JobReleased,
@@ -25,7 +26,7 @@ import {
 import { Postpone, RetryAfter, UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded, type JobTimeout } from './time-limit.ts';
-import type { TransactionBuffer } from './transaction-buffer.ts';
+import type { BufferedWrite, TransactionBuffer } from './transaction-buffer.ts';
 
 /** What the jobs of a worker have in common. */
 type WorkerQueue = JobQueue & { readonly flows: () => FlowCalls };
@@ -282,18 +283,25 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       // Unlike a remote handler, a local one also returns when it stops early.
       if (job.wasInterrupted && !isRemote) return;
       const result = encodeResult(returned);
-      if (result !== undefined) job.attach({ result });
-      const writes = transaction?.writes();
+      const writes = transaction && bufferedWrites(transaction);
       if (writes !== undefined && writes.length > 0) {
-        await this.#clients.completeJob(writes, job);
+        const isCommitted = await this.#clients.completeJob(
+          this.#options.queue,
+          writes,
+          job.beginCompletion(result),
+        );
+        if (!isCommitted) return void job.release();
         job.committed();
-      } else if (isRemote && result !== undefined) await job.accept();
+        return;
+      }
+      if (result !== undefined) job.attach({ result });
+      if (isRemote && result !== undefined) await job.accept();
       else job.acceptInBackground();
     } catch (error) {
       attempt.end();
       if (error instanceof JobReleased) return void job.release();
       if (error instanceof Postpone) return void job.release({ delayMs: error.delayMs });
-      job.attach({ result: undefined, stack: stackOf(error) });
+      job.attach({ stack: stackOf(error) });
       if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
       if (request !== undefined && (error instanceof TimeLimitExceeded || !job.wasInterrupted))
         return this.#failRequest(job, request, error);
@@ -317,5 +325,14 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       !(await provisioner.admin.queues.eventLog.isReaderGone(this.#options.queue, requesterId));
     const reason = errorMessageWithCauses(error) || 'the handler has thrown';
     void (isAwaited ? job.discard(reason) : job.reject({ reason }));
+  }
+}
+
+/** Throws `CommitRejected` if the handler has added an invalid record without awaiting the call. */
+function bufferedWrites(transaction: TransactionBuffer): readonly BufferedWrite[] {
+  try {
+    return transaction.writes();
+  } catch (error) {
+    throw new CommitRejected(error);
   }
 }

@@ -4,6 +4,7 @@ import { Backoff, settledUntil, sleep } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { Receipt } from '../producer/receipt.ts';
+import type { JobCompletion } from '../queue/job-completion.ts';
 import { ShareWiringPool } from '../queue/share-wiring.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
@@ -13,7 +14,7 @@ import { Provisioner } from './provisioner.ts';
 import { RecordWriter } from './record-writer.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
 import { TransactionBuffer, type BufferedWrite } from './transaction-buffer.ts';
-import { TransactionWriter, type CompletingJob } from './transaction-writer.ts';
+import { TransactionWriter } from './transaction-writer.ts';
 
 /** `record` is set if the error concerns a job or record. */
 export type ErrorListener = (error: unknown, record?: ConsumerRecord<string, Uint8Array>) => void;
@@ -142,9 +143,9 @@ export class SharedClients {
     });
   }
 
-  /** Commits the writes of a handler together with the completion of its job. Rejects like `TransactionWriter.commit`. */
-  completeJob(writes: readonly BufferedWrite[], job: CompletingJob): Promise<void> {
-    return this.call(() => this.#transactions.commit(writes, job, this.sendDeadline()));
+  /** See `JobCommitter.commit`. The worker of the job waits for it when it is closed. */
+  completeJob(queue: string, writes: readonly BufferedWrite[], job: JobCompletion): Promise<boolean> {
+    return this.#transactions.jobs.commit(queue, writes, job);
   }
 
   /** Like `write`, for the jobs of a flow. Without a transaction, they get one of their own, and it rejects like `TransactionWriter.commit`. */

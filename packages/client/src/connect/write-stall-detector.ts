@@ -38,6 +38,16 @@ export class WriteStallDetector {
     writes.hasProgressed = true;
   }
 
+  /** Counts `write` as a write to each of these topics. */
+  async during<T>(topics: readonly string[], write: () => Promise<T>): Promise<T> {
+    for (const topic of topics) this.began(topic);
+    try {
+      return await write();
+    } finally {
+      for (const topic of topics) this.ended(topic);
+    }
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer.cancel();

@@ -68,6 +68,11 @@ const SLOW_DEPOSED_RESPONSE_MS = 100;
 const ENTRY_OVERHEAD_BYTES = 96;
 
 export class ProducerSender {
+  /**
+   * Set while the transactions complete jobs of this queue. Their records do not wait for a quota, because readers
+   * wait for an open transaction. The caller checks `isThrottled` before it begins the next one.
+   */
+  sourceQueue: string | undefined;
   readonly #options: SenderOptions;
   readonly #outcomes: ProduceResponseHandler;
   readonly #build: BuildOptions;
@@ -128,6 +133,10 @@ export class ProducerSender {
     const triedMs = 2 * Math.max(settings.reconnectBackoff.maxMs, settings.retryBackoff.maxMs);
     const believedMs = Math.max(availabilityTimeoutMs, triedMs);
     return now - broker.stuckSinceMs >= availabilityTimeoutMs && now - broker.stuckAtMs <= believedMs;
+  }
+
+  isThrottled(brokerId: number): boolean {
+    return (this.#brokers.get(brokerId)?.throttledUntilMs ?? 0) > this.#options.clock.monotonicMs();
   }
 
   /** Call this when partitions may have new leaders. */
@@ -261,7 +270,8 @@ export class ProducerSender {
     if (queue.inFlight > 0 && queue.leaderId !== leader.id) return undefined;
     const broker = this.#broker(leader);
     broker.backoff.resetIfNewLeader(learnedAt);
-    const notBeforeMs = Math.max(broker.backoff.endsAt(now, learnedAt) ?? 0, broker.throttledUntilMs);
+    const throttledUntilMs = this.sourceQueue === undefined ? broker.throttledUntilMs : 0;
+    const notBeforeMs = Math.max(broker.backoff.endsAt(now, learnedAt) ?? 0, throttledUntilMs);
     if (notBeforeMs <= now) return broker;
     this.#timer.setAt(notBeforeMs);
     stuck(broker, now);
@@ -359,6 +369,7 @@ export class ProducerSender {
       },
       traceParentOf(sent),
       qualifiedName(this.#options.connections.namespace, settings.transactionalId),
+      this.sourceQueue && qualifiedName(this.#options.connections.namespace, this.sourceQueue),
     );
     metrics.requestsSent += 1;
     metrics.requestsInFlight += 1;

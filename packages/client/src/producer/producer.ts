@@ -6,6 +6,7 @@ import { TidemarkError } from '@tidemark/core';
 import type { Clock } from '@tidemark/core';
 import { nodeCodecs } from '@tidemark/compression';
 import { requestedDelivery, type Codecs, type RecordHeader } from '@tidemark/record';
+import { findBlockedTopics, type BlockedTopics } from './blocked-topics.ts';
 import { UnsentRecords } from './close-report.ts';
 import type { CloseReport } from './close-report.ts';
 import { splitBatch } from './batch-splitter.ts';
@@ -66,6 +67,8 @@ export interface ProducerOptions<K = Bytes, V = Bytes> extends ClientOptions {
   readonly isolatesTopics?: boolean | undefined;
   /** A batch fails after the leader has refused it this often with THROTTLING_QUOTA_EXCEEDED. Default: no limit. @internal */
   readonly maxThrottledAttempts?: number | undefined;
+  /** The session timeout for a `transactional.id` that no other producer will use. See `TransactionSession`. @internal */
+  readonly transactionSessionMs?: number | undefined;
   /**
    * Decides about prepared transactions whose producer has failed: an earlier one with the same `transactional.id` or, with
    * `transactional.id.prefix`, any producer of the application. See `prepareTransaction`.
@@ -112,7 +115,11 @@ export class Producer<K = Bytes, V = Bytes> {
 
   /** Throws INVALID_CONFIG for an invalid address or setting. */
   constructor(options: ProducerOptions<K, V>) {
-    this.#settings = { ...producerSettings(options.config), freesBuffers: options.freesBuffers };
+    this.#settings = {
+      ...producerSettings(options.config),
+      freesBuffers: options.freesBuffers,
+      transactionSessionMs: options.transactionSessionMs,
+    };
     this.#wiring = createWiring(options, { writes: true });
     const { clock, random, connections, metadata } = this.#wiring;
     const settings = this.#settings;
@@ -367,6 +374,27 @@ export class Producer<K = Bytes, V = Bytes> {
     offsets?: readonly OffsetToCommit[],
   ): Promise<void> {
     return this.#requireTransactions().sendOffsets(consumer, offsets);
+  }
+
+  /** See `ProducerSender.sourceQueue`. @internal */
+  setSourceQueue(queue: string | undefined): void {
+    this.#sender.sourceQueue = queue;
+  }
+
+  /** Whether a leader of the topic has told this producer to wait for its quota. @internal */
+  isThrottled(topic: string): boolean {
+    const partitions = this.#wiring.metadata.topic(topic)?.partitions ?? [];
+    return partitions.some(({ leaderId }) => this.#sender.isThrottled(leaderId));
+  }
+
+  /** @internal */
+  blockedTopics(): BlockedTopics {
+    return findBlockedTopics(this.#accumulator.queues(), this.#wiring.metadata);
+  }
+
+  /** Fails the records that are not in flight. The open transaction can then only be aborted. @internal */
+  failTransaction(error: TidemarkError): void {
+    this.#requireTransactions().manager.fail(error);
   }
 
   /** Lets a broker write to the open transaction. If `write` rejects, the transaction can only be aborted. @internal */

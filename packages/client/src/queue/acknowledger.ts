@@ -4,7 +4,7 @@
 //
 // Contract: within a lane, the acknowledgements of a record are sent in their order. Each one settles, at the latest
 // when its lock expires (with `outlivesLock`, `MAX_LATE_MS` later) or the response to its last request is due.
-import { Backoff, retryOnThrow, sleep } from '@tidemark/async';
+import { Backoff, sleep } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type { ShareAcknowledgement, ShareAcknowledgeTypeOutput } from '@tidemark/messages';
@@ -82,8 +82,6 @@ export const MAX_REASON = 1_000;
 const MAX_PER_REQUEST = 10_000;
 /** Limits the results and reports of a request. One can exceed it. */
 const MAX_CONTENT_BYTES = 256 * 1024;
-/** A broker has aborted the transaction by then, in ms. */
-const COMPLETE_MS = 10_000;
 /** How long after the end of its lock an acknowledgement waits for a broker, in ms. */
 const MAX_LATE_MS = 10 * 60_000;
 
@@ -130,12 +128,15 @@ export class Acknowledger {
 
   /**
    * Completes a job in an open transaction, which may be committed when this resolves. It has a request of its own, because only this job must fail
-   * with the transaction.
+   * with the transaction. It is not retried, because readers wait for the open transaction.
    */
-  complete(records: LockedRecords, content: JobContent, transaction: TransactionalProducer): Promise<void> {
-    const { calls, clock, metadata, random, settings } = this.#options;
-    const { topic, topicId, partition, memberId, firstOffset, lastOffset, deliveryCount, recordEpoch } =
-      records;
+  async complete(
+    records: LockedRecords,
+    content: JobContent,
+    transaction: TransactionalProducer,
+  ): Promise<void> {
+    const { calls, metadata, settings } = this.#options;
+    const { topic, topicId, partition, memberId, firstOffset, lastOffset, deliveryCount, recordEpoch } = records;
     const acknowledgements = [
       {
         firstOffset,
@@ -152,18 +153,7 @@ export class Acknowledger {
       partitions: [{ topic, topicId, partition, acknowledgements }],
       transaction,
     };
-    const isRetriable = (error: unknown): boolean => {
-      if (error instanceof TidemarkError && isStaleMetadataError(error.error)) metadata.refreshSoon();
-      return error instanceof TidemarkError && error.retriable;
-    };
-    const policy = {
-      ...settings.retryBackoff,
-      random,
-      isRetriable,
-      timeoutMs: COMPLETE_MS,
-      signal: this.#closing.signal,
-    };
-    return retryOnThrow(clock, policy, async () => {
+    try {
       const late = this.#whyTooLate(records);
       if (late !== undefined)
         throw new TidemarkError('INVALID_RECORD_STATE', `${formatLockedRecords(records)}: ${late}`);
@@ -174,7 +164,10 @@ export class Acknowledger {
       this.#throttle.update(leader.id, response.throttleMs, content.result !== undefined);
       const error = errorFromDetail(response.error) ?? errorFromDetail(response.results[0]?.error);
       if (error !== undefined) throw error;
-    });
+    } catch (error) {
+      if (error instanceof TidemarkError && isStaleMetadataError(error.error)) metadata.refreshSoon();
+      throw error;
+    }
   }
 
   /** Returns the error if the leader of these records accepts no result at the moment, because of a quota. */

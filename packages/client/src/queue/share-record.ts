@@ -5,7 +5,6 @@
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageOf } from '../handler-outcome.ts';
-import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import {
   MAX_REASON,
@@ -15,6 +14,7 @@ import {
   type ResultDetails,
 } from './acknowledger.ts';
 import type { DeliveredRecord } from './delivery.ts';
+import { JobCompletion } from './job-completion.ts';
 import { JobReporter, type JobReport } from './job-reporter.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
 import type { PendingResults } from './pending-results.ts';
@@ -103,8 +103,8 @@ export class ShareRecord<K, V> {
   #reporter: JobReporter | undefined;
   /** Sent with the acknowledgement that ends the attempt. */
   #content: JobContent | undefined;
-  /** Exists once a transaction is to complete the job. It is aborted when that has become impossible. */
-  #commit: AbortController | undefined;
+  /** Exists once the handler has returned, if a transaction completes the job. */
+  #completion: JobCompletion | undefined;
 
   /** @internal */
   constructor({ record, locked }: DeliveredRecord<K, V>, context: JobContext<K, V>) {
@@ -124,7 +124,7 @@ export class ShareRecord<K, V> {
 
   /** Must be called by `renewalAtMs`, unless the job has ended. Idempotent. @internal */
   scheduleRenewals(): void {
-    if (this.#timer === undefined) this.#renewLater();
+    if (this.#timer === undefined && this.#completion === undefined) this.#renewLater();
   }
 
   /**
@@ -193,26 +193,35 @@ export class ShareRecord<K, V> {
 
   /** See `EndedJob`. @internal */
   lockEnded(error: TidemarkError): void {
-    this.#commit?.abort(error);
+    this.#completion?.stop.abort(error);
   }
 
-  /** Accepts the job in an open transaction. Call `committed` after its commit. After an abort, the attempt continues. @internal */
-  async acceptIn(transaction: TransactionalProducer): Promise<void> {
-    const { acknowledger } = this.#context;
-    // Reports are not part of the transaction, and must be stored before the job ends.
-    const content = this.#reporter?.end();
+  /**
+   * The handler has succeeded, so its time limits end, and a lock that is in doubt is no reason to give up. Call
+   * `committed` after the commit, and otherwise acknowledge the job. @internal
+   */
+  beginCompletion(result: Uint8Array | undefined): JobCompletion {
+    const { acknowledger, clock, pendingResults } = this.#context;
+    this.#timer?.cancel();
+    this.#locked.blockedBy = undefined;
+    this.#completion = new JobCompletion(acknowledger, this.#locked, result, this.#reporter?.end());
     this.#reporter = undefined;
-    if (content !== undefined) await acknowledger.send(this.#locked, 'report', { content });
-    return acknowledger.complete(this.#locked, { result: this.#content?.result }, transaction);
+    if (this.#locked.hasResult === true || this.isCancelled) this.#completion.stop.abort();
+    else {
+      this.#isExcused = false;
+      pendingResults.add(this, true, clock.monotonicMs());
+    }
+    return this.#completion;
   }
 
   /** @internal */
   committed(): void {
-    const { clock, onResult, onEnd } = this.#context;
+    const { clock, pendingResults, onResult, onEnd } = this.#context;
     this.#result = 'accept';
     this.#stored = Promise.resolve(undefined);
     this.#locked.hasResult = true;
-    this.#timer?.cancel();
+    this.#locked.isSettled = true;
+    pendingResults.delete(this);
     onResult(this, clock.monotonicMs() - this.#startedMs);
     onEnd(this);
   }
@@ -267,7 +276,7 @@ export class ShareRecord<K, V> {
 
   /** Stops renewing the lock and aborts the signal. The attempt counts. @internal */
   abandon(why: string): void {
-    if (this.#locked.hasResult === true) return;
+    if (this.#locked.hasResult === true || this.#completion !== undefined) return;
     this.#isExcused = false;
     this.#lose(this.#error(why));
   }
@@ -287,7 +296,7 @@ export class ShareRecord<K, V> {
     // The acknowledger would not repeat the renewal of records that have a result.
     const records = { ...this.#locked };
     this.#locked.hasResult = true;
-    if (mayHaveCrashed) void acknowledger.send(records, 'start');
+    if (mayHaveCrashed && this.#completion === undefined) void acknowledger.send(records, 'start');
     void acknowledger.send(records, 'renew', { lockMs });
     this.#lose(this.#error('the stream of the worker has ended'));
   }
@@ -296,6 +305,7 @@ export class ShareRecord<K, V> {
   cancel(): void {
     this.#cancelledBy ??= this.#error('the job was cancelled');
     this.#controller?.abort(this.#cancelledBy);
+    this.#completion?.stop.abort(this.#cancelledBy);
   }
 
   #error(why: string): TidemarkError {
@@ -363,7 +373,8 @@ export class ShareRecord<K, V> {
     const error = await this.#context.acknowledger.send(this.#locked, 'renew');
     this.#isRenewing = false;
     // The result of the job replaces the renewal.
-    if (this.#locked.hasResult === true) return error === undefined && this.#abortedBy === undefined;
+    if (this.#locked.hasResult === true || this.#completion !== undefined)
+      return error === undefined && this.#abortedBy === undefined;
     if (error !== undefined) this.#lose(error);
     else if (this.wasInterrupted && this.#isExcused) this.#releaseInterrupted();
     else if (this.wasInterrupted) this.#lose(this.#abortedBy!);
@@ -380,7 +391,7 @@ export class ShareRecord<K, V> {
   }
 
   #checkLock(): void {
-    if (this.#result !== undefined || this.#abortedBy !== undefined) return;
+    if (this.#result !== undefined || this.#abortedBy !== undefined || this.#completion !== undefined) return;
     if (this.#context.clock.monotonicMs() >= this.#safeUntilMs) this.#expire();
   }
 
@@ -418,6 +429,10 @@ export class ShareRecord<K, V> {
   }
 
   #lose(error: TidemarkError): void {
+    if (this.#completion !== undefined) {
+      this.#completion.stop.abort(error);
+      this.#context.pendingResults.delete(this);
+    }
     if (this.#isLost) return;
     this.#isLost = true;
     if (this.#reporter !== undefined) this.attach(this.#reporter.end());

@@ -42,6 +42,7 @@ const properties = {
   sharedAddresses: true,
   isolatesTopics: true,
   maxThrottledAttempts: true,
+  transactionSessionMs: true,
   skipTopicCreation: true,
   channel: true,
   clock: true,

@@ -16,6 +16,8 @@ export interface ProducerSettings {
   readonly bufferMemoryBytes: number;
   /** See `ClientOptions`. */
   readonly freesBuffers?: boolean | undefined;
+  /** See `ProducerOptions`. */
+  readonly transactionSessionMs?: number | undefined;
   readonly maxBlockMs: number;
   readonly unknownTopicTimeoutMs: number;
   readonly maxInFlight: number;

@@ -68,8 +68,18 @@ export class TransactionCoordinatorClient {
    * a prepared transaction.
    */
   async init(current: ProducerId | undefined): Promise<ProducerId> {
-    const { transactionalId, transactionTimeoutMs } = this.#settings;
-    const request = { transactionalId, transactionTimeoutMs, ...current, keepPreparedTxn: true };
+    const {
+      transactionalId,
+      transactionTimeoutMs,
+      transactionSessionMs: sessionTimeoutMs = 0,
+    } = this.#settings;
+    const request = {
+      transactionalId,
+      transactionTimeoutMs,
+      sessionTimeoutMs,
+      ...current,
+      keepPreparedTxn: true,
+    };
     const response = await this.#calls.call(logService.InitProducerId, () => request, this.#callOptions);
     const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
@@ -96,6 +106,19 @@ export class TransactionCoordinatorClient {
       error: errorFromDetail(response.error),
       isRepeated: this.#isRepeated,
     };
+  }
+
+  /** Never rejects. If the session has ended, the next record or the commit fails. */
+  async heartbeat(current: ProducerId, leaving: boolean, retryMs: number): Promise<void> {
+    const { transactionalId, requestTimeoutMs } = this.#settings;
+    const request = { transactionalId, ...current, leaving };
+    const options = {
+      deadlineMs: this.#wiring.clock.monotonicMs() + retryMs,
+      // On a slow link, a heartbeat counts although its response is late.
+      timeoutMs: leaving ? retryMs : requestTimeoutMs,
+      signal: this.#closing.signal,
+    };
+    await Promise.allSettled([this.#calls.call(transactionService.TxnHeartbeat, () => request, options)]);
   }
 
   /** Rejects calls that are in progress. */

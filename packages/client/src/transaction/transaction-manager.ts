@@ -88,6 +88,17 @@ export class TransactionManager implements ProducerIdSource {
     return this.#state.name !== 'open' && this.#state.name !== 'flushing';
   }
 
+  /** The producer ID while its transaction can still be committed. */
+  get committableId(): ProducerId | undefined {
+    const state = this.#state;
+    return !this.hasFailed || (state.name === 'ending' && state.commit) ? this.#id : undefined;
+  }
+
+  /** The producer ID while the outcomes of all its transactions are known. */
+  get idleId(): ProducerId | undefined {
+    return this.#state.name === 'none' ? this.#id : undefined;
+  }
+
   get canAbort(): boolean {
     return this.#state.name === 'open' || this.#state.name === 'failed';
   }

@@ -13,6 +13,7 @@ import { PreparedTransaction, preparedTransactionToken } from './prepared-transa
 import { TransactionCoordinatorClient } from './transaction-coordinator-client.ts';
 import { isAbortedByCoordinator, ProducerFenced, transactionTimedOutError } from './transaction-errors.ts';
 import { TransactionManager, type TransactionRecords } from './transaction-manager.ts';
+import { TransactionSession } from './transaction-session.ts';
 import { Transaction, type CommitTransactionOptions, type TransactionOwner } from './transaction.ts';
 
 type StoredBatch = Pick<ProducerBatch, 'partition' | 'recordCount' | 'topic'>;
@@ -24,6 +25,7 @@ export class Transactions {
   readonly #coordinator: TransactionCoordinatorClient;
   readonly #responses: CheckBackResponder;
   readonly #visible: CommitVisibilityWaiter;
+  readonly #session: TransactionSession | undefined;
   /** The producer ID that `start` has requested, until the first call takes it. */
   #early: Promise<ProducerId> | undefined;
 
@@ -51,6 +53,14 @@ export class Transactions {
         end: (current, commit) => coordinator.end(current, commit),
       },
     });
+    const { transactionSessionMs: timeoutMs } = settings;
+    if (timeoutMs !== undefined)
+      this.#session = new TransactionSession({
+        clock: wiring.clock,
+        timeoutMs,
+        coordinator,
+        manager: this.manager,
+      });
   }
 
   /**
@@ -127,15 +137,17 @@ export class Transactions {
   }
 
   /** Waits for the end of a transaction, or aborts the open one. Never rejects. */
-  finish(): Promise<void> {
+  async finish(): Promise<void> {
     // A new transaction may be waiting for an answer of the application.
     this.#responses.close();
-    return this.manager.finish();
+    await this.manager.finish();
+    await this.#session?.leave();
   }
 
   /** Resolves when the request of `start` has ended. */
   async close(): Promise<void> {
     this.#responses.close();
+    this.#session?.stop();
     this.#coordinator.close();
     await this.#early?.catch(() => undefined);
   }
@@ -167,11 +179,14 @@ export class Transactions {
   ): Promise<T> {
     await this.begin();
     const transaction = new Transaction(owner);
+    this.#session?.keepAlive();
     try {
       return await work(transaction);
     } catch (error) {
       transaction.end();
       throw await this.#abortAfter(error);
+    } finally {
+      this.#session?.stop();
     }
   }
 

@@ -60,6 +60,8 @@ export interface ProduceRequest {
   readonly partitions: readonly ProducePartition[];
   /** Required for transactional batches. The caller must have authorized it. */
   readonly transactionalId?: string | undefined;
+  /** The transaction completes a job of this queue. The caller must have authorized that. */
+  readonly sourceQueue?: string | undefined;
   /** Becomes the owner of scheduled records. */
   readonly principal?: string | undefined;
   /** Counts further bytes against the producer's quota: compressed scheduled records are stored and delivered without compression. */

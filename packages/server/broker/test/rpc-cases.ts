@@ -328,6 +328,12 @@ export const cases: Readonly<Record<string, Case>> = {
     transactionalId('write'),
     TRANSACTIONAL_ID,
   ),
+  'TransactionService/TxnHeartbeat': on(
+    transactionService.TxnHeartbeat,
+    { transactionalId: 'copy' },
+    transactionalId('write'),
+    TRANSACTIONAL_ID,
+  ),
   'TransactionService/PrepareTxn': on(
     transactionService.PrepareTxn,
     { transactionalId: 'copy', producerId: 9_999 },

@@ -63,3 +63,4 @@ export * from './events/logged-change.ts';
 export { applyStateChange, stateChangeOnLoad } from './state/loaded-state.ts';
 export { StateRecovery } from './state/state-recovery.ts';
 export * from './state/state-writes.ts';
+export { WaitGraph, type QueueWait } from './backlog/wait-graph.ts';

@@ -12,6 +12,7 @@ export {
   type ListedTransaction,
   type TransactionEvents,
   type TransactionOutput,
+  type TransactionFilter,
   type TransactionSettings,
   type TransactionShardTypes,
 } from './transaction-shard.ts';

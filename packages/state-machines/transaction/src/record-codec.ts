@@ -60,14 +60,16 @@ const transaction = struct({
   /** `transaction.timeout.ms` of a prepared transaction. Other readers see an ongoing transaction with the maximum timeout (KIP-939). */
   preparedTimeoutMs: tag(10_001, int32),
   commitMetadata: tag(10_002, bytes),
+  sessionTimeoutMs: tag(10_003, int32),
 }).map<Transaction>(
-  ({ stateCode, preparedTimeoutMs, commitMetadata, ...fields }) => {
+  ({ stateCode, preparedTimeoutMs, commitMetadata, sessionTimeoutMs, ...fields }) => {
     const state = transactionStates[stateCode];
     if (state === undefined) throw new MalformedRecord(`has the unknown state ${stateCode}`);
     return {
       state: preparedTimeoutMs === undefined ? state : 'Prepared',
       ...fields,
       ...(commitMetadata && { commitMetadata }),
+      ...(sessionTimeoutMs !== undefined && { sessionTimeoutMs }),
       timeoutMs: preparedTimeoutMs ?? fields.timeoutMs,
       // Version 1 uses epochs like version 0.
       clientVersion: fields.clientVersion >= 2 ? 2 : 0,

@@ -21,6 +21,8 @@ interface MayNeedProducerId {
 
 export interface InitProducerIdRequest extends PendingRequest<'initProducerId'>, MayNeedProducerId {
   readonly timeoutMs: number;
+  /** See `Transaction`. */
+  readonly sessionTimeoutMs?: number | undefined;
   /** The ID and epoch with which a producer continues after an error (KIP-360). Undefined for a new producer, which fences earlier ones. */
   readonly expected: ProducerIdAndEpoch | undefined;
   /** Reject the request with INVALID_TXN_STATE if there is a prepared transaction, instead of aborting it. */
@@ -50,6 +52,11 @@ export interface EndTransactionRequest
   readonly clientVersion: ClientTransactionVersion;
 }
 
+export interface HeartbeatRequest extends PendingRequest<'heartbeat'>, ProducerIdAndEpoch {
+  /** The producer has closed, so its transactional ID is removed. */
+  readonly isLeaving: boolean;
+}
+
 /** Sent by the coordinator itself when the outcome is written to all partitions. Identifies the transaction by its decided state. */
 export interface MarkersWrittenRequest extends PendingRequest<'markersWritten'>, ProducerIdAndEpoch {}
 
@@ -59,6 +66,7 @@ export type TransactionRequest =
   | VerifyPartitionsRequest
   | PrepareTransactionRequest
   | EndTransactionRequest
+  | HeartbeatRequest
   | MarkersWrittenRequest;
 
 type Outcome = { readonly ok: true } | Failure;
@@ -71,6 +79,7 @@ interface TransactionResponses {
   readonly verifyPartitions: Outcome;
   readonly prepareTransaction: { readonly ok: true; readonly preparedTimestampMs: number } | Failure;
   readonly endTransaction: ProducerResponse;
+  readonly heartbeat: Outcome;
   readonly markersWritten: Outcome;
 }
 

@@ -23,12 +23,13 @@ import {
 } from './decision.ts';
 import { addPartitions, verifyPartitions } from './handlers/add-partitions.ts';
 import { endTransaction, onMarkersWritten } from './handlers/end-transaction.ts';
+import { checkHeartbeat } from './handlers/heartbeat.ts';
 import { initProducerId } from './handlers/init-producer-id.ts';
 import { prepareTransaction } from './handlers/prepare-transaction.ts';
 import { prepareCoordinatorAbort } from './outcome.ts';
 import { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecord } from './record-codec.ts';
 import { TransactionCheckBacks } from './transaction-check-backs.ts';
-import type { TransactionReply, TransactionRequest } from './transaction-request.ts';
+import type { HeartbeatRequest, TransactionReply, TransactionRequest } from './transaction-request.ts';
 import { isDecided, isIdle, isOpen, type Transaction, type TransactionalId } from './transaction.ts';
 import { assertTransition } from './transition.ts';
 
@@ -58,6 +59,8 @@ export interface ListedTransaction {
   readonly transaction: Transaction;
 }
 
+export type TransactionFilter = (transactionalId: string, transaction: Transaction) => boolean;
+
 export interface TransactionEvents {
   /** The outcome of a transaction is decided and committed. Its markers must be written, outside this call. */
   readonly onDecided: (decided: ListedTransaction) => void;
@@ -70,6 +73,9 @@ export interface TransactionEvents {
  * the previous one may have been behind, or the cluster may have been down, and then the outcome could not arrive. In ms.
  */
 const MIN_PREPARED_MS = 60 * 60_000;
+
+/** An ID with a session is only needed to repeat a commit whose response was lost. Its producer can get another one. */
+const SESSION_ID_EXPIRATION_MS = 60 * 60_000;
 
 /** The only key in the timeline of a transactional ID. */
 const STATE = '';
@@ -84,6 +90,8 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
   readonly #transactions = new TimelineMap<Transaction>();
   /** Of open transactions. May contain transactions that have ended. */
   readonly #deadlines = new DeadlineQueue();
+  /** When the next heartbeat is overdue. It may contain transactions that have ended, too. */
+  readonly #sessions = new DeadlineQueue();
   readonly #checkBacks = new TransactionCheckBacks();
   /** Uncommitted decisions, in offset order. */
   #decided: { readonly transactionalId: TransactionalId; readonly offset: number }[] = [];
@@ -159,6 +167,7 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
         this.#abortOverdue(transactionalId, current, time),
       );
     }
+    if (request.type === 'heartbeat') return this.#heartbeat(current, request, time);
     const { next, response } = decide(current, request, { time, ...this.#settings });
     if (next !== undefined) {
       assertTransition(current, next);
@@ -176,14 +185,11 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
     );
   }
 
-  /** Aborts the next transaction that has exceeded its timeout or, if it is prepared, its maximum age. */
+  /** Aborts the next transaction that has exceeded its timeout, its session or, if it is prepared, its maximum age. */
   tick(time: ShardTime): TransactionOutput {
     if (this.#serving !== 'active') return NO_OUTPUT;
-    for (
-      let id = this.#deadlines.takeDue(time.nowMs);
-      id !== undefined;
-      id = this.#deadlines.takeDue(time.nowMs)
-    ) {
+    const takeDue = () => this.#deadlines.takeDue(time.nowMs) ?? this.#sessions.takeDue(time.nowMs);
+    for (let id = takeDue(); id !== undefined; id = takeDue()) {
       const transactionalId = id as TransactionalId;
       const current = this.#latest(transactionalId);
       if (current === undefined || !isOpen(current)) continue;
@@ -207,7 +213,7 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
   expire(
     { timestampMs }: ShardTime,
     maxRecords = this.#settings.maxRecordsPerWrite,
-    isDeleted?: (transactionalId: string) => boolean,
+    isDeleted?: TransactionFilter,
   ): TransactionOutput {
     const records: TransactionRecord[] = [];
     if (this.#serving !== 'active') return NO_OUTPUT;
@@ -215,8 +221,12 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
       if (records.length >= maxRecords) break;
       const transactionalId = owner as TransactionalId;
       const current = this.#latest(transactionalId)!;
+      const maxAgeMs = Math.min(
+        this.#settings.expirationMs,
+        current.sessionTimeoutMs === undefined ? Infinity : SESSION_ID_EXPIRATION_MS,
+      );
       const isUnused =
-        isDeleted?.(owner) === true || timestampMs - current.updateTimestampMs >= this.#settings.expirationMs;
+        isDeleted?.(owner, current) === true || timestampMs - current.updateTimestampMs >= maxAgeMs;
       if (isUnused && isIdle(current)) records.push({ transactionalId, value: undefined });
     }
     return { ...this.#output(), records };
@@ -285,7 +295,30 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
       ? Math.max(leftMs(preparedMaxAgeMs), Math.min(preparedMaxAgeMs, minPreparedMs))
       : leftMs(timeoutMs);
     this.#deadlines.set(transactionalId, time.nowMs + waitMs);
+    this.#renewSession(transactionalId, transaction, time);
     if (isPrepared) this.#checkBacks.expect(transactionalId, time.nowMs + leftMs(timeoutMs));
+  }
+
+  #heartbeat(
+    current: Transaction | undefined,
+    request: HeartbeatRequest,
+    time: ShardTime,
+  ): TransactionOutput {
+    const { transactionalId, isLeaving } = request;
+    const error = checkHeartbeat(current, request);
+    if (error !== undefined) return this.#onResponse(request, error);
+    this.#renewSession(transactionalId, current!, time);
+    const output = this.#onResponse(request, { ok: true });
+    return isLeaving ? { ...output, records: [{ transactionalId, value: undefined }] } : output;
+  }
+
+  /** Heartbeats are not stored, so a new coordinator waits for a whole session. */
+  #renewSession(
+    transactionalId: TransactionalId,
+    { state, sessionTimeoutMs = Infinity }: Transaction,
+    { nowMs }: ShardTime,
+  ): void {
+    this.#sessions.set(transactionalId, state === 'Ongoing' ? nowMs + sessionTimeoutMs : Infinity);
   }
 
   /** Returns the aborted transaction. */
@@ -317,13 +350,17 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
   }
 
   #output(): TransactionOutput {
-    return { records: [], replies: [], nextDeadlineMs: this.#deadlines.nextDeadlineMs };
+    return {
+      records: [],
+      replies: [],
+      nextDeadlineMs: Math.min(this.#deadlines.nextDeadlineMs, this.#sessions.nextDeadlineMs),
+    };
   }
 }
 
 function decide(
   current: Transaction | undefined,
-  request: TransactionRequest,
+  request: Exclude<TransactionRequest, HeartbeatRequest>,
   context: RuleContext,
 ): TransactionDecision {
   switch (request.type) {

@@ -44,6 +44,11 @@ export interface Transaction {
   readonly nextProducerId: ProducerId;
   /** `transaction.timeout.ms` of the producer. */
   readonly timeoutMs: number;
+  /**
+   * Set if the ID belongs to one process. No successor would fence that process after a crash, so its open
+   * transaction is aborted after this time without a heartbeat.
+   */
+  readonly sessionTimeoutMs?: number;
   readonly state: TransactionState;
   /** Partitions with records of the transaction. Empty unless it is open or being completed. */
   readonly partitions: TransactionPartitions;

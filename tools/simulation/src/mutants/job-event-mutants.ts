@@ -68,7 +68,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   },
   {
     name: 'job events: a worker that has lost its job commits',
-    file: 'client/dist/connect/transaction-writer.js',
+    file: 'client/dist/connect/buffered-commit.js',
     find: 'consumed.acceptIn(own)',
     replace: 'consumed.acceptIn(own).catch(() => undefined)',
     expected: ['job-effect-wrong'],

@@ -2,6 +2,7 @@
 import { expect } from 'chai';
 import { connect, UnrecoverableError, type Flow } from '@tidemark/client';
 import { ClientFixture, failureOf, type FixtureOptions } from './client-fixture.ts';
+import { sendHeartbeatsInstead } from './slow-transaction.ts';
 
 const MIB = 1024 * 1024;
 
@@ -173,6 +174,7 @@ describe('flows @extended', () => {
         fixture.onCommitted((topic) => {
           if (topic !== 'resize' || healing !== undefined) return;
           fixture.isolate('main');
+          void sendHeartbeatsInstead(fixture);
           healing = fixture.pause(13_000).then(() => fixture.network.heal());
         });
         await tidemark.addFlow(

@@ -5,6 +5,7 @@ import { decodeUtf8 } from '@tidemark/core';
 import { decodeJobEvent, type JobEvent } from '@tidemark/queue';
 import type { ClientProcess } from '../../src/clients/client-process.ts';
 import { ClientFixture, failureOf } from './client-fixture.ts';
+import { sendHeartbeatsInstead } from './slow-transaction.ts';
 
 const LOCK_MS = 2_000;
 const ignore = (): void => undefined;
@@ -327,6 +328,7 @@ describe('the transaction of a job', () => {
       });
       await queue.add('photo', { id: 'a' });
       await fixture.until(() => pinnedMs);
+      void sendHeartbeatsInstead(fixture);
       let startedMs: number | undefined;
       queue.process(({ transaction }) => {
         startedMs = fixture.nowMs;

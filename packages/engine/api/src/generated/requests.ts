@@ -122,5 +122,6 @@ export { listTransactions } from '../requests/transactions/list-transactions.ts'
 export { notifyConsumer } from '../requests/transactions/notify-consumer.ts';
 export { pollPreparedTransactions } from '../requests/transactions/poll-prepared-transactions.ts';
 export { prepareTxn } from '../requests/transactions/prepare-txn.ts';
+export { txnHeartbeat } from '../requests/transactions/txn-heartbeat.ts';
 export { txnOffsetCommit } from '../requests/transactions/txn-offset-commit.ts';
 export { writeTxnMarkers } from '../requests/transactions/write-txn-markers.ts';

@@ -18,7 +18,7 @@ export type Resource = Exclude<keyof NamespaceUsage, 'namespace'>;
 export interface UsageSources extends Pick<CallContext, 'self' | 'image'> {
   readonly replicas: Pick<ReplicaManager, 'partition'>;
   readonly groups: Pick<GroupCoordinator, 'groupIds'>;
-  readonly transactions: Pick<TransactionCoordinator, 'list'>;
+  readonly transactions: Pick<TransactionCoordinator, 'list' | 'remove'>;
   readonly schedules: Pick<ScheduleCoordinator, 'sizes'>;
 }
 

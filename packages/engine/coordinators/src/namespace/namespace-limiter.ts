@@ -62,6 +62,7 @@ export class NamespaceLimiter {
       );
       if (hasLimits) await this.measure();
       else this.#usage.clear();
+      await this.#removeUnusedSessions();
     };
     this.#task ??= new PeriodicTask(clock, INTERVAL_MS, run, (cause) =>
       onError(cause, 'measuring namespaces'),
@@ -119,6 +120,19 @@ export class NamespaceLimiter {
 
   async close(): Promise<void> {
     await this.#task?.close();
+  }
+
+  /** In a namespace that is at its limit, the generated transactional IDs of crashed and idle processes make room. */
+  async #removeUnusedSessions(): Promise<void> {
+    const { clock, image, transactions } = this.#options;
+    const full = new Set<string | undefined>();
+    for (const { name, limits } of image().access.namespaces.values())
+      if (this.used(name, 'transactionalIds') >= (limits.maxTransactionalIds ?? Infinity)) full.add(name);
+    if (full.size === 0) return;
+    await transactions.remove(
+      (id, { sessionTimeoutMs = Infinity, updateTimestampMs }) =>
+        clock.wallMs() - updateTimestampMs >= sessionTimeoutMs && full.has(image().namespaceOf(id)?.name),
+    );
   }
 
   async #measure(): Promise<void> {

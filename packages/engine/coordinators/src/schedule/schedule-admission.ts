@@ -89,7 +89,14 @@ export class ScheduleAdmission {
 
   /** See `ScheduleLimit.check`. */
   check(first: ValidatedBatch, count: number, owner: string | undefined): Failure | undefined {
-    return this.#fits(first, count, owner) ? undefined : this.#rejection(count, this.#tightestUsage(owner));
+    if (this.#fits(first, count, owner)) return undefined;
+    const usage = this.#tightestUsage(owner);
+    // After POLICY_VIOLATION, a worker would wait for space that can never be enough.
+    if (first.isTransactional && count > usage.limit) {
+      const message = `the transaction has at least ${count} scheduled records for one partition, and ${describeLimit(usage)}: divide it, or raise the limit`;
+      return failure('INVALID_REQUEST', message);
+    }
+    return this.#rejection(count, usage);
   }
 
   #fits(first: ValidatedBatch, count: number, owner: string | undefined): boolean {
@@ -121,7 +128,7 @@ export class ScheduleAdmission {
       const produceError = code === 'POLICY_VIOLATION' ? code : 'NOT_ENOUGH_REPLICAS';
       return failure(produceError, `scheduled records cannot be stored: ${message}`);
     }
-    const limit = `schedules.max.records.per.${usage.owner === undefined ? 'partition' : 'user'} is ${usage.limit}`;
+    const limit = describeLimit(usage);
     if (error === undefined && usage.waiting + count > usage.limit) {
       const whose = usage.owner === undefined ? '' : ` of ${usage.owner}`;
       const message = `${usage.waiting} scheduled records${whose} wait for ${name}, the request has ${count} more, and ${limit}: cancel some, wait for their delivery, or raise the limit`;
@@ -151,3 +158,6 @@ export class ScheduleAdmission {
     this.#counted = { waiting: response.waitingCount, forwarded, byOwner };
   }
 }
+
+const describeLimit = (usage: Usage): string =>
+  `schedules.max.records.per.${usage.owner === undefined ? 'partition' : 'user'} is ${usage.limit}`;

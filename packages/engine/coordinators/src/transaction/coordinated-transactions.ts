@@ -12,6 +12,7 @@ import {
   type ProducerIdAndEpoch,
   type Transaction,
   type TransactionalId,
+  type TransactionFilter,
   type TransactionReply,
   type TransactionRequest,
   type TransactionSettings,
@@ -126,7 +127,7 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
   }
 
   /** Removes transactional IDs that are past `transactional.id.expiration.ms`, or that `isDeleted` selects. */
-  async expire(isDeleted?: (transactionalId: string) => boolean): Promise<void> {
+  async expire(isDeleted?: TransactionFilter): Promise<void> {
     await this.writeAll(
       (time, maxRecords) => this.#shard.expire(time, maxRecords, isDeleted),
       this.#parts.settings.maxRecordsPerWrite,

@@ -9,6 +9,7 @@ import type {
   ProducerIdAndEpoch,
   Transaction,
   TransactionalId,
+  TransactionFilter,
   TransactionReply,
   TransactionRequest,
   TransactionSettings,
@@ -103,7 +104,7 @@ export class TransactionCoordinator {
   }
 
   /** Removes the selected transactional IDs, except those with an unfinished transaction. */
-  async remove(isDeleted: (transactionalId: string) => boolean): Promise<void> {
+  async remove(isDeleted: TransactionFilter): Promise<void> {
     for (const served of this.#coordinator.partitions) await served.expire(isDeleted);
   }
 

@@ -25,6 +25,7 @@ import { certainlyFits, findExcess } from './excess-records.ts';
 import { GroupBacklog } from './group-backlog.ts';
 import { findLimitedGroups, mayAffectLimits, type LimitedGroup } from './limited-groups.ts';
 import { countingRules, PartitionBacklog, type PartitionBacklogOptions } from './partition-backlog.ts';
+import { QueueDeadlocks } from './queue-deadlocks.ts';
 
 export interface BacklogLimitsOptions
   extends
@@ -44,6 +45,7 @@ const LOG_DELAY_MS = 5_000;
 export class BacklogLimits implements BacklogAdmission, LeadershipListener {
   readonly #options: BacklogLimitsOptions;
   readonly #calls: BrokerCalls<BacklogReport, BacklogReport>;
+  readonly #deadlocks: QueueDeadlocks;
   readonly #unfollow: () => void;
   readonly #led = new Map<Partition, LeadingReplica>();
   /** All groups with a limit, by ID and by topic. */
@@ -58,6 +60,7 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
 
   constructor(options: BacklogLimitsOptions) {
     this.#options = options;
+    this.#deadlocks = new QueueDeadlocks(options);
     this.#logTimer = new DeadlineTimer(options.clock, () => this.#logProblems());
     this.#calls = brokerCalls(options, {
       kind: requestKinds.backlogReports,
@@ -84,6 +87,7 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
     sent: PartitionBatches,
     canSplit: boolean,
     dropped?: readonly number[],
+    sourceQueue?: string,
   ): BacklogRejection | undefined {
     const groupIds = this.#groupsOfTopics.get(partition.topicId);
     if (groupIds === undefined) return undefined;
@@ -103,6 +107,8 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
         selection: backlog.selection(),
       });
       if (excess === undefined) continue;
+      if (sourceQueue !== undefined && !this.#deadlocks.mayWait({ source: sourceQueue, target: groupId }))
+        continue;
       if (canSplit && excess.firstIndex > 0)
         return { ...group.rejection(partition), fittingRecords: excess.firstIndex };
       group.overflowCount += excess.count;

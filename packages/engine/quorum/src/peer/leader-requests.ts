@@ -50,6 +50,7 @@ export const requestKinds = {
   boundStarts: 52,
   thinnedOffsets: 57,
   backlogReports: 62,
+  queueWaits: 137,
   shareSubscriptions: 63,
   queueGroupRemovals: 64,
   queueGroupChecks: 61,

@@ -2827,8 +2827,10 @@ export interface InitProducerIdRequest {
   'producerId'?: (number);
   'producerEpoch'?: (number);
   'keepPreparedTxn'?: (boolean);
+  'sessionTimeoutMs'?: (number);
   '_producerId'?: "producerId";
   '_producerEpoch'?: "producerEpoch";
+  '_sessionTimeoutMs'?: "sessionTimeoutMs";
 }
 
 export interface InitProducerIdRequestOutput {
@@ -2837,8 +2839,10 @@ export interface InitProducerIdRequestOutput {
   'producerId'?: (number);
   'producerEpoch'?: (number);
   'keepPreparedTxn': (boolean);
+  'sessionTimeoutMs'?: (number);
   '_producerId'?: "producerId";
   '_producerEpoch'?: "producerEpoch";
+  '_sessionTimeoutMs'?: "sessionTimeoutMs";
 }
 
 export interface InitProducerIdResponse {
@@ -4224,6 +4228,8 @@ export interface ProduceRequest {
   'partitions'?: (ProducePartition)[];
   'transactionalId'?: (string);
   'partitionsAdded'?: (boolean);
+  'queue'?: (string);
+  '_queue'?: "queue";
 }
 
 export interface ProduceRequestOutput {
@@ -4232,6 +4238,8 @@ export interface ProduceRequestOutput {
   'partitions': (ProducePartitionOutput)[];
   'transactionalId': (string);
   'partitionsAdded': (boolean);
+  'queue'?: (string);
+  '_queue'?: "queue";
 }
 
 export interface ProduceResponse {
@@ -6053,6 +6061,28 @@ export interface TransferLeadershipResponse {
 export interface TransferLeadershipResponseOutput {
   'error': (ErrorDetailOutput | null);
   'leaderId': (number);
+}
+
+export interface TxnHeartbeatRequest {
+  'transactionalId'?: (string);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+  'leaving'?: (boolean);
+}
+
+export interface TxnHeartbeatRequestOutput {
+  'transactionalId': (string);
+  'producerId': (number);
+  'producerEpoch': (number);
+  'leaving': (boolean);
+}
+
+export interface TxnHeartbeatResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface TxnHeartbeatResponseOutput {
+  'error': (ErrorDetailOutput | null);
 }
 
 export interface TxnOffsetCommitRequest {

@@ -7,7 +7,13 @@ import {
   type Tidemark,
   type TransactionBuffer,
 } from '@tidemark/client';
-import { EncodedJson, JobReleased, type AttemptEnd, type RemoteAttempt } from '@tidemark/client/internal';
+import {
+  CommitRejected,
+  EncodedJson,
+  JobReleased,
+  type AttemptEnd,
+  type RemoteAttempt,
+} from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import {
   errorDetailFromThrown,
@@ -56,7 +62,11 @@ export function applyOutcome(
     });
   }
   const { jobs, records, value } = completed!;
-  if (jobs.length + records.length > 0) addFollowUps(tidemark, writer.transaction, completed!);
+  try {
+    if (jobs.length + records.length > 0) addFollowUps(tidemark, writer.transaction, completed!);
+  } catch (error) {
+    throw new CommitRejected(error);
+  }
   return value.length === 0 ? undefined : new EncodedJson(value);
 }
 
@@ -90,6 +100,8 @@ export function toConfirmation({ thrown, unstored }: AttemptEnd): ConfirmedResul
   const isReported =
     thrown instanceof JobFailed || thrown instanceof RetryAfter || thrown instanceof JobUnrecoverable;
   if (thrown === undefined || isReported) return {};
+  if (thrown instanceof CommitRejected)
+    return { error: errorDetailFromThrown(TidemarkError.wrap(thrown.cause)) };
   const error =
     thrown instanceof UnrecoverableError ? invalidRequest(thrown.message) : TidemarkError.wrap(thrown);
   return { error: errorDetailFromThrown(error) };

@@ -69,8 +69,8 @@ export class ProduceStreamMessage implements FramingMessage {
 }
 
 /**
- * `acks` is 0, 1, or -1 for all. `timeoutMs` is the time that the server may wait for the acks. `traceParent` and `transactionalId` may be
- * empty.
+ * `acks` is 0, 1, or -1 for all. `timeoutMs` is the time that the server may wait for the acks. The last three
+ * arguments may be empty.
  */
 export function encodeProduceStreamRequest(
   correlationId: number,
@@ -80,6 +80,7 @@ export function encodeProduceStreamRequest(
   onCopied: () => void,
   traceParent = '',
   transactionalId = '',
+  queue = '',
 ): ProduceStreamMessage {
   const writer = new MessageWriter();
   writer.int(1, correlationId);
@@ -101,6 +102,7 @@ export function encodeProduceStreamRequest(
     writer.end();
   }
   writer.string(4, transactionalId);
+  writer.string(6, queue);
   writer.end();
   writer.string(3, traceParent);
   return new ProduceStreamMessage(writer.finish(), onCopied);

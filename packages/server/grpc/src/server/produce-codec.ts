@@ -156,7 +156,10 @@ function readRequest(reader: MessageReader): ProduceRequestOutput {
       request.partitions.push(readPartition(reader.nested(), allowance));
     } else if (reader.field === 4) request.transactionalId = reader.string();
     else if (reader.field === 5) request.partitionsAdded = reader.int32() !== 0;
-    else reader.skip();
+    else if (reader.field === 6) {
+      request.queue = reader.string();
+      request._queue = 'queue';
+    } else reader.skip();
   }
   return request;
 }

@@ -28,9 +28,13 @@ export function initProducerId(
   request: InitProducerIdRequest,
   { time, maxTimeoutMs }: RuleContext,
 ): TransactionDecision {
-  const { timeoutMs, expected, keepPrepared } = request;
+  const { timeoutMs, sessionTimeoutMs, expected, keepPrepared } = request;
   if (!(timeoutMs > 0 && timeoutMs <= maxTimeoutMs)) {
     const message = `transaction.timeout.ms is ${timeoutMs}; it must be from 1 to ${maxTimeoutMs} (transaction.max.timeout.ms of the broker)`;
+    return rejectWith('INVALID_TRANSACTION_TIMEOUT', message);
+  }
+  if (sessionTimeoutMs !== undefined && !(sessionTimeoutMs > 0 && sessionTimeoutMs <= timeoutMs)) {
+    const message = `session_timeout_ms is ${sessionTimeoutMs}; it must be from 1 to ${timeoutMs} (transaction_timeout_ms)`;
     return rejectWith('INVALID_TRANSACTION_TIMEOUT', message);
   }
   if (current === undefined) return withNewId(undefined, request, time.timestampMs);
@@ -57,9 +61,10 @@ export function initProducerId(
   if (!isRepeated && isEpochExhausted(current.producerEpoch)) {
     return withNewId(current, request, time.timestampMs);
   }
+  const { sessionTimeoutMs: _formerSession, ...kept } = current;
   return onResponse({
-    ...current,
-    ...idle(timeoutMs, time.timestampMs),
+    ...kept,
+    ...idle(request, time.timestampMs),
     ...(isRepeated
       ? {}
       : {
@@ -82,9 +87,10 @@ function isCurrentOrRepeated(
 
 function withNewId(
   current: Transaction | undefined,
-  { newProducerId, timeoutMs, expected }: InitProducerIdRequest,
+  request: InitProducerIdRequest,
   timestampMs: number,
 ): TransactionDecision {
+  const { newProducerId, expected } = request;
   if (newProducerId === undefined) return { response: NEEDS_PRODUCER_ID };
   return onResponse({
     producerId: newProducerId,
@@ -94,11 +100,14 @@ function withNewId(
     previousProducerId: current?.producerId ?? NO_PRODUCER_ID,
     clientVersion: current?.clientVersion ?? 0,
     ...(current?.commitMetadata && { commitMetadata: current.commitMetadata }),
-    ...idle(timeoutMs, timestampMs),
+    ...idle(request, timestampMs),
   });
 }
 
-function idle(timeoutMs: number, updateTimestampMs: number): Omit<Transaction, KeptKeys> {
+function idle(
+  { timeoutMs, sessionTimeoutMs }: InitProducerIdRequest,
+  updateTimestampMs: number,
+): Omit<Transaction, KeptKeys> {
   const state = 'Empty';
   const nextProducerId = NO_PRODUCER_ID;
   return {
@@ -106,6 +115,7 @@ function idle(timeoutMs: number, updateTimestampMs: number): Omit<Transaction, K
     partitions: NO_PARTITIONS,
     nextProducerId,
     timeoutMs,
+    ...(sessionTimeoutMs !== undefined && { sessionTimeoutMs }),
     startTimestampMs: -1,
     updateTimestampMs,
   };

@@ -67,7 +67,9 @@ async function add(
   if (invalid !== undefined) return failure('INVALID_REQUEST', invalid);
 
   const bytes = recordBytes(request);
-  (await waitForByteQuota(context, call, 'producer_byte_rate', bytes)).use('producer_byte_rate', bytes);
+  const quota = context.quotas.of(call.caller);
+  if (!quota.mayOverdraw()) await waitForByteQuota(context, call, 'producer_byte_rate', bytes);
+  quota.use('producer_byte_rate', bytes);
   const missing = (): string | undefined =>
     metadata.image.topicByName(queue)?.id === request.topicId
       ? [queue, ...childQueues].find((each) => eventLogs.logOf(each) === undefined)

@@ -48,6 +48,7 @@ export const initProducerId = defineRequest({
         type: 'initProducerId',
         transactionalId: transactionalId as TransactionalId,
         timeoutMs: transactionTimeoutMs,
+        sessionTimeoutMs: request.sessionTimeoutMs || undefined,
         expected: producerId < 0 ? undefined : expected,
         keepPrepared: request.keepPreparedTxn,
       }),

@@ -117,6 +117,13 @@ export function toProducePartitionResponse(
   return Object.assign(response, errorFields(failed), currentLeader && { currentLeader });
 }
 
+/** The queue whose job the transaction completes. Only a worker of that queue gets the privileges of such a write. */
+export const sourceQueue = (
+  { queue, transactionalId }: ProduceRequestOutput,
+  permission: ProducePermission,
+): string | undefined =>
+  queue !== undefined && transactionalId !== '' && permission.isWorker(queue) ? queue : undefined;
+
 /** Details of a request's arrival that are not part of the request itself. */
 export interface ProduceArrival {
   readonly bytes: number;
@@ -153,6 +160,7 @@ export function startProduce(
         timeoutMs: request.timeoutMs === 0 ? DEFAULT_TIMEOUT_MS : request.timeoutMs,
         partitions,
         transactionalId: transactionalId === '' ? undefined : transactionalId,
+        sourceQueue: sourceQueue(request, permission),
         principal: permission.principal,
         charge: (bytes) => void arrival.quota.use('producer_byte_rate', bytes),
         chargeTime: (workedMs) => void arrival.quota.use('request_percentage', workedMs),

@@ -14,6 +14,8 @@ export interface ProducePermission {
   readonly headerRule: () => HeaderRule | undefined;
   /** Returns undefined if the request has no transactional ID (''). */
   readonly transactionalId: (id: string) => Failure | undefined;
+  /** Whether the caller may process the jobs of this queue, and the queue exists. */
+  readonly isWorker: (queue: string) => boolean;
 }
 
 export function producePermission(context: BrokerContext, caller: Caller): ProducePermission {
@@ -22,6 +24,8 @@ export function producePermission(context: BrokerContext, caller: Caller): Produ
     principal: caller.principal,
     topic: topicPermission(context, caller, 'write'),
     headerRule: () => replyPermission(context, caller),
+    isWorker: (queue) =>
+      context.metadata.image.queue(queue) !== undefined && authorizer.allows(caller, 'read', 'group', queue),
     transactionalId: (id) => {
       if (id === '') return undefined;
       if (authorizer.allows(caller, 'write', 'transactional-id', id)) return undefined;

@@ -17,6 +17,7 @@ import {
   recordBytes,
   requestMemoryBytes,
   retainRecords,
+  sourceQueue,
   startProduce,
   type ProduceArrival,
 } from './produce-partitions.ts';
@@ -60,6 +61,8 @@ class ProduceStream implements StreamHandler {
   #draining = false;
   /** The client is over a quota. Nothing is read until the quota allows it. */
   #throttled = false;
+  /** The last request has continued the commit of a job, so the next one is read although the stream is throttled. */
+  #overdraws = false;
   /** End of the throttle time that was last sent to the client, in ms on the monotonic clock. */
   #reportedUntilMs = -Infinity;
   #onDrained: (() => void) | undefined;
@@ -179,6 +182,10 @@ class ProduceStream implements StreamHandler {
       done();
     }
     this.#quota.use('request_percentage', clock.monotonicMs() - startedMs);
+    this.#overdraws =
+      sourceQueue(request, this.#permission) !== undefined &&
+      this.#quota.mayOverdraw() &&
+      this.#quota.waitMs('request_percentage') === 0;
     this.#throttle();
   }
 
@@ -239,7 +246,7 @@ class ProduceStream implements StreamHandler {
     if (this.#closed) return;
     const full =
       this.#draining ||
-      this.#throttled ||
+      (this.#throttled && !this.#overdraws) ||
       this.#waiting ||
       this.#inFlight >= MAX_IN_FLIGHT ||
       this.#inFlightBytes >= MAX_IN_FLIGHT_BYTES ||

@@ -1,6 +1,6 @@
 // What an acknowledgement adds to the event log of a queue: a result, a stack, progress, log lines, and the transaction that completes the job.
 
-import { decodeUtf8Strict, failure, type Failure } from '@tidemark/core';
+import { decodeUtf8Strict, failure, jobEventsTopicName, type Failure } from '@tidemark/core';
 import type { ShareAcknowledgementOutput, ShareAcknowledgeRequestOutput } from '@tidemark/messages';
 import type { Acknowledgement, JobTransaction } from '@tidemark/queue';
 import { JOB_LIMITS, utf8Bytes } from '@tidemark/record';
@@ -66,11 +66,11 @@ function jsonProblem(what: string, bytes: Uint8Array, maxBytes: number): string 
   }
 }
 
-/** Errors: INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED. */
+/** Errors: INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, LEADER_NOT_AVAILABLE. */
 export function transactionOf(
   context: BrokerContext,
   caller: Caller,
-  { transaction, partitions }: ShareAcknowledgeRequestOutput,
+  { groupId, transaction, partitions }: ShareAcknowledgeRequestOutput,
 ): JobTransaction | Failure | undefined {
   if (transaction === null) return undefined;
   const [only, ...others] = partitions.flatMap(({ acknowledgements }) => acknowledgements);
@@ -80,6 +80,10 @@ export function transactionOf(
     others.length > 0
   )
     return failure('INVALID_REQUEST', 'a request with a transaction must accept exactly one record');
+  // The request would wait for the event log, and its open transaction would stop the readers of other topics.
+  const eventLog = context.metadata.image.topicByName(jobEventsTopicName(groupId));
+  if (eventLog?.partitions[0]?.leader === -1)
+    return failure('LEADER_NOT_AVAILABLE', `${eventLog.name} has no leader`);
   return checkJobTransaction(context, caller, transaction);
 }
 

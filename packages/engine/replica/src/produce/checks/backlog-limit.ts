@@ -15,16 +15,18 @@ export interface BacklogAdmission {
   /**
    * Call this in the turn of the append. Returns the retriable THROTTLING_QUOTA_EXCEEDED if a record is for a group that has no space. `dropped`: the
    * indexes of the records that will not be appended. Without `canSplit`, space for one record is enough, or a large batch would never pass.
+   * See `ProduceRequest` for `sourceQueue`.
    */
   check(
     partition: Partition,
     sent: PartitionBatches,
     canSplit: boolean,
     dropped?: readonly number[],
+    sourceQueue?: string,
   ): BacklogRejection | undefined;
 }
 
 export function backlogLimitCheck({ backlog }: { readonly backlog: BacklogAdmission }): AppendCheck {
-  return ({ entry, partition, sent, jobs }) =>
-    backlog.check(partition, sent, entry.canSplit === true, jobs?.duplicates);
+  return ({ request, entry, partition, sent, jobs }) =>
+    backlog.check(partition, sent, entry.canSplit === true, jobs?.duplicates, request.sourceQueue);
 }

@@ -20,6 +20,8 @@ import type { PollPreparedTransactionsRequest as _tidemark_internal_v1_PollPrepa
 import type { PollPreparedTransactionsResponse as _tidemark_internal_v1_PollPreparedTransactionsResponse, PollPreparedTransactionsResponseOutput as _tidemark_internal_v1_PollPreparedTransactionsResponseOutput } from '@tidemark/messages';
 import type { PrepareTxnRequest as _tidemark_internal_v1_PrepareTxnRequest, PrepareTxnRequestOutput as _tidemark_internal_v1_PrepareTxnRequestOutput } from '@tidemark/messages';
 import type { PrepareTxnResponse as _tidemark_internal_v1_PrepareTxnResponse, PrepareTxnResponseOutput as _tidemark_internal_v1_PrepareTxnResponseOutput } from '@tidemark/messages';
+import type { TxnHeartbeatRequest as _tidemark_internal_v1_TxnHeartbeatRequest, TxnHeartbeatRequestOutput as _tidemark_internal_v1_TxnHeartbeatRequestOutput } from '@tidemark/messages';
+import type { TxnHeartbeatResponse as _tidemark_internal_v1_TxnHeartbeatResponse, TxnHeartbeatResponseOutput as _tidemark_internal_v1_TxnHeartbeatResponseOutput } from '@tidemark/messages';
 import type { TxnOffsetCommitRequest as _tidemark_internal_v1_TxnOffsetCommitRequest, TxnOffsetCommitRequestOutput as _tidemark_internal_v1_TxnOffsetCommitRequestOutput } from '@tidemark/messages';
 import type { TxnOffsetCommitResponse as _tidemark_internal_v1_TxnOffsetCommitResponse, TxnOffsetCommitResponseOutput as _tidemark_internal_v1_TxnOffsetCommitResponseOutput } from '@tidemark/messages';
 
@@ -42,6 +44,8 @@ export interface TransactionServiceHandlers extends grpc.UntypedServiceImplement
   
   PrepareTxn: grpc.handleUnaryCall<_tidemark_internal_v1_PrepareTxnRequestOutput, _tidemark_internal_v1_PrepareTxnResponse>;
   
+  TxnHeartbeat: grpc.handleUnaryCall<_tidemark_internal_v1_TxnHeartbeatRequestOutput, _tidemark_internal_v1_TxnHeartbeatResponse>;
+  
   TxnOffsetCommit: grpc.handleUnaryCall<_tidemark_internal_v1_TxnOffsetCommitRequestOutput, _tidemark_internal_v1_TxnOffsetCommitResponse>;
   
 }
@@ -56,5 +60,6 @@ export interface TransactionServiceDefinition extends grpc.ServiceDefinition {
   NotifyConsumer: MethodDefinition<_tidemark_internal_v1_NotifyConsumerRequest, _tidemark_internal_v1_NotifyConsumerResponse, _tidemark_internal_v1_NotifyConsumerRequestOutput, _tidemark_internal_v1_NotifyConsumerResponseOutput>
   PollPreparedTransactions: MethodDefinition<_tidemark_internal_v1_PollPreparedTransactionsRequest, _tidemark_internal_v1_PollPreparedTransactionsResponse, _tidemark_internal_v1_PollPreparedTransactionsRequestOutput, _tidemark_internal_v1_PollPreparedTransactionsResponseOutput>
   PrepareTxn: MethodDefinition<_tidemark_internal_v1_PrepareTxnRequest, _tidemark_internal_v1_PrepareTxnResponse, _tidemark_internal_v1_PrepareTxnRequestOutput, _tidemark_internal_v1_PrepareTxnResponseOutput>
+  TxnHeartbeat: MethodDefinition<_tidemark_internal_v1_TxnHeartbeatRequest, _tidemark_internal_v1_TxnHeartbeatResponse, _tidemark_internal_v1_TxnHeartbeatRequestOutput, _tidemark_internal_v1_TxnHeartbeatResponseOutput>
   TxnOffsetCommit: MethodDefinition<_tidemark_internal_v1_TxnOffsetCommitRequest, _tidemark_internal_v1_TxnOffsetCommitResponse, _tidemark_internal_v1_TxnOffsetCommitRequestOutput, _tidemark_internal_v1_TxnOffsetCommitResponseOutput>
 }

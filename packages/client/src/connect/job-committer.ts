@@ -1,0 +1,156 @@
+// Commits the writes of a handler together with the completion of its job. The work is done, so a limit of the cluster
+// makes the commit wait for as long as it takes. Between its attempts, it has no open transaction and no producer.
+//
+// Contract: a commit is repeated even if its outcome is unknown, because the leader completes a job only once.
+import { Backoff, Semaphore, settledWithin, sleep } from '@tidemark/async';
+import type { Clock, Timer } from '@tidemark/core';
+import { errorMessageOf } from '../handler-outcome.ts';
+import type { BlockedTopics } from '../producer/blocked-topics.ts';
+import type { JobCompletion } from '../queue/job-completion.ts';
+import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
+import { newCommit, setUpAll, writtenTopics, type Commit, type StoredChecks } from './buffered-commit.ts';
+import { isTemporary } from './commit-errors.ts';
+import { UnrecoverableError } from './retries.ts';
+import { writeBytes, type BufferedWrite } from './transaction-buffer.ts';
+import { MAX_PRODUCERS, type TransactionProducers } from './transaction-producers.ts';
+import { TransactionTimeouts } from './transaction-timeouts.ts';
+import type { WriteStallDetector } from './write-stall-detector.ts';
+
+/** The writes of a handler can never be committed. Another attempt would repeat the work with the same outcome. */
+export class CommitRejected extends UnrecoverableError {
+  constructor(cause: unknown) {
+    super(`the handler has finished, but its transaction cannot be committed: ${errorMessageOf(cause)}`, {
+      cause,
+    });
+  }
+}
+
+/**
+ * The commits from one queue to the same topics, which probably meet the same limits. They take turns here, so that
+ * thousands of them neither keep the producers from other commits nor flood the brokers.
+ */
+interface Route {
+  readonly firstAttempts: Semaphore;
+  readonly retries: Semaphore;
+  readonly backoff: Backoff;
+  /** The next retry waits this long. */
+  pauseMs: number;
+  commitCount: number;
+}
+
+const BACKOFF = { firstMs: 20, maxMs: 1_000 };
+/** An attempt is aborted when two successive checks find the same topic blocked. */
+const BLOCKED_CHECK_MS = 250;
+/** A completed job waits this long for the declaration of a queue that was deleted and created again. */
+const STORED_CHECK_MS = 5_000;
+
+export class JobCommitter {
+  readonly #clock: Clock;
+  readonly #random: () => number;
+  readonly #producers: TransactionProducers;
+  readonly #stalled: WriteStallDetector;
+  readonly #routes = new Map<string, Route>();
+
+  constructor(options: ClientOptions, producers: TransactionProducers, stalled: WriteStallDetector) {
+    this.#clock = clockOf(options);
+    this.#random = options.random ?? Math.random;
+    this.#producers = producers;
+    this.#stalled = stalled;
+  }
+
+  /** Resolves with false if the worker has lost the job or is closed. Rejects with `CommitRejected`. */
+  async commit(queue: string, writes: readonly BufferedWrite[], job: JobCompletion): Promise<boolean> {
+    const topics = writtenTopics(writes);
+    const bytes = writes.reduce((sum, write) => sum + writeBytes(write), 0);
+    const timeouts = new TransactionTimeouts(Infinity, writes.length, bytes);
+    const commit = newCommit(writes, { queue, acceptIn: (own) => job.acceptIn(own) }, timeouts, job.stop);
+    let checks: StoredChecks;
+    try {
+      await job.reported;
+      checks = await this.#stalled.during(topics, () =>
+        this.#persist(`${queue} ${topics.join()}`, commit, job),
+      );
+    } catch (error) {
+      if (job.stop.signal.aborted) return false;
+      throw new CommitRejected(error);
+    }
+    for (const [write, receipt] of commit.receipts) write.receipt = receipt;
+    for (const [onStored, receipt] of checks) {
+      const checking = onStored((await receipt).topicId);
+      if (checking !== undefined) await settledWithin(this.#clock, [checking], STORED_CHECK_MS);
+    }
+    return true;
+  }
+
+  async #persist(routeName: string, commit: Commit, job: JobCompletion): Promise<StoredChecks> {
+    const { signal } = commit.stop;
+    const route = this.#routes.get(routeName) ?? this.#createRoute();
+    this.#routes.set(routeName, route);
+    route.commitCount += 1;
+    const retry = async (): Promise<StoredChecks | undefined> => {
+      await sleep(this.#clock, route.pauseMs, signal);
+      const checks = await this.#attempt(commit, job);
+      if (checks !== undefined) route.backoff.reset();
+      route.pauseMs = checks === undefined ? route.backoff.next() : 0;
+      return checks;
+    };
+    try {
+      let checks = await route.firstAttempts.run(() => this.#attempt(commit, job), { signal });
+      while (checks === undefined) {
+        await job.confirmLock();
+        checks = await route.retries.run(retry, { signal });
+      }
+      return checks;
+    } finally {
+      if (--route.commitCount === 0) this.#routes.delete(routeName);
+    }
+  }
+
+  #createRoute(): Route {
+    return {
+      firstAttempts: new Semaphore(MAX_PRODUCERS),
+      retries: new Semaphore(1),
+      backoff: new Backoff(BACKOFF, this.#random),
+      pauseMs: 0,
+      commitCount: 0,
+    };
+  }
+
+  /** Resolves with undefined after a temporary error. */
+  async #attempt(commit: Commit, job: JobCompletion): Promise<StoredChecks | undefined> {
+    const stopWatching = this.#abortIfBlocked(commit);
+    try {
+      await setUpAll(commit.writes);
+      job.requireQuota();
+      return await this.#producers.attempt(commit);
+    } catch (error) {
+      if (!isTemporary(error)) throw error;
+      job.blocked(error);
+      return undefined;
+    } finally {
+      stopWatching();
+    }
+  }
+
+  /**
+   * A producer waits for a partition without a leader or with too few replicas. The open transaction would stop the
+   * readers of its other partitions meanwhile. Returns the function that ends the checks.
+   */
+  #abortIfBlocked(commit: Commit): () => void {
+    let earlier: BlockedTopics | undefined;
+    let timer: Timer;
+    const check = (): void => {
+      const { producer, rejections } = commit;
+      const blocked = producer?.blockedTopics();
+      for (const [topic, error] of blocked ?? []) {
+        if (earlier?.has(topic) !== true) continue;
+        rejections.set(topic, error);
+        producer!.failTransaction(error);
+      }
+      earlier = blocked;
+      timer = this.#clock.setTimer(BLOCKED_CHECK_MS, check);
+    };
+    timer = this.#clock.setTimer(BLOCKED_CHECK_MS, check);
+    return () => timer.cancel();
+  }
+}
