@@ -93,6 +93,8 @@ describe('the cost of a job', () => {
       costs.reset();
       for (let at = 0; at < REQUESTS; at++) await costs.queue.request(at);
       expect(costs.writes / REQUESTS / 3).to.be.within(2.9, 3.2);
+      // The response to a result travels with the next job.
+      expect(costs.received / REQUESTS).to.be.below(2.5);
     }));
 
   it('is no write, and one fetch in 30 s, while a worker is idle @extended', () =>

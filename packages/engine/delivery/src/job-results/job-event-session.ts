@@ -39,7 +39,7 @@ export interface JobEventResult {
   readonly minutes?: readonly MinuteOfJobs[] | undefined;
 }
 
-interface Pending extends JobEventQuery {
+interface Pending extends Omit<JobEventQuery, 'fromOffset' | 'lastEpoch'> {
   from: number;
   hasGap: boolean;
   /** The query waits until the transactions before this offset have ended. */
@@ -93,19 +93,24 @@ export class JobEventSession {
   /** Replaces a query with the same correlation ID. */
   add(query: JobEventQuery): void {
     const { highWatermark, lastStableOffset } = this.#index.source.partition;
-    this.cancel(query.correlationId);
+    const { correlationId, id, types, maxCount, mode } = query;
+    this.cancel(correlationId);
     const isPosition = query.fromOffset === undefined;
     const divergedAt = this.#divergenceOf(query);
     const pending: Pending = {
-      ...query,
+      correlationId,
+      id,
+      types,
+      maxCount,
+      mode,
       from: divergedAt ?? query.fromOffset ?? lastStableOffset,
       hasGap: divergedAt !== undefined,
-      stableFrom: query.mode === 'wait' || isPosition ? 0 : highWatermark,
+      stableFrom: mode === 'wait' || isPosition ? 0 : highWatermark,
       foreign: undefined,
       stopListening: undefined,
       woken: undefined,
     };
-    this.#pending.set(query.correlationId, pending);
+    this.#pending.set(correlationId, pending);
     this.#wake(pending);
   }
 

@@ -374,6 +374,11 @@ export class SharePartitions implements LeadershipListener {
     return this.#options.settings(groupId).deliveryLimit;
   }
 
+  /** Whether any member of the group has locked a record on this broker. */
+  hasLocks(groupId: string): boolean {
+    return this.#leadersOf(groupId).some(({ status }) => status?.locked !== 0);
+  }
+
   /** The member has gone. Others get its records at once. */
   memberGone(groupId: string, member: string, departure: MemberLeaveReason): void {
     for (const leader of this.#leadersOf(groupId)) leader.memberGone(member, departure);

@@ -4,6 +4,7 @@
 import type { Timer } from '@tidemark/core';
 import {
   MalformedRequest,
+  type ShareAcknowledgeRequestOutput,
   type ShareCallOutput,
   type ShareCallResultData,
   type ShareStreamResponseData,
@@ -23,6 +24,8 @@ const MAX_CALLS_PER_MESSAGE = 16;
  */
 const MAX_IN_FLIGHT = 24;
 const MAX_UNSENT_NOTICES = 64;
+/** This is enough for the two commits that add and lock the next job of a caller. */
+const RESULT_LINGER_MS = 20;
 
 type Stream = MessageStream<ShareStreamRequestOutput, ShareStreamResponseData>;
 
@@ -37,9 +40,9 @@ class ShareStream implements StreamHandler {
   readonly #stream: Stream;
   readonly #onDenied: OnDenied | undefined;
   readonly #calls = new Set<StreamedCall>();
-  /** Results that wait for the end of the turn. */
+  /** These results wait for others, with which they can share a message. */
   #finished: { readonly call: StreamedCall; readonly result: ShareCallResultData }[] = [];
-  #turnEnd: Timer | undefined;
+  #sendTimer: Timer | undefined;
   /** The member of the latest call that was accepted. */
   #listening: { readonly groupId: string; readonly memberId: string; readonly stop: () => void } | undefined;
   #hasEnded = false;
@@ -58,7 +61,7 @@ class ShareStream implements StreamHandler {
 
   close(): void {
     this.#listening?.stop();
-    this.#turnEnd?.cancel();
+    this.#sendTimer?.cancel();
     for (const call of this.#calls) call.end();
   }
 
@@ -99,10 +102,19 @@ class ShareStream implements StreamHandler {
     if (this.#stream.isClosed) return;
     if ((result.fetch ?? result.acknowledge).error === undefined) this.#listen(fetch ?? acknowledge!);
     this.#finished.push({ call, result });
-    // The write that has stored an acknowledgement often completes a fetch, too.
-    if (fetch === null && this.#finished.length < this.#calls.size)
-      this.#turnEnd ??= context.clock.setTimer(0, () => this.#send());
-    else this.#send();
+    if (fetch !== null || this.#finished.length === this.#calls.size) this.#send();
+    else this.#sendWithFetch(acknowledge!);
+  }
+
+  /**
+   * The write that has stored an acknowledgement often completes a fetch, too, so the result waits for the end of
+   * the turn. A worker without jobs has nothing else to acknowledge, so its result can even wait for the next job.
+   */
+  #sendWithFetch({ groupId, mayLinger }: ShareAcknowledgeRequestOutput): void {
+    const { clock, sharePartitions } = this.#context;
+    const lingers = mayLinger && this.#finished.length === 1 && !sharePartitions.hasLocks(groupId);
+    this.#sendTimer?.cancel();
+    this.#sendTimer = clock.setTimer(lingers ? RESULT_LINGER_MS : 0, () => this.#send());
   }
 
   #listen({ groupId, memberId }: { readonly groupId: string; readonly memberId: string }): void {
@@ -121,8 +133,8 @@ class ShareStream implements StreamHandler {
   #send(): void {
     const finished = this.#finished;
     this.#finished = [];
-    this.#turnEnd?.cancel();
-    this.#turnEnd = undefined;
+    this.#sendTimer?.cancel();
+    this.#sendTimer = undefined;
     if (this.#stream.isClosed) return;
     this.#stream.send({ results: finished.map(({ result }) => result) }, () => {
       for (const { call } of finished) {
