@@ -1,6 +1,7 @@
 // Backups while a partition is offline or a transaction stays open, and what a restore makes of them.
 import { expect } from 'chai';
-import { Consumer, Producer, stringDeserializer } from '@tidemark/client';
+import { Consumer, Producer, ShareConsumer, stringDeserializer } from '@tidemark/client';
+import { failure, type PartitionIndex } from '@tidemark/core';
 import { BackedUpCluster, TIERED } from './lost-cluster.ts';
 
 const producerFor = ({ fixture }: BackedUpCluster, id: string) =>
@@ -119,6 +120,44 @@ describe('an offline partition @extended', () => {
     });
   });
 
+  it('lets a share group that is newer than its records continue', async () => {
+    const receive = async ({ fixture }: BackedUpCluster, wanted: string) => {
+      const consumer = new ShareConsumer({
+        ...fixture.main.options,
+        groupId: 'workers',
+        topics: ['orders'],
+        valueDeserializer: stringDeserializer,
+      });
+      const values: unknown[] = [];
+      void consumer.run(({ record }) => void values.push(record.value));
+      await fixture.until(() => values.includes(wanted));
+      await consumer.close();
+    };
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      await cluster.createTopics(['orders'], {});
+      await cluster.fixture.configureGroup('workers', { 'share.auto.offset.reset': 'earliest' });
+      await backUp(cluster);
+      await book(cluster, 'a', 'orders');
+      await receive(cluster, 'a');
+      await takeOffline(cluster, 'orders');
+      await backUp(cluster);
+    });
+    await lost.restored(async (cluster) => {
+      await book(cluster, 'b', 'orders');
+      await receive(cluster, 'b');
+    });
+  });
+
+  it('is assumed for a partition whose copy keeps failing', () =>
+    BackedUpCluster.run(async (cluster) => {
+      await cluster.createTopics(['orders', 'ledger'], {});
+      await book(cluster, 'a', 'orders');
+      for (const { node } of cluster.fixture.hosts)
+        node!.replicas!.partition('orders', 0 as PartitionIndex)!.localLog.read = () =>
+          failure('CORRUPT_MESSAGE');
+      for (let round = 0; round < 2; round++) expect(await backUp(cluster)).to.deep.equal(['orders']);
+    }));
+
   it('is reported if no backup has it, and is backed up soon after it returns', () =>
     BackedUpCluster.run(async (cluster) => {
       const { admin, fixture } = cluster;
@@ -192,12 +231,54 @@ describe('an offline partition @extended', () => {
   }
 });
 
+describe('a long transaction in a tiered topic @extended', () => {
+  it('is rolled back, and keeps no later record out of the backup', async () => {
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      await cluster.createTopics(['debits', 'credits']);
+      await new Promise((sent) => {
+        void producerFor(cluster, 'slow').transaction(async (transaction) => {
+          sent(await transaction.send({ topic: 'debits', value: 'x' }));
+          await cluster.fixture.pause(50_000);
+        });
+      });
+      await book(cluster, 'a', 'debits', 'credits');
+      await backUp(cluster);
+    });
+    await lost.restored((cluster) => expectValues(cluster, { debits: 'a', credits: 'a' }));
+  });
+});
+
 describe('a prepared transaction @extended', () => {
   for (const [where, configs, isUploaded] of [
     ['a copied topic', {}, false],
     ['a tiered topic', TIERED, false],
     ['a tiered topic that has uploaded its end', TIERED, true],
   ] as const) {
+    it(`in ${where} keeps its token and its scheduled records`, async () => {
+      let token = '';
+      const lost = await BackedUpCluster.run(async (cluster) => {
+        await cluster.createTopics(['orders'], configs);
+        const prepared = await producerFor(cluster, 'shop').prepareTransaction(async (transaction) => {
+          void transaction.send({ topic: 'orders', value: 'b', headers: { 'tidemark.delay.ms': '3000' } });
+          await transaction.send({ topic: 'orders', value: 'a' });
+        });
+        ({ token } = prepared);
+        await backUp(cluster);
+        if (isUploaded) await prepared.commit();
+        await cluster.upload();
+      });
+      await lost.restored(async (cluster) => {
+        const producer = new Producer({
+          ...cluster.fixture.main.options,
+          config: { 'transactional.id': 'shop' },
+          onPreparedTransaction: (found) => (found.token === token ? 'commit' : 'abort'),
+        });
+        await producer.transaction((transaction) => transaction.send({ topic: 'orders', value: 'c' }));
+        await cluster.fixture.pause(5_000);
+        await expectValues(cluster, { orders: 'acb' });
+      });
+    });
+
     it(`in ${where} delays no backup, and is still prepared after a restore`, async () => {
       const lost = await BackedUpCluster.run(async (cluster) => {
         await cluster.createTopics(['orders', 'invoices'], configs);

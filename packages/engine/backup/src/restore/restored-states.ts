@@ -64,8 +64,7 @@ export class RestoredStates {
       if (current?.topicId !== chunk.topicId || current.partition !== chunk.partition)
         current = new PartitionBatches(chunk, this.#nowMs);
       if (name === OFFSETS_TOPIC) yield* current.add(this.#groupRecords(chunk));
-      else if (name === TRANSACTIONS_TOPIC)
-        yield* current.add(await preparedRecords(chunk, newProducerId, this.#nowMs));
+      else if (name === TRANSACTIONS_TOPIC) yield* current.add(await preparedRecords(chunk, newProducerId));
       else yield* current.add(name === SCHEDULES_TOPIC ? this.#scheduleRecords(chunk) : chunk.records);
     }
   }
@@ -103,19 +102,18 @@ export class RestoredStates {
 }
 
 /**
- * The producer of a prepared transaction continues with a new ID. The lost cluster may have used the next epochs of the old one, and an
- * application would find their outcomes in its database, under the tokens of new transactions. The time for the outcome begins again at `nowMs`.
+ * The producer of a prepared transaction continues with a new ID. The lost cluster may have issued later epochs
+ * of the old one, and a client that still has one must stay fenced. All fields of the token stay as they are.
  */
 async function preparedRecords(
   { records }: StateChunk,
   newProducerId: NewProducerId,
-  nowMs: number,
 ): Promise<readonly StateRecord[]> {
   const restored: StateRecord[] = [];
   for (const each of records) {
     const { transactionalId, value } = orThrow(decodeTransactionRecord(each.key, each.value)).record;
-    const changes = { nextProducerId: orThrow(await newProducerId()), updateTimestampMs: nowMs };
-    restored.push(encodeTransactionRecord({ transactionalId, value: value && { ...value, ...changes } }));
+    const nextProducerId = orThrow(await newProducerId());
+    restored.push(encodeTransactionRecord({ transactionalId, value: value && { ...value, nextProducerId } }));
   }
   return restored;
 }
