@@ -120,33 +120,45 @@ describe('an offline partition @extended', () => {
     });
   });
 
-  it('lets a share group that is newer than its records continue', async () => {
-    const receive = async ({ fixture }: BackedUpCluster, wanted: string) => {
-      const consumer = new ShareConsumer({
-        ...fixture.main.options,
-        groupId: 'workers',
-        topics: ['orders'],
-        valueDeserializer: stringDeserializer,
+  for (const offline of ['orders', '__consumer_offsets', '__share_group_state'])
+    it(`of ${offline} lets a share group continue that is newer than the previous backup`, async () => {
+      const receive = async ({ fixture }: BackedUpCluster, wanted: string) => {
+        const consumer = new ShareConsumer({
+          ...fixture.main.options,
+          groupId: 'workers',
+          topics: ['orders'],
+          valueDeserializer: stringDeserializer,
+        });
+        const values: unknown[] = [];
+        void consumer.run(({ record }) => void values.push(record.value));
+        await fixture.until(() => values.includes(wanted));
+        await consumer.close();
+      };
+      const lost = await BackedUpCluster.run(async (cluster) => {
+        await cluster.createTopics(['orders'], {});
+        await cluster.fixture.configureGroup('workers', { 'share.auto.offset.reset': 'earliest' });
+        await backUp(cluster);
+        await book(cluster, 'a', 'orders');
+        await receive(cluster, 'a');
+        await takeOffline(cluster, offline);
+        await backUp(cluster);
       });
-      const values: unknown[] = [];
-      void consumer.run(({ record }) => void values.push(record.value));
-      await fixture.until(() => values.includes(wanted));
-      await consumer.close();
-    };
-    const lost = await BackedUpCluster.run(async (cluster) => {
-      await cluster.createTopics(['orders'], {});
-      await cluster.fixture.configureGroup('workers', { 'share.auto.offset.reset': 'earliest' });
-      await backUp(cluster);
-      await book(cluster, 'a', 'orders');
-      await receive(cluster, 'a');
-      await takeOffline(cluster, 'orders');
-      await backUp(cluster);
+      await lost.restored(async (cluster) => {
+        await book(cluster, 'b', 'orders');
+        await receive(cluster, 'b');
+      });
     });
-    await lost.restored(async (cluster) => {
-      await book(cluster, 'b', 'orders');
-      await receive(cluster, 'b');
-    });
-  });
+
+  it('is assumed if its leader cannot be reached', () =>
+    BackedUpCluster.run(async (cluster) => {
+      const { admin, fixture } = cluster;
+      const [first, ...others] = fixture.hosts;
+      for (const { id } of fixture.hosts)
+        await admin.topics.create({ name: `on-${id}`, assignments: [[id]] });
+      const far = others.find(({ node }) => !node!.serving!.node.metadata.isActive)!;
+      fixture.cutLink(first!, far);
+      expect(await backUp(cluster)).to.deep.equal([`on-${far.id}`]);
+    }));
 
   it('is assumed for a partition whose copy keeps failing', () =>
     BackedUpCluster.run(async (cluster) => {

@@ -39,6 +39,8 @@ export interface BackupPlan {
   readonly isPartial: boolean;
   /** The source of the parts that are held back. Without one, they are empty. */
   readonly previous?: StoredBackup | undefined;
+  /** The keys of its share states. */
+  readonly previousShareKeys?: ReadonlySet<string>;
 }
 
 /** `isShared`: a copy of the cluster owns the earlier backups now. Rejects with ObjectStoreError or TidemarkError. */
@@ -72,7 +74,7 @@ export async function planBackup(
 
   const previousCuts = previous?.manifest.partitions ?? [];
   const cuts = new Map(previousCuts.map((each) => [partitionPart(each), each]));
-  const { prepared, shareStates } = await previousStates(store, image, missing && previous);
+  const { prepared, shareStates } = await previousStates(store, image, previous);
   const heldProducers = previous?.manifest.heldProducers ?? [];
   const producers =
     missing === undefined
@@ -94,6 +96,7 @@ export async function planBackup(
     heldProducers: producers.filter(({ producerId }) => held.has(producerPart(producerId))),
     isPartial: missing !== undefined,
     previous,
+    previousShareKeys: new Set(shareStates.map(shareStateKey)),
   };
 }
 

@@ -145,7 +145,7 @@ export class ClusterCuts implements LeadershipListener {
   async take(skipped: ReadonlySet<string>): Promise<ClusterCut> {
     const { clock, metadata, prng } = this.#context;
     const appointed = allLeaders(metadata.image);
-    const leaders = [...appointed].filter((each): each is BrokerId => each !== -1);
+    let leaders = [...appointed].filter((each): each is BrokerId => each !== -1);
     const isPatient = this.#incompleteAttempts < PATIENT_ATTEMPTS && skipped.size === 0;
     const mayLackPartitions = appointed.has(-1) || !isPatient;
     const previousMs = metadata.image.backups().at(-1)?.startedMs ?? 0;
@@ -157,7 +157,12 @@ export class ClusterCuts implements LeadershipListener {
       );
     // A broker or quorum that does not respond must not stop the others.
     orThrow(await metadata.readBarrier(MAX_FREEZE_MS));
-    (await callAll(this.#freezes, '')).forEach(orThrow);
+    const probes = await callAll(this.#freezes, '');
+    if (isPatient && probes.some(isFailure)) {
+      this.#incompleteAttempts++;
+      probes.forEach(orThrow);
+    }
+    leaders = leaders.filter((_, at) => !isFailure(probes[at]));
 
     const id = randomName(prng);
     const frozen =

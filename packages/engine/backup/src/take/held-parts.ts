@@ -5,6 +5,7 @@ import type { MetadataImage } from '@tidemark/controller';
 import { scheduleKey } from '@tidemark/coordinators';
 import {
   coordinatorPartitionFor,
+  OFFSETS_TOPIC,
   SCHEDULES_TOPIC,
   SHARE_STATE_TOPIC,
   type TopicId,
@@ -72,6 +73,7 @@ function* queues({ image }: DependencyFacts): Iterable<Dependency> {
     yield* together(groupPart(groupId), topicParts(image, topicId));
     yield [ALL_QUEUES, groupPart(groupId)];
     if (name !== groupId) continue;
+    yield* storedIn(image, OFFSETS_TOPIC, groupId, groupPart(groupId));
     // The state with the empty group ID has the cancelled jobs.
     for (const { partition } of partitions)
       for (const key of [groupId, ''].map((each) => shareStateKey({ groupId: each, topicId, partition })))
@@ -93,6 +95,7 @@ function* shareStates({ image, previousShareStates }: DependencyFacts): Iterable
   for (const id of previousShareStates) {
     if (image.deadLetterOwner(id.groupId) === undefined) continue;
     yield* together(groupPart(id.groupId), [partitionPart(id)]);
+    yield* storedIn(image, OFFSETS_TOPIC, id.groupId, groupPart(id.groupId));
     yield* storedIn(image, SHARE_STATE_TOPIC, shareStateKey(id), groupPart(id.groupId));
   }
 }
@@ -123,10 +126,19 @@ function* together(one: string, others: readonly string[]): Iterable<Dependency>
 
 /** `part` depends on the partition of the internal topic that stores `key`. */
 function* storedIn(image: MetadataImage, topic: string, key: string, part: string): Iterable<Dependency> {
+  for (const cause of coordinatorParts(image, topic, key)) yield [cause, part];
+}
+
+/** The partition of an internal topic that stores `key`. Empty if the topic does not exist. */
+export function coordinatorParts(image: MetadataImage, topic: string, key: string): readonly string[] {
   const internal = image.topicByName(topic);
-  if (internal === undefined) return;
-  const partition = coordinatorPartitionFor(key, internal.partitions.length);
-  yield [partitionPart({ topicId: internal.id, partition }), part];
+  if (internal === undefined) return [];
+  return [
+    partitionPart({
+      topicId: internal.id,
+      partition: coordinatorPartitionFor(key, internal.partitions.length),
+    }),
+  ];
 }
 
 function topicParts(image: MetadataImage, topicId: TopicId | undefined): readonly string[] {

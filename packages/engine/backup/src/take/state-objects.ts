@@ -2,9 +2,16 @@
 // held back, the state comes from the previous backup. So no offset points beyond the records that the backup has.
 
 import type { MetadataImage } from '@tidemark/controller';
-import { OFFSETS_TOPIC, SCHEDULES_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '@tidemark/core';
+import {
+  OFFSETS_TOPIC,
+  SCHEDULES_TOPIC,
+  SHARE_STATE_TOPIC,
+  TRANSACTIONS_TOPIC,
+  type PartitionIndex,
+  type TopicId,
+} from '@tidemark/core';
 import { decodeGroupRecord, encodeGroupRecord, SettledOffsets } from '@tidemark/group';
-import { decodeShareStateRecord } from '@tidemark/queue';
+import { decodeShareStateRecord, shareStateKey } from '@tidemark/queue';
 import { decodeScheduleRecord } from '@tidemark/schedule';
 import { encodeObject, orThrow, padded } from '@tidemark/tiering';
 import { decodeTransactionRecord } from '@tidemark/transaction';
@@ -22,7 +29,7 @@ import {
 import { stateChunks } from '../restore/stored-backups.ts';
 import type { BackupPlan } from './backup-plan.ts';
 import type { ClusterCut } from './cluster-cut.ts';
-import { producerPart } from './held-parts.ts';
+import { coordinatorParts, producerPart } from './held-parts.ts';
 import { LatestRecords, memoryOf } from './latest-records.ts';
 import type { StateReader } from './state-reader.ts';
 
@@ -60,8 +67,9 @@ export async function storeStates(
 async function* mergedChunks(
   context: BackupContext,
   reader: StateReader,
-  { cut, held, previous }: BackupPlan,
+  plan: BackupPlan,
 ): AsyncGenerator<StateChunk> {
+  const { cut, held, previous } = plan;
   const { image } = cut;
   const cuts = new Map(cut.partitions.map((each) => [partitionPart(each), each]));
   const older = previous && stateChunks(context.scanner.store, previous);
@@ -71,12 +79,14 @@ async function* mergedChunks(
   )) {
     const isHeld = (record: StateRecord): boolean =>
       held.size > 0 && describedParts(image, name, record).some((part) => held.has(part));
+    const adapt = (record: StateRecord): StateRecord =>
+      held.size > 0 && name === OFFSETS_TOPIC ? withoutLostShares(plan, record) : record;
     for (const { partition } of partitions) {
       const part = partitionPart({ topicId, partition });
       const current = cuts.get(part);
       if (current !== undefined)
         for await (const records of currentRecords(context, reader, cut, current))
-          yield { topicId, partition, records: records.filter((each) => !isHeld(each)) };
+          yield { topicId, partition, records: records.filter((each) => !isHeld(each)).map(adapt) };
       for (; next?.done === false; next = await older!.next()) {
         const chunk = next.value;
         if (image.topicById(chunk.topicId) === undefined) continue;
@@ -109,13 +119,35 @@ async function* currentRecords(
   yield [...latest.take().filter(isKept), ...offsets.finish().map(encodeGroupRecord)];
 }
 
+/** A share state that is held back can be newer than the previous backup. Its group must then create it again, at the start of the partition. */
+function withoutLostShares({ cut, held, previousShareKeys }: BackupPlan, stored: StateRecord): StateRecord {
+  const { record } = orThrow(decodeGroupRecord(stored.key, stored.value));
+  if (record.type !== 'sharedPartitions' || record.value === undefined) return stored;
+  const { groupId, value } = record;
+  const isLost = (topicId: TopicId, partition: number): boolean => {
+    const id = { groupId, topicId, partition: partition as PartitionIndex };
+    const parts = [partitionPart(id), ...coordinatorParts(cut.image, SHARE_STATE_TOPIC, shareStateKey(id))];
+    return parts.some((part) => held.has(part)) && previousShareKeys?.has(shareStateKey(id)) !== true;
+  };
+  const select = (areLost: boolean) =>
+    value.initialized.flatMap((topic) => {
+      const partitions = topic.partitions.filter((each) => isLost(topic.topicId, each) === areLost);
+      return partitions.length === 0 ? [] : { ...topic, partitions };
+    });
+  const initializing = [...value.initializing, ...select(true).map((topic) => ({ ...topic, heardAtMs: 0 }))];
+  return encodeGroupRecord({ ...record, value: { ...value, initializing, initialized: select(false) } });
+}
+
 /** The parts of the cluster that a record of an internal topic is about. */
 function describedParts(image: MetadataImage, topic: string, { key, value }: StateRecord): readonly string[] {
   if (topic === SHARE_STATE_TOPIC) {
     const { record } = orThrow(decodeShareStateRecord(key, value));
-    return 'id' in record
-      ? [groupPart(record.id.groupId), partitionPart(record.id)]
-      : [groupPart(record.groupId)];
+    if (!('id' in record)) return [groupPart(record.groupId)];
+    const { groupId } = record.id;
+    // A group must know of each state that it has. The states of job IDs belong to no group.
+    const group =
+      groupId === '' ? [] : [groupPart(groupId), ...coordinatorParts(image, OFFSETS_TOPIC, groupId)];
+    return [...group, partitionPart(record.id)];
   }
   if (topic === SCHEDULES_TOPIC) {
     const { record } = orThrow(decodeScheduleRecord(key, value));
