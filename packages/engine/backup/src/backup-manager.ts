@@ -64,7 +64,7 @@ export class BackupManager {
     const { clock, replicas, onError, onFatal } = context;
     const states = new StateReader(context);
     const retention = new BackupRetention(context);
-    const transfers = new Transfers();
+    const transfers = new Transfers(context.settings.objectBytes);
     const copies = new LogCopies(context, transfers);
     const cuts = new ClusterCuts(context, (partition, previousMs) => {
       states.hold(partition);

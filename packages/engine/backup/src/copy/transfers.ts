@@ -4,13 +4,18 @@
 import { ByteBudget, Semaphore } from '@tidemark/async';
 
 export const MAX_CHUNK_BYTES = 8 * 1024 * 1024;
-const MAX_MEMORY_BYTES = 4 * MAX_CHUNK_BYTES;
+/** Even with tiny objects, all slots can be used. */
+const MIN_MEMORY_BYTES = 1024 * 1024;
 const MAX_TRANSFERS = 16;
 
 export class Transfers {
   readonly #slots = new Semaphore(MAX_TRANSFERS);
   /** Each slot can wait here, so the budget never refuses. */
-  readonly #memory = new ByteBudget(MAX_MEMORY_BYTES, MAX_TRANSFERS);
+  readonly #memory: ByteBudget;
+
+  constructor(memoryBytes: number) {
+    this.#memory = new ByteBudget(Math.max(memoryBytes, MIN_MEMORY_BYTES), MAX_TRANSFERS);
+  }
 
   run<T>(memoryBytes: number, transfer: () => Promise<T>): Promise<T> {
     return this.#slots.run(async () => {

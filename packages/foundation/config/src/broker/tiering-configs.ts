@@ -42,7 +42,7 @@ export const tieringSpecs = {
     min: 1_024,
     max: 256 * MIB,
     unit: 'bytes',
-    doc: 'The size of a full object in the store. Uploads take twice this memory.',
+    doc: 'The size of a full object in the store. The uploads of tiered topics take twice this memory. Backups and restores of the other topics take it once more, and use objects of at most 8 MiB.',
   }),
   'remote.log.cache.bytes': long(128 * MIB, {
     own: true,

@@ -56,7 +56,7 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
       ? {}
       : {
           'remote.log.cache.bytes': config.get('remote.log.cache.bytes'),
-          '2 x remote.log.object.bytes': 2 * config.get('remote.log.object.bytes'),
+          '3 x remote.log.object.bytes': 3 * config.get('remote.log.object.bytes'),
         }),
     'requests to group coordinators': defaultCoordinatorLimits.maxWaitingBytes,
     'requests between nodes': maxCallBytes + maxServedBytes,
