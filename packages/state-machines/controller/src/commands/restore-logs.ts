@@ -1,10 +1,11 @@
 // Commands for partitions whose leaders download the copy of their log from a backup.
 
 import { flag, listOf, optional, struct, text } from '@tidemark/codec';
-import { failure, type LeaderEpoch } from '@tidemark/core';
+import { failure } from '@tidemark/core';
 import { restoredCopyCodec } from '../backups/backup-tables.ts';
 import { int64, partitionId, signedVarint, textMap } from '../field-codecs.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
+import { unusedLeaderEpoch } from '../unused-numbers.ts';
 import { commandResult, defineCommand } from './command.ts';
 import { createTopics } from './create-topics.ts';
 
@@ -31,7 +32,10 @@ export const restoreCopiedTopic = defineCommand({
       if (record.type !== 'partition') return [record];
       const { topicId, partition } = record;
       const copy = copies[partition];
-      const leaderEpoch = Math.max(record.leaderEpoch, (copy?.leaderEpoch ?? -1) + 1) as LeaderEpoch;
+      const leaderEpoch = unusedLeaderEpoch(
+        Math.max(record.leaderEpoch, copy?.leaderEpoch ?? 0),
+        context.wallMs,
+      );
       return [
         { ...record, leaderEpoch },
         {
