@@ -23,6 +23,8 @@ interface RestoreOutcome {
 }
 
 interface Invocation {
+  /** Only tiered topics keep reading the objects of the source. Default: true. */
+  readonly hasTieredTopics?: boolean;
   /** Whether the command named topics. */
   readonly isSelection: boolean;
   readonly detach: boolean;
@@ -30,7 +32,7 @@ interface Invocation {
 }
 
 const NOT_RESTORED = [
-  'records that were not uploaded, and topics without tiered storage',
+  'records after the last upload or backup, and topics that backups exclude',
   'offsets, settings and bindings of groups',
   'schedules, delayed jobs, and the states and IDs of jobs',
   'users, ACLs, quotas and namespaces',
@@ -121,8 +123,9 @@ function awaitedNotes({ awaitedTopics }: RestoreRow, rows: readonly RestoreRow[]
 
 function nextSteps(
   { sourceCluster, cluster, topics }: RestoreOutcome,
-  { isSelection, takeOver }: Invocation,
+  { isSelection, takeOver, hasTieredTopics = true }: Invocation,
 ): readonly string[] {
+  if (!hasTieredTopics) return [];
   const command = `tidemark restore --from-cluster=${sourceCluster}`;
   if (topics.some(({ result }) => result === 'detached')) {
     return [

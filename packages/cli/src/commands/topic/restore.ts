@@ -89,7 +89,7 @@ export async function restore(
     const report = renderRestore(
       context.output ?? 'table',
       { sourceCluster, dryRun, cluster: cluster && clusterReport(cluster, Date.now()), note, topics: rows },
-      { isSelection, detach, takeOver },
+      { isSelection, detach, takeOver, hasTieredTopics: tiered.length > 0 },
     );
     await writeWithBackpressure(context.io.stdout, report);
     if (rows.length < wanted.length)
