@@ -207,6 +207,28 @@ describe('the copy of a log in backups @extended', () => {
     }, backup);
   });
 
+  it('has the records of the new leader after an unclean election', async () => {
+    const later = entries(41, (n) => `later ${n}`);
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      const { admin, fixture } = cluster;
+      const configs = { 'unclean.leader.election.enable': 'true' };
+      await admin.topics.create({ name: 'accounts', partitions: 1, replicationFactor: 2, configs });
+      await fixture.until(() => replicas(cluster).length === 2);
+      const first = leader(cluster)!.host;
+      const second = replicas(cluster).find(({ host }) => host !== first)!.host;
+      second.end('kill');
+      await write(cluster, entries(40));
+      await cluster.backUp();
+      first.end('kill');
+      second.start();
+      await write(cluster, later);
+      await cluster.backUp();
+    });
+    await lost.restored(async (cluster) => {
+      expect(await read(cluster)).to.deep.equal(later);
+    });
+  });
+
   it('is not uploaded again by an idle or a new leader, unless an object has disappeared', () =>
     BackedUpCluster.run(async (cluster) => {
       await withTwoChunks(cluster);
