@@ -383,6 +383,21 @@ describe('QueueService', () => {
     await worker.stop();
   });
 
+  it('takes over no topic, and lets a dead child fail its parent', async () => {
+    const job = (id: string) => ({ queue: queue.name, job: { id } });
+    await broker.operator.topics.create({ name: queue.name });
+    const added = caller.call(queueService.AddJobs, { queue: queue.name, jobs: [{}] });
+    expect(await added.catch(errorName)).to.equal('INVALID_CONFIG');
+    await broker.operator.queues.create(queue.name, {}, { adopt: true });
+    await caller.call(queueService.AddFlow, {
+      jobs: [job('root'), { ...job('a'), failParentOnFailure: true }],
+    });
+    const worker = queue.work();
+    worker.finish(await worker.next(), { failed: { error: 'broken', unrecoverable: true } });
+    expect(await tidemark.queue(queue.name).wait('root').catch(String)).to.include('is dead: broken');
+    await worker.stop();
+  });
+
   it('returns large results of children in pages, whatever the order in which they have ended @extended', async () => {
     const steps = tidemark.queue<number>(queue.name, { partitions: 1 });
     const order = [5, 0, 7, 2, 4, 6, 1, 3];

@@ -279,6 +279,7 @@ describe('a queue that rejects jobs', () => {
       await q.queue.add(2);
       expect(await failureOf(q.queue.add(3, { delay: '1s' }))).to.match(FULL);
       const source = q.tidemark.queue('source');
+      await fixture.admin.queues.create('source');
       await q.queue.bind('source-dead', { type: 'fanout' });
       source.process(() => Promise.reject(new UnrecoverableError('no')));
       await source.add(4);

@@ -184,6 +184,7 @@ describe('a topic that forwards unroutable records', () => {
   it(
     'does not count a moved job or keep its ID',
     scenario(FORWARD, async (fixture) => {
+      await fixture.admin.queues.create('orders', {}, { adopt: true });
       const queue = connectTo(fixture).queue('orders');
       await queue.add(1, { id: 'x', routingKey: 'us.1' });
       await expectValues(fixture, 'other', ['1']);
