@@ -31,5 +31,6 @@ export function deadJobEvent(
     token: '',
     children: [],
     outcomes: [],
+    hasSuccessor: false,
   };
 }

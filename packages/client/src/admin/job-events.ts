@@ -35,7 +35,8 @@ export interface JobFailure {
  * `keepFinished` has deleted them or the queue was created again.
  */
 export type JobEvent<R = unknown> =
-  | (EventOfJob & { readonly type: 'completed'; readonly result: R })
+  /** With `hasSuccessor`, the job has added the next revision of its ID, whose events follow. */
+  | (EventOfJob & { readonly type: 'completed'; readonly result: R; readonly hasSuccessor?: true })
   | (EventOfJob & { readonly type: 'failed' } & JobFailure)
   | (EventOfJob & { readonly type: 'progress'; readonly progress: unknown })
   | (EventOfJob & { readonly type: 'log'; readonly line: string })
@@ -118,7 +119,13 @@ export function toJobEvent(
   const { id, name, attempt, timeMs, value, text, reason } = event;
   const position = positionAfter(topicId, event);
   const common = { id, name: name || undefined, attempt, at: new Date(timeMs), position };
-  if (event.type === EVENT_TYPES.completed) return { type: 'completed', ...common, result: decode(value) };
+  if (event.type === EVENT_TYPES.completed)
+    return {
+      type: 'completed',
+      ...common,
+      result: decode(value),
+      ...(event.hasSuccessor && { hasSuccessor: true }),
+    };
   if (event.type === EVENT_TYPES.failed) return { type: 'failed', ...common, ...toJobFailure(event) };
   if (event.type === EVENT_TYPES.progress) return { type: 'progress', ...common, progress: decode(value) };
   if (event.type === EVENT_TYPES.log) return { type: 'log', ...common, line: text };

@@ -112,10 +112,18 @@ export class JobIds {
       if (result!.outcome === 'CANCEL_JOB_OUTCOME_CANCELLED_EARLIER')
         return isRepeated ? 'cancelled' : 'not-found';
       const outcome = OUTCOMES[result!.outcome];
+      if (outcome !== 'cancelled' && (await this.#isSucceeded(topic, id, job))) continue;
       if (outcome !== undefined || !job.isDelayed) return outcome ?? 'not-found';
       // A new leader does not know which delayed jobs were cancelled. Otherwise, the job has become due.
       if (isRepeated && (await this.#admin.schedules.cancel(job)) === 'CANCELLED') return 'cancelled';
     }
+  }
+
+  /** Whether a job that was unfinished when it was located has passed its ID on to another one since. */
+  async #isSucceeded(queue: string, id: string, job: LocatedJob): Promise<boolean> {
+    if (job.isFinished || job.isDelayed || parseDerivedJobId(id) !== undefined) return false;
+    const now = await this.locate(queue, id);
+    return now?.isFinished === false && (now.partition !== job.partition || now.offset !== job.offset);
   }
 
   /** Waits until the job that has died at `record` has left its topic, which it does after its dead letter is stored. Returns it if it stays. */

@@ -50,6 +50,8 @@ export interface JobRecord extends JobLocation {
 export interface StoredJob {
   /** The ID with which the job was added, or else one that is derived from its first position. */
   readonly id: string;
+  /** The option `revision` of `add`, or 0. */
+  readonly revision: number;
   /** Undefined if the job was added without a name. */
   readonly name: string | undefined;
   readonly state: StoredJobState;

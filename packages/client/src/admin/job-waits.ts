@@ -57,7 +57,7 @@ export class HandlerError extends Error {
 }
 
 export interface JobEventsOptions {
-  /** Follows only this job, from its first event to its final one. */
+  /** Follows only this job and its successors, from its first event to its final one. */
   readonly id?: string | undefined;
   /** The `position` of an event. Default: the moment of the call, or the first event of the job with `id`. */
   readonly after?: string | undefined;
@@ -90,6 +90,9 @@ const eventsOptions = createPropertyCheck<JobEventsOptions>({ id: true, after: t
 
 const isTimeout = (error: unknown): boolean =>
   error instanceof TidemarkError && error.error === 'REQUEST_TIMED_OUT';
+
+/** Another job has taken the place of this one, so callers that follow the ID continue with that job. */
+const passesIdOn = (event: JobEventOutput): boolean => event.hasSuccessor || hasReason(event, 'replaced');
 
 export class JobWaits {
   readonly #log: JobEventLog;
@@ -182,6 +185,11 @@ export class JobWaits {
       const { events, nextOffset } = await this.#log.last(queue, id, FINAL_TYPES, 1, limits);
       const end = finalEventOf(events);
       if (looksUp && job?.isFinished !== false) {
+        // The job may have added its successor while the partitions were being searched.
+        if (end?.hasSuccessor === true && end.offset >= earlierEnd) {
+          earlierEnd = end.offset + 1;
+          continue;
+        }
         // A job that was removed without an event must not get the result of an earlier one with its ID.
         if (end !== undefined && end.offset >= earlierEnd) return end;
         if (wasMissing) notFound(queue, id);
@@ -193,7 +201,7 @@ export class JobWaits {
       }
       unfinished = job;
       const isEnd = (event: JobEventOutput | undefined): event is JobEventOutput =>
-        event !== undefined && !hasReason(event, 'replaced') && (job === undefined || isEventOf(event, job));
+        event !== undefined && !passesIdOn(event) && (job === undefined || isEventOf(event, job));
       if (isEnd(end)) {
         if (end.type !== EVENT_TYPES.dead) return end;
         if (job === undefined) continue;
@@ -279,6 +287,12 @@ export class JobWaits {
         ? given
         : { topicId, nextOffset: 0, hasGap: given.topicId !== BEFORE_QUEUE.topicId };
     if (id === undefined) return start ?? end;
+    if (start !== undefined && parseDerivedJobId(id) === undefined) {
+      // The job that the listener has followed may have been succeeded while the listener was away.
+      const query = { id, types: [...FINAL_TYPES], fromOffset: start.nextOffset, maxCount: 1 };
+      const [next] = (await this.#log.read(queue, query, { signal })).events;
+      if (next?.hasSuccessor === true) return { ...start, job: positionOf(next) };
+    }
     const located = await this.#ids.locate(queue, id);
     const { events } = await this.#log.last(queue, id, FINAL_TYPES, 1, { signal });
     const final = finalEventOf(events);
@@ -349,10 +363,11 @@ export class JobWaits {
         for (const stored of page.events) {
           if (signal?.aborted === true) return;
           if (job !== undefined && !isEventOf(stored, job)) continue;
+          // An operator has discarded an earlier job with this ID.
+          if (id !== undefined && job === undefined && hasReason(stored, 'discarded')) continue;
           const event = toJobEvent(topicId, stored, this.#decode);
           if (event !== undefined) yield event;
-          // The job that has taken its place has the same ID.
-          if (hasReason(stored, 'replaced')) job = undefined;
+          if (passesIdOn(stored)) job = undefined;
           else if (id !== undefined && FINAL_TYPES.includes(stored.type)) return;
         }
         [fromOffset, lastEpoch, hasGap] = [page.nextOffset, page.lastEpoch, false];

@@ -6,6 +6,7 @@ import {
   jobIdOf,
   parentLinkOf,
   jobNameOf,
+  jobRevision,
   readDeadLetterHeaders,
   routingKeyOf,
 } from '@tidemark/record';
@@ -107,6 +108,7 @@ export function storedJob(
   return {
     ...(link && { parent: { queue: link.queue, id: link.id } }),
     id: jobIdOf(headers, record),
+    revision: jobRevision(headers),
     name: jobNameOf(headers),
     state,
     key: key === null ? undefined : decodeUtf8(key),

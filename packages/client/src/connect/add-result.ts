@@ -10,7 +10,7 @@ export interface AddResult {
    * position with the commit, so reading a derived ID earlier throws INVALID_TXN_STATE.
    */
   readonly id: string;
-  /** The job was dropped because its ID is taken. Absent in a transaction, where the commit decides that. */
+  /** The job was dropped because its ID is taken. In a transaction, this is undefined until the commit has decided it. */
   readonly isDuplicate?: boolean;
   /** Only with `debounce`: an earlier job with this ID was cancelled in favor of this one. */
   readonly hasReplaced?: boolean;
@@ -26,7 +26,6 @@ export function addResult(
     const result = { id: id ?? derivedJobId(receipt), isDuplicate: receipt.isDuplicateJob === true };
     return debounce === undefined ? result : { ...result, hasReplaced: receipt.hasReplacedJob === true };
   }
-  if (id !== undefined) return { id };
   const get = (): string => {
     const committed = write().receipt;
     if (committed !== undefined) return derivedJobId(committed);
@@ -34,6 +33,13 @@ export function addResult(
       'the job has no ID until its transaction is committed; read it afterwards, or add the job with the option id';
     throw new TidemarkError('INVALID_TXN_STATE', text);
   };
-  // Not enumerable, so that logging the result does not throw.
-  return Object.defineProperty({}, 'id', { get }) as AddResult;
+  const isDuplicate = (): boolean | undefined => {
+    const committed = write().receipt;
+    return committed && committed.isDuplicateJob === true;
+  };
+  // The getters are not enumerable, so that logging the result does not throw.
+  return Object.defineProperties(
+    {},
+    { id: id === undefined ? { get } : { value: id, enumerable: true }, isDuplicate: { get: isDuplicate } },
+  ) as AddResult;
 }

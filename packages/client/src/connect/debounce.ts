@@ -6,6 +6,7 @@ import type { SendOptions } from './record-options.ts';
 
 interface DebounceOptions extends SendOptions {
   readonly id?: string | undefined;
+  readonly revision?: number | undefined;
   readonly debounce?: Duration | undefined;
 }
 
@@ -14,7 +15,9 @@ export function debounced(options: DebounceOptions, headers: RecordHeader[]): Se
   const { id, key = id, debounce } = options;
   if (id === undefined)
     throw new TidemarkError('INVALID_REQUEST', 'debounce needs an id, which names the job to replace');
-  const other = (['delay', 'at', 'transaction'] as const).find((name) => options[name] !== undefined);
+  const other = (['delay', 'at', 'revision', 'transaction'] as const).find(
+    (name) => options[name] !== undefined,
+  );
   if (other !== undefined)
     throw new TidemarkError('INVALID_REQUEST', `both debounce and ${other} are set; set only one`);
   headers.push({ key: JOB_REPLACE_HEADER, value: Buffer.from('true') });

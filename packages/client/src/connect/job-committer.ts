@@ -10,6 +10,7 @@ import type { JobCompletion } from '../queue/job-completion.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { newCommit, setUpAll, writtenTopics, type Commit, type StoredChecks } from './buffered-commit.ts';
 import { isTemporary } from './commit-errors.ts';
+import { followUpContent } from './follow-up-jobs.ts';
 import { UnrecoverableError } from './retries.ts';
 import { writeBytes, type BufferedWrite } from './transaction-buffer.ts';
 import { MAX_PRODUCERS, type TransactionProducers } from './transaction-producers.ts';
@@ -63,7 +64,12 @@ export class JobCommitter {
     const topics = writtenTopics(writes);
     const bytes = writes.reduce((sum, write) => sum + writeBytes(write), 0);
     const timeouts = new TransactionTimeouts(Infinity, writes.length, bytes);
-    const commit = newCommit(writes, { queue, acceptIn: (own) => job.acceptIn(own) }, timeouts, job.stop);
+    const commit: Commit = newCommit(
+      writes,
+      { queue, acceptIn: (own) => job.acceptIn(own, followUpContent(commit.receipts)) },
+      timeouts,
+      job.stop,
+    );
     let checks: StoredChecks;
     try {
       await job.reported;

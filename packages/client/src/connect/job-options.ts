@@ -49,6 +49,7 @@ export function toJobHeaders({ name, attempts, backoff, jitter, timeout }: JobOp
 export const addOptionNames = {
   ...jobOptionNames,
   id: true,
+  revision: true,
   key: true,
   routingKey: true,
   headers: true,

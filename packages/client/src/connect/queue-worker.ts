@@ -11,6 +11,7 @@ import { ShareConsumer } from '../queue/share-consumer.ts';
 import { jobRequestOf, type JobRequest } from '../request/request-headers.ts';
 import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
+import { droppedJobsError, namePredecessor } from './follow-up-jobs.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { JobAttempt } from './job-attempt.ts';
 import { CommitRejected } from './job-committer.ts';
@@ -43,6 +44,8 @@ type LockedJob = ShareRecord<string, Uint8Array>;
 export class QueueJob<T> {
   /** The `id` that `add` has resolved with. */
   readonly id: string;
+  /** The option `revision` of `add`, or 0. A successor with the same ID needs a higher one. */
+  readonly revision: number;
   /** Undefined if the job was added without a name. */
   readonly name: string | undefined;
   readonly data: T;
@@ -70,6 +73,7 @@ export class QueueJob<T> {
   ) {
     const { headers, partition, offset, leaderEpoch } = job.record;
     this.id = jobIdOf(headers, { topicId: job.locked.topicId, partition, offset, leaderEpoch });
+    this.revision = options?.revision ?? 0;
     this.name = options?.name;
     this.data = data;
     this.key = job.record.key ?? undefined;
@@ -222,20 +226,26 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
   }
 
   #handle(job: LockedJob): Promise<void> {
-    return this.#options.remote === undefined ? this.#process(job) : this.#handleRemotely(job);
+    return this.#options.remote === undefined
+      ? this.#process(job, new JobAttempt(job))
+      : this.#handleRemotely(job);
   }
 
   async #handleRemotely(job: LockedJob, resumed?: ResumableJob): Promise<void> {
+    const attempt = new JobAttempt(job);
     let thrown: unknown;
     try {
-      await this.#process(job, resumed);
+      await this.#process(job, attempt, resumed);
     } catch (error) {
       thrown = error;
       if (!job.isAcknowledged) void job.fail({ reason: errorMessageWithCauses(error) });
     }
+    const duplicateJobs = attempt.end()?.droppedIndexes ?? [];
     void job
       .outcome()
-      .then((unstored) => this.#options.remote!.worker.onHandled(job.record, { thrown, unstored }));
+      .then((unstored) =>
+        this.#options.remote!.worker.onHandled(job.record, { thrown, unstored, duplicateJobs }),
+      );
   }
 
   /** The time of the attempt has kept running since its delivery. Only the wall clocks of two brokers can be compared. */
@@ -268,8 +278,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     return { timeoutMs, deadlineMs: Math.min(this.#clients.clock.monotonicMs(), latestStartMs) + timeoutMs };
   }
 
-  async #process(job: LockedJob, resumed?: ResumableJob): Promise<void> {
-    const attempt = new JobAttempt(job);
+  async #process(job: LockedJob, attempt: JobAttempt, resumed?: ResumableJob): Promise<void> {
     // The caller of another queue, to whose topic this one is bound, waits for the result of that queue.
     const request = job.record.topic === this.#options.queue ? jobRequestOf(job.record.headers) : undefined;
     try {
@@ -285,6 +294,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       const result = encodeResult(returned);
       const writes = transaction && bufferedWrites(transaction);
       if (writes !== undefined && writes.length > 0) {
+        namePredecessor(writes, job.record);
         const isCommitted = await this.#clients.completeJob(
           this.#options.queue,
           writes,
@@ -292,6 +302,8 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
         );
         if (!isCommitted) return void job.release();
         job.committed();
+        const dropped = isRemote ? undefined : droppedJobsError(writes);
+        if (dropped !== undefined) this.#clients.onError(dropped, job.record);
         return;
       }
       if (result !== undefined) job.attach({ result });

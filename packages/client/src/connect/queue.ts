@@ -1,6 +1,6 @@
 // A job queue for applications. The broker creates it and enforces its guarantees, so Kafka and gRPC clients can share it.
 import { TidemarkError } from '@tidemark/core';
-import { JOB_ID_HEADER, validateNewJobId } from '@tidemark/record';
+import { JOB_ID_HEADER, jobOptionHeaders, MAX_JOB_REVISION, validateNewJobId } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
 import type { ChildJob } from '../admin/flow-types.ts';
 import type { ResultDecoder } from '../admin/flows.ts';
@@ -59,6 +59,11 @@ export interface AddOptions extends SendOptions, JobOptions {
   readonly priority?: number | undefined;
   /** 1 to 256 bytes. The job is dropped if the queue has an unfinished job with this ID, or one that was added within `deduplicationWindow`. */
   readonly id?: string | undefined;
+  /**
+   * Uses `id` again. The job is added if the earlier jobs with this ID have lower revisions and have ended, or end with
+   * `transaction`. Otherwise it is a duplicate, so the call can be repeated safely. Default: 0.
+   */
+  readonly revision?: number | undefined;
   /**
    * With `id`, instead of `delay`: the job is due after this time, and replaces a job with the same ID that is not active. So the last data always
    * runs. The ID is the default `key`, so it runs after an active job. Not in a transaction.
@@ -316,7 +321,8 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Resolves with the result of a job, also if it has ended before the call or was added by another process. Rejects with `HandlerError` if the job is
+   * Resolves with the result of a job or of its last successor,
+   * also if it has ended before the call or was added by another process. Rejects with `HandlerError` if the job is
    * dead, with INVALID_RECORD_STATE if it was cancelled, with RESOURCE_NOT_FOUND if the job or the queue does not exist or is removed, and with
    * REQUEST_TIMED_OUT after `timeout` or if the job has expired.
    */
@@ -591,13 +597,19 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   #record(data: T, options: AddOptions): BufferedWrite['record'] {
-    const { priority, id } = options;
+    const { priority, id, revision } = options;
     requireInteger('priority', priority, 0, 9);
     const added = toJobHeaders(options);
     if (priority !== undefined) added.push({ key: 'JMSPriority', value: Buffer.from(`${priority}`) });
     if (id !== undefined) {
       requireJobId(id, validateNewJobId);
       added.push({ key: JOB_ID_HEADER, value: Buffer.from(id) });
+    }
+    if (revision !== undefined) {
+      requireInteger('revision', revision, 0, MAX_JOB_REVISION);
+      if (id === undefined)
+        throw new TidemarkError('INVALID_REQUEST', 'revision needs an id, which names the job to follow');
+      added.push(...jobOptionHeaders({ revision }));
     }
     const sent = options.debounce === undefined ? options : debounced(options, added);
     return toProducerRecord(this.name, this.#format.encode(data), sent, added);

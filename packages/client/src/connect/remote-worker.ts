@@ -29,6 +29,8 @@ export interface AttemptEnd {
   readonly thrown: unknown;
   /** Why the result or the failure was not stored. */
   readonly unstored: TidemarkError | undefined;
+  /** The indexes of the writes that the commit has dropped because their IDs are taken. */
+  readonly duplicateJobs: number[];
 }
 
 /** The other process. It starts each job that it gets, because it gets one only for a free slot. */

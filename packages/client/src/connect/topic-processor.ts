@@ -10,6 +10,7 @@ import { Consumer } from '../consumer/consumer.ts';
 import { CommitFailed, type OffsetToCommit } from '../group/offset-commits.ts';
 import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
+import { droppedJobsError } from './follow-up-jobs.ts';
 import { buildDeadLetter } from './dead-letter.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { UnrecoverableError } from './retries.ts';
@@ -351,6 +352,8 @@ export class TopicProcessor<T> implements WorkerLoop {
 
   async #write(writes: readonly BufferedWrite[], offsets: readonly OffsetToCommit[]): Promise<void> {
     if (offsets.length > 0) await this.#writer.commit(writes, { consumer: this.#consumer, offsets });
+    const dropped = droppedJobsError(writes);
+    if (dropped !== undefined) this.#clients.onError(dropped);
   }
 
   /** A broker has rejected one of the round's writes. Throws if that is a dead letter: its record must not be skipped. */

@@ -20,7 +20,7 @@ export interface BufferedFlow {
 
 /** A serialized record. */
 export interface BufferedWrite {
-  readonly record: ProducerRecord<Uint8Array, Uint8Array> & { readonly headers: readonly RecordHeader[] };
+  record: ProducerRecord<Uint8Array, Uint8Array> & { readonly headers: readonly RecordHeader[] };
   /** Resolves when the topic can be written. */
   readonly setUp: () => Promise<unknown>;
   /** Called when the record is stored, or once after the commit of a transaction. Must not reject. */
@@ -37,6 +37,8 @@ export interface BufferedWrite {
 export const MAX_TRANSACTION_BYTES = 32 * 1024 * 1024;
 /** Estimated size of the objects of a record. */
 const WRITE_BYTES = 128;
+
+export const wasDropped = ({ receipt }: BufferedWrite): boolean => receipt?.isDuplicateJob === true;
 
 /** The memory that a write holds. */
 export function writeBytes({ record: { key, value, headers } }: BufferedWrite): number {
@@ -64,6 +66,11 @@ export class TransactionBuffer {
   /** @internal */
   get sizeBytes(): number {
     return this.#sizeBytes;
+  }
+
+  /** The indexes of the jobs that the commit has dropped because their IDs are taken. @internal */
+  get droppedIndexes(): number[] {
+    return this.#writes.flatMap((write, at) => (wasDropped(write) ? [at] : []));
   }
 
   /** If `create` throws, the whole transaction fails, so the application need not await the result. @internal */

@@ -27,6 +27,8 @@ export interface JobContent extends JobReport {
   /** JSON. */
   readonly result?: Uint8Array | undefined;
   readonly stack?: string | undefined;
+  /** See `ShareAcknowledgement.successor_ids`. */
+  readonly successorIds?: string[] | undefined;
 }
 
 export interface ResultDetails {
@@ -136,7 +138,8 @@ export class Acknowledger {
     transaction: TransactionalProducer,
   ): Promise<void> {
     const { calls, metadata, settings } = this.#options;
-    const { topic, topicId, partition, memberId, firstOffset, lastOffset, deliveryCount, recordEpoch } = records;
+    const { topic, topicId, partition, memberId, firstOffset, lastOffset, deliveryCount, recordEpoch } =
+      records;
     const acknowledgements = [
       {
         firstOffset,
@@ -480,9 +483,10 @@ const contentBytes = ({ result, stack, progress, logs = [] }: JobContent): numbe
 const hasContent = ({ details }: Acknowledgement): boolean =>
   details.content !== undefined && contentBytes(details.content) > 0;
 
-const wireContent = ({ result, stack, progress, logs }: JobContent): ShareAcknowledgement => ({
+const wireContent = ({ result, stack, progress, logs, successorIds }: JobContent): ShareAcknowledgement => ({
   ...(result && { result }),
   ...(stack !== undefined && { stack }),
   ...(progress && { progress }),
   ...(logs && { logs: [...logs] }),
+  ...(successorIds && { successorIds }),
 });

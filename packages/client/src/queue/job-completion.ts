@@ -1,7 +1,7 @@
 // A job that has succeeded, as the transaction that completes it sees it. `PendingResults` renews its lock meanwhile.
 import { TidemarkError, type ErrorName } from '@tidemark/core';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
-import type { Acknowledger } from './acknowledger.ts';
+import type { Acknowledger, JobContent } from './acknowledger.ts';
 import type { JobReport } from './job-reporter.ts';
 import type { LockedRecords } from './locked-records.ts';
 
@@ -34,9 +34,13 @@ export class JobCompletion {
   }
 
   /** Accepts the job in an open transaction. After an abort, the worker has its lock again. */
-  async acceptIn(transaction: TransactionalProducer): Promise<void> {
+  async acceptIn(transaction: TransactionalProducer, { logs, successorIds }: JobContent): Promise<void> {
     try {
-      await this.#acknowledger.complete(this.#locked, { result: this.#result }, transaction);
+      await this.#acknowledger.complete(
+        this.#locked,
+        { result: this.#result, logs, successorIds },
+        transaction,
+      );
     } catch (error) {
       if (error instanceof TidemarkError && NOT_HELD.has(error.error)) this.stop.abort(error);
       throw error;

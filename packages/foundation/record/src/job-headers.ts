@@ -2,6 +2,7 @@
 
 import { ANONYMOUS } from '@tidemark/config';
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
+import { jobRevision } from './job-options.ts';
 import type { RecordHeader } from './record-header.ts';
 
 /** A broker drops a record whose ID is taken in its topic. If a record has several, the last one counts. */
@@ -18,6 +19,7 @@ export const MAX_JOB_ID_BYTES = 256;
 
 export interface JobHeaders {
   readonly id: string;
+  readonly revision: number;
   /** A principal. */
   readonly owner: string;
 }
@@ -31,7 +33,11 @@ export function jobHeaders(headers: readonly RecordHeader[]): JobHeaders | undef
     else if (key === JOB_OWNER_HEADER) owner = value;
   }
   if (id === undefined) return undefined;
-  return { id: id === null ? '' : decodeUtf8(id), owner: owner === null ? ANONYMOUS : decodeUtf8(owner) };
+  return {
+    id: id === null ? '' : decodeUtf8(id),
+    revision: jobRevision(headers),
+    owner: owner === null ? ANONYMOUS : decodeUtf8(owner),
+  };
 }
 
 /** Why `id` is not a job ID, as the end of a sentence. Undefined if it is valid. */

@@ -93,4 +93,4 @@ export function formerJobOffset(headers: readonly RecordHeader[]): number | unde
 export const validateNewJobId = (id: string): string | undefined =>
   parseDerivedJobId(id) === undefined
     ? validateJobId(id)
-    : 'has the form of the IDs that brokers derive for jobs without one: add a prefix to it';
+    : 'has the form of the IDs that brokers derive for jobs without one, which never name a second job: add a prefix to it';

@@ -13,6 +13,10 @@ export interface JobOptions {
   readonly timeoutMs?: number | undefined;
   /** The job is dead at once, with this error. Brokers add it to a parent that has lost a child. */
   readonly rejection?: string | undefined;
+  /** A job can follow a finished one with the same ID and a lower revision. Default: 0. */
+  readonly revision?: number | undefined;
+  /** The position of a job in the same topic that the transaction of this record completes, so that it counts as finished. */
+  readonly predecessor?: { readonly partition: number; readonly offset: number } | undefined;
 }
 
 export const JOB_NAME_HEADER = 'tidemark.job.name';
@@ -21,6 +25,7 @@ export const JOB_REJECTION_HEADER = 'tidemark.job.rejection';
 
 export const MAX_JOB_NAME_BYTES = 256;
 export const MAX_JOB_ATTEMPTS = 100;
+export const MAX_JOB_REVISION = 2 ** 31 - 1;
 /** The limit of a backoff and of a timeout: 7 days. */
 export const MAX_JOB_DURATION_MS = 7 * 24 * 3_600_000;
 /** A broker ends an attempt this long after its timeout, counted from the delivery, so that the worker can stop first. In ms. */
@@ -85,6 +90,21 @@ const headers: { readonly [Name in keyof JobOptions]-?: OptionHeader<NonNullable
     parse: (text) => parseMs(text, 1),
     format: String,
   },
+  revision: {
+    key: 'tidemark.job.revision',
+    expected: `a whole number from 0 to ${MAX_JOB_REVISION}`,
+    parse: (text) => (/^\d+$/.test(text) ? within(Number(text), 0, MAX_JOB_REVISION) : undefined),
+    format: String,
+  },
+  predecessor: {
+    key: 'tidemark.job.predecessor',
+    expected: 'a partition and an offset, such as 3:1042',
+    parse: (text) => {
+      const match = /^(\d{1,9}):(\d{1,15})$/.exec(text);
+      return match === null ? undefined : { partition: Number(match[1]), offset: Number(match[2]) };
+    },
+    format: ({ partition, offset }) => `${partition}:${offset}`,
+  },
   rejection: {
     key: JOB_REJECTION_HEADER,
     expected: `text of up to ${MAX_VALUE_BYTES} bytes`,
@@ -114,6 +134,11 @@ export function jobOptionsOf(recordHeaders: readonly RecordHeader[]): JobOptions
 export function jobNameOf(recordHeaders: readonly RecordHeader[]): string | undefined {
   const value = recordHeaders.findLast(({ key }) => key === JOB_NAME_HEADER)?.value;
   return value == null ? undefined : decodeUtf8(value);
+}
+
+export function jobRevision(recordHeaders: readonly RecordHeader[]): number {
+  const value = recordHeaders.findLast(({ key }) => key === headers.revision.key)?.value;
+  return value == null ? 0 : (headers.revision.parse(decodeUtf8(value)) ?? 0);
 }
 
 /** Does not validate the options. */

@@ -48,6 +48,8 @@ export interface Acknowledgement extends OffsetRange {
   readonly logs?: readonly string[] | undefined;
   /** For `accept` of a single record: pins it, until `SharePartition.unpin` reports the end of this transaction. */
   readonly transaction?: JobTransaction | undefined;
+  /** The IDs of the jobs in that transaction that may follow this one. The one with its ID is its successor. */
+  readonly successorIds?: readonly string[] | undefined;
 }
 
 export interface AcknowledgementContext {

@@ -275,7 +275,7 @@ export class RecordTransitions {
   }
 
   #accept(run: StateRun, acknowledgement: Acknowledgement): void {
-    const { worker, result, transaction, reason } = acknowledgement;
+    const { worker, result, transaction, successorIds, reason } = acknowledgement;
     if (reason !== undefined && transaction === undefined) {
       this.#failed(run, acknowledgement, undefined);
       this.#outcomes.add(run, { type: 'cancelled', reason: 'discarded' });
@@ -283,7 +283,7 @@ export class RecordTransitions {
       return;
     }
     const member = this.#locks.get(run.hold).member!;
-    this.#outcomes.add(run, { type: 'completed', member, worker, result, transaction });
+    this.#outcomes.add(run, { type: 'completed', member, worker, result, transaction, successorIds });
     if (transaction === undefined) this.finish(run, ACKNOWLEDGED);
     else this.#pin(run);
   }

@@ -32,8 +32,11 @@ async function prepare(
       if (job) jobs.push(job);
       if (lost) told.push(`lost: ${lost.reason}`);
       if (warning) told.push(warning.message);
-      for (const { alreadyEnded, error } of confirmed?.results ?? [])
-        told.push(error?.message ?? (alreadyEnded ? 'already ended' : 'stored'));
+      for (const { alreadyEnded, error, duplicateJobs } of confirmed?.results ?? [])
+        told.push(
+          error?.message ?? (alreadyEnded ? 'already ended' : 'stored'),
+          ...duplicateJobs.map((at) => `dropped ${at}`),
+        );
     },
   );
   const first = worker.connect(own!.address);
@@ -110,6 +113,19 @@ describe('a worker that resumes', () => {
       worker.finish(jobs[0]!);
       await confirmed();
       expect(told.join()).to.match(/^lost: .*the job was cancelled,already ended$/);
+    }));
+
+  it('adds a successor with the ID of its job, and learns of dropped jobs', () =>
+    ClientFixture.run(async (fixture) => {
+      const { queue, worker, other, jobs, told } = await prepare(fixture);
+      const result = queue.wait('a');
+      worker.connect(other.address);
+      const followUps = [0, 1].map((revision) => ({ queue: 'jobs', job: { id: 'a', revision } }));
+      worker.finish(jobs[0]!, { completed: { jobs: followUps } });
+      await fixture.until(() => jobs.length === 2 && told.length > 0);
+      expect([told, jobs[1]!.revision]).to.deep.equal([['stored', 'dropped 0'], 1]);
+      worker.finish(jobs[1]!, { completed: { value: encodeUtf8('7') } });
+      expect(await result).to.equal(7);
     }));
 
   it('gets no more time for its job', () =>

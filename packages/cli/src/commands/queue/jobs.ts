@@ -21,6 +21,7 @@ interface ListOptions {
 /** A job in JSON. Its key, value and headers are as in `tidemark consume -o json`. */
 export function jobRow({
   id,
+  revision,
   name,
   topic,
   routingKey,
@@ -40,6 +41,7 @@ export function jobRow({
   return {
     record: formatRecordAddress(record),
     id,
+    ...(revision > 0 && { revision }),
     name: name ?? null,
     sourceTopic: topic,
     routingKey: routingKey ?? null,

@@ -27,6 +27,7 @@ export const detailsRow = (job: JobDetails) => ({
 
 /** The lines below the row of a job. */
 export function detailsText({
+  revision,
   result,
   progress,
   finishedAt,
@@ -38,6 +39,7 @@ export function detailsText({
   const printable = (text: string): string =>
     text.replaceAll(/[^\P{Cc}\n]/gu, '\uFFFD').replaceAll('\n', '\n  ');
   const lines = [
+    revision > 0 && `revision: ${revision}`,
     parent && printable(`parent: ${parent.id} in ${parent.queue}`),
     children && `children: ${children.ended} of ${children.total} have ended`,
     ...(children?.waitingFor ?? []).map(({ queue, id, state = 'unknown', lastError, progress: reported }) =>

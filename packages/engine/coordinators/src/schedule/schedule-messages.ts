@@ -158,7 +158,7 @@ const codecs = {
   listJobs: {
     request: struct({ destination, fromOffset: offset }),
     response: struct({
-      jobs: listOf(struct({ offset, id: text, owner: text })),
+      jobs: listOf(struct({ offset, id: text, revision: count, owner: text })),
       nextOffset: offset,
       accepted: offset,
     }),

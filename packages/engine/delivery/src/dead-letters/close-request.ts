@@ -55,7 +55,7 @@ export interface CloseRequestOptions {
   readonly producer: Pick<InternalProducer, 'charge' | 'check' | 'isThrottled' | 'validate'>;
   readonly producers: ResendProducers;
   readonly origins: OriginCalls;
-  readonly jobIds: Pick<JobIds, 'unfinished'>;
+  readonly jobIds: Pick<JobIds, 'holders'>;
   readonly flows: Pick<FlowCalls, 'blockedResends'>;
   readonly cancellations: Pick<Cancellations, 'run'>;
 }
@@ -239,20 +239,24 @@ export class CloseRequest {
     return undefined;
   }
 
-  /** Of two unfinished jobs with one ID, only one could be found or cancelled. */
+  /** Of two unfinished jobs with one ID, only one could be found or cancelled. A corrected job must also keep its ID. */
   async #rejectTakenIds(topicId: TopicId, deadlineMs: number): Promise<Failure | undefined> {
     const ids = this.#letters.flatMap(({ headers }) => jobHeaders(headers)?.id ?? []);
     if (ids.length === 0) return undefined;
     const areStored = (): boolean =>
       this.#resends.running.every(({ mode, isDone }) => isDone || mode !== 'copy');
-    const unfinished =
+    const holders =
       (await this.#log.until(areStored, deadlineMs, 'the queue has not stored earlier resent jobs yet')) ??
-      (await this.#options.jobIds.unfinished(topicId, ids));
-    if (isFailure(unfinished)) return unfinished;
-    const taken = new Set(unfinished);
+      (await this.#options.jobIds.holders(topicId, ids));
+    if (isFailure(holders)) return holders;
+    const taken = new Set(holders.filter(({ isFinished }) => !isFinished).map(({ id }) => id));
+    const revised = holders.filter(({ revision }) => revision > 0);
     this.#reject(({ headers }) => {
-      const id = jobHeaders(headers)?.id;
-      if (id === undefined) return undefined;
+      const job = jobHeaders(headers);
+      if (job === undefined) return undefined;
+      const { id } = job;
+      if (revised.some((holder) => holder.id === id && holder.revision > job.revision))
+        return failure('POLICY_VIOLATION', `a later revision has its ID ${JSON.stringify(id)}: discard it`);
       if (!taken.has(id)) return void taken.add(id);
       const message = `an unfinished job has its ID ${JSON.stringify(id)}: discard it, or wait until that job is finished`;
       return failure('POLICY_VIOLATION', message);

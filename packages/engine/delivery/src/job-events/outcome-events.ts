@@ -35,6 +35,7 @@ export function eventsOfOutcome(
         worker,
         startedMs,
         result,
+        hasSuccessor: (detail.transaction && detail.successorIds?.includes(job.identity.id)) || undefined,
       },
     ];
   }

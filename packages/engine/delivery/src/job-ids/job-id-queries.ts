@@ -18,18 +18,21 @@ export const jobIdQueryCodec = struct({
   producerId: large,
   producerEpoch: index,
   ids: listOf(text),
+  /** Those of `ids` that the claimant adds with a revision, for which it matters whether their holders are finished. */
+  revisedIds: listOf(text),
 });
 
 const holderCodec = struct({
   id: text,
+  revision: index,
   partition: index,
-  /** The job is not committed yet, or its partition is about to add one. The sender has to repeat the query. */
+  /** The job or its completion is not committed yet, or its partition is about to add one. The sender has to repeat the query. */
   isUndecided: flag,
   /** The producer whose open transaction contains the job, or -1. */
   transactionOf: large,
   offset: large,
   isDelayed: flag,
-  /** Only for a query that adds nothing. */
+  /** It is known only for `revisedIds`, and for a query that adds nothing. */
   isFinished: flag,
   addedMs: large,
 });

@@ -40,6 +40,7 @@ import {
 } from '@tidemark/replica';
 import { checkOwner, type ScheduleChangeRequester } from '@tidemark/schedule';
 import type { JobPlace } from './derived-job-ids.ts';
+import { duplicateJobs } from './duplicate-jobs.ts';
 import { jobIdSizeBytes } from './job-id-memory.ts';
 import {
   jobIdHoldersCodec,
@@ -174,7 +175,10 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       if (holders.some(({ isUndecided }) => isUndecided)) return UNDECIDED;
       // A new leader may have begun the window of a finished job again.
       const [holder] = holders.toSorted(
-        (one, other) => Number(one.isFinished) - Number(other.isFinished) || other.addedMs - one.addedMs,
+        (one, other) =>
+          Number(one.isFinished) - Number(other.isFinished) ||
+          other.revision - one.revision ||
+          other.addedMs - one.addedMs,
       );
       if (holder !== undefined) return holder;
       // The job may be at a leader that this broker has not heard of.
@@ -187,12 +191,12 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     return found instanceof Promise ? found.then(retriable) : found;
   }
 
-  /** Returns the IDs that belong to unfinished jobs of a queue. Any broker can call it. Errors are retriable. */
-  async unfinished(topicId: TopicId, ids: readonly string[]): Promise<readonly string[] | Failure> {
+  /** Returns the jobs of a queue that hold these IDs. Any broker can call it. Errors are retriable. */
+  async holders(topicId: TopicId, ids: readonly string[]): Promise<readonly JobIdHolder[] | Failure> {
     const holders = await this.#query({ topicId }, ids, -1, undefined);
     if (isFailure(holders)) return retriable<never>(holders);
     if (holders.some(({ isUndecided }) => isUndecided)) return UNDECIDED;
-    return holders.filter(({ isFinished }) => !isFinished).map(({ id }) => id);
+    return holders;
   }
 
   /**
@@ -210,10 +214,11 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     if (isFailure(jobs)) return retriable(jobs);
     if (jobs.isClosed) return movedError(partition);
     const job = jobs.index.get(id);
+    if (job !== undefined && (job.transactionOf !== undefined || job.decidedAt >= partition.highWatermark))
+      return UNDECIDED;
     if (job?.offset !== offset) {
       return this.#led.get(partition)!.state.isCancelled(offset) ? 'cancelled-earlier' : undefined;
     }
-    if (job.transactionOf !== undefined || job.decidedAt >= partition.highWatermark) return UNDECIDED;
     const denied = checkOwner(requester, job.owner.name, `job ${JSON.stringify(id)}`);
     return denied ?? retriable(await this.#within(TIMEOUT_MS, jobs.cancel(id, job, requester)));
   }
@@ -241,42 +246,43 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     partition: Partition,
     led: Leadership,
     claimed: ReadonlySet<string>,
-    { ids, replacing, owner = ANONYMOUS, transaction }: JobIdClaimRequest,
+    request: JobIdClaimRequest,
     startedMs: number,
   ): Promise<JobIdClaim | Failure> {
     const { clock, memory } = this.#options;
+    const { ids, replacing, revisions, owner = ANONYMOUS, transaction } = request;
+    const revised = new Set([...revisions.keys()].map((at) => ids.get(at)!));
     const version = this.#versionOf(partition);
-    const holders = await this.#query(partition, [...claimed], partition.index, transaction);
+    const holders = await this.#query(partition, [...claimed], partition.index, transaction, [...revised]);
     if (isFailure(holders)) return holders;
     const taken = new Set(holders.filter(({ isUndecided }) => !isUndecided).map(({ id }) => id));
-    const undecided = holders.filter(({ id }) => !taken.has(id));
+    const undecided = holders.filter(
+      ({ id, isUndecided }) => isUndecided && (revised.has(id) || !taken.has(id)),
+    );
     if (undecided.length > 0) {
       const isYounger = ({ transactionOf }: JobIdHolder): boolean =>
         transactionOf >= 0 && transactionOf < (transaction?.producerId ?? -1);
       return undecided.some(isYounger) && clock.monotonicMs() - startedMs >= YIELD_MS ? YIELDED : UNDECIDED;
     }
-    const duplicates: number[] = [];
-    const added: string[] = [];
+    const duplicates = duplicateJobs(request, holders);
+    const added = [...ids].flatMap(([at, id]) => (duplicates.has(at) ? [] : [id]));
     /** The last record of the request that replaces each ID. */
     const successors = new Map([...replacing].map((at) => [ids.get(at)!, at]));
-    for (const [at, id] of ids) {
-      if (successors.has(id) ? successors.get(id) !== at : taken.has(id)) duplicates.push(at);
-      else added.push(id);
-      taken.add(id);
-    }
     const { jobs } = led;
-    const replaced = new Map<string, IndexedJob>();
+    /** The jobs of this partition that the decision has taken into account. */
+    const known = new Map<string, IndexedJob>();
     for (const { id, partition: index, offset } of holders) {
-      const job = successors.has(id) && index === partition.index ? jobs?.index.get(id) : undefined;
-      if (job?.offset === offset) replaced.set(id, job);
+      const job = index === partition.index ? jobs?.index.get(id) : undefined;
+      if (job?.offset === offset) known.set(id, job);
     }
+    const replaced = [...known].filter(([id]) => successors.has(id));
     const check = (): Failure | undefined => {
       if (jobs?.isLoaded !== true || jobs.isClosed || this.#versionOf(partition) !== version)
         return JOB_ID_CLAIM_LOST;
       let addedBytes = 0;
       for (const id of added) {
         const job = jobs.index.get(id);
-        if (!claimed.has(id) || (job?.isCancelled === false && job !== replaced.get(id)))
+        if (!claimed.has(id) || (job?.isCancelled === false && job !== known.get(id)))
           return JOB_ID_CLAIM_LOST;
         addedBytes += jobIdSizeBytes(id);
       }
@@ -284,14 +290,18 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     };
     const cancelReplaced = async (lastOffset: number): Promise<readonly number[]> => {
       // A writer may cancel only its own jobs.
-      const own = [...replaced].filter(([, job]) => job.owner.name === owner);
+      const own = replaced.filter(([, job]) => job.owner.name === owner);
       const replacements = own.map(([id, job]) => jobs!.replace(id, job, lastOffset + 1));
       const outcomes = await this.#within(TIMEOUT_MS, Promise.all(replacements));
       return isFailure(outcomes)
         ? []
         : own.flatMap(([id], at) => (outcomes[at]! ? [successors.get(id)!] : []));
     };
-    return { duplicates, check, cancelReplaced: replaced.size === 0 ? undefined : cancelReplaced };
+    return {
+      duplicates: [...duplicates],
+      check,
+      cancelReplaced: replaced.length === 0 ? undefined : cancelReplaced,
+    };
   }
 
   /** Sends one query to each leader of the topic. */
@@ -300,6 +310,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     ids: readonly string[],
     claimant: number,
     { producerId, producerEpoch }: JobTransaction = { producerId: -1, producerEpoch: -1 },
+    revisedIds: readonly string[] = [],
   ): Promise<readonly JobIdHolder[] | Failure> {
     const topic = this.#options.image().topicById(topicId);
     const byLeader = new Map<BrokerId, number[]>();
@@ -312,7 +323,16 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     }
     const version = topicVersion(topic);
     const calls = [...byLeader].map(([leader, partitions]) =>
-      this.#calls.call(leader, { topicId, version, partitions, claimant, producerId, producerEpoch, ids }),
+      this.#calls.call(leader, {
+        topicId,
+        version,
+        partitions,
+        claimant,
+        producerId,
+        producerEpoch,
+        ids,
+        revisedIds,
+      }),
     );
     return allHolders(await Promise.all(calls));
   }
@@ -343,7 +363,10 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     if (isFailure(jobs)) return jobs;
     const failed = await jobs.refresh(query.ids);
     if (failed !== undefined) return failed;
-    const needsProgress = query.claimant === -1 && query.ids.some((id) => jobs.index.get(id) !== undefined);
+    const revised = new Set(query.revisedIds);
+    const needsProgress = (query.claimant === -1 ? query.ids : query.revisedIds).some(
+      (id) => jobs.index.get(id) !== undefined,
+    );
     const progress = needsProgress ? await this.#options.sharePartitions.progress(partition) : undefined;
     if (isFailure(progress)) return progress;
     if (jobs.isClosed) return movedError(partition);
@@ -354,18 +377,21 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     for (const id of query.ids) {
       const job = jobs.index.get(id);
       if (job !== undefined && !job.isCancelled) {
-        const { transactionOf = -1, offset, addedMs } = job;
+        const { transactionOf = -1, offset, revision, addedMs } = job;
         // A job of the sender's own transaction shares its outcome.
         const isOwn =
           transactionOf >= 0 &&
           transactionOf === producerId &&
           log.producers.get(producerId as ProducerId)?.epoch === producerEpoch;
-        const isUndecided = !isOwn && (transactionOf >= 0 || job.decidedAt >= highWatermark);
         const isDelayed = job.sourceOffset !== undefined;
-        const unknown = isDelayed ? undefined : progress?.checkKnown(offset);
+        // A caller can see the result of a transaction just before this leader learns of its commit.
+        const isCompleting = revised.has(id) && progress?.isPinned(offset) === true;
+        const isUndecided = !isOwn && (transactionOf >= 0 || job.decidedAt >= highWatermark || isCompleting);
+        const unknown = isDelayed || isOwn ? undefined : progress?.checkKnown(offset);
         if (unknown !== undefined) return unknown;
         holders.push({
           id,
+          revision,
           partition: index,
           isUndecided,
           transactionOf,
@@ -374,10 +400,14 @@ export class JobIds implements JobIdClaims, LeadershipListener {
           isFinished: !isDelayed && progress?.isFinished(offset) === true,
           addedMs: Math.max(0, addedMs),
         });
-      } else if (claimant < index) for (const rival of rivals) rival.delete(id);
+        // A revision can be added although the ID has a holder, so it also competes with the claims here.
+        if (!revised.has(id)) continue;
+      }
+      if (claimant < index) for (const rival of rivals) rival.delete(id);
       else if (rivals.some((rival) => rival.has(id))) {
         holders.push({
           id,
+          revision: 0,
           partition: index,
           isUndecided: true,
           transactionOf: -1,
@@ -389,7 +419,9 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       }
     }
     const isConclusive =
-      claimant !== -1 || holders.filter(({ isFinished }) => !isFinished).length === query.ids.length;
+      claimant !== -1
+        ? holders.every(({ isFinished }) => !isFinished)
+        : holders.filter(({ isFinished }) => !isFinished).length === query.ids.length;
     return isConclusive
       ? holders
       : ((await this.#options.sharePartitions.stored(partition.topic, partition)) ?? holders);

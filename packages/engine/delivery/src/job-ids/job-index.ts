@@ -5,6 +5,7 @@ import { jobIdSizeBytes, type JobIdMemoryAccount, type JobIdMemory } from './job
 
 export interface IndexedJob {
   readonly offset: number;
+  readonly revision: number;
   /** When its window began, in ms since the Unix epoch. */
   readonly addedMs: number;
   readonly owner: JobIdMemoryAccount;
@@ -23,6 +24,8 @@ export class JobIndex {
   readonly #jobs = new Map<string, IndexedJob>();
   /** The IDs in the open transaction of each producer. */
   readonly #open = new Map<number, string[]>();
+  /** The jobs whose successors are in an open transaction. After its abort they are back, but out of their order. */
+  readonly #displaced = new Map<string, IndexedJob>();
 
   constructor(topic: string, memory: JobIdMemory) {
     this.#topic = topic;
@@ -38,9 +41,16 @@ export class JobIndex {
     return this.#jobs.entries();
   }
 
+  /** The lowest offset of the jobs that `entries` leaves out or returns too late, or Infinity. */
+  get firstDisplacedOffset(): number {
+    let first = Infinity;
+    for (const { offset } of this.#displaced.values()) first = Math.min(first, offset);
+    return first;
+  }
+
   /** Does nothing if a later job has the ID. */
   add(
-    { id, owner, offset, source, transactionOf, formerOffset }: StoredJob,
+    { id, revision, owner, offset, source, transactionOf, formerOffset }: StoredJob,
     addedMs: number,
     isCancelled = false,
   ): void {
@@ -56,6 +66,7 @@ export class JobIndex {
     if (earlier !== undefined) this.delete(id, earlier);
     this.#jobs.set(id, {
       offset,
+      revision,
       addedMs,
       owner: this.#memory.add(this.#topic, owner, jobIdSizeBytes(id)),
       sourceOffset: source?.offset,
@@ -64,6 +75,7 @@ export class JobIndex {
       isCancelled,
     });
     if (transactionOf === undefined) return;
+    if (earlier !== undefined && earlier.transactionOf === undefined) this.#displaced.set(id, earlier);
     const open = this.#open.get(transactionOf);
     if (open === undefined) this.#open.set(transactionOf, [id]);
     else open.push(id);
@@ -73,6 +85,7 @@ export class JobIndex {
   delete(id: string, job: IndexedJob): void {
     if (this.#jobs.get(id) !== job) return;
     this.#jobs.delete(id);
+    this.#displaced.delete(id);
     this.#memory.add(this.#topic, job.owner.name, -jobIdSizeBytes(id));
   }
 
@@ -83,12 +96,22 @@ export class JobIndex {
       if (job?.transactionOf !== producerId) continue;
       job.transactionOf = undefined;
       job.decidedAt = offset;
-      if (!isCommitted) this.delete(id, job);
+      if (isCommitted) this.#displaced.delete(id);
+      else this.#revert(id, job);
     }
     this.#open.delete(producerId);
   }
 
   clear(): void {
     for (const [id, job] of this.#jobs) this.delete(id, job);
+  }
+
+  #revert(id: string, aborted: IndexedJob): void {
+    const earlier = this.#displaced.get(id);
+    this.delete(id, aborted);
+    if (earlier === undefined) return;
+    this.#memory.add(this.#topic, earlier.owner.name, jobIdSizeBytes(id));
+    this.#jobs.set(id, earlier);
+    this.#displaced.set(id, earlier);
   }
 }

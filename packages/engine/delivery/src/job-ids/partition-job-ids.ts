@@ -307,8 +307,8 @@ export class PartitionJobIds {
     for (let fromOffset = 0 as Offset; schedules.isUsed && fromOffset >= 0 && !this.isClosed;) {
       const page = await schedules.send('listJobs', { destination: this.#destination, fromOffset });
       if (isFailure(page)) return page;
-      for (const { id, owner, offset } of page.jobs) {
-        this.index.add({ id, owner, offset, timestampMs: 0, source, transactionOf: undefined }, 0);
+      for (const { id, revision, owner, offset } of page.jobs) {
+        this.index.add({ id, revision, owner, offset, timestampMs: 0, source, transactionOf: undefined }, 0);
       }
       accepted ??= page.accepted;
       fromOffset = page.nextOffset;
@@ -360,7 +360,11 @@ export class PartitionJobIds {
       }
       const startOffset = this.#state.startOffset as Offset;
       await this.#state.advance(
-        Math.min(firstOffset, this.#options.forwarder.neededFrom(partition, startOffset)),
+        Math.min(
+          firstOffset,
+          this.index.firstDisplacedOffset,
+          this.#options.forwarder.neededFrom(partition, startOffset),
+        ),
       );
     }
   }

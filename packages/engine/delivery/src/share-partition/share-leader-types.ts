@@ -93,7 +93,7 @@ export interface ObservedRecords {
 }
 
 /** Reports which records a group has finished. It may learn of later changes, or not. */
-export type RecordProgress = Pick<SharePartition, 'checkKnown' | 'isFinished'>;
+export type RecordProgress = Pick<SharePartition, 'checkKnown' | 'isFinished' | 'isPinned'>;
 
 /** `active`: a member has locked the record, and the caller wants such a record to continue. */
 export type CancelOutcome = 'cancelled' | 'active' | 'finished';

@@ -77,7 +77,11 @@ interface LedPartition {
 /** No client can use this group ID. The job IDs of a partition store their state under it. */
 export const JOB_ID_STATE_GROUP = '';
 
-const NOT_STARTED: RecordProgress = { checkKnown: () => undefined, isFinished: () => false };
+const NOT_STARTED: RecordProgress = {
+  checkKnown: () => undefined,
+  isFinished: () => false,
+  isPinned: () => false,
+};
 
 /** The state of a partition that no member has used for this time is dropped from memory, in ms. */
 const IDLE_MS = 300_000;

@@ -5,13 +5,15 @@ import type { Codecs } from '@tidemark/record';
 import { readPartition } from '../fetch/partition-read.ts';
 import { fetchedBatches } from '../fetch/read-batches.ts';
 import type { SuccessfulAppend, Partition } from '../partition.ts';
-import { readJobsInBatch, type JobTransaction } from './job-batches.ts';
+import { readJobsInBatch, type JobRevision, type JobTransaction } from './job-batches.ts';
 
 export interface JobIdClaimRequest {
   /** By the index of their record in the request. */
   readonly ids: ReadonlyMap<number, string>;
   /** The indexes of the records that replace the job with their ID. */
   readonly replacing: ReadonlySet<number>;
+  /** The revisions above 0, by the index of their record. */
+  readonly revisions: ReadonlyMap<number, JobRevision>;
   readonly owner: string | undefined;
   readonly transaction: JobTransaction | undefined;
   /** On the monotonic clock. */

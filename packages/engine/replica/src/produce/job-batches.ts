@@ -14,11 +14,13 @@ import {
   JOB_OWNER_HEADER,
   JOB_REPLACE_HEADER,
   jobHeaders,
+  jobOptionsOf,
   readBatchHeader,
   RecordCursor,
   rewriteBatch,
   type Codecs,
   type JobHeaders,
+  type JobOptions,
   type RecordHeader,
   type ValidatedBatch,
 } from '@tidemark/record';
@@ -29,6 +31,11 @@ import type { ProducedBatches } from './scheduled-batches.ts';
 export interface JobTransaction {
   readonly producerId: number;
   readonly producerEpoch: number;
+}
+
+/** What a record says about the earlier jobs with its ID. */
+export interface JobRevision extends Pick<JobOptions, 'predecessor'> {
+  readonly revision: number;
 }
 
 export interface StoredJob extends JobHeaders {
@@ -63,6 +70,7 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
       if (job === undefined) continue;
       jobs.push({
         id: job.id,
+        revision: job.revision,
         owner: job.owner,
         offset,
         timestampMs: header.maxTimestamp,
@@ -83,6 +91,7 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
     const { offset, timestampMs } = cursor;
     jobs.push({
       id: job.id,
+      revision: job.revision,
       owner: job.owner,
       offset,
       timestampMs,
@@ -95,8 +104,8 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
 }
 
 /**
- * The IDs in a request, by the index of their record in it, the indexes of those that replace jobs, and whether a record names an owner, or claims a
- * derived ID in the topic. Stops after more than `maxCount`.
+ * Returns the IDs and revisions in a request by the index of their record, and the indexes of the records that replace
+ * jobs. It also says whether a record names an owner or claims a derived ID. It stops after more than `maxCount` IDs.
  */
 export function requestedJobIds(
   request: PartitionBatches,
@@ -106,10 +115,12 @@ export function requestedJobIds(
 ): {
   readonly ids: ReadonlyMap<number, string>;
   readonly replacing: ReadonlySet<number>;
+  readonly revisions: ReadonlyMap<number, JobRevision>;
   readonly hasOwner: boolean;
   readonly hasDerivedId: boolean;
 } {
   const replacing = new Set<number>();
+  const revisions = new Map<number, JobRevision>();
   const ids = new Map<number, string>();
   let [hasOwner, hasDerivedId] = [false, false];
   visitRequestedRecords(request, 'hasJobId', codecs, (record, index) => {
@@ -119,10 +130,12 @@ export function requestedJobIds(
     if (job === undefined) return true;
     if (headers.some(({ key }) => key === JOB_REPLACE_HEADER)) replacing.add(index);
     ids.set(index, job.id);
+    if (job.revision > 0)
+      revisions.set(index, { revision: job.revision, predecessor: jobOptionsOf(headers)?.predecessor });
     hasOwner ||= job.owner !== ANONYMOUS;
     return ids.size <= maxCount;
   });
-  return { ids, replacing, hasOwner, hasDerivedId };
+  return { ids, replacing, revisions, hasOwner, hasDerivedId };
 }
 
 /** Visits the records of the batches that have `flag`, with their index in the request, while `visit` returns true. */

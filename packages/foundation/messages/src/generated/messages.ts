@@ -2907,6 +2907,7 @@ export interface JobEvent {
   'children'?: (ListedChild)[];
   'outcomes'?: (ChildOutcome)[];
   'leaderEpoch'?: (number);
+  'hasSuccessor'?: (boolean);
   '_startedMs'?: "startedMs";
   '_retryAtMs'?: "retryAtMs";
   '_leaderEpoch'?: "leaderEpoch";
@@ -2934,6 +2935,7 @@ export interface JobEventOutput {
   'children': (ListedChildOutput)[];
   'outcomes': (ChildOutcomeOutput)[];
   'leaderEpoch'?: (number);
+  'hasSuccessor': (boolean);
   '_startedMs'?: "startedMs";
   '_retryAtMs'?: "retryAtMs";
   '_leaderEpoch'?: "leaderEpoch";
@@ -5276,6 +5278,7 @@ export interface ShareAcknowledgement {
   'stack'?: (string);
   'progress'?: (Uint8Array);
   'logs'?: (string)[];
+  'successorIds'?: (string)[];
   'hasSucceeded'?: (boolean);
   '_retryDelayMs'?: "retryDelayMs";
   '_recordEpoch'?: "recordEpoch";
@@ -5294,6 +5297,7 @@ export interface ShareAcknowledgementOutput {
   'stack': (string);
   'progress': (Uint8Array);
   'logs': (string)[];
+  'successorIds': (string)[];
   'hasSucceeded': (boolean);
   '_retryDelayMs'?: "retryDelayMs";
   '_recordEpoch'?: "recordEpoch";
@@ -6533,12 +6537,14 @@ export interface ConfirmedResult {
   'deliveryId'?: (Uint8Array);
   'alreadyEnded'?: (boolean);
   'error'?: (ItemError | null);
+  'duplicateJobs'?: (number)[];
 }
 
 export interface ConfirmedResultOutput {
   'deliveryId': (Uint8Array);
   'alreadyEnded': (boolean);
   'error': (ItemErrorOutput | null);
+  'duplicateJobs': (number)[];
 }
 
 export interface ConfirmedResults {
@@ -6790,6 +6796,7 @@ export interface DeliveredJob {
   'topic'?: (string);
   'name'?: (string);
   'lastAttempt'?: (boolean);
+  'revision'?: (number);
 }
 
 export interface DeliveredJobOutput {
@@ -6802,6 +6809,7 @@ export interface DeliveredJobOutput {
   'topic': (string);
   'name': (string);
   'lastAttempt': (boolean);
+  'revision': (number);
 }
 
 export interface DeliveryIds {
@@ -7201,6 +7209,7 @@ export interface JobInfo {
   'parent'?: (JobParent | null);
   'children'?: (JobChildren | null);
   'blockedBy'?: (string);
+  'revision'?: (number);
   '_dueAtMs'?: "dueAtMs";
   '_addedAtMs'?: "addedAtMs";
   '_startedAtMs'?: "startedAtMs";
@@ -7230,6 +7239,7 @@ export interface JobInfoOutput {
   'parent': (JobParentOutput | null);
   'children': (JobChildrenOutput | null);
   'blockedBy': (string);
+  'revision': (number);
   '_dueAtMs'?: "dueAtMs";
   '_addedAtMs'?: "addedAtMs";
   '_startedAtMs'?: "startedAtMs";
@@ -7435,6 +7445,7 @@ export interface NewJob {
   'backoffDelaysMs'?: (number)[];
   'jitter'?: (number | string);
   'timeoutMs'?: (number);
+  'revision'?: (number);
   '_priority'?: "priority";
   'due'?: "delayMs"|"deliverAtMs"|"debounceMs";
   '_attempts'?: "attempts";
@@ -7457,6 +7468,7 @@ export interface NewJobOutput {
   'backoffDelaysMs': (number)[];
   'jitter'?: (number);
   'timeoutMs': (number);
+  'revision': (number);
   '_priority'?: "priority";
   'due'?: "delayMs"|"deliverAtMs"|"debounceMs";
   '_attempts'?: "attempts";
@@ -7672,6 +7684,7 @@ export interface QueueJobEvent {
   'failure'?: (JobFailure | null);
   'reason'?: (string);
   'error'?: (string);
+  'hasSuccessor'?: (boolean);
 }
 
 export interface QueueJobEventOutput {
@@ -7686,6 +7699,7 @@ export interface QueueJobEventOutput {
   'failure': (JobFailureOutput | null);
   'reason': (string);
   'error': (string);
+  'hasSuccessor': (boolean);
 }
 
 export const QueueJobEventType = {

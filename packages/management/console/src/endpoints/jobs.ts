@@ -52,6 +52,7 @@ const failure = z.object({
 const job = z.object({
   ...contentOutput,
   id: z.string(),
+  revision: z.number(),
   name: z.string().optional(),
   state,
   record: addressOutput.extend({ topicId: z.string() }).describe('For a dead job, its dead letter.'),

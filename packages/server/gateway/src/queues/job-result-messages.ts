@@ -72,7 +72,7 @@ export function eventMessage(event: Exclude<JobEvent, { type: 'gap' }>): QueueJo
   const common = { type: TYPES[event.type], id, name, attempt, timeMs: at.getTime() };
   switch (event.type) {
     case 'completed':
-      return { ...common, result: bytesOf(event.result) };
+      return { ...common, result: bytesOf(event.result), hasSuccessor: event.hasSuccessor === true };
     case 'failed':
       return { ...common, failure: failureMessage(event) };
     case 'progress':

@@ -17,6 +17,7 @@ export function toAddOptions(job: NewJobOutput): AddOptions {
     throw invalidRequest('both backoff_ms and backoff_delays_ms are set; set only one');
   return {
     id: id || undefined,
+    revision: job.revision || undefined,
     key: key || undefined,
     priority,
     name: job.name || undefined,

@@ -75,6 +75,7 @@ function addFollowUps(
   transaction: TransactionBuffer,
   { jobs, records }: CompleteJobOutput,
 ): void {
+  // The jobs come first, so that their indexes in the transaction are those in the result.
   for (const { queue, job } of jobs) {
     if (job === null) throw invalidRequest('a follow-up job has only a queue; set its field `job`');
     const data = job.data.length === 0 ? undefined : job.data;
@@ -92,7 +93,8 @@ export function applyReport({ writer }: RemoteAttempt, { progress, logs }: JobRe
   for (const line of logs) writer.log(line);
 }
 
-export function toConfirmation({ thrown, unstored }: AttemptEnd): ConfirmedResult {
+export function toConfirmation({ thrown, unstored, duplicateJobs }: AttemptEnd): ConfirmedResult {
+  if (duplicateJobs.length > 0) return { duplicateJobs };
   // A leader responds with INVALID_REQUEST if the job waits for its first delivery again.
   if (unstored?.error === 'INVALID_RECORD_STATE' || unstored?.error === 'INVALID_REQUEST')
     return { alreadyEnded: true };

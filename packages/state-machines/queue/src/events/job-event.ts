@@ -83,8 +83,8 @@ export type ChildOutcome = CodecValue<typeof childOutcomeCodec>;
 
 /** The position of a type is its code. Add new ones at the end. */
 const codecs = {
-  /** `result` is JSON, or empty. */
-  completed: struct({ ...ofAttempt, result: byteString }),
+  /** `result` is JSON, or empty. With `hasSuccessor`, the same transaction has added another job with this ID. */
+  completed: struct({ ...ofAttempt, result: byteString, hasSuccessor: optional(flag) }),
   /** Without `retryAtMs`, `dead` follows. `error` and `stack` can be empty. */
   failed: struct({ ...ofAttempt, error: text, stack: text, retryAtMs: optional(time) }),
   /** `progress` is JSON. */

@@ -13,6 +13,7 @@ export type JobOutcomeDetail =
       readonly result: Uint8Array | undefined;
       /** The job is pinned until this transaction has ended. */
       readonly transaction: JobTransaction | undefined;
+      readonly successorIds?: readonly string[] | undefined;
     }
   | {
       readonly type: 'failed';

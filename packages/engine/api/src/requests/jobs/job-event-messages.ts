@@ -73,6 +73,7 @@ function jobEventMessage({ offset, id, event }: StoredJobEvent): WireEvent {
   }
   switch (event.type) {
     case 'completed':
+      if (event.hasSuccessor === true) message.hasSuccessor = true;
       return Object.assign(message, { value: event.result });
     case 'failed':
       if (event.retryAtMs !== undefined) message.retryAtMs = event.retryAtMs;

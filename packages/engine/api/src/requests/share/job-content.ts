@@ -8,7 +8,7 @@ import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { producePermission } from '../log/produce-permission.ts';
 
-type JobContent = Pick<Acknowledgement, 'logs' | 'progress' | 'result' | 'stack'>;
+type JobContent = Pick<Acknowledgement, 'logs' | 'progress' | 'result' | 'stack' | 'successorIds'>;
 
 /** Every event of an attempt repeats it. */
 const MAX_CLIENT_ID_LENGTH = 100;
@@ -18,8 +18,9 @@ const EVENT_BYTES = 64;
 export const workerName = ({ clientId, host }: Caller): string =>
   clientId === '' ? host : `${clientId.slice(0, MAX_CLIENT_ID_LENGTH)}@${host}`;
 
-function contentBytes({ result, stack, progress, logs }: ShareAcknowledgementOutput): number {
+function contentBytes({ result, stack, progress, logs, successorIds }: ShareAcknowledgementOutput): number {
   let bytes = result.length + stack.length + progress.length;
+  for (const id of successorIds) bytes += id.length;
   for (const line of logs) bytes += EVENT_BYTES + line.length;
   return bytes;
 }
@@ -49,6 +50,7 @@ export function jobContentOf(wire: ShareAcknowledgementOutput): JobContent | Fai
     stack: stack || undefined,
     progress: progress.length === 0 ? undefined : progress,
     logs: logs.length === 0 ? undefined : logs,
+    successorIds: wire.successorIds,
   };
 }
 

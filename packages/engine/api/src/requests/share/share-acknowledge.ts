@@ -228,6 +228,7 @@ function acknowledgementsOf(
       stack: content?.stack,
       progress: content?.progress,
       logs: content?.logs,
+      successorIds: content?.successorIds,
     });
   }
   return acknowledgements;

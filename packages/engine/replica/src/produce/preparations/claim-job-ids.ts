@@ -65,7 +65,7 @@ function beginClaim(
   const { codecs, jobIds } = options;
   const { request, partition, sent } = append;
   const first = sent.batches[0]!;
-  const { ids, replacing, hasOwner, hasDerivedId } = requestedJobIds(
+  const { ids, replacing, revisions, hasOwner, hasDerivedId } = requestedJobIds(
     sent,
     codecs,
     partition.topicId,
@@ -99,6 +99,7 @@ function beginClaim(
   const claimant = jobIds.claimant(partition, {
     ids,
     replacing,
+    revisions,
     owner,
     transaction,
     deadlineMs: jobs.deadlineMs,

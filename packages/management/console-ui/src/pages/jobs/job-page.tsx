@@ -117,6 +117,7 @@ function Content({ queue, job }: { queue: string; job: JobDetails }) {
                     <JobLink {...parent} /> in <QueueLink name={parent.queue} />
                   </>
                 ),
+                Revision: job.revision || undefined,
                 Attempts: job.attempts,
                 // The time of a parent changes when its last child ends.
                 [job.children && state !== 'waiting-children' ? 'Ready' : 'Added']: time(addedMs),

@@ -14,7 +14,13 @@ import type { ShareMember } from '../../server/share-session-cache.ts';
 import { dedupeKeepingLast, partitionKey } from '../duplicate-items.ts';
 
 /** Kafka's protocol has no results and no reports. */
-const NO_CONTENT = { result: new Uint8Array(0), stack: '', progress: new Uint8Array(0), logs: [] };
+const NO_CONTENT = {
+  result: new Uint8Array(0),
+  stack: '',
+  progress: new Uint8Array(0),
+  logs: [],
+  successorIds: [],
+};
 
 /** Kafka's codes. A release counts as an attempt there. */
 const TYPES: readonly ShareAcknowledgeTypeOutput[] = [
