@@ -195,6 +195,11 @@ export class UnifiedLog {
     return leaderEpoch >= 0 && (this.epochAt(offset as Offset) ?? leaderEpoch) !== leaderEpoch;
   }
 
+  /** The end of the records that the leader of this epoch had, and that the log still has. For -1, it is the end of the log. */
+  keptEndOffset(leaderEpoch = -1): Offset {
+    return this.endOffsetForEpoch(leaderEpoch as LeaderEpoch)?.endOffset ?? this.logEndOffset;
+  }
+
   endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd {
     return (
       (this.#epochs?.endOffsetFor(epoch, this.logEndOffset) as EpochEnd) ??

@@ -121,6 +121,30 @@ for (const [name, run] of Object.entries(EVENTS)) {
       });
     });
 
+    it('a job does not inherit the end of a lost job with its offset', async () => {
+      let completedId: string;
+      await run({
+        kept: async ({ tidemark }) => void (await tidemark.queue('jobs').add('kept')),
+        lost: async ({ tidemark }) => {
+          const queue = tidemark.queue('jobs');
+          await queue.cancel((await queue.add('cancelled')).id);
+          const worker = queue.process(({ data }) => data);
+          await queue.wait((completedId = (await queue.add('completed')).id));
+          await worker.close();
+        },
+        later: async ({ tidemark }) => {
+          const queue = tidemark.queue('jobs');
+          const jobs = await Promise.all([queue.add('a'), queue.add('b')]);
+          queue.process(({ data }) => data);
+          expect(await Promise.all(jobs.map(({ id }) => queue.wait(id, { timeout: '20s' })))).to.deep.equal([
+            'a',
+            'b',
+          ]);
+          expect((await queue.find(completedId))?.data).not.to.equal('b');
+        },
+      });
+    });
+
     it('the receipt of a lost scheduled record changes no other one', async () => {
       const send = async ({ fixture }: BackedUpCluster) => {
         const producer = new Producer(fixture.main.options);

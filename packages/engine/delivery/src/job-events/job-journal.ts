@@ -7,15 +7,7 @@
 
 import type { Sleeper } from '@tidemark/async';
 import { FieldWriter } from '@tidemark/codec';
-import {
-  failure,
-  isFailure,
-  type Failure,
-  type LeaderEpoch,
-  type Offset,
-  type ShardTime,
-  type TopicId,
-} from '@tidemark/core';
+import { failure, isFailure, type Failure, type Offset, type ShardTime, type TopicId } from '@tidemark/core';
 import {
   encodeJobEvent,
   encodeLoggedChange,
@@ -278,8 +270,7 @@ export class JobJournal {
 
   #replay({ eventOffset, event, transaction }: ReplayedEvent): void {
     // After an unclean election, the offset can belong to another job.
-    const epoch = this.#options.partition.log.endOffsetForEpoch(event.leaderEpoch as LeaderEpoch);
-    if (event.offset >= (epoch?.endOffset ?? this.#options.partition.log.logEndOffset)) return;
+    if (event.offset >= this.#options.partition.log.keptEndOffset(event.leaderEpoch)) return;
     const isOpen = transaction?.isOpen === true;
     if (!this.#records.replay(event, isOpen, this.#options.time()) || !isOpen) return;
     this.pinned(event.offset, transaction, eventOffset);

@@ -8,8 +8,10 @@ import type { ShareStateClient } from '@tidemark/coordinators';
 import { failure, invariant, isFailure, partitionName, type Failure } from '@tidemark/core';
 import {
   allStateBatches,
+  applyStateChange,
   includesOffset,
   mergeBatches,
+  stateChangeOnLoad,
   type SharePartitionId,
   type ShareSnapshot,
   type StateBatch,
@@ -119,8 +121,14 @@ export class JobIdState {
     if (this.#states.isEmpty) return failure('RESOURCE_NOT_FOUND');
     const state = await this.#states.read(this.#id, this.#leaderEpoch, this.#sleeper);
     if (isFailure(state)) return state;
-    const batches = [...allStateBatches(state)].filter((batch) => batch.state !== 'available');
-    return { ...state, batches };
+    // The cancellation of a job that an unclean election has lost must not apply to the next job at its offset.
+    const { highWatermark, log } = this.#partition;
+    const correction = stateChangeOnLoad(state, highWatermark, log.keptEndOffset(state.writerEpoch));
+    const failed = correction && (await this.#states.write(this.#id, state, correction, this.#sleeper));
+    if (failed !== undefined) return failed;
+    const corrected = applyStateChange(state, correction);
+    const batches = [...allStateBatches(corrected)].filter((batch) => batch.state !== 'available');
+    return { ...state, startOffset: corrected.startOffset, batches };
   }
 
   async #write(startOffset: number, batches: readonly StateBatch[]): Promise<Failure | undefined> {

@@ -121,7 +121,10 @@ export class ShareStateStore {
     const logged = journal && (await journal.open(state));
     if (isFailure(logged)) return { ...logged, error: RELOADING.error };
     const recovered = applyStateChange(state, logged?.change);
-    const correction = stateChangeOnLoad(recovered, highWatermark, logEndOffset);
+    // Producers can fill the offsets of lost records before the first member makes this leader load the state.
+    const writerEpoch = Math.max(state.writerEpoch ?? -1, logged?.writerEpoch ?? -1);
+    const keptEndOffset = Math.min(logEndOffset, partition.log.keptEndOffset(writerEpoch));
+    const correction = stateChangeOnLoad(recovered, highWatermark, keptEndOffset);
     const failed = await this.#storeLoaded(state, logged?.change, correction);
     const cancelled = failed ?? (this.#options.cancelled && (await this.#options.cancelled())) ?? [];
     if (isFailure(cancelled)) return cancelled;

@@ -3,13 +3,13 @@
 import { allStateBatches, type PagedState } from './paged-state.ts';
 import { mergeBatches, type ShareStateChange, type StateBatch } from './share-state.ts';
 
-/** Returns what has to be stored before the state is used, if anything. */
+/** Returns what has to be stored before the state is used, if anything. Records from `keptEndOffset` on are newer than the state. */
 export function stateChangeOnLoad(
   state: PagedState,
   highWatermark: number,
-  logEndOffset: number,
+  keptEndOffset: number,
 ): ShareStateChange | undefined {
-  return state.startOffset === -1 ? startingAt(highWatermark) : lostRecords(state, logEndOffset);
+  return state.startOffset === -1 ? startingAt(highWatermark) : lostRecords(state, keptEndOffset);
 }
 
 /** For a group whose start is not decided, as with `share.auto.offset.reset=latest`. Stored, so that the next leader starts there, too. */
@@ -20,21 +20,21 @@ const startingAt = (startOffset: number): ShareStateChange => ({
 });
 
 /**
- * After an unclean leader election, the log can end before records that the group has received. New records will get their offsets, so the old
+ * After an unclean leader election, the log can lack records that the group has received. New records get their offsets, so the old
  * states must go.
  */
-function lostRecords(stored: PagedState, logEndOffset: number): ShareStateChange | undefined {
+function lostRecords(stored: PagedState, keptEndOffset: number): ShareStateChange | undefined {
   const { startOffset } = stored;
-  const batches = [...allStateBatches(stored, Math.max(startOffset, logEndOffset))];
-  const firstOffset = Math.min(startOffset, logEndOffset);
+  const batches = [...allStateBatches(stored, Math.max(startOffset, keptEndOffset))];
+  const firstOffset = Math.min(startOffset, keptEndOffset);
   const lost = batches.filter(({ state, deliveryCount, acknowledgedPriority, marks, hold }) => {
     return (
       state !== 'available' || deliveryCount > 0 || (acknowledgedPriority ?? marks ?? hold) !== undefined
     );
   });
-  if (lost.length === 0 && startOffset <= logEndOffset) return undefined;
+  if (lost.length === 0 && startOffset <= keptEndOffset) return undefined;
   const lastOffset = Math.max(startOffset - 1, lost.at(-1)?.lastOffset ?? 0);
-  const fresh = { firstOffset: logEndOffset, lastOffset, state: 'available', deliveryCount: 0 } as const;
+  const fresh = { firstOffset: keptEndOffset, lastOffset, state: 'available', deliveryCount: 0 } as const;
   return { startOffset: firstOffset, completeCount: 0, batches: [fresh] };
 }
 

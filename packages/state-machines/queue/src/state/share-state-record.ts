@@ -34,6 +34,8 @@ interface StoredState {
   readonly completeCount: number;
   /** See `ShareStateChange`. Kafka does not have this field. */
   readonly eventOffset?: number | undefined;
+  /** The leader epoch of the last change, which tells to which records the offsets refer. Kafka does not have it either. */
+  readonly writerEpoch?: number | undefined;
   readonly batches: readonly StateBatch[];
 }
 
@@ -127,6 +129,7 @@ const completeCount = int32
   .tagged(0);
 
 const eventOffset = tag(10_000, int64);
+const writerEpoch = tag(10_001, int32);
 
 const snapshotValue = new StoredFormat(
   struct({
@@ -139,6 +142,7 @@ const snapshotValue = new StoredFormat(
     batches,
     completeCount,
     eventOffset,
+    writerEpoch,
   }),
   { flexibleSince: 0 },
 );
@@ -150,6 +154,7 @@ const updateValue = new StoredFormat(
     batches,
     completeCount,
     eventOffset,
+    writerEpoch,
   }),
   { flexibleSince: 0 },
 );
@@ -162,11 +167,15 @@ const pageValue = new StoredFormat(
 const withKnownCount = <State extends StoredState>(state: State | undefined): State | undefined =>
   state !== undefined && state.completeCount < -1 ? { ...state, completeCount: -1 } : state;
 
-/** Only the states of queues have `eventOffset`. */
-function withoutAbsentOffset<State extends StoredState>(state: State | undefined): State | undefined {
+/** Only the states of queues have `eventOffset`, and only those that a leader has changed have `writerEpoch`. */
+function withoutAbsentTags<State extends StoredState>(state: State | undefined): State | undefined {
   if (state === undefined) return undefined;
-  const { eventOffset: offset, ...others } = state;
-  return offset === undefined ? (others as State) : state;
+  const { eventOffset: offset, writerEpoch: epoch, ...others } = state;
+  return Object.assign(
+    others as State,
+    offset !== undefined && { eventOffset: offset },
+    epoch !== undefined && { writerEpoch: epoch },
+  );
 }
 
 export function encodeShareStateRecord(record: ShareStateRecord): EncodedRecord {
@@ -199,8 +208,8 @@ export function decodeShareStateRecord(
       type === 'page'
         ? { id, type, firstOffset: pageKey.decode(key).firstOffset, value: decodeStoredPage(id, value) }
         : type === 'snapshot'
-          ? { id, type, value: withoutAbsentOffset(snapshotValue.decodeValue(value)) }
-          : { id, type, value: withoutAbsentOffset(updateValue.decodeValue(value)) };
+          ? { id, type, value: withoutAbsentTags(snapshotValue.decodeValue(value)) }
+          : { id, type, value: withoutAbsentTags(updateValue.decodeValue(value)) };
     return { ok: true, record };
   } catch (error) {
     if (!(error instanceof MalformedRecord)) throw error;

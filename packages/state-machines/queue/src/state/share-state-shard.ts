@@ -176,7 +176,12 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
       case 'delete':
         return this.#onResponse(request, { ok: true }, tombstones(request.id));
       case 'read': {
-        const record = changed(state!, request.leaderEpoch, unchanged(state!), time);
+        const record = changed(
+          state!,
+          { leaderEpoch: request.leaderEpoch, writerEpoch: state!.writerEpoch },
+          unchanged(state!),
+          time,
+        );
         const pages = [...this.#pagesOf(key, state!)];
         // The record is also written if the epoch is the same: the response must not be sent before everything in it is committed.
         return this.#onResponse(request, { ok: true, state: { ...state!, pages } }, [record]);
@@ -187,7 +192,9 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
           this.#due.add(key);
           return { ...this.#onResponse(request, BEHIND), nextDeadlineMs: time.nowMs };
         }
-        return this.#onResponse(request, { ok: true }, [changed(state!, leaderEpoch, change, time)]);
+        return this.#onResponse(request, { ok: true }, [
+          changed(state!, { leaderEpoch, writerEpoch: leaderEpoch }, change, time),
+        ]);
       }
     }
   }
@@ -390,7 +397,7 @@ function initialized(
 /** Writes the smaller record: the changes since the last snapshot, or a new snapshot. */
 function changed(
   state: KnownState,
-  leaderEpoch: number,
+  { leaderEpoch, writerEpoch }: Pick<ShareSnapshot, 'leaderEpoch' | 'writerEpoch'>,
   { startOffset, completeCount, batches, eventOffset = state.eventOffset }: ShareStateChange,
   { timestampMs }: ShardTime,
 ): ShareStateRecord {
@@ -401,6 +408,7 @@ function changed(
     startOffset,
     completeCount,
     ...(eventOffset !== undefined && { eventOffset }),
+    ...(writerEpoch !== undefined && { writerEpoch }),
   };
   if (all.length <= SMALL || 2 * sinceSnapshot.length > all.length) {
     return snapshot({ ...state, ...fields, batches: all }, timestampMs);

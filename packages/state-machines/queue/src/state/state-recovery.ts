@@ -11,6 +11,8 @@ export class StateRecovery<Event extends { readonly eventOffset: number }> {
   change: ShareStateChange | undefined;
   /** The events that `change` may not reflect, because a job is pinned or a write was interrupted. */
   events: readonly Event[] = [];
+  /** The highest leader epoch among the state records, or -1. */
+  writerEpoch = -1;
   readonly #stateEpoch: number;
 
   /** State records of other epochs are from before a reset of the group's offsets, and are ignored. */
@@ -21,6 +23,7 @@ export class StateRecovery<Event extends { readonly eventOffset: number }> {
   /** Adds the next part of the log. The reader has set the `eventOffset` of each change. */
   add(part: { readonly changes: readonly LoggedChange[]; readonly events: readonly Event[] }): void {
     const changes = part.changes.filter(({ stateEpoch }) => stateEpoch === this.#stateEpoch);
+    for (const { leaderEpoch } of changes) this.writerEpoch = Math.max(this.writerEpoch, leaderEpoch);
     this.change = mergeChanges([this.change, ...changes]);
     const from = this.change?.eventOffset ?? 0;
     this.events = [...this.events, ...part.events].filter(({ eventOffset }) => eventOffset >= from);
