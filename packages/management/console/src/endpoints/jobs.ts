@@ -55,7 +55,9 @@ const job = z.object({
   revision: z.number(),
   name: z.string().optional(),
   state,
-  record: addressOutput.extend({ topicId: z.string() }).describe('For a dead job, its dead letter.'),
+  record: addressOutput
+    .extend({ topicId: z.string(), leaderEpoch: z.number() })
+    .describe('For a dead job, its dead letter.'),
   topic: z.string().describe('The queue, or the bound topic to which the job was sent.'),
   attempts: z.int(),
   worker: workerOutput,

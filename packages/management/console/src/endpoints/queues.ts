@@ -28,7 +28,7 @@ import { jobReference, workerOutput } from './jobs.ts';
 const job = z.object({
   id: z.string(),
   name: z.string().optional(),
-  record: addressOutput.extend({ topicId: z.string() }),
+  record: addressOutput.extend({ topicId: z.string(), leaderEpoch: z.number() }),
   origin: addressOutput.optional().describe('The original record of a dead letter.'),
   parent: jobReference.optional(),
   key: payloadSchema,
@@ -149,7 +149,10 @@ export const queueEndpoints = {
       name: nameInput,
       mode: z.enum(['copy', 'redeliver', 'discard']),
       record: z
-        .union([z.literal('all'), addressInput.extend({ topicId: z.string().max(64).optional() })])
+        .union([
+          z.literal('all'),
+          addressInput.extend({ topicId: z.string().max(64).optional(), leaderEpoch: z.int32().optional() }),
+        ])
         .describe('A record in the dead-letter topic, or its original record.'),
     }),
     output: z.object({ count: z.int() }),

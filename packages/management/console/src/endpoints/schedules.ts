@@ -27,7 +27,11 @@ const MAX_ROWS = 1_000;
 
 const partition = z.object({ topic: nameInput, partition: z.int32().min(0) });
 const recurringId = partition.extend({ name: nameInput });
-const delayedId = partition.extend({ topicId: nameInput, offset: offsetInput });
+const delayedId = partition.extend({
+  topicId: nameInput,
+  offset: offsetInput,
+  leaderEpoch: z.int32().optional(),
+});
 const timing = { cron: z.string(), timeZone: z.string() };
 const owner = z.string().optional();
 

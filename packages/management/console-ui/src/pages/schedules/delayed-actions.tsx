@@ -10,7 +10,13 @@ import { ContentPreview } from './content-preview.tsx';
 
 export type Delayed = Output<'schedules/delayed'>['rows'][number];
 
-const idOf = ({ topic, topicId, partition, offset }: Delayed) => ({ topic, topicId, partition, offset });
+const idOf = ({ topic, topicId, partition, offset, leaderEpoch }: Delayed) => ({
+  topic,
+  topicId,
+  partition,
+  offset,
+  leaderEpoch,
+});
 const commandOf = (verb: string, { topic, topicId, partition, offset }: Delayed) => [
   'schedule',
   verb,
