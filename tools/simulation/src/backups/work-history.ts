@@ -3,7 +3,8 @@
 
 import type { RestoredCluster } from '@tidemark/client/admin';
 import type { CheckerName, ReportViolation } from '../cluster/checkers/violations.ts';
-import { EFFECTS, JOBS } from './backup-options.ts';
+import { EFFECTS, JOBS, WORK_TOPICS } from './backup-options.ts';
+import { oldestMoment, type StoredBackup } from './stored-backup.ts';
 
 /** Inputs that are stored together or not at all. */
 export interface Write {
@@ -19,7 +20,6 @@ export class WorkHistory {
   readonly writes: Write[] = [];
   readonly #predecessor: WorkHistory | undefined;
   readonly #report: ReportViolation;
-  readonly #startedMs: number;
   readonly #inputs = new Set<string>();
   /** When each effect was read, by the wall clock. */
   readonly #effects = new Map<string, number>();
@@ -27,22 +27,25 @@ export class WorkHistory {
   #owed: readonly string[] = [];
   #finished: ReadonlySet<string> = new Set();
 
-  constructor(predecessor: WorkHistory | undefined, report: ReportViolation, startedMs: number) {
+  constructor(predecessor: WorkHistory | undefined, report: ReportViolation) {
     this.#predecessor = predecessor;
     this.#report = report;
-    this.#startedMs = startedMs;
   }
 
-  restored({ takenMs, topics }: RestoredCluster): void {
-    let source = this.#predecessor!;
-    while (source.#startedMs > takenMs) source = source.#predecessor!;
-    const ends = topics.find(({ topic }) => topic === JOBS)?.partitions;
-    const isOwed = ({ acknowledgedMs = Infinity, position }: Write): boolean =>
-      acknowledgedMs < takenMs ||
-      (position !== undefined && position.offset < (ends?.[position.partition]?.endOffset ?? 0));
+  restored(source: WorkHistory, backup: StoredBackup): void {
+    const takenMs = oldestMoment(backup, WORK_TOPICS);
+    const isOwed = ({ acknowledgedMs = Infinity }: Write): boolean => acknowledgedMs < takenMs;
     const finished = [...source.#effects].filter(([, readMs]) => readMs < takenMs).map(([id]) => id);
     this.#owed = [...source.#owed, ...finished, ...source.writes.filter(isOwed).flatMap(({ ids }) => ids)];
     this.#finished = new Set([...source.#finished, ...finished]);
+  }
+
+  /** A tiered queue also owes the jobs that were uploaded after the backup, as far as the report promises. */
+  reported(source: WorkHistory, { topics }: RestoredCluster): void {
+    const ends = topics.find(({ topic }) => topic === JOBS)?.partitions;
+    const isPromised = ({ position }: Write): boolean =>
+      position !== undefined && position.offset < (ends?.[position.partition]?.endOffset ?? 0);
+    this.#owed = [...this.#owed, ...source.writes.filter(isPromised).flatMap(({ ids }) => ids)];
   }
 
   started(id: string): void {

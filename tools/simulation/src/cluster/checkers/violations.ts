@@ -163,6 +163,12 @@ export const checkerNames = [
   'input-skipped',
   /** After a restore, what a handler wrote in its transaction exists twice. */
   'effect-repeated',
+  /** An offline partition has kept an unrelated topic out of the backups, or the status hides what is held back. */
+  'backup-held-back',
+  /** The verification of a backup has missed a damaged object, or has rejected an intact backup. */
+  'verification-wrong',
+  /** An ID or token from before the loss of a cluster names another job or transaction after it. */
+  'generated-id-reused',
   'liveness',
   /** A node threw an error: a violated invariant or an unhandled rejection. */
   'node-failed',

@@ -1,70 +1,46 @@
-// The applications and the operator of one cluster: orders that a group copies, jobs with delays, flows and dead letters, and transactions
-// that add an order and a job. They start when the operator has set up or restored the cluster.
+// An application with orders that a group copies, jobs with delays, flows and resent dead letters, and
+// transactions that add an order and a job.
 
 import { connect, Consumer, UnrecoverableError, type QueueJob, type Tidemark } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
 import { decodeUtf8 } from '@tidemark/core';
-import { ApplicationLoad, CLIENT_CONFIG, unless } from '../clients/application-load.ts';
-import { ClientNetwork } from '../clients/client-network.ts';
+import {
+  ApplicationLoad,
+  CLIENT_CONFIG,
+  unless,
+  type ApplicationLoadOptions,
+} from '../clients/application-load.ts';
+import type { ClientNetwork } from '../clients/client-network.ts';
 import type { SimWorld } from '../cluster/nodes/sim-world.ts';
-import { EFFECTS, JOBS, MAX_DELAY_MS, ORDERS, TOPICS, type BackupScenario } from './backup-options.ts';
+import { EFFECTS, JOBS, MAX_DELAY_MS, ORDERS, READER_CONFIG, RETRIES } from './backup-options.ts';
 import type { WorkHistory, Write } from './work-history.ts';
 
 const GROUP = 'copier';
-/** So that nothing is dead because of faults. */
-const RETRIES = { attempts: 100, backoff: [20] };
 
-export class BackupLoad extends ApplicationLoad {
+export class WorkLoad extends ApplicationLoad {
   readonly clients = ['application'];
-  /** Why the last attempt to restore the cluster has failed. Undefined once the applications run. */
-  restoreError: string | undefined = 'it has not ended';
-  readonly #scenario: BackupScenario;
   readonly #history: WorkHistory;
   readonly #process = this.process('application');
   readonly #admin: Admin = this.admin(this.#process);
   readonly #tidemark: Tidemark;
   readonly #died = new Set<string>();
 
-  constructor(world: SimWorld, scenario: BackupScenario, history: WorkHistory) {
-    const network = new ClientNetwork(world, world.prng.fork('client network'));
-    super(world, network, { ...scenario, workerMs: Infinity }, world.prng.fork('applications'));
-    this.#scenario = scenario;
+  constructor(
+    world: SimWorld,
+    network: ClientNetwork,
+    options: ApplicationLoadOptions,
+    history: WorkHistory,
+  ) {
+    super(world, network, options, world.prng.fork('applications'));
     this.#history = history;
     const { brokers, ...own } = this.#process.options;
     const onError = (error: unknown): void => this.note(error);
     this.#tidemark = connect(brokers, { ...own, config: CLIENT_CONFIG, sendTimeout: 3_000, onError });
   }
 
-  /** For the first cluster, before its faults. */
-  async setUp(): Promise<void> {
-    const { partitions, backupIntervalMs, uploadIntervalsMs } = this.#scenario;
-    const { configs, queues, topics } = this.#admin;
-    const alter = (type: 'broker' | 'group' | 'topic', name: string, changes: Record<string, string>) =>
-      configs.alter({ resource: { type, name }, changes });
-    for (const name of [ORDERS, EFFECTS]) await topics.create({ name, partitions });
-    await queues.create(JOBS, { partitions, ...RETRIES });
-    await alter('group', JOBS, { 'share.record.lock.duration.ms': '1000' });
-    for (const name of [ORDERS, EFFECTS, JOBS])
-      await alter('topic', name, { 'remote.storage.enable': 'true' });
-    for (const [at, name] of TOPICS.entries())
-      await alter('topic', name, { 'remote.upload.interval.ms': `${uploadIntervalsMs[at]}` });
-    await alter('broker', '', { 'log.remote.upload.interval.ms': `${backupIntervalMs}` });
-  }
-
-  /** Repeats the command until it succeeds. */
-  async restore(): Promise<void> {
-    const { cluster, groups, topics } = this.#admin;
-    const attempt = async () => {
-      const report = await cluster.restore({ sourceCluster: (await topics.listStored()).sourceCluster });
-      if (report.result.endsWith('restored')) return report;
-      const damages = report.topics.flatMap(({ partitions }) => partitions.map(({ damage }) => damage));
-      throw new Error(`${report.result} ${damages.join(' ')}`);
-    };
-    const remember = (error: unknown): never => {
-      this.restoreError = String(error);
-      throw error;
-    };
-    this.#history.restored(await this.until(this.#process, () => attempt().catch(remember)));
+  /** Call this after a restore, before `start`. */
+  async checkOffsets(): Promise<void> {
+    const { groups, topics } = this.#admin;
     await this.until(this.#process, async () => {
       // A backup can be older than the first worker.
       const listed = await groups.listShareOffsets(JOBS).catch(unless('GROUP_ID_NOT_FOUND'));
@@ -88,7 +64,6 @@ export class BackupLoad extends ApplicationLoad {
   }
 
   start(): void {
-    this.restoreError = undefined;
     const tidemark = this.#tidemark;
     tidemark.topic<string>(ORDERS).process(
       GROUP,
@@ -177,12 +152,7 @@ export class BackupLoad extends ApplicationLoad {
   }
 
   async #follow(): Promise<void> {
-    const config = {
-      ...CLIENT_CONFIG,
-      'isolation.level': 'read_committed',
-      'auto.offset.reset': 'earliest',
-    } as const;
-    const consumer = new Consumer({ ...this.#process.options, config });
+    const consumer = new Consumer({ ...this.#process.options, config: READER_CONFIG });
     await this.until(this.#process, () => consumer.assignAll([ORDERS, JOBS, EFFECTS]));
     for (;;) {
       for (const { topic, value } of await this.until(this.#process, () =>
