@@ -122,7 +122,7 @@ export class BackupVerifier {
       await step();
     } catch (cause) {
       if (!(cause instanceof TidemarkError)) throw cause;
-      this.#report(cause.detail ?? cause.message);
+      this.#report(cause.detail);
     }
   }
 

@@ -60,10 +60,16 @@ export async function* movedBatches(
   const tail = { cutOffset: endOffset, endOffset, undecided: moved.transactions, isProgress: false };
   let offset = endOffset + copy.committedProducerIds.length;
   const chunks = await readCopyIndex(store, copy);
-  if (isFailure(chunks)) return void (yield chunks);
+  if (isFailure(chunks)) {
+    yield chunks;
+    return;
+  }
   for (const chunk of chunks) {
     const bytes = await readChunk(store, copy, chunk);
-    if (isFailure(bytes)) return void (yield bytes);
+    if (isFailure(bytes)) {
+      yield bytes;
+      return;
+    }
     for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at)) {
       const batch = bytes.subarray(at, at + batchSizeBytes(bytes, at));
       if (!isRolledBack(batch, tail, codecs)) continue;

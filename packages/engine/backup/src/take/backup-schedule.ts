@@ -119,7 +119,10 @@ export class BackupSchedule {
       metadata: { image },
       sleeper,
     } = this.#context;
-    if (sleeper.isClosed || backupBroker(image) !== calls.self || !hasContents(image)) return this.stop();
+    if (sleeper.isClosed || backupBroker(image) !== calls.self || !hasContents(image)) {
+      this.stop();
+      return;
+    }
     this.#sinceMs ??= clock.monotonicMs() - this.#inheritedAgeMs;
     this.#backup.poll();
     this.#loading.poll();
