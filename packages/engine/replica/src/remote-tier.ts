@@ -22,6 +22,11 @@ export interface UnifiedReadOptions extends ReadOptions {
   readonly mayDefer?: boolean | undefined;
   /** With `mayDefer`: the number of downloads that the reader expects for other partitions. Above 0, the result can be a `PostponedRead`. */
   readonly earlierDownloads?: number | undefined;
+  /**
+   * The first offset from `offset` on that the reader needs, or Infinity. The result may lack other records, so an old
+   * job is read from a thinned disk instead of the store. It is called with offsets in any order.
+   */
+  readonly nextNeeded?: ((offset: number) => number) | undefined;
 }
 
 /** Offsets are within the remote log. A failure of the store is KAFKA_STORAGE_ERROR, as a result or as a rejection. */

@@ -50,6 +50,13 @@ const MAX_OVERSIZED = 100;
 const whole = integer<number>(Number.MAX_SAFE_INTEGER);
 const gapsCodec = listOf(struct<Gap>({ from: whole, length: whole }));
 
+/** The expired local records of a tiered log remain readable, so readers must know first that the disks may lack them. */
+function thinnableEnd({ settings: { tiering }, log }: Partition): number {
+  const isOnlyLocal =
+    tiering === undefined || (tiering.isCopyDisabled && !log.hasRemoteRecords && log.proposed === undefined);
+  return isOnlyLocal ? Infinity : log.localCompleteFrom;
+}
+
 export class ReplicaThinning {
   readonly #options: ReplicaThinningOptions;
   /** What the passes of one leader epoch have left. After an unclean election, an offset can have another record. */
@@ -127,13 +134,12 @@ export class ReplicaThinning {
   async #thin(partition: Partition): Promise<void> {
     const { clock, floors } = this.#options;
     const { leaderEpoch, settings, localLog } = partition;
-    if (settings.tiering !== undefined) return;
     // The passes over other logs can have taken minutes, in which an operator may have reset a group.
     if (this.#hasThinned) await floors.update(partition, 'retention');
     const needed = partition.isLeader
       ? floors.needed(partition, 'retention')
       : await this.#askLeader(partition);
-    const sets = { needed, present: this.#present(partition) };
+    const sets = { needed: needed.withAllFrom(thinnableEnd(partition)), present: this.#present(partition) };
     const endOffset = await localLog.thinning.run(
       { ...sets, nowMs: clock.wallMs(), highWatermark: partition.highWatermark },
       () => partition.leaderEpoch === leaderEpoch && partition.settings === settings,

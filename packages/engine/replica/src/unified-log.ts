@@ -1,5 +1,5 @@
 // The records of a partition in both tiers, for all readers except followers (Kafka's UnifiedLog). The methods are those of `PartitionLog`.
-// Contract: a record that is on the disk is read from there, and one read never spans both tiers. A reader never passes
+// Contract: records are read from the disk if it has all that the reader needs, and one read never spans both tiers. A reader never passes
 // records that are in neither tier.
 
 import type { InternalBatch, RemoteLogState, RemotePartition, RestoredPartition } from '@tidemark/controller';
@@ -16,6 +16,7 @@ import {
 import type { Codecs } from '@tidemark/record';
 import type { DeferredResult, RemoteTier, UnifiedReadOptions } from './remote-tier.ts';
 import { withoutRolledBack } from './restored-tail.ts';
+import { beforeNeededGap } from './thinned-read.ts';
 
 export interface UnifiedLogHost {
   readonly tier: () => RemoteTier;
@@ -80,6 +81,11 @@ export class UnifiedLog {
     return Math.max(this.#local.logStartOffset, this.logStartOffset) as Offset;
   }
 
+  /** The disk has every record from this offset on. Before it, thinning may have left only unfinished and dead jobs. */
+  get localCompleteFrom(): Offset {
+    return Math.max(this.localLogStartOffset, this.#localGapsEnd) as Offset;
+  }
+
   /** The first offset that is not uploaded. */
   get remoteEndOffset(): Offset {
     return Math.max(this.remote?.state.endOffset ?? 0, this.logStartOffset) as Offset;
@@ -104,6 +110,13 @@ export class UnifiedLog {
     return producerEpoch === last.producerEpoch
       ? baseSequence === last.baseSequence
       : producerEpoch < last.producerEpoch;
+  }
+
+  /** A commit whose outcome is not known yet removes records below this offset. See `proposed`. */
+  get proposedRemovalEnd(): number {
+    const { proposed, remote, expiringEnd } = this;
+    const thins = proposed !== undefined && proposed.thinningCount > (remote?.state.thinningCount ?? 0);
+    return Math.max(expiringEnd, proposed?.startOffset ?? 0, thins ? proposed.localGapsEnd : 0);
   }
 
   get hasRemoteRecords(): boolean {
@@ -224,12 +237,15 @@ export class UnifiedLog {
     options: UnifiedReadOptions,
     readLocal: LocalRead<R>,
   ): Reading<R> {
+    if (this.#mayBeThinned(offset)) return this.#readThinned(offset, options, readLocal);
     if (!this.#isBelowLocal(offset)) {
       const reading = readLocal(this.#local, offset, options);
       if (!(reading instanceof Promise)) return reading;
       // Local retention may have passed the offset during the read.
       return reading.then((read) =>
-        this.#isBelowLocal(offset) ? this.#read(offset, options, readLocal) : read,
+        this.#isBelowLocal(offset) || this.#mayBeThinned(offset)
+          ? this.#read(offset, options, readLocal)
+          : read,
       );
     }
     if (offset < this.remoteEndOffset) return this.#readRemote(offset, options);
@@ -239,6 +255,29 @@ export class UnifiedLog {
       'NOT_LEADER_OR_FOLLOWER',
       `this broker does not know yet that offset ${offset} of ${this.name} was uploaded`,
     );
+  }
+
+  async #readThinned<R extends ReadResult>(
+    offset: Offset,
+    options: UnifiedReadOptions,
+    readLocal: LocalRead<R>,
+  ): Promise<R | DeferredResult> {
+    const { nextNeeded } = options;
+    if (nextNeeded === undefined) return this.#readRemote(offset, options);
+    const read = await readLocal(this.#local, offset, options);
+    if (!this.#mayBeThinned(offset)) return this.#read(offset, options, readLocal);
+    const isNeeded = (from: number, to: number): boolean =>
+      nextNeeded(from) < Math.min(to, this.#localGapsEnd);
+    const usable = read.ok ? beforeNeededGap(read, offset, isNeeded, this.#host.codecs) : undefined;
+    return (usable as R | undefined) ?? this.#readRemote(offset, options);
+  }
+
+  get #localGapsEnd(): number {
+    return this.remote?.state.localGapsEnd ?? 0;
+  }
+
+  #mayBeThinned(offset: Offset): boolean {
+    return offset < this.#localGapsEnd && offset >= this.localLogStartOffset;
   }
 
   #readRemote(offset: Offset, options: UnifiedReadOptions): Reading<never> {
@@ -262,7 +301,7 @@ export class UnifiedLog {
   }
 
   #remoteOnlyEnd(upTo: Offset): number {
-    return Math.min(upTo, this.#local.logStartOffset, this.remoteEndOffset);
+    return Math.min(upTo, Math.max(this.#local.logStartOffset, this.#localGapsEnd), this.remoteEndOffset);
   }
 
   /** The leader epochs of both tiers. Undefined if there is no remote one. */

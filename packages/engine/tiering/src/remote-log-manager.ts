@@ -129,6 +129,7 @@ export class RemoteLogManager implements LeadershipListener {
     );
     this.#context = {
       clock,
+      codecs,
       prng,
       sleeper,
       settings,
@@ -279,7 +280,7 @@ export class RemoteLogManager implements LeadershipListener {
     if (known?.leadership.isCurrent === true) return known;
     const leadership = new Leadership(this.#context, partition);
     const writer = new RemoteLogWriter(leadership);
-    const eviction = new LocalEviction(leadership, writer.ownership, writer.missing);
+    const eviction = new LocalEviction(leadership, writer);
     const retention = new TotalRetention(leadership);
     const task = (
       doing: string,

@@ -2,12 +2,14 @@
 import { expect } from 'chai';
 import { connect, Postpone, UnrecoverableError, type Queue, type Tidemark } from '@tidemark/client';
 import { ClientFixture, type FixtureOptions } from './client-fixture.ts';
+import { BackedUpCluster } from './lost-cluster.ts';
 
 const NONE = { waiting: 0, delayed: 0, active: 0, retrying: 0, dead: 0 };
-const LATER_JOBS = 30;
+const LATER_JOBS = 40;
 /** The later jobs take five times as much. */
-const BOUND_BYTES = 6_000;
-const padded = (name: string): string => name.padEnd(1_000);
+const BOUND_BYTES = 4_000;
+const OPTIONS: FixtureOptions = { hasCleanup: true, segmentBytes: 8_192, maxEvents: 500_000 };
+const padded = (name: string): string => name.padEnd(500);
 
 class Scenario {
   readonly fixture: ClientFixture;
@@ -62,6 +64,19 @@ class Scenario {
     );
   }
 
+  /** Takes backups meanwhile, because the latest one holds what was unfinished at its cut. */
+  async freedInBucket(cluster: BackedUpCluster, topic: string): Promise<void> {
+    const { bucket } = this.fixture.store;
+    const isSegment = (key: string): boolean => key.includes(`/${topic}/`) && key.includes('/segments/');
+    const sizeBytes = (): number =>
+      bucket
+        .keys()
+        .filter(isSegment)
+        .reduce((sum, key) => sum + bucket.get(key)!.length, 0);
+    await cluster.setInterval(2_000);
+    await this.fixture.until(() => sizeBytes() < BOUND_BYTES);
+  }
+
   async replicas(topic: string) {
     const { admin, hosts } = this.fixture;
     const { replicas } = await admin.topics.describeReplicas([topic]);
@@ -70,14 +85,8 @@ class Scenario {
   }
 }
 
-const scenario =
-  (body: (scenario: Scenario) => Promise<void>, options?: FixtureOptions) => (): Promise<void> =>
-    ClientFixture.run((fixture) => body(new Scenario(fixture)), {
-      hasCleanup: true,
-      segmentBytes: 8_192,
-      maxEvents: 500_000,
-      ...options,
-    });
+const scenario = (body: (scenario: Scenario) => Promise<void>) => (): Promise<void> =>
+  ClientFixture.run((fixture) => body(new Scenario(fixture)), OPTIONS);
 
 describe('the space behind an old job @extended', () => {
   it(
@@ -171,4 +180,57 @@ describe('the space behind an old job @extended', () => {
       expect(started).to.deep.equal(['old 1']);
     }),
   );
+});
+
+describe('the space behind an old job of a cluster with a bucket @extended', () => {
+  it('leaves the disks of a tiered queue, while readers get all records and the job needs no store', () =>
+    BackedUpCluster.run(async (cluster) => {
+      const test = new Scenario(cluster.fixture);
+      const { fixture, queue, started } = test;
+      await cluster.createQueue('jobs', { attempts: 2, backoff: '30s' });
+      await fixture.configureGroup('jobs', { 'share.deduplication.window.ms': '1000' });
+      await Promise.all([queue.add('postponed', { id: 'old' }), queue.add('neighbor')]);
+      test.work();
+      await test.runLaterJobs();
+      await fixture.configureTopic('jobs', { 'local.retention.bytes': '0' });
+      await test.freed('jobs');
+      expect(await fixture.values('jobs')).to.have.length(LATER_JOBS + 2);
+
+      fixture.store.inject({ state: 'down' });
+      await fixture.restartBrokers();
+      expect((await queue.add('again', { id: 'old' })).isDuplicate).to.equal(true);
+      started.length = 0;
+      test.isRepaired = true;
+      await queue.add('new');
+      await fixture.until(() => started.length === 2);
+      expect(started).to.deep.equal(['new 1', 'postponed 1']);
+    }, OPTIONS));
+
+  for (const isTiered of [true, false]) {
+    it(`is freed, and a restore of ${isTiered ? 'a tiered' : 'a default'} queue has only the old jobs`, async () => {
+      const lost = await BackedUpCluster.run(async (cluster) => {
+        const test = new Scenario(cluster.fixture);
+        if (isTiered) await cluster.createQueue('jobs', { attempts: 2, backoff: '30s' });
+        await test.queue.add('dead', { id: 'old' });
+        await test.queue.add('postponed');
+        test.work();
+        await test.runLaterJobs('dead');
+        await cluster.backUp();
+        await test.discardLaterJobs();
+        for (const topic of ['jobs', 'jobs-dead']) await test.expire(topic);
+        for (const topic of ['jobs', 'jobs-dead'])
+          await (isTiered ? test.freedInBucket(cluster, topic) : test.freed(topic));
+        await cluster.backUp();
+      }, OPTIONS);
+      await lost.restored(async ({ fixture }) => {
+        const test = new Scenario(fixture);
+        expect((await test.queue.list('dead')).map(({ id }) => id)).to.deep.equal(['old']);
+        expect((await fixture.values('jobs')).length).to.be.below(LATER_JOBS / 4);
+        test.isRepaired = true;
+        test.work();
+        await fixture.until(() => test.started.length > 0);
+        expect(test.started).to.deep.equal(['postponed 1']);
+      });
+    });
+  }
 });

@@ -3,7 +3,7 @@
 // For example, a job is unfinished at the cut, then finishes, and retention removes it. The backup would have
 // the job as unfinished, but lack its record. Records that only expire by age or size are not held.
 
-import type { Clock, Offset } from '@tidemark/core';
+import type { Clock, Offset, OffsetSet } from '@tidemark/core';
 import type { Partition, RecordRemovalKind, RetentionFloors, RetentionHolder } from '@tidemark/replica';
 
 /** A hold ends if the broker that takes the backup does not ask for the copy for this time. */
@@ -16,6 +16,8 @@ export interface CopyHold {
   readonly highWatermark: number;
   readonly compactionFloor: number;
   readonly retentionFloor: number;
+  /** The offsets from `retentionFloor` on that were needed at the cut. Undefined if there is no floor. */
+  readonly needed: OffsetSet | undefined;
   /** Both times are monotonic. */
   readonly deletableMs: number;
   expiryMs: number;
@@ -37,12 +39,14 @@ export class CopyHolds implements RetentionHolder {
     const { leaderEpoch, highWatermark, lastStableOffset } = partition;
     const [replaced, nowMs] = [this.current(partition), this.#clock.monotonicMs()];
     this.#holds.delete(partition);
+    const floor = this.#floors.of(partition, 'retention');
     this.#holds.set(partition, {
       leaderEpoch,
       highWatermark,
       // A restore rolls back open transactions, so their records must not replace earlier ones either.
       compactionFloor: Math.min(lastStableOffset, this.#floors.removableEnd(partition, 'compaction')),
-      retentionFloor: this.#floors.of(partition, 'retention')?.offset ?? Infinity,
+      retentionFloor: floor?.offset ?? Infinity,
+      needed: floor && this.#floors.needed(partition, 'retention'),
       // Cuts that fail again and again must not add up their delays.
       deletableMs: replaced?.deletableMs ?? nowMs + MAX_DELETE_DELAY_MS,
       expiryMs: nowMs + LEASE_MS,
@@ -62,6 +66,10 @@ export class CopyHolds implements RetentionHolder {
 
   release(partition: Partition, hold: CopyHold | undefined): void {
     if (this.#holds.get(partition) === hold) this.#holds.delete(partition);
+  }
+
+  needed(partition: Partition, removal: RecordRemovalKind): OffsetSet | undefined {
+    return removal === 'retention' ? this.current(partition)?.needed : undefined;
   }
 
   neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number {

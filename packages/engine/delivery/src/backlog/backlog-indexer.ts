@@ -107,7 +107,8 @@ export class BacklogIndexer {
       return failure('OFFSET_NOT_AVAILABLE', `offset ${from} is not committed yet`);
     const timestampMs = (record: RecordCursor): number =>
       (this.#readMs = Math.max(this.#readMs, Math.min(record.timestampMs, this.#unread.atMs)));
-    const range = { selection: selection(), from, to: this.#unread.to };
+    const nextNeeded = (offset: number): number => this.records.jobs.next(undefined, offset);
+    const range = { selection: selection(), from, to: this.#unread.to, nextNeeded };
     // One read at a time, because each takes memory.
     const scanned = await scanRecords(this.#options, range, {}, ({ batches, undecided }) => {
       for (const batch of this.#isClosed ? [] : batches)
@@ -115,9 +116,7 @@ export class BacklogIndexer {
       return 'stop';
     });
     this.#hasRemoteReadFailed =
-      isFailure(scanned) &&
-      scanned.error === 'KAFKA_STORAGE_ERROR' &&
-      from < partition.log.localLogStartOffset;
+      isFailure(scanned) && scanned.error === 'KAFKA_STORAGE_ERROR' && from < partition.log.localCompleteFrom;
     if (isFailure(scanned)) return scanned;
     this.#unread.from = scanned.nextOffset;
     return undefined;

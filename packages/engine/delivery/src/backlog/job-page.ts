@@ -48,6 +48,7 @@ export async function readJobPage(
     from: fromOffset,
     to: Math.min(endOffset, partition.highWatermark),
     next: (offset: number) => states.next(state, offset),
+    nextNeeded: (offset: number) => states.next(state, offset),
   };
   const jobs: ListedJob[] = [];
   let sizeBytes = 0;

@@ -79,8 +79,8 @@ export class JobQueries {
     const waitingChildren = scheduled?.heldCount ?? 0;
     const delayed =
       scheduled === undefined ? 0 : Math.max(0, undelivered(partition, scheduled) - waitingChildren);
-    const { logStartOffset, localLogStartOffset, remote } = partition.log;
-    const from = Math.max(jobs.endOffset, localLogStartOffset);
+    const { logStartOffset, localLogStartOffset, localCompleteFrom, remote } = partition.log;
+    const from = Math.max(jobs.endOffset, localCompleteFrom);
     const remoteCount = from - Math.max(jobs.endOffset, logStartOffset);
     const isOldestRemote =
       localLogStartOffset > logStartOffset && jobs.next('waiting', logStartOffset) < localLogStartOffset;

@@ -158,7 +158,7 @@ export class DeadLetterIndex {
     const isCount = maxCount === 0 && origins.length === 0;
     let unread = await this.#log.catchUp(deadlineMs);
     const needsStore =
-      isFailure(unread) && unread.error === 'KAFKA_STORAGE_ERROR' && scan.endOffset < log.localLogStartOffset;
+      isFailure(unread) && unread.error === 'KAFKA_STORAGE_ERROR' && scan.endOffset < log.localCompleteFrom;
     if (needsStore && isCount) unread = highWatermark - scan.endOffset;
     if (isFailure(unread)) return unread;
     if (unread > 0 && !isCount) return this.#log.loading;

@@ -116,7 +116,9 @@ export class DeadLetterWriter {
     if (partition.highWatermark <= firstOffset)
       return failure('OFFSET_NOT_AVAILABLE', 'a new leader cannot read the record yet');
     const batches: Uint8Array[] = [];
-    const range = { selection: ALL_RECORDS, from: firstOffset, to: firstOffset + 1 };
+    const nextNeeded = (offset: number): number =>
+      Math.max(offset, letters.find(({ lastOffset }) => lastOffset >= offset)?.firstOffset ?? Infinity);
+    const range = { selection: ALL_RECORDS, from: firstOffset, to: firstOffset + 1, nextNeeded };
     const scanned = await scanRecords({ partition, clock, codecs }, range, { maxBytes: 1 }, (records) => {
       batches.push(...records.batches.map(batchBytes));
       return 'stop';

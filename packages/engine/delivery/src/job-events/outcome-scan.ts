@@ -1,7 +1,7 @@
 // Reads the jobs of outcomes from the log. That is needed for jobs that this leader has not delivered.
 
 import { Backoff, type Sleeper } from '@tidemark/async';
-import { isFailure } from '@tidemark/core';
+import { isFailure, OffsetSet } from '@tidemark/core';
 import type { JobOutcome } from '@tidemark/queue';
 import type { RecordCursor } from '@tidemark/record';
 import { CpuThrottle } from '@tidemark/replica';
@@ -23,6 +23,7 @@ export class OutcomeScan {
   /** The outcomes whose first offset the scan has reached, by `order`. */
   #current: (JobOutcome & { readonly order: number })[] = [];
   readonly #endOffset: number;
+  readonly #offsets: OffsetSet;
   readonly #backoff = new Backoff(RETRY);
   #offset = 0;
 
@@ -41,6 +42,7 @@ export class OutcomeScan {
         firstOffset: Math.max(outcome.firstOffset, outcome.lastOffset - MAX_CANCELLED),
       }))
       .sort((one, other) => other.firstOffset - one.firstOffset);
+    this.#offsets = OffsetSet.fromRanges(outcomes.map((each) => [each.firstOffset, each.lastOffset + 1]));
     this.#endOffset = outcomes.reduce((end, { lastOffset }) => Math.max(end, lastOffset + 1), 0);
   }
 
@@ -57,6 +59,7 @@ export class OutcomeScan {
       from,
       to: this.#endOffset,
       next: (offset: number) => (this.#offset = this.#next(offset)),
+      nextNeeded: (offset: number) => this.#offsets.next(offset),
     };
     const budget = { maxBytes: READ_BYTES, throttle: new CpuThrottle(clock, 0) };
     const scanned = await scanRecords(this.#source, range, budget, (records) => {

@@ -123,7 +123,8 @@ export class DerivedJobIds {
     moved.index.dropBefore(from);
     const to = partition.highWatermark;
     const failed = await moved.scans.run(async () => {
-      const range = { selection: ALL_RECORDS, from: Math.max(from, moved.to), to };
+      const nextNeeded = (offset: number): number => view.jobs.next(undefined, offset);
+      const range = { selection: ALL_RECORDS, from: Math.max(from, moved.to), to, nextNeeded };
       const scanned = await scanRecords(view, range, { deadlineMs }, (records) => {
         for (const record of records.jobs()) {
           const id = record.headerCount === 0 ? undefined : idOfRecord(partition, record);

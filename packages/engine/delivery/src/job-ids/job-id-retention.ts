@@ -5,7 +5,7 @@
 
 import { Sleeper } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
-import { isFailure, type Clock, type Offset } from '@tidemark/core';
+import { isFailure, OffsetSet, type Clock, type Offset, type TopicName } from '@tidemark/core';
 import type { Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/replica';
 import { JOB_ID_STATE_GROUP } from '../share-partition/share-partitions.ts';
 import type { JobIds } from './job-ids.ts';
@@ -14,6 +14,8 @@ export interface JobIdRetentionOptions {
   readonly clock: Clock;
   readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty'>;
   readonly jobIds: Pick<JobIds, 'load'>;
+  /** `share.deduplication.window.ms` of the queue. */
+  readonly windowMs: (topic: TopicName) => number;
 }
 
 /** In other topics, a producer could fill the disks with one job that no group finishes. */
@@ -36,6 +38,16 @@ export class JobIdRetention implements RetentionHolder {
 
   neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number {
     return applies(partition, removal) ? (this.#startOffsets.get(partition) ?? from) : Infinity;
+  }
+
+  /** A job from before the window holds its ID only while it is unfinished, and then its share group keeps it. */
+  needed(partition: Partition, removal: RecordRemovalKind): OffsetSet | undefined {
+    if (!applies(partition, removal)) return undefined;
+    const { clock, windowMs } = this.#options;
+    const windowStart = partition.localLog.firstOffsetWrittenSince(
+      clock.wallMs() - windowMs(partition.topic),
+    );
+    return OffsetSet.allFrom(Math.max(windowStart, this.#startOffsets.get(partition) ?? 0));
   }
 
   update(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined {

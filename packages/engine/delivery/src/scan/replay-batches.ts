@@ -21,7 +21,8 @@ export async function replayBatches(
 ): Promise<Failure | undefined> {
   // Producers wait for the IDs, so the scan only yields to other work and does not pause.
   const budget = { throttle: new CpuThrottle(source.clock, 0) };
-  const range = { selection: ALL_RECORDS, ...offsets };
+  // Writes must not depend on the object store, so the records that thinning has left on the disk are enough.
+  const range = { selection: ALL_RECORDS, ...offsets, nextNeeded: () => Infinity };
   while (range.from < range.to) {
     if (range.from >= source.partition.highWatermark) await sleeper.sleep(POLL_MS);
     const scanned = await scanRecords(source, range, budget, (records) => {

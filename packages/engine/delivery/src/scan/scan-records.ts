@@ -9,6 +9,7 @@ import {
   failure,
   invariant,
   isFailure,
+  OffsetSet,
   type Clock,
   type Failure,
   type Offset,
@@ -31,6 +32,8 @@ export interface ScanRange {
   readonly to: number;
   /** For records that can be far apart: the first wanted offset from `offset` on, or Infinity. Reads are then small. */
   readonly next?: (offset: number) => number;
+  /** See `UnifiedReadOptions`. Without it, a scan behind an old job of a tiered queue can need the object store. */
+  readonly nextNeeded?: (offset: number) => number;
 }
 
 export interface ScanBudget {
@@ -65,7 +68,7 @@ const MIN_CHARGED_BYTES = 4 * 1024;
 /** Fails with the errors of a read from the log, or of a batch that cannot be decoded. */
 export async function scanRecords(
   { partition, clock, codecs }: ScanSource,
-  { selection, from, to, next }: ScanRange,
+  { selection, from, to, next, nextNeeded }: ScanRange,
   budget: ScanBudget,
   visit: ScanVisitor,
 ): Promise<ScanResult | Failure> {
@@ -76,7 +79,7 @@ export async function scanRecords(
   for (let isFirst = true; ; isFirst = false) {
     offset = Math.max(offset, log.logStartOffset);
     offset = next?.(offset) ?? offset;
-    const isRemote = offset < log.localLogStartOffset;
+    const isRemote = offset < (nextNeeded === undefined ? log.localCompleteFrom : log.localLogStartOffset);
     const isSpent = readBytes >= maxBytes || (!isFirst && clock.monotonicMs() >= deadlineMs);
     if (offset >= Math.min(to, partition.highWatermark) || isSpent) break;
     if (isRemote && waitsForStore === 'never') break;
@@ -93,6 +96,7 @@ export async function scanRecords(
       maxBytes: Math.min(next === undefined ? READ_BYTES : SPARSE_READ_BYTES, maxBytes - readBytes),
       atLeastOne: true,
       lease,
+      nextNeeded,
       mayDefer: waitsForStore === 'until-deadline',
     });
     if (read.failure?.error === 'OFFSET_OUT_OF_RANGE') {
@@ -129,12 +133,9 @@ export async function scanRecords(
 
 /** The range of a scan for these offsets, which are in ascending order. Reads also return their neighbors. */
 export function rangeOfOffsets(selection: JobSelection, offsets: readonly number[]): ScanRange {
-  let at = 0;
-  const next = (offset: number): number => {
-    while ((offsets[at] ?? Infinity) < offset) at += 1;
-    return offsets[at] ?? Infinity;
-  };
-  return { selection, from: 0, to: (offsets.at(-1) ?? -1) + 1, next };
+  const wanted = OffsetSet.fromRanges(offsets.map((offset) => [offset, offset + 1]));
+  const next = (offset: number): number => wanted.next(offset);
+  return { selection, from: 0, to: (offsets.at(-1) ?? -1) + 1, next, nextNeeded: next };
 }
 
 /** Why a scan would miss committed records: this broker does not lead the partition, or does not know its high watermark yet. */

@@ -161,7 +161,7 @@ export class Deliveries {
   async #readAt(firstOffset: number, acquireOptions: AcquireOptions): Promise<LogRead | Failure | undefined> {
     const state = this.#state;
     const records = state.records!;
-    const outcome = await state.reader.tryRead(firstOffset, state.reader.bytesFor(acquireOptions));
+    const outcome = await state.reader.tryRead(records, firstOffset, state.reader.bytesFor(acquireOptions));
     records.logStartMoved(this.#options.partition.log.logStartOffset);
     if (outcome.failure !== undefined || outcome.download !== undefined) return outcome.failure;
     // The group may have got its first binding since the request began, before these records were written.

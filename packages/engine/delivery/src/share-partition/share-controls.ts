@@ -159,12 +159,12 @@ export class ShareControls {
     return state.ended ?? { ok: true, records, settings: state.groupSettings, hasPausedDeadLetters };
   }
 
-  /** See `JobStates.unfinished`. Resolves when it is stored that all other records are finished. */
+  /** See `JobStates.unfinished`. Resolves when the checkpoint has all other records as finished. */
   async unfinished(deadlineMs: number): Promise<OffsetSet | Failure> {
     const observed = await this.observe(deadlineMs);
     if (isFailure(observed)) return observed;
     const unfinished = observed.records.jobs.unfinished();
-    return (await this.#state.store.stored()) ?? unfinished;
+    return (await this.#state.store.checkpointed()) ?? unfinished;
   }
 
   async progress(): Promise<RecordProgress | Failure> {

@@ -69,7 +69,11 @@ export class ShareRecordReader {
   }
 
   /** Returns an empty outcome with `download` instead of waiting for it. */
-  tryRead(firstOffset: number, maxBytes: number): FetchOutcome | Promise<FetchOutcome> {
+  tryRead(
+    records: SharePartition,
+    firstOffset: number,
+    maxBytes: number,
+  ): FetchOutcome | Promise<FetchOutcome> {
     const { partition, settings } = this.#options;
     const reading = readPartition(partition, {
       offset: firstOffset as Offset,
@@ -78,6 +82,7 @@ export class ShareRecordReader {
       maxBytes,
       atLeastOne: true,
       mayDefer: true,
+      nextNeeded: (offset) => records.jobs.next(undefined, offset),
     });
     return reading instanceof Promise
       ? reading.then((outcome) => this.#track(firstOffset, outcome))
@@ -160,7 +165,7 @@ export class ShareRecordReader {
       const nowMs = clock.monotonicMs();
       const offset = records.window.inspectFrom;
       if (nowMs >= (endMs ??= nowMs + LOOK_AHEAD_MS) || !this.canRead(offset)) break;
-      const outcome = await this.tryRead(offset, maxBytes);
+      const outcome = await this.tryRead(records, offset, maxBytes);
       records.logStartMoved(partition.log.logStartOffset);
       if (outcome.failure !== undefined || outcome.download !== undefined) return undefined;
       read = { firstOffset: offset, endOffset: outcome.nextOffset, batches: deliverableBatches(outcome) };

@@ -121,7 +121,7 @@ export class ShareRetention implements RetentionHolder {
   ): Promise<T | Failure> {
     if (!partition.settings.retentionGroups.includes(groupId)) return resend();
     const { log, settings } = partition;
-    const expiringEnd = settings.tiering ? Math.max(log.proposed?.startOffset ?? 0, log.expiringEnd) : 0;
+    const expiringEnd = settings.tiering ? log.proposedRemovalEnd : 0;
     if (Math.max(offset, log.logStartOffset) < expiringEnd)
       return failure(
         'OFFSET_NOT_AVAILABLE',

@@ -58,18 +58,19 @@ export function openJobs(
   const ledLog = (logId: TopicId) => ledLogs.find(logId);
   const cancellations = new Cancellations({ ...calls, eventLogs, ledLog });
   const sources = { ...calls, codecs, replicas, sharePartitions, schedules, cancellations };
+  const windowMs = (topic: string): number => shares.settings(metadata.image, topic).deduplicationWindowMs;
   const jobIds = new JobIds({
     ...sources,
     forwarder: scheduleForwarder,
     states: shareStates,
     memory: new JobIdMemory(config.get('job.ids.max.bytes')),
-    windowMs: (topic) => shares.settings(metadata.image, topic).deduplicationWindowMs,
+    windowMs,
     readBarrier,
     onFatal: context.fatalIn('the job IDs of a queue'),
   });
   sharePartitions.cancelledJobs = (partition) => jobIds.cancelled(partition);
   replicas.followLeaderships(jobIds);
-  replicas.floors.add(new JobIdRetention({ clock, states: shareStates, jobIds }));
+  replicas.floors.add(new JobIdRetention({ clock, states: shareStates, jobIds, windowMs }));
 
   const options = { ...sources, jobIds, onError, onFatal: context.fatalIn('counting or resending jobs') };
   const queries = new JobQueries(options);

@@ -15,7 +15,7 @@ import type { AbortedTransaction, ReadResult } from '@tidemark/log';
 import { batchRecordCount } from '@tidemark/record';
 import { checkReadable } from '../access-mode.ts';
 import type { Partition } from '../partition.ts';
-import type { DeferredResult } from '../remote-tier.ts';
+import type { DeferredResult, UnifiedReadOptions } from '../remote-tier.ts';
 import type { FetchOutcome, PartitionAddress } from '../requests.ts';
 import { fetchedBatches } from './read-batches.ts';
 import { checkSameEpoch, checkServingReplica, type ReadPosition } from './serving-replica.ts';
@@ -33,6 +33,7 @@ export interface ReadRange extends ReadPosition {
   readonly mayDefer?: boolean;
   /** See `UnifiedReadOptions`. */
   readonly earlierDownloads?: number;
+  readonly nextNeeded?: UnifiedReadOptions['nextNeeded'];
   /** See `ReadOptions`. */
   readonly lease?: BufferLease | undefined;
 }
@@ -126,6 +127,7 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     lease: range.lease,
     mayDefer: range.mayDefer ?? range.isForClient,
     earlierDownloads: range.earlierDownloads,
+    nextNeeded: range.nextNeeded,
   };
   const response = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);
   const outcomeOf = (read: ReadResult | DeferredResult): FetchOutcome => {

@@ -169,6 +169,8 @@ export class RecordSearch {
     if (terms.length === 0 || isRejected) return READ_BYTES;
     const { log } = partition;
     const plan = await log.search.plan({ from: nextOffset, upTo, terms, maxBytes: READ_BYTES });
+    // The index of a thinned segment lacks records that the object store has.
+    if (nextOffset < log.localCompleteFrom) return READ_BYTES;
     if (!plan.isIndexed) {
       if (plan.indexable !== undefined) this.#indexing.request(partition.localLog, plan.indexable);
       return READ_BYTES;

@@ -41,7 +41,7 @@ export function findPageRun(extents: readonly Extent[], count: number): number {
 
 /** What the controller stores for a manifest, apart from the ID of its commit. */
 export function remoteLogStateOf(
-  { version, startOffset, endOffset, epochs, extents }: Manifest,
+  { version, startOffset, endOffset, epochs, extents, localGapsEnd, thinningCount }: Manifest,
   manifest: RemoteLogState['manifest'],
 ): RemoteLogState {
   return {
@@ -53,5 +53,7 @@ export function remoteLogStateOf(
     sizeBytes: totalBytes(extents),
     maxTimestampMs: maxTimestampOf(extents),
     epochs,
+    localGapsEnd,
+    thinningCount,
   };
 }

@@ -21,7 +21,7 @@ import { crc32c } from '@tidemark/record';
 import { partitionSetCodec } from '@tidemark/replica';
 
 /** A bucket has no `metadata.version`, so this number alone keeps an older cluster from misreading an object or its batches. */
-const FORMAT = 3;
+const FORMAT = 4;
 const CRC_BYTES = 4;
 
 const unsigned = integer<number>(Number.MAX_SAFE_INTEGER);
@@ -104,6 +104,11 @@ export const manifestCodec = struct({
   transactions: transactionSummary,
   /** The offset after the last batch of scheduled records; 0 if there is none. */
   scheduledEndOffset: unsigned,
+  /** See `RemoteLogState`. */
+  localGapsEnd: unsigned,
+  thinningCount: unsigned,
+  /** The end of the segments that thinning has replaced; 0 if there are none. */
+  thinnedEnd: unsigned,
   /** The first one is a segment. */
   extents: listOf(extent),
 });

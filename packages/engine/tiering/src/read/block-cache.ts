@@ -193,7 +193,10 @@ export class BlockCache {
 }
 
 /** `bytes` begin with the block. */
-function checkBlock({ key, baseOffset, endOffset, sizeBytes, crc }: LocatedBlock, bytes: Uint8Array): void {
+export function checkBlock(
+  { key, baseOffset, endOffset, sizeBytes, crc }: LocatedBlock,
+  bytes: Uint8Array,
+): void {
   if (crc32c(bytes, 0, sizeBytes) !== crc)
     throw new DamagedObjectError(key, `offsets ${baseOffset} to ${endOffset - 1} do not match their CRC`);
 }

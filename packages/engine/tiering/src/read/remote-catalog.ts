@@ -82,7 +82,13 @@ export class RemoteCatalog {
     manifest: ObjectReference,
     isWanted: (range: Block | Extent) => boolean,
   ): AsyncGenerator<readonly LocatedBlock[]> {
-    const { extents } = await this.manifest(manifest);
+    yield* this.blocksIn((await this.manifest(manifest)).extents, isWanted);
+  }
+
+  async *blocksIn(
+    extents: readonly Extent[],
+    isWanted: (range: Block | Extent) => boolean,
+  ): AsyncGenerator<readonly LocatedBlock[]> {
     for await (const { level, key, sizeBytes, indexBytes } of this.walk(extents, isWanted)) {
       if (level > 0) continue;
       const blocks = (await this.#load(indexCodec, key, sizeBytes, indexBytes)).filter(isWanted);

@@ -167,8 +167,8 @@ export class RemoteReader {
     });
   }
 
-  #idOf({ topicId, partition }: RemotePartition): string {
-    return `${this.#options.image().remoteTopic(topicId)?.prefix ?? topicId}${partition}`;
+  #idOf({ topicId, partition, state }: RemotePartition): string {
+    return `${this.#options.image().remoteTopic(topicId)?.prefix ?? topicId}${partition}/${state.thinningCount}`;
   }
 
   /** The size of a download for a read of `maxBytes`, which can be just the rest of a response. */

@@ -77,6 +77,7 @@ export async function finishUploads(
       content.startOffset,
       (topicId) => names.get(topicId),
     ),
+    thinnedEnd: previous?.thinnedEnd ?? 0,
     scheduledEndOffset: scheduledEndOffsetOf(previous, uploaded),
     partition,
     version,

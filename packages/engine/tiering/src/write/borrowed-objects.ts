@@ -4,13 +4,16 @@
 
 import type { RemoteLogState } from '@tidemark/controller';
 import { TidemarkError, type ObjectStoreError } from '@tidemark/core';
-import type { Partition } from '@tidemark/replica';
-import { storedBytes } from '../format/extents.ts';
+import { batchLastOffset } from '@tidemark/record';
+import { fetchedBatches, type Partition } from '@tidemark/replica';
+import { joinRanges, storedBytes } from '../format/extents.ts';
 import type { Extent, Manifest } from '../format/object-formats.ts';
-import { isBelow, parseObjectKey } from '../format/object-keys.ts';
+import { isBelow, parseObjectKey, type OffsetRange } from '../format/object-keys.ts';
+import { checkBlock } from '../read/block-cache.ts';
 import { DamagedObjectError } from '../read/read-errors.ts';
 import { firstValidManifest, isNotFound, isStored, listManifests } from '../read/stored-manifests.ts';
 import { lossRemedy } from './missing-objects.ts';
+import type { KeptBatch } from './thinned-segments.ts';
 import type { WriterContext } from './writer-context.ts';
 
 const isLost = (cause: unknown): cause is ObjectStoreError =>
@@ -34,11 +37,49 @@ export class BorrowedObjects {
     return !(await isStored(this.#context.store, { key, sizeBytes: storedBytes(extent) }));
   }
 
+  /** The extents from the first to the last one whose object the owner has deleted after thinning its log. */
+  async thinnedAway(extents: readonly Extent[]): Promise<readonly Extent[]> {
+    const gone: number[] = [];
+    for (const [at, extent] of extents.entries()) {
+      const { key, baseOffset } = extent;
+      const owner = await this.#ownerOf(key);
+      if (
+        owner === undefined ||
+        owner.thinnedEnd === 0 ||
+        baseOffset >= Math.max(owner.thinnedEnd, owner.startOffset)
+      ) {
+        if (gone.length > 0) break;
+      } else if (!(await isStored(this.#context.store, { key, sizeBytes: storedBytes(extent) })))
+        gone.push(at);
+    }
+    return gone.length === 0 ? [] : extents.slice(gone[0], gone.at(-1)! + 1);
+  }
+
+  /** What the owner still has of extents from `thinnedAway`. Its segments can also have later records of its own. */
+  async *remainingBatches(extents: readonly Extent[]): AsyncGenerator<KeptBatch> {
+    const { catalog, store } = this.#context;
+    const { baseOffset: from, endOffset: to } = joinRanges(extents);
+    const overlaps = ({ baseOffset, endOffset }: OffsetRange): boolean => endOffset > from && baseOffset < to;
+    const owner = (await this.#ownerOf(extents[0]!.key))!;
+    for await (const blocks of catalog.blocksIn(owner.extents, overlaps)) {
+      for (const block of blocks) {
+        const bytes = await store.get(block.key, block.position, block.sizeBytes);
+        checkBlock(block, bytes);
+        yield* [...fetchedBatches({ parts: [bytes] })]
+          .filter((batch) => batchLastOffset(batch) >= from && batchLastOffset(batch) < to)
+          .map((batch) => ({ batch, aborted: block.aborted }));
+      }
+    }
+  }
+
   /** Whether the owner accounts for the absence of an object: it replaces manifests and pages at any time, and deletes old segments. */
   async isExplained(key: string, endOffset: number): Promise<boolean> {
     const owner = await this.#ownerOf(key);
     return (
-      owner !== undefined && (parseObjectKey(key)?.offsets === undefined || endOffset <= owner.startOffset)
+      owner !== undefined &&
+      (parseObjectKey(key)?.offsets === undefined ||
+        endOffset <= owner.startOffset ||
+        (endOffset <= owner.thinnedEnd && !owner.extents.some((extent) => extent.key === key)))
     );
   }
 
@@ -71,6 +112,9 @@ export class BorrowedObjects {
     const overlaps = ({ baseOffset, endOffset }: Extent): boolean => endOffset > from && baseOffset < to;
     for await (const extent of this.#context.catalog.walk(owner.extents, overlaps))
       if (extent.level === 0) extents.push(extent);
+    // A thinned segment can reach beyond `to`. With the lost key, `thinnedAway` has the part before `to` copied.
+    if (to < owner.thinnedEnd && (extents.at(-1)?.endOffset ?? to) > to)
+      extents.push({ ...extents.pop()!, key, endOffset: to });
     if ((extents.at(-1)?.endOffset ?? Math.min(owner.startOffset, to)) !== to) throw cause;
     return { ...owner, extents };
   }

@@ -8,25 +8,25 @@ import { storedBytes } from '../format/extents.ts';
 import type { Extent } from '../format/object-formats.ts';
 import { isStored } from '../read/stored-manifests.ts';
 import type { Leadership } from './leadership.ts';
-import type { MissingObject, MissingObjects } from './missing-objects.ts';
-import type { Ownership } from './ownership.ts';
+import type { MissingObject } from './missing-objects.ts';
+import type { RemoteLogWriter } from './remote-log-writer.ts';
+
+type Writer = Pick<RemoteLogWriter, 'allowLocalGapsBelow' | 'missing' | 'ownership'>;
 
 export class LocalEviction {
   readonly #leadership: Leadership;
-  readonly #ownership: Ownership;
-  readonly #missing: MissingObjects;
+  readonly #writer: Writer;
   /** What the last complete run has seen. Its time is monotonic. */
   #last = { version: -1, atMs: -Infinity };
 
-  constructor(leadership: Leadership, ownership: Ownership, missing: MissingObjects) {
+  constructor(leadership: Leadership, writer: Writer) {
     this.#leadership = leadership;
-    this.#ownership = ownership;
-    this.#missing = missing;
+    this.#writer = writer;
   }
 
   isDue(nowMs: number): boolean {
     const { context, partition, state } = this.#leadership;
-    if (!this.#ownership.isClaimed || !this.#ownership.isConfirmed) return false;
+    if (!this.#writer.ownership.isClaimed || !this.#writer.ownership.isConfirmed) return false;
     const hasUploaded = partition.localLog.logStartOffset < state.endOffset;
     return (
       state.version !== this.#last.version ||
@@ -44,31 +44,49 @@ export class LocalEviction {
     const limit = Math.min(state.endOffset, floors.removableEnd(partition, 'retention')) as Offset;
     const { endOffset } = await partition.localLog.expiredSegments(clock.wallMs(), limit);
     if (endOffset > partition.log.localLogStartOffset) {
-      const storedEnd = await this.#storedEnd(state, endOffset);
+      const storedEnd = await this.#storedEnd(state, partition.log.localLogStartOffset, endOffset);
       if (storedEnd > partition.localLog.logStartOffset) {
-        await this.#ownership.check();
+        await this.#writer.ownership.check();
         this.#leadership.assertCurrent();
         await applyLocalRetention(partition, floors, clock.wallMs(), storedEnd);
       }
     }
+    if (limit < state.endOffset) await this.#allowThinning(state);
     this.#last = { version: state.version, atMs: clock.monotonicMs() };
   }
 
+  /** Behind a held record, the disks can drop the other ones only after readers were told to find them in the store. */
+  async #allowThinning(state: RemoteLogState): Promise<void> {
+    const { context, partition } = this.#leadership;
+    const needed = context.floors.needed(partition, 'retention');
+    const from = partition.log.localCompleteFrom;
+    const plannedEnd = await partition.localLog.thinning.plannedEnd({
+      needed,
+      present: needed.withAllFrom(from),
+      nowMs: context.clock.wallMs(),
+      highWatermark: state.endOffset as Offset,
+    });
+    const endOffset = Math.min(plannedEnd, needed.completeFrom);
+    const storedEnd = endOffset > from ? await this.#storedEnd(state, from, endOffset) : 0;
+    if (storedEnd <= from) return;
+    await this.#writer.ownership.check();
+    this.#writer.allowLocalGapsBelow(storedEnd);
+  }
+
   /** The offset up to which a reader could find the local records in the store, at most `upTo`. */
-  async #storedEnd(state: RemoteLogState, upTo: number): Promise<number> {
-    const { context, partition, prefix } = this.#leadership;
+  async #storedEnd(state: RemoteLogState, from: number, upTo: number): Promise<number> {
+    const { context, prefix } = this.#leadership;
     const { catalog, store } = context;
     const manifest = state.manifest!;
     const endAt = (missing: MissingObject): number => {
       // A later commit may have dropped the object on purpose.
-      if (this.#leadership.state.manifest?.key === manifest.key) this.#missing.add(missing);
+      if (this.#leadership.state.manifest?.key === manifest.key) this.#writer.missing.add(missing);
       return missing.baseOffset;
     };
     // The owner of a borrowed manifest can delete it at any time. The first round replaces it.
     if (!manifest.key.startsWith(prefix)) return 0;
     if (!(await isStored(store, manifest)))
       return endAt({ key: manifest.key, baseOffset: state.startOffset, endOffset: state.endOffset });
-    const from = partition.log.localLogStartOffset;
     const isLeaving = ({ baseOffset, endOffset }: Extent): boolean => endOffset > from && baseOffset < upTo;
     for await (const extent of catalog.walk((await catalog.manifest(manifest)).extents, isLeaving))
       if (!(await isStored(store, { key: extent.key, sizeBytes: storedBytes(extent) }))) return endAt(extent);

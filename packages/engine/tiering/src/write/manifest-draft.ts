@@ -19,6 +19,11 @@ export class ManifestDraft {
   readonly droppedKeys: string[] = [];
   /** Whether it dropped a page without opening it, so that `droppedKeys` is incomplete. */
   hasDroppedPages = false;
+  /** See `RemoteLogState`. */
+  localGapsEnd: number;
+  #thinningCount: number;
+  /** The end of the extents that this draft has thinned. */
+  thinnedEnd = 0;
 
   constructor(state: RemoteLogState, committed: readonly Extent[], uploaded: readonly UploadedSegment[]) {
     let { endOffset } = state;
@@ -31,10 +36,33 @@ export class ManifestDraft {
       );
       ({ endOffset } = extent);
     }
+    this.localGapsEnd = state.localGapsEnd;
+    this.#thinningCount = state.thinningCount;
     this.#extents = [...committed, ...uploaded.map(({ extent }) => extent)];
     this.#epochs = new LeaderEpochCache([...state.epochs, ...uploaded.flatMap(({ epochs }) => epochs)]);
     // The owner of borrowed objects may have deleted them all.
     this.#startOffset = committed.length === 0 ? state.endOffset : state.startOffset;
+  }
+
+  get extents(): readonly Extent[] {
+    return this.#extents;
+  }
+
+  /** Puts thinned segments in the place of the extents with the same offsets. Opens a page in which they end. */
+  async substitute(thinned: readonly Extent[], catalog: Pick<RemoteCatalog, 'page'>): Promise<void> {
+    const extents = this.#extents;
+    const { baseOffset, endOffset } = joinRanges(thinned);
+    const at = extents.findIndex((extent) => extent.baseOffset === baseOffset);
+    invariant(at >= 0, 'thinned segments begin where an extent does', { baseOffset });
+    for (let old = extents[at]; old !== undefined && old.baseOffset < endOffset; old = extents[at]) {
+      const isCovered = old.endOffset <= endOffset;
+      extents.splice(at, 1, ...(isCovered ? [] : await catalog.page(old)));
+      this.hasDroppedPages ||= isCovered && old.level > 0;
+      this.droppedKeys.push(old.key);
+    }
+    extents.splice(at, 0, ...thinned);
+    this.#thinningCount += 1;
+    this.thinnedEnd = Math.max(this.thinnedEnd, endOffset);
   }
 
   /** Replaces a listed object with the extents that `upload` stores for its offsets. Does nothing if the object is no longer listed. */
@@ -98,12 +126,16 @@ export class ManifestDraft {
   }
 
   /** A manifest without extents starts at `logStartOffset` or later, so that a restored topic continues its offsets. */
-  finish(logStartOffset: number): Pick<Manifest, 'endOffset' | 'epochs' | 'extents' | 'startOffset'> {
+  finish(
+    logStartOffset: number,
+  ): Pick<Manifest, 'endOffset' | 'epochs' | 'extents' | 'localGapsEnd' | 'startOffset' | 'thinningCount'> {
     const extents = this.#extents;
     const startOffset = Math.max(this.#startOffset, extents[0]?.baseOffset ?? logStartOffset);
-    if (extents.length === 0) return { startOffset, endOffset: startOffset, epochs: [], extents };
+    const gaps = { localGapsEnd: this.localGapsEnd, thinningCount: this.#thinningCount };
+    if (extents.length === 0) return { ...gaps, startOffset, endOffset: startOffset, epochs: [], extents };
     this.#epochs.truncateFromStart(startOffset);
     return {
+      ...gaps,
       startOffset,
       endOffset: extents.at(-1)!.endOffset,
       epochs: this.#epochs.entries.slice(-MAX_EPOCHS),

@@ -57,7 +57,9 @@ export class MissingObjects {
   isOnDisk({ baseOffset }: MissingObject): boolean {
     const { partition, state, tiering } = this.#leadership;
     return (
-      !tiering.isCopyDisabled && partition.localLog.logStartOffset <= Math.max(baseOffset, state.startOffset)
+      !tiering.isCopyDisabled &&
+      Math.max(partition.localLog.logStartOffset, state.localGapsEnd) <=
+        Math.max(baseOffset, state.startOffset)
     );
   }
 

@@ -24,7 +24,7 @@ export class ObjectUploader {
 
   /** Uploads the first local batches between the offsets, which must be stable. Resolves with undefined if there are none. */
   async putSegment(baseOffset: number, upTo: Offset): Promise<UploadedSegment | undefined> {
-    const { buffers, clock, quota, settings, store } = this.#leadership.context;
+    const { buffers, clock, settings } = this.#leadership.context;
     const { estimatedBytes } = this.#leadership.partition.localLog.sizeFrom(baseOffset);
     const reservedBytes = Math.min(settings.objectBytes, estimatedBytes + settings.blockBytes);
     if (!(await buffers.acquire(reservedBytes))) return undefined;
@@ -32,15 +32,21 @@ export class ObjectUploader {
     try {
       const builder = await this.#read(baseOffset, upTo, reservedBytes, lease);
       if (builder.sizeBytes === 0) return undefined;
-      await quota.acquire(builder.sizeBytes);
-      const key = this.#newKey('segments', { baseOffset, endOffset: builder.endOffset });
-      const { parts, segment } = builder.finish(key, clock.wallMs());
-      await store.put(key, parts);
-      return segment;
+      return await this.putBuilt(builder, baseOffset, clock.wallMs());
     } finally {
       lease.release();
       buffers.release(reservedBytes);
     }
+  }
+
+  /** Records without a timestamp expire as if they were written at `writtenMs`. */
+  async putBuilt(builder: SegmentBuilder, baseOffset: number, writtenMs: number): Promise<UploadedSegment> {
+    const { quota, store } = this.#leadership.context;
+    await quota.acquire(builder.sizeBytes);
+    const key = this.#newKey('segments', { baseOffset, endOffset: builder.endOffset });
+    const { parts, segment } = builder.finish(key, writtenMs);
+    await store.put(key, parts);
+    return segment;
   }
 
   async #read(

@@ -10,7 +10,7 @@ import {
 import { invariant, ObjectStoreError, TidemarkError, type Offset } from '@tidemark/core';
 import { isExpired } from '@tidemark/log';
 import type { Partition, TopicSettings } from '@tidemark/replica';
-import { remoteLogStateOf } from '../format/extents.ts';
+import { joinRanges, remoteLogStateOf } from '../format/extents.ts';
 import { encodeObject, manifestCodec, type Extent, type Manifest } from '../format/object-formats.ts';
 import { isBelow, randomName } from '../format/object-keys.ts';
 import { BorrowedObjects } from './borrowed-objects.ts';
@@ -21,7 +21,9 @@ import { MissingObjects, type MissingObject } from './missing-objects.ts';
 import { ObjectCollector } from './object-collector.ts';
 import { ObjectUploader } from './object-uploader.ts';
 import { Ownership } from './ownership.ts';
+import { RemoteThinning } from './remote-thinning.ts';
 import { scheduledEndOffsetOf, type UploadedSegment } from './segment-builder.ts';
+import { uploadThinned } from './thinned-segments.ts';
 import { describeTopic, isSameDescription } from './topic-description.ts';
 import { TransactionTracker } from './transaction-summary.ts';
 import { UploadLag } from './upload-lag.ts';
@@ -33,6 +35,7 @@ interface Checked {
   readonly topic: RemoteTopic | undefined;
   readonly startOffset: number;
   readonly first: Extent | undefined;
+  readonly hasBorrowed: boolean;
   readonly atMs: number;
 }
 
@@ -53,9 +56,11 @@ export class RemoteLogWriter {
   readonly #context: WriterContext;
   readonly #partition: Partition;
   readonly #uploader: ObjectUploader;
+  readonly #thinning: RemoteThinning;
   readonly #lag = new UploadLag();
   /** Records below it are uploaded without delay: an earlier leader has left them, or a backup waits for them. */
   #dueEnd: number;
+  #wantedGapsEnd = 0;
   #checked: Checked | undefined;
   /** For the next version. A failed round leaves them to the next one. */
   #uploaded: UploadedSegment[] = [];
@@ -72,6 +77,7 @@ export class RemoteLogWriter {
     this.#context = context;
     this.#partition = partition;
     this.#uploader = new ObjectUploader(leadership);
+    this.#thinning = new RemoteThinning(leadership, this.#uploader);
     this.#dueEnd = partition.leading!.epochStartOffset;
     this.ownership = new Ownership(leadership);
     this.missing = new MissingObjects(leadership);
@@ -90,6 +96,11 @@ export class RemoteLogWriter {
     this.#dueEnd = Math.max(this.#dueEnd, endOffset);
   }
 
+  /** Has the next round raise `localGapsEnd`. The caller has just found the objects below `endOffset` in the store. */
+  allowLocalGapsBelow(endOffset: number): void {
+    this.#wantedGapsEnd = Math.max(this.#wantedGapsEnd, endOffset);
+  }
+
   isDue(nowMs: number): boolean {
     const { image, settings } = this.#context;
     const [checked, state, partition] = [this.#checked, this.#state, this.#partition];
@@ -98,11 +109,12 @@ export class RemoteLogWriter {
     if (checked.startOffset !== state.startOffset || this.#hasUnusedVersion || this.#isUploadDue())
       return true;
     if (!this.ownership.isConfirmed || this.missing.replaceable().length > 0) return true;
-    const { first, atMs } = checked;
+    if (this.#wantedGapsEnd > Math.max(state.localGapsEnd, state.startOffset)) return true;
+    const { first, hasBorrowed, atMs } = checked;
     return (
       first !== undefined &&
       nowMs - atMs >= settings.retentionCheckMs &&
-      (this.#exceedsRetention(first, state.sizeBytes) || isBelow(this.#borrowedPrefixes, first.key))
+      (this.#exceedsRetention(first, state.sizeBytes) || hasBorrowed)
     );
   }
 
@@ -210,6 +222,7 @@ export class RemoteLogWriter {
     for (const each of missing) await draft.replace(each, borrowed, () => this.#uploadAgain(each));
     await this.#dropDeleted(draft, borrowed);
     await this.#trim(draft, borrowed);
+    await this.#thin(draft, borrowed);
     await draft.paginate(settings.extentsPerPage, (bytes) => this.#uploader.put('pages', bytes));
     this.#leadership.assertLeading();
     const manifest: Manifest = {
@@ -222,6 +235,7 @@ export class RemoteLogWriter {
         partition.log.logStartOffset,
         (topicId) => image().topicById(topicId)?.name,
       ),
+      thinnedEnd: Math.max(committed?.thinnedEnd ?? 0, draft.thinnedEnd),
       scheduledEndOffset: scheduledEndOffsetOf(committed, this.#uploaded),
       partition: partition.index,
       version: this.#state.version + 1,
@@ -234,10 +248,13 @@ export class RemoteLogWriter {
       topic: image().remoteTopic(partition.topicId),
       startOffset: manifest.startOffset,
       first: manifest.extents[0],
+      hasBorrowed: manifest.extents.some(({ key }) => isBelow(this.#borrowedPrefixes, key)),
       atMs: clock.monotonicMs(),
     };
     const isSame =
-      committed?.startOffset === manifest.startOffset && isSameDescription(committed.topic, manifest.topic);
+      committed?.startOffset === manifest.startOffset &&
+      this.#state.localGapsEnd === manifest.localGapsEnd &&
+      isSameDescription(committed.topic, manifest.topic);
     if (isSame && !this.#hasUnusedVersion && missing.length === 0) return undefined;
     this.#hasLeftovers ||=
       draft.hasDroppedPages || manifest.topic.prefixes.length > (committed?.topic.prefixes.length ?? 1);
@@ -284,10 +301,28 @@ export class RemoteLogWriter {
   async #dropDeleted(draft: ManifestDraft, borrowed: BorrowedObjects): Promise<void> {
     if (this.#borrowedPrefixes.length === 0) return;
     await draft.trim(borrowed, (extent) => borrowed.isDeleted(extent));
+    const gone = await borrowed.thinnedAway(draft.extents);
+    if (gone.length > 0) await draft.substitute(await this.#replaceThinned(gone, borrowed), borrowed);
     const baseOffset = this.#partition.log.localLogStartOffset;
     await draft.extendTo(baseOffset, (endOffset) =>
       this.#uploadAgain({ key: `the objects before offset ${endOffset}`, baseOffset, endOffset }),
     );
+  }
+
+  /** Prefers the disk, which still has the jobs that the owner has finished and this cluster has not. */
+  #replaceThinned(gone: readonly Extent[], borrowed: BorrowedObjects): Promise<readonly Extent[]> {
+    const range = { ...joinRanges(gone), key: gone[0]!.key };
+    if (this.missing.isOnDisk(range)) return this.#uploadAgain(range);
+    return uploadThinned(this.#leadership, this.#uploader, gone, borrowed.remainingBatches(gone));
+  }
+
+  async #thin(draft: ManifestDraft, borrowed: BorrowedObjects): Promise<void> {
+    const isComplete = await this.#thinning.thin(draft, borrowed, (extent, bytes) =>
+      this.#exceedsRetention(extent, bytes),
+    );
+    this.#hasLeftovers ||= !isComplete;
+    if (this.#wantedGapsEnd > this.#state.startOffset)
+      draft.localGapsEnd = Math.max(draft.localGapsEnd, this.#wantedGapsEnd);
   }
 
   #trim(draft: ManifestDraft, borrowed: BorrowedObjects): Promise<void> {
@@ -326,8 +361,9 @@ export class RemoteLogWriter {
     this.#leadership.assertCurrent();
     const { log } = this.#partition;
     if (
+      this.#thinning.isDraftOutdated ||
       next.startOffset >
-      Math.max(log.logStartOffset, this.#context.floors.removableEnd(this.#partition, 'remoteRetention'))
+        Math.max(log.logStartOffset, this.#context.floors.removableEnd(this.#partition, 'remoteRetention'))
     )
       throw new TidemarkError(
         'OFFSET_NOT_AVAILABLE',
@@ -364,6 +400,7 @@ export class RemoteLogWriter {
     if (failed !== undefined) throw TidemarkError.from(failed);
     this.#leadership.assertCurrent();
     this.#partition.log.mayLackUploads = false;
+    this.#thinning.committed();
     this.missing.dropped(droppedKeys);
     this.collector.deleteLater(droppedKeys);
     if (this.#hasLeftovers) this.collector.sweepLater();

@@ -3,6 +3,7 @@
 import type { ByteBudget, Sleeper } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import type { Clock, ObjectStore, Prng } from '@tidemark/core';
+import type { Codecs } from '@tidemark/record';
 import type { RetentionFloors } from '@tidemark/replica';
 import type { RemoteCatalog } from '../read/remote-catalog.ts';
 import type { TieredStorageSettings } from '../tiering-settings.ts';
@@ -12,6 +13,7 @@ import type { RemoteCommits } from './remote-commits.ts';
 export interface WriterContext {
   readonly clock: Clock;
   readonly prng: Prng;
+  readonly codecs: Codecs;
   /** Closed when the broker stops. */
   readonly sleeper: Sleeper;
   readonly settings: TieredStorageSettings;

@@ -122,7 +122,7 @@ const topicOnlySpecs = {
     scope: 'topic',
     dynamic: true,
     check: retentionGroupsProblem,
-    doc: 'Share groups whose unfinished records retention and compaction must keep. A partition keeps everything from the first record that one of them has not finished, and all records until the group has started. So it can exceed `retention.ms` and `retention.bytes` without limit. DeleteRecords still deletes them. A queue is in the list of its own topic and of its bound topics. Deleting a group or queue removes it.',
+    doc: 'Share groups whose unfinished records retention and compaction must keep. A partition keeps the records that one of them has not finished, and all records until the group has started. So it can exceed `retention.ms` and `retention.bytes` without limit. DeleteRecords still deletes them. A queue is in the list of its own topic and of its bound topics. Deleting a group or queue removes it.',
   }),
 };
 

@@ -60,6 +60,10 @@ export const remoteLogStateCodec = struct({
   maxTimestampMs: int64<number>(-1),
   /** The latest leader epochs of the uploaded records, oldest first. */
   epochs: listOf(struct({ epoch: int32<number>(), startOffset: int64<number>() })),
+  /** Below this offset, the disks may have only the records that a queue still needs. Other readers use the store. */
+  localGapsEnd: int64<number>(),
+  /** Rises whenever retention has replaced objects with thinned ones. Earlier downloads are outdated then. */
+  thinningCount: int64<number>(),
 });
 export type RemoteLogState = CodecValue<typeof remoteLogStateCodec>;
 
@@ -72,6 +76,8 @@ export const EMPTY_REMOTE_LOG: RemoteLogState = {
   sizeBytes: 0,
   maxTimestampMs: -1,
   epochs: [],
+  localGapsEnd: 0,
+  thinningCount: 0,
 };
 
 export interface RemotePartition {
