@@ -73,22 +73,29 @@ export class PriorityLevels {
     this.#first = undefined;
     this.#agingMs = agingMs;
     this.#end = last + 1;
-    for (let at = first; at <= last;) {
+    const blocks: Block[] = [];
+    for (let at = first; at <= last; at = (blockOf(at) + 1) * OFFSETS_PER_BLOCK) {
+      // Retention can leave a gap of a billion offsets behind an old job, which must not take memory.
+      if (this.#states.isBlockAcknowledged(at) && this.#blockOf(at) === undefined) continue;
       const block = this.#open(at, timestampMs);
-      const end = Math.min(last + 1, at - (at % OFFSETS_PER_BLOCK) + OFFSETS_PER_BLOCK);
-      block.levels.fill(DEFAULT_PRIORITY + 1, at % OFFSETS_PER_BLOCK, end - at + (at % OFFSETS_PER_BLOCK));
+      block.levels.fill(
+        DEFAULT_PRIORITY + 1,
+        at % OFFSETS_PER_BLOCK,
+        last + 1 - block.index * OFFSETS_PER_BLOCK,
+      );
       this.#uncounted.add(block);
-      at = end;
+      blocks.push(block);
     }
     for (let at = 0; at < offsets.length; at++) {
       const offset = offsets[at]!;
-      if (offset >= first) this.#blockOf(offset)!.levels[offset % OFFSETS_PER_BLOCK] = levels[at]! + 1;
+      const block = offset >= first ? this.#blockOf(offset) : undefined;
+      if (block !== undefined) block.levels[offset % OFFSETS_PER_BLOCK] = levels[at]! + 1;
     }
     for (const { firstOffset, lastOffset } of absent) {
       for (const run of this.#runs(Math.max(first, firstOffset), lastOffset)) {
         // Others were delivered before they were removed from the log.
         if (run.state !== ACKNOWLEDGED) continue;
-        this.#blockOf(run.first)!.levels.fill(
+        this.#blockOf(run.first)?.levels.fill(
           0,
           run.first % OFFSETS_PER_BLOCK,
           (run.last % OFFSETS_PER_BLOCK) + 1,
@@ -96,10 +103,11 @@ export class PriorityLevels {
       }
     }
     for (const run of this.#runs(first, last)) if (run.state === AVAILABLE) this.#count(run, 1);
-    for (let index = blockOf(first); index <= blockOf(last); index++) this.#checkMixed(index, first, last);
-    for (let index = blockOf(first); index < blockOf(last + 1); index++)
-      this.#share(this.#blocks.get(index)!);
-    for (let index = blockOf(first); index <= blockOf(last); index++) this.#dropIfAcknowledged(index);
+    for (const block of blocks) {
+      this.#checkMixed(block.index, first, last);
+      if (block.index < blockOf(last + 1)) this.#share(block);
+      this.#dropIfAcknowledged(block.index);
+    }
   }
 
   /** Called after the state of a run has changed to `state`. */

@@ -135,3 +135,20 @@ describe('a record that waits for its retry does not stop later ones', () => {
     expect(backlog.delivered.slice(-13)).deep.equal(between(0, 13).map((at) => 8_000 * at));
   });
 });
+
+describe('a wide gap behind an unfinished record', () => {
+  it('is inspected without memory for its offsets', () => {
+    const time = { nowMs: 0, timestampMs: 0 };
+    const partition = new SharePartition(NEW, { ...settings, inspection: 'priorities' }, time);
+    const endOffset = 100_000_000;
+    const gap = [{ firstOffset: 1, lastOffset: endOffset - 2 }];
+    const prioritized = { agingMs: Infinity, offsets: [], levels: [], absent: gap, timestampMs: 0 };
+    const before = process.memoryUsage().arrayBuffers;
+    partition.inspected({ inspection: 'priorities', endOffset, skipped: gap, prioritized }, time);
+    expect(process.memoryUsage().arrayBuffers - before).below(1_000_000);
+    expect([...partition.jobs.unfinished().ranges()]).deep.equal([
+      [0, 1],
+      [endOffset - 1, Infinity],
+    ]);
+  });
+});
