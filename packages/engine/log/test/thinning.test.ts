@@ -135,7 +135,9 @@ describe('thinning', () => {
     expect(count(only(3))).to.equal(3);
     expect(count(only(3).withAllFrom(20))).to.equal(2);
     expect(count(only(3), only(3))).to.equal(0);
-    expect(count(only(5, 15).complement())).to.equal(0);
+    expect(count(only(5).complement())).to.equal(0);
+    expect(count(only(5, 15, 25).complement())).to.equal(3);
+    expect(count(only(5, 6, 15, 16, 25).complement(), only(5, 15, 25).complement())).to.equal(0);
     expect(count(OffsetSet.allFrom(8))).to.equal(0);
   });
 });

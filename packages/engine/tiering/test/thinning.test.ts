@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { OffsetSet } from '@tidemark/core';
+import { OffsetSet, type ProducerEpoch, type ProducerId } from '@tidemark/core';
 import { restore, startBeside } from './restore-calls.ts';
 import { CLEANUP_DELAY_MS, range, TIERED, TieredCluster } from './tiered-cluster.ts';
 
@@ -33,6 +33,28 @@ describe('a tiered log with held records @extended', () => {
     expect(await cluster.consume()).to.deep.equal([3, 155]);
     expect(cluster.keys('/segments/')).to.have.length(1);
     cluster.expectNoLeftovers();
+  });
+
+  it('keeps the outcomes of their transactions', async () => {
+    // The first records of the second and the third transaction, which take 43 offsets each.
+    const held = OffsetSet.fromRanges([COUNT + 43, COUNT + 86].map((at) => [at, at + 1]));
+    const cluster = await holding(() => OLD.union(held));
+    const { replicas, addPartitionsToTxnManager } = cluster.leader;
+    const { topic, topicId, index } = cluster.partition;
+    addPartitionsToTxnManager.join = () => Promise.resolve(undefined);
+    const producer = { producerId: 7 as ProducerId, producerEpoch: 0 as ProducerEpoch };
+    for (const [at, committed] of [false, false, true].entries()) {
+      await cluster.produce([1_000 + at, 0], {
+        build: { ...producer, baseSequence: 2 * at, isTransactional: true },
+      });
+      await cluster.produce(range(0, 40));
+      const marker = { ...producer, coordinatorEpoch: 0, transactionVersion: 1, committed } as const;
+      void replicas.appendMarker({ topic, topicId, partition: index }, marker, 1_000);
+      await cluster.clock.advance(100);
+    }
+    await expire(cluster);
+    expect(await cluster.consume()).to.deep.equal([3, 155, 1_001, 1_002]);
+    expect(await cluster.consume('read_committed')).to.deep.equal([3, 155, 1_002]);
   });
 
   it('keeps a record that is resent while the thinned segment is uploaded', async () => {

@@ -147,6 +147,25 @@ describe('the space behind an old job @extended', () => {
   );
 
   it(
+    'is neither counted nor delivered after a seek to the start',
+    scenario(async (test) => {
+      const { fixture, queue, started } = test;
+      await queue.add('postponed');
+      test.work();
+      await test.runLaterJobs();
+      await test.expire('jobs');
+      await fixture.until(async () => (await fixture.values('jobs')).length === 1);
+      await queue.pause();
+      await fixture.admin.groups.seek('jobs', [{ topic: 'jobs', partition: 0, to: 'start' }]);
+      expect(await queue.counts()).to.include({ ...NONE, waiting: 1 });
+      started.length = 0;
+      await queue.resume();
+      await fixture.pause(1_000);
+      expect(started).to.deep.equal(['postponed 1']);
+    }),
+  );
+
+  it(
     'shows in the health check if it is a real backlog',
     scenario(async (test) => {
       const { fixture, queue } = test;

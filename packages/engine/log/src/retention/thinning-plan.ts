@@ -1,7 +1,7 @@
 // Decides how much of the expired part of a log is worth thinning, on a disk or in the object store.
 //
-// Contract: a pass begins at the start of the log, and is expected to free at least half of the bytes that it
-// reads. So a backlog is not rewritten again and again, and the expired part stays below about twice its needed size.
+// Contract: a pass begins at the start of the log. At least half of the bytes that it reads are expected to go,
+// or have never been thinned. So the work is proportional to what was written, however long a backlog stays.
 
 import type { OffsetSet } from '@tidemark/core';
 
@@ -17,7 +17,7 @@ export interface ThinningSets {
   readonly present: OffsetSet;
 }
 
-/** Returns how many of the first ranges to thin. It assumes that the records of a range have the same size. */
+/** Returns how many of the first ranges to thin. */
 export function countWorthThinning(
   expired: readonly ExpiredRange[],
   { needed, present }: ThinningSets,
@@ -25,14 +25,17 @@ export function countWorthThinning(
   // If no record after the first needed one can go, it is enough that retention moves the start of the log.
   if (needed.complement().next(needed.first) >= (expired.at(-1)?.endOffset ?? 0)) return 0;
   const kept = needed.intersection(present);
-  let [count, readBytes, freedBytes] = [0, 0, 0];
+  let [count, readBytes, dirtyBytes] = [0, 0, 0];
   for (const [index, { baseOffset, endOffset, sizeBytes }] of expired.entries()) {
     const before = present.count(baseOffset, endOffset);
     const removed = before - kept.count(baseOffset, endOffset);
     readBytes += sizeBytes;
     if (removed === 0) continue;
-    freedBytes += (sizeBytes * removed) / before;
-    if (2 * freedBytes >= readBytes) count = index + 1;
+    // The sizes of the records are not known, and a few large finished ones can be among many small needed
+    // ones. So a range counts fully for its first pass, unless it has the beginning of an unread backlog.
+    const isFirstPass = before === endOffset - baseOffset && endOffset <= needed.completeFrom;
+    dirtyBytes += isFirstPass ? sizeBytes : (sizeBytes * removed) / before;
+    if (2 * dirtyBytes >= readBytes) count = index + 1;
   }
   return count;
 }
