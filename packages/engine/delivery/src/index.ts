@@ -59,3 +59,4 @@ export { FlowCalls, type NewParent } from './flows/flow-calls.ts';
 export { FlowJobRetention } from './flows/flow-job-retention.ts';
 export { RecordIds } from './record-ids/record-ids.ts';
 export type { KeptRecord, TransferredLocks } from './share-partition/lock-transfers.ts';
+export type { RetentionHold } from './share-partition/share-retention.ts';

@@ -64,7 +64,7 @@ export class ReplicaThinning {
   /** The leaders that have not responded in the current run. */
   readonly #unavailable = new Set<BrokerId>();
   #calls: BrokerCalls<FloorQuery, readonly Gap[]> | undefined;
-  #running: Promise<void> | undefined;
+  #isRunning = false;
   #oversized: readonly OversizedLog[] = [];
   /** Whether the current run has thinned a log. */
   #hasThinned = false;
@@ -92,7 +92,9 @@ export class ReplicaThinning {
 
   /** Call this after retention. It works in the background, so that a long pass does not delay the next retention. */
   start(partitions: readonly Partition[]): void {
-    this.#running ??= this.#run(partitions).finally(() => (this.#running = undefined));
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    void this.#run(partitions).finally(() => (this.#isRunning = false));
   }
 
   /** Closing a log waits for its running pass. */

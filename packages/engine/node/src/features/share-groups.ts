@@ -25,17 +25,18 @@ import {
   EventLogs,
   JobResults,
   QueueCheckpoints,
+  queueSettings,
+  RateLimiterClient,
   RecordInspector,
   ShareActivator,
-  queueSettings,
   shareGroupSettings,
   ShareMemberVerifier,
   SharePartitions,
-  RateLimiterClient,
   shareSubscriptions,
-  type Subscribe,
+  type RetentionHold,
   type ShareGroupSettings,
   type SharePartitionsOptions,
+  type Subscribe,
 } from '@tidemark/delivery';
 import { BATCHES_PER_PAGE } from '@tidemark/queue';
 import { serveBrokerBarriers } from '@tidemark/quorum';
@@ -96,13 +97,24 @@ function lacksBinding(image: MetadataImage, groupId: string, topicId: TopicId): 
   return topic !== undefined && !isBound && readsOnlyIfBound(image, groupId, topic);
 }
 
+function warnOfHold(
+  { log }: FeatureContext,
+  partition: string,
+  { groupId, offset, bytes, error }: RetentionHold,
+): void {
+  log.warn(
+    { partition, group: groupId, offset, bytes, reason: error?.message },
+    'retention waits for a share group in share.retention.groups; let its workers finish the records, delete them, or delete the group',
+  );
+}
+
 export function openShareGroups(
   context: FeatureContext,
   shares: ShareFeatureSettings,
   { groups, offsetsTopic }: GroupServices,
   { addPartitionsToTxnManager }: TransactionServices,
 ): Feature<ShareServices> {
-  const { calls, clock, codecs, config, internalProducer, log, metadata, onError, replicas } = context;
+  const { calls, clock, codecs, config, internalProducer, metadata, onError, replicas } = context;
   const onFatal = context.fatalIn('a share group');
   const shareStateCoordinator = new ShareStateCoordinator({
     ...shares,
@@ -148,11 +160,7 @@ export function openShareGroups(
     settings: (groupId) => shares.settings(metadata.image, groupId),
     subscribe: subscribeShareGroup,
     lacksBinding: (groupId, topicId) => lacksBinding(metadata.image, groupId, topicId),
-    onRetentionHeld: ({ log: { name } }, { groupId, offset, bytes, error }) =>
-      log.warn(
-        { partition: name, group: groupId, offset, bytes, reason: error?.message },
-        'retention waits for a share group in share.retention.groups; let its workers finish the records, delete them, or delete the group',
-      ),
+    onRetentionHeld: (partition, hold) => warnOfHold(context, partition.log.name, hold),
   });
   sharePartitions.follow();
   replicas.floors.add(sharePartitions.retention);
