@@ -143,7 +143,7 @@ export class LogCopies {
     const reasonToStop = ({ topicId, partition, leaderEpoch }: AwaitedCopy): string | undefined => {
       const { image } = metadata;
       if (sleeper.isClosed || image.backups().at(-1)?.prefix !== prefix) return 'the backup was given up';
-      if (image.topicById(topicId)?.partitions[partition]?.leaderEpoch !== leaderEpoch)
+      if (image.topicById(topicId)?.partitions[partition]!.leaderEpoch !== leaderEpoch)
         return 'it has a new leader';
       if (clock.monotonicMs() < endMs) return undefined;
       return `broker ${leader} has not finished within ${MAX_COPY_MS} ms. The next backup continues the copy`;

@@ -34,13 +34,7 @@ export function restoredBatch(batch: Uint8Array, copy: RestoredCopy, codecs: Cod
   if (isSingleTopic && isScheduledBatch(header)) return toBlankBatch(batch);
   if (producerId < 0) return batch;
   if (isSingleTopic) {
-    rewriteProducerState(
-      batch,
-      0,
-      restoredProducerId(producerId, copy),
-      producerEpoch as ProducerEpoch,
-      baseSequence,
-    );
+    rewriteProducerState(batch, 0, restoredProducerId(producerId, copy), producerEpoch, baseSequence);
   } else if (!header.isTransactional && baseSequence >= 0 && producerId < FIRST_INTERNAL_PRODUCER_ID) {
     // A client that outlives the cluster continues after its lost batches. A log that knew its earlier
     // sequence numbers would reject the gap.
