@@ -117,7 +117,7 @@ export interface ClusterRestoreOptions extends Pick<
   readonly sourceCluster: string;
   /** The ID of a backup. Default: the latest. */
   readonly backup?: string | undefined;
-  /** Override the settings of the tiered topics that belong to no queue. */
+  /** Override the settings of the topics with records that belong to no queue. */
   readonly configs?: Readonly<Record<string, string>> | undefined;
   /** Restores the cluster although objects of its topics are missing, or its passwords cannot be decrypted. */
   readonly allowIncomplete?: boolean | undefined;
@@ -151,7 +151,7 @@ export interface BackedUpTopic {
   readonly topic: string;
   /** The queue that the topic belongs to, or empty. */
   readonly queue: string;
-  /** Whether it was tiered. Otherwise, it is restored without records, and continues its offsets. */
+  /** Whether the bucket has its records. Otherwise, it is restored without records, and continues its offsets. */
   readonly hasRecords: boolean;
   /** The offsets that it had at the backup in the partitions that start empty. */
   readonly lostOffsets: number;

@@ -39,7 +39,7 @@ import { Restores } from './restores.ts';
 const LAGGING_PAUSE_MS = 20;
 
 /**
- * Topics with their partitions and records. The calls that restore tiered topics or review their objects need permission to alter the cluster.
+ * Topics with their partitions and records. The calls that restore topics or review their objects need permission to alter the cluster.
  *
  * @example
  * await admin.topics.create({ name: 'orders', partitions: 6 });
