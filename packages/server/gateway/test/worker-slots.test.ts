@@ -85,7 +85,7 @@ describe('the slots of a worker', () => {
       completed: { jobs: [], records: [], value: new Uint8Array(MAX_HELD_BYTES) },
     });
     expect(client.isPaused).to.equal(true);
-    slots.onHandled(job.record, { thrown: undefined, unstored: undefined });
+    slots.onHandled(job.record, { thrown: undefined, unstored: undefined, duplicateJobs: [] });
     expect(client.isPaused).to.equal(false);
   });
 });

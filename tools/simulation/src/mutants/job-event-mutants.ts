@@ -27,8 +27,8 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'job events: the result of another job is stored',
     file: 'queue/dist/record-transitions.js',
-    find: 'member, worker, result, transaction }',
-    replace: 'member, worker, result: (globalThis.firstResult ??= result), transaction }',
+    find: 'member, worker, result, transaction,',
+    replace: 'member, worker, result: (globalThis.firstResult ??= result), transaction,',
     expected: ['job-result-wrong'],
   },
   {

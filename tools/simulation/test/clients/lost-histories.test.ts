@@ -4,7 +4,7 @@ import { Producer, UnrecoverableError } from '@tidemark/client';
 import { failureOf } from './client-fixture.ts';
 import { BackedUpCluster } from './lost-cluster.ts';
 
-type Step = (cluster: BackedUpCluster) => Promise<void>;
+type Step = (cluster: BackedUpCluster) => Promise<unknown>;
 
 /** The cluster keeps what `kept` has written to the queue `jobs`, loses what `lost` has written, and runs `later`. */
 interface Story {
@@ -22,7 +22,11 @@ async function restoreTwice({ kept, lost, later }: Story): Promise<void> {
     await cluster.backUp();
   });
   const backup = original.backups.at(-1)!.split('/').at(-2);
-  await (await original.restored(lost, backup)).restored(later, backup);
+  let previous = original;
+  for (const step of [lost, later])
+    previous = await previous.restored(async (cluster) => {
+      await step(cluster);
+    }, backup);
 }
 
 async function startTwiceFromSnapshot({ kept, lost, later }: Story): Promise<void> {
@@ -99,8 +103,8 @@ for (const [name, run] of Object.entries(EVENTS)) {
       ];
       let [keptIds, lostIds]: [string[], string[]] = [[], []];
       await run({
-        kept: async (cluster) => void (keptIds = await add(cluster)),
-        lost: async (cluster) => void (lostIds = await add(cluster)),
+        kept: async (cluster) => (keptIds = await add(cluster)),
+        lost: async (cluster) => (lostIds = await add(cluster)),
         later: async (cluster) => {
           const queue = cluster.tidemark.queue('jobs');
           const ids = await add(cluster);
@@ -124,7 +128,7 @@ for (const [name, run] of Object.entries(EVENTS)) {
     it('a job does not inherit the end of a lost job with its offset', async () => {
       let completedId: string;
       await run({
-        kept: async ({ tidemark }) => void (await tidemark.queue('jobs').add('kept')),
+        kept: ({ tidemark }) => tidemark.queue('jobs').add('kept'),
         lost: async ({ tidemark }) => {
           const queue = tidemark.queue('jobs');
           await queue.cancel((await queue.add('cancelled')).id);
@@ -154,8 +158,8 @@ for (const [name, run] of Object.entries(EVENTS)) {
       };
       let stale: Awaited<ReturnType<typeof send>>;
       await run({
-        kept: async (cluster) => void (await send(cluster)),
-        lost: async (cluster) => void (stale = await send(cluster)),
+        kept: (cluster) => send(cluster),
+        lost: async (cluster) => (stale = await send(cluster)),
         later: async (cluster) => {
           const { schedules } = cluster.admin;
           const receipt = await send(cluster);
@@ -175,8 +179,8 @@ for (const [name, run] of Object.entries(EVENTS)) {
     it('a stale list of dead jobs discards no other job', async () => {
       let stale: Awaited<ReturnType<typeof addDeadJob>>;
       await run({
-        kept: async (cluster) => void (await addDeadJob(cluster, 'kept')),
-        lost: async (cluster) => void (stale = await addDeadJob(cluster, 'lost')),
+        kept: (cluster) => addDeadJob(cluster, 'kept'),
+        lost: async (cluster) => (stale = await addDeadJob(cluster, 'lost')),
         later: async (cluster) => {
           const queue = cluster.tidemark.queue('jobs');
           expect(offsetIn((await addDeadJob(cluster, 'later')).id)).to.equal(offsetIn(stale.id));
