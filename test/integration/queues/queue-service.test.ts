@@ -301,7 +301,7 @@ describe('QueueService', () => {
       const job = await worker.next();
       expect(job).to.include({ name: 'hook', attempt: 1, lastAttempt: false });
       worker.finish(job, { [outcome]: { delayMs: 3_600_000 } });
-      await queue.untilCounts('retrying 1');
+      await queue.untilCounts(outcome === 'released' ? 'delayed 1' : 'retrying 1');
       expect((await find('a'))!.dueAtMs).to.be.above(Date.now());
       expect(await runNow()).to.equal(true);
     }

@@ -188,7 +188,7 @@ function queueOf(value: unknown, index: number): QueueManifest {
     name: textOf(fields['name'], `${where}.name`),
     ...countOf(fields, 'partitions', where),
     ...countOf(fields, 'replicas', where),
-    ...(flagOf(fields['adopt'], `${where}.adopt`) === true && { adopt: true }),
+    ...(flagOf(fields['adopt'], `${where}.adopt`) && { adopt: true }),
     ...parseQueueOptions(fields, `${where}.`),
   };
 }
