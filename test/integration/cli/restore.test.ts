@@ -92,6 +92,7 @@ describe('tidemark restore', () => {
     await run(source, `topic create orders -p 1 ${tiered}`);
     for (const name of ['clicks', 'audit']) await run(source, `topic create ${name} -p 1`);
     for (const name of ['mails', 'sms']) await run(source, `queue create ${name}`);
+    for (const name of ['audit', 'sms']) await run(source, `topic alter ${name} --set backup.enable=false`);
     await run(source, 'topic alter mails --set remote.storage.enable=true');
     for (const name of ['orders', 'clicks']) await run(source, `produce ${name}`, 'a\nb\n');
     await run(source, `topic create gone -p 1 ${tiered}`);
@@ -118,12 +119,13 @@ describe('tidemark restore', () => {
       .to.match(/definitions +\S+Z +\d+.*3 topics, 2 queues/)
       .and.match(/topic orders +\S+Z +\d/)
       .and.match(/queue mails +\S+Z +\d/)
-      .and.include('  topics: audit, clicks\n  queues: sms\n')
+      .and.include('  topics: audit\n  queues: sms\n')
       .and.include('their objects are not restored: gone')
       .and.match(/later +restored/)
       .and.match(/audit +exists/)
       .and.not.include('Not restored:');
     expect(await run(target, 'consume orders --from start -e -f %v')).to.equal('ab');
+    expect(await run(target, 'consume clicks --from start -e -f %v')).to.equal('ab');
     expect(await run(target, 'consume later --from start -e -f %v')).to.equal('c');
     expect(await run(target, 'restore')).to.include('already restored from backup');
     const takeOver = /tidemark (.* --take-over)/.exec(report)![1]!;
