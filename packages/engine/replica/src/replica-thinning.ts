@@ -1,8 +1,9 @@
-// Thins the local logs whose retention a holder has stopped, so that one old record does not keep all later ones.
+// Thins the local logs whose retention a holder has stopped, so that one old record does not keep all later
+// ones.
 //
-// Contract: the leader keeps what the holders need. A follower removes only what its leader has already removed,
-// because a resend can make the leader need any record that it still has. Nothing is stored: a new leader thins its
-// log again, and so finds out what it lacks.
+// Contract: the leader keeps what the holders need. A follower removes only what its leader has already
+// removed, because a resend can make the leader need any record that it still has. Nothing is stored: a new
+// leader thins its log again, and so finds out what it lacks.
 
 import { integer, listOf, struct } from '@tidemark/codec';
 import {
@@ -50,7 +51,10 @@ const MAX_OVERSIZED = 100;
 const whole = integer<number>(Number.MAX_SAFE_INTEGER);
 const gapsCodec = listOf(struct<Gap>({ from: whole, length: whole }));
 
-/** The expired local records of a tiered log remain readable, so readers must know first that the disks may lack them. */
+/**
+ * The expired local records of a tiered log remain readable, so readers must know first that the disks may
+ * lack them.
+ */
 function thinnableEnd({ settings: { tiering }, log }: Partition): number {
   const isOnlyLocal =
     tiering === undefined || (tiering.isCopyDisabled && !log.hasRemoteRecords && log.proposed === undefined);
@@ -59,7 +63,10 @@ function thinnableEnd({ settings: { tiering }, log }: Partition): number {
 
 export class ReplicaThinning {
   readonly #options: ReplicaThinningOptions;
-  /** What the passes of one leader epoch have left. After an unclean election, an offset can have another record. */
+  /**
+   * What the passes of one leader epoch have left. After an unclean election, an offset can have another
+   * record.
+   */
   readonly #thinned = new WeakMap<Partition, { leaderEpoch: LeaderEpoch; present: OffsetSet }>();
   /** The leaders that have not responded in the current run. */
   readonly #unavailable = new Set<BrokerId>();
@@ -90,7 +97,10 @@ export class ReplicaThinning {
     });
   }
 
-  /** Call this after retention. It works in the background, so that a long pass does not delay the next retention. */
+  /**
+   * Call this after retention. It works in the background, so that a long pass does not delay the next
+   * retention.
+   */
   start(partitions: readonly Partition[]): void {
     if (this.#isRunning) return;
     this.#isRunning = true;

@@ -1,12 +1,15 @@
-// A thinned local log of a tiered partition lacks records that the store has. Its reader may pass a gap only if it needs
-// no offset in that gap.
+// A thinned local log of a tiered partition lacks records that the store has. Its reader may pass a gap only
+// if it needs no offset in that gap.
 
 import { totalByteLength, type Offset, type OffsetInterval } from '@tidemark/core';
 import type { ReadBatches } from '@tidemark/log';
 import { batchLastOffset, forEachRecord, readBatchHeader, type Codecs } from '@tidemark/record';
 import { fetchedBatches } from './fetch/read-batches.ts';
 
-/** Returns the batches of a read from `offset` that are before the first needed gap. Undefined if there are none. */
+/**
+ * Returns the batches of a read from `offset` that are before the first needed gap. Undefined if there are
+ * none.
+ */
 export function beforeNeededGap<R extends ReadBatches>(
   read: R,
   offset: number,
@@ -23,7 +26,10 @@ export function beforeNeededGap<R extends ReadBatches>(
   return parts.length === 0 ? undefined : { ...read, parts, nextOffset, sizeBytes: totalByteLength(parts) };
 }
 
-/** The offsets without a record from `from` to the end of the batch. Records that cannot be decoded count as missing. */
+/**
+ * The offsets without a record from `from` to the end of the batch. Records that cannot be decoded count as
+ * missing.
+ */
 function gapsUpToEnd(batch: Uint8Array, from: number, codecs: Codecs): readonly OffsetInterval[] {
   const { baseOffset, lastOffset, recordCount } = readBatchHeader(batch);
   if (recordCount > lastOffset - baseOffset) return [[from, baseOffset]];

@@ -1,5 +1,5 @@
-// Checks that retention deletes no unfinished job, neither at the start of a log nor between other jobs. It also checks
-// followers, because each can become the leader.
+// Checks that retention deletes no unfinished job, neither at the start of a log nor between other jobs. It
+// also checks followers, because each can become the leader.
 
 import type { PartitionLog } from '@tidemark/log';
 import { RecordCursor } from '@tidemark/record';

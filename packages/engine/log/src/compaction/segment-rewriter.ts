@@ -1,5 +1,6 @@
 // Reads closed segments and replaces them with smaller ones, for one pass of compaction or thinning.
-// Contract: it stays within `log.cleaner.io.max.bytes.per.second`, and never rewrites a batch with an invalid CRC.
+// Contract: it stays within `log.cleaner.io.max.bytes.per.second`, and never rewrites a batch with an invalid
+// CRC.
 
 import { sleep, TokenBucket } from '@tidemark/async';
 import { TidemarkError, type DiskFile } from '@tidemark/core';
@@ -20,9 +21,14 @@ const THROTTLE_CHECK_MS = 250;
 export interface CleaningHost {
   readonly context: LogContext;
   readonly state: LogState;
-  /** False once the log was closed, truncated or changed otherwise. The pass then stops, and segments that were already replaced stay. */
+  /**
+   * False once the log was closed, truncated or changed otherwise. The pass then stops, and segments that
+   * were already replaced stay.
+   */
   readonly isWanted: () => boolean;
-  /** Replaces the old segments. Returns false if they no longer exist. `purgedEnd`: see `PurgeTracker.purged`. */
+  /**
+   * Replaces the old segments. Returns false if they no longer exist. `purgedEnd`: see `PurgeTracker.purged`.
+   */
   swap(old: readonly Segment[], cleaned: Segment, purgedEnd: number | undefined): Promise<boolean>;
 }
 

@@ -1,7 +1,9 @@
-// Thinning is retention behind a record that has to stay: it removes the other expired records, and leaves gaps.
+// Thinning is retention behind a record that has to stay: it removes the other expired records, and leaves
+// gaps.
 //
-// Contract: it changes only closed segments below the last stable offset and the durable recovery point. A compacted
-// log is never thinned, because an old value that stays would become the latest one of its key again.
+// Contract: it changes only closed segments below the last stable offset and the durable recovery point. A
+// compacted log is never thinned, because an old value that stays would become the latest one of its key
+// again.
 
 import type { Offset } from '@tidemark/core';
 import type { LogWriter } from '../append/log-writer.ts';
@@ -71,8 +73,8 @@ export class LogThinning {
   }
 
   /**
-   * Resolves with the offset up to which the log was thinned, or with 0. Calls must not overlap, and `needed` must be
-   * from the same turn of the event loop. Rejects with KAFKA_STORAGE_ERROR if the disk fails.
+   * Resolves with the offset up to which the log was thinned, or with 0. Calls must not overlap, and `needed`
+   * must be from the same turn of the event loop. Rejects with KAFKA_STORAGE_ERROR if the disk fails.
    */
   async run(request: ThinningRequest, isWanted = (): boolean => true): Promise<number> {
     if (this.#pauses > 0) return 0;
@@ -107,7 +109,10 @@ export class LogThinning {
     }
   }
 
-  /** Rolls and checkpoints the log as far as necessary. Returns the segments below `endOffset` that can be replaced. */
+  /**
+   * Rolls and checkpoints the log as far as necessary. Returns the segments below `endOffset` that can be
+   * replaced.
+   */
   async #closeSegments(endOffset: number): Promise<LogPrefix | undefined> {
     const { writer, maintenance } = this.#parts;
     const { name, segments } = this.#state;

@@ -2,9 +2,10 @@
 //
 // Contract:
 // - Offsets, order and leader epochs do not change. A marker stays while a batch of its transaction does.
-// - Segments are replaced from oldest to newest, so a control record never goes before the records that it ends.
-// - The last batch of each new segment stays, possibly without records. So no gap opens between two segments, and
-//   recovery can tell from the new segment which old ones it replaces.
+// - Segments are replaced from oldest to newest, so a control record never goes before the records that it
+//   ends.
+// - The last batch of each new segment stays, possibly without records. So no gap opens between two segments,
+//   and recovery can tell from the new segment which old ones it replaces.
 
 import { NO_LIMIT } from '@tidemark/config';
 import type { OffsetSet } from '@tidemark/core';
@@ -40,7 +41,10 @@ export class ThinningPass {
     this.#rewriter = new SegmentRewriter(host);
   }
 
-  /** Resolves with the offset up to which the log was thinned. After an interruption, it is below the end of `part`. */
+  /**
+   * Resolves with the offset up to which the log was thinned. After an interruption, it is below the end of
+   * `part`.
+   */
   async run(part: LogPrefix): Promise<number> {
     let thinnedEnd = 0;
     for (const group of groupSegments(await this.#rewriter.measure(part), this.#state.config)) {

@@ -1,7 +1,8 @@
 // Decides how much of the expired part of a log is worth thinning, on a disk or in the object store.
 //
-// Contract: a pass begins at the start of the log. At least half of the bytes that it reads are expected to go,
-// or have never been thinned. So the work is proportional to what was written, however long a backlog stays.
+// Contract: a pass begins at the start of the log. At least half of the bytes that it reads are expected to
+// go, or have never been thinned. So the work is proportional to what was written, however long a backlog
+// stays.
 
 import type { OffsetSet } from '@tidemark/core';
 

@@ -1,7 +1,8 @@
-// Replaces expired objects behind a held record with small ones that have only the needed records, during one leadership.
+// Replaces expired objects behind a held record with small ones that have only the needed records, during one
+// leadership.
 //
-// Contract: a pass begins at the start of the log and takes effect with one commit, so a control record never goes
-// before the records that it ends. A marker stays while a batch of its transaction does.
+// Contract: a pass begins at the start of the log and takes effect with one commit, so a control record never
+// goes before the records that it ends. A marker stays while a batch of its transaction does.
 
 import { NO_LIMIT } from '@tidemark/config';
 import { ObjectStoreError, OffsetSet, TidemarkError, type Offset } from '@tidemark/core';
@@ -45,8 +46,9 @@ export class RemoteThinning {
   }
 
   /**
-   * Call this for each draft, after `trim` has updated the floors. Resolves with false if the new segments could not be
-   * written, because a damaged old object must not stop uploads. Rejects with ObjectStoreError or TidemarkError.
+   * Call this for each draft, after `trim` has updated the floors. Resolves with false if the new segments
+   * could not be written, because a damaged old object must not stop uploads. Rejects with ObjectStoreError
+   * or TidemarkError.
    */
   async thin(draft: ManifestDraft, pages: Pages, isExpired: IsExpired): Promise<boolean> {
     const { context, partition } = this.#leadership;
@@ -82,7 +84,9 @@ export class RemoteThinning {
     return context.floors.needed(partition, 'remoteRetention');
   }
 
-  /** Reads only the needed records, usually from the disk, and from each transactional one on to its marker. */
+  /**
+   * Reads only the needed records, usually from the disk, and from each transactional one on to its marker.
+   */
   async *#keptBatches(needed: OffsetSet, baseOffset: number, endOffset: number): AsyncGenerator<KeptBatch> {
     const {
       context,

@@ -1,5 +1,5 @@
-// Uploads the batches that are left of some extents. Contract: the new segments cover the same offsets, so the manifest
-// gets no gap. Rejects with ObjectStoreError or TidemarkError.
+// Uploads the batches that are left of some extents. Contract: the new segments cover the same offsets, so
+// the manifest gets no gap. Rejects with ObjectStoreError or TidemarkError.
 
 import { TidemarkError, type Offset } from '@tidemark/core';
 import type { AbortedTransaction } from '@tidemark/log';
@@ -33,7 +33,8 @@ export async function uploadThinned(
     // A view would keep the whole read in memory.
     block.parts.push(new Uint8Array(batch));
     block.sizeBytes += batch.length;
-    // Other transactions may have lost their markers, and would then hide all later records of their producers.
+    // Other transactions may have lost their markers, and would then hide all later records of their
+    // producers.
     for (const each of aborted) {
       if (each.producerId === producerId && each.firstOffset <= lastOffset && lastOffset < each.lastOffset)
         block.aborted.set(each.lastOffset, each);
