@@ -116,12 +116,13 @@ export function openShareGroups(
 ): Feature<ShareServices> {
   const { calls, clock, codecs, config, internalProducer, metadata, onError, replicas } = context;
   const onFatal = context.fatalIn('a share group');
+  const settings = (groupId: string) => shares.settings(metadata.image, groupId);
   const shareStateCoordinator = new ShareStateCoordinator({
     ...shares,
     ...coordinatorContext(context),
     onFatal,
-    rateLimit: (groupId) => shares.settings(metadata.image, groupId).rateLimit,
-    maxActive: (groupId) => shares.settings(metadata.image, groupId).maxActive,
+    rateLimit: (groupId) => settings(groupId).rateLimit,
+    maxActive: (groupId) => settings(groupId).maxActive,
   });
   shareStateCoordinator.follow(replicas);
   const topic = new InternalTopic(context, shareStateTopicSettings(config));
@@ -139,26 +140,18 @@ export function openShareGroups(
     replicas,
     transactions: addPartitionsToTxnManager,
   });
-  const subscribeShareGroup = shareSubscriptions({
-    ...calls,
-    groups,
-    ensureTopic: (timeoutMs) => offsetsTopic.ensure(timeoutMs),
-  });
+  const ensureTopic = (timeoutMs: number) => offsetsTopic.ensure(timeoutMs);
+  const subscribe = shareSubscriptions({ ...calls, groups, ensureTopic });
+  const shared = { codecs, replicas, states: shareStates, subscribe, settings, onError, onFatal };
   const sharePartitions = new SharePartitions({
     ...shares,
+    ...shared,
     clock,
-    replicas,
-    states: shareStates,
     deadLetters,
     eventLogs,
-    onError,
-    onFatal,
-    codecs,
     inspector: new RecordInspector({ clock, codecs }),
     permits: new RateLimiterClient(calls, shareStateCoordinator),
     slots: new ActiveLimiterClient(calls, shareStateCoordinator),
-    settings: (groupId) => shares.settings(metadata.image, groupId),
-    subscribe: subscribeShareGroup,
     lacksBinding: (groupId, topicId) => lacksBinding(metadata.image, groupId, topicId),
     onRetentionHeld: (partition, hold) => warnOfHold(context, partition.log.name, hold),
   });
@@ -168,14 +161,8 @@ export function openShareGroups(
   replicas.floors.add(new EventLogRetention({ ...calls, checkpoints }));
   const backlogLimits = new BacklogLimits({
     ...calls,
-    codecs,
-    replicas,
+    ...shared,
     sharePartitions,
-    states: shareStates,
-    subscribe: subscribeShareGroup,
-    settings: (groupId) => shares.settings(metadata.image, groupId),
-    onError,
-    onFatal,
   });
   metadata.onImage((image, previous) => {
     if (havePermissionsChanged(image.access, previous.access)) sharePartitions.endWaits();
@@ -200,12 +187,12 @@ export function openShareGroups(
     ...calls,
     coordinator: shareStateCoordinator,
     partitions: sharePartitions,
-    settings: (groupId) => shares.settings(metadata.image, groupId),
+    settings,
     onError,
   });
   return {
     services: {
-      subscribeShareGroup,
+      subscribeShareGroup: subscribe,
       backlogLimits,
       eventLogs,
       jobResults,
