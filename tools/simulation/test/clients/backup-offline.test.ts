@@ -149,6 +149,23 @@ describe('an offline partition @extended', () => {
       });
     });
 
+  it('releases unrelated transactions when their coordinator is back', () =>
+    BackedUpCluster.run(async (cluster) => {
+      const { fixture } = cluster;
+      await cluster.createTopics(['debits', 'credits', 'ledger'], {});
+      await book(cluster, 'a', 'debits', 'credits');
+      await book(cluster, 'a', 'ledger');
+      await takeOffline(cluster, 'debits');
+      const coordinators = fixture.hosts.flatMap(
+        ({ node }) => node?.serving?.node.broker?.transactions ?? [],
+      );
+      const loading = { transactions: [], failure: failure('COORDINATOR_LOAD_IN_PROGRESS') };
+      for (const each of coordinators) each.list = () => loading;
+      expect(await backUp(cluster)).to.deep.equal(['transactions', 'credits', 'debits', 'ledger']);
+      for (const each of coordinators) Reflect.deleteProperty(each, 'list');
+      expect(await backUp(cluster)).to.deep.equal(['credits', 'debits']);
+    }));
+
   it('is assumed if its leader cannot be reached', () =>
     BackedUpCluster.run(async (cluster) => {
       const { admin, fixture } = cluster;

@@ -76,10 +76,8 @@ export async function planBackup(
   const cuts = new Map(previousCuts.map((each) => [partitionPart(each), each]));
   const { prepared, shareStates } = await previousStates(store, image, previous);
   const heldProducers = previous?.manifest.heldProducers ?? [];
-  const producers =
-    missing === undefined
-      ? []
-      : await new ProducerLinks(reader, cut, { cuts, heldProducers, prepared }).find();
+  const links = new ProducerLinks(reader, cut, { cuts, heldProducers, prepared });
+  const producers = missing === undefined ? [] : await links.find();
   const held = findHeldParts({
     image,
     isIncluded: includes,
@@ -93,7 +91,9 @@ export async function planBackup(
     cut: { ...cut, partitions: cut.partitions.filter((each) => !held.has(partitionPart(each))) },
     held,
     heldPartitions: heldPartitions(cut, held, cuts, previous, includes),
-    heldProducers: producers.filter(({ producerId }) => held.has(producerPart(producerId))),
+    heldProducers: producers.filter(
+      (each) => held.has(producerPart(each.producerId)) && links.isLasting(each),
+    ),
     isPartial: missing !== undefined,
     previous,
     previousShareKeys: new Set(shareStates.map(shareStateKey)),

@@ -30,7 +30,8 @@ export class ProducerLinks {
   readonly #reader: StateReader;
   readonly #cut: ClusterCut;
   readonly #previous: PreviousTransactions;
-  readonly #links = new Map<number, { readonly written: Set<string>; readonly needed: Set<string> }>();
+  readonly #links = new LinkTable(false);
+  readonly #guesses = new LinkTable(true);
   /** The producers whose commits since the previous backup are all known. */
   readonly #known = new Set<number>();
   /** The producers that were found in a partition of `__transaction_state` that has a leader. */
@@ -38,8 +39,10 @@ export class ProducerLinks {
   readonly #offlineCoordinators: readonly string[];
   /** The offline partitions to which an unknown transaction may have written. */
   readonly #offlineTargets: readonly string[];
-  /** A partition of `__transaction_state` is offline, or compaction has removed records since the previous backup. */
-  #lacksHistory: boolean;
+  /** The producers for which an earlier backup has stored a guess. */
+  readonly #guessedBefore = new Set<number>();
+  /** Compaction has removed records of `__transaction_state` since the previous backup. */
+  #isCompacted = false;
 
   constructor(reader: StateReader, cut: ClusterCut, previous: PreviousTransactions) {
     this.#reader = reader;
@@ -50,25 +53,26 @@ export class ProducerLinks {
       ...this.#inTopic(cut.offline, OFFSETS_TOPIC),
       ...cut.offline.filter(({ topicId }) => !isInternalTopic(cut.image.topicById(topicId)!.name)),
     ].map(partitionPart);
-    this.#lacksHistory = this.#offlineCoordinators.length > 0;
   }
 
   /** Rejects with TidemarkError. */
   async find(): Promise<readonly ProducerLink[]> {
     const { partitions, transactions } = this.#cut;
-    for (const { producerId, written, needed } of this.#previous.heldProducers)
-      this.#link(producerId, written, needed);
+    for (const { producerId, written, needed, isGuessed } of this.#previous.heldProducers) {
+      (isGuessed ? this.#guesses : this.#links).add(producerId, written, needed);
+      if (isGuessed) this.#guessedBefore.add(producerId);
+    }
     for (const { producerId } of transactions) this.#coordinated.add(producerId);
     for (const each of this.#inTopic(partitions, TRANSACTIONS_TOPIC)) await this.#addCommits(each);
     this.#addPrepared();
     for (const each of partitions) this.#addUnknownWriters(each);
-    if (this.#lacksHistory || this.#links.size > 0)
-      for (const each of this.#inTopic(partitions, OFFSETS_TOPIC)) await this.#addOffsets(each);
-    return [...this.#links].map(([producerId, { written, needed }]) => ({
-      producerId,
-      written: [...written],
-      needed: [...needed],
-    }));
+    for (const each of this.#inTopic(partitions, OFFSETS_TOPIC)) await this.#addOffsets(each);
+    return [...this.#links.list(), ...this.#guesses.list()];
+  }
+
+  /** Whether the next backup needs this link. It reads the transactions of a coordinator that is back, or else makes the same guesses again. */
+  isLasting({ producerId, isGuessed }: ProducerLink): boolean {
+    return !isGuessed || this.#isCompacted || this.#guessedBefore.has(producerId);
   }
 
   async #addCommits(cut: PartitionCut): Promise<void> {
@@ -83,7 +87,7 @@ export class ProducerLinks {
       }
     }
     const isComplete = count === cut.highWatermark - from;
-    this.#lacksHistory ||= !isComplete;
+    this.#isCompacted ||= !isComplete;
     for (const producerId of producerIds) {
       this.#coordinated.add(producerId);
       if (isComplete) this.#known.add(producerId);
@@ -121,8 +125,9 @@ export class ProducerLinks {
         const { record } = orThrow(decodeGroupRecord(key, value));
         if (record.type !== 'pendingOffset') continue;
         this.#addIfUnknown(record.producerId, [], value !== null);
-        if (this.#links.has(record.producerId))
-          this.#link(record.producerId, [groupPart(record.groupId)], this.#parts(record));
+        for (const table of [this.#links, this.#guesses])
+          if (table.has(record.producerId))
+            table.add(record.producerId, [groupPart(record.groupId)], this.#parts(record));
       }
     }
   }
@@ -130,24 +135,20 @@ export class ProducerLinks {
   #addTransaction({ producerId, partitions }: Transaction): void {
     for (const each of listPartitions(partitions)) {
       // A partition of `__consumer_offsets` also has groups that the transaction has not changed.
-      if (isInternalTopic(each.topic)) this.#link(producerId, [], this.#parts(each));
-      else this.#link(producerId, this.#parts(each), []);
+      if (isInternalTopic(each.topic)) this.#links.add(producerId, [], this.#parts(each));
+      else this.#links.add(producerId, this.#parts(each), []);
     }
   }
 
   /** An unknown producer may have written to any offline partition, and only its coordinator knows the outcome of its open transaction. */
   #addIfUnknown(producerId: number, written: readonly string[], isOpen: boolean): void {
-    if (!this.#lacksHistory || this.#known.has(producerId)) return;
-    // Both directions are needed, because a partition that is back must not advance without the others.
-    this.#link(producerId, [...written, ...this.#offlineTargets], []);
-    if (isOpen && !this.#coordinated.has(producerId)) this.#link(producerId, [], this.#offlineCoordinators);
-  }
-
-  #link(producerId: number, written: readonly string[], needed: readonly string[]): void {
-    const link = this.#links.get(producerId) ?? { written: new Set(), needed: new Set() };
-    this.#links.set(producerId, link);
-    for (const part of written) link.written.add(part);
-    for (const part of needed) link.needed.add(part);
+    // A partition that was offline at the earlier guess names its producers only now.
+    if (this.#guessedBefore.has(producerId)) this.#guesses.add(producerId, written, []);
+    const lacksHistory = this.#isCompacted || this.#offlineCoordinators.length > 0;
+    if (!lacksHistory || this.#known.has(producerId)) return;
+    this.#guesses.add(producerId, written, this.#offlineTargets);
+    if (isOpen && !this.#coordinated.has(producerId))
+      this.#guesses.add(producerId, [], this.#offlineCoordinators);
   }
 
   /** Empty if the topic was deleted. */
@@ -159,5 +160,34 @@ export class ProducerLinks {
   #inTopic<P extends TopicIdPartition>(partitions: readonly P[], topic: string): readonly P[] {
     const id = this.#cut.image.topicByName(topic)?.id;
     return partitions.filter(({ topicId }) => topicId === id);
+  }
+}
+
+class LinkTable {
+  readonly #links = new Map<number, { readonly written: Set<string>; readonly needed: Set<string> }>();
+  readonly #isGuessed: boolean;
+
+  constructor(isGuessed: boolean) {
+    this.#isGuessed = isGuessed;
+  }
+
+  has(producerId: number): boolean {
+    return this.#links.has(producerId);
+  }
+
+  add(producerId: number, written: readonly string[], needed: readonly string[]): void {
+    const link = this.#links.get(producerId) ?? { written: new Set(), needed: new Set() };
+    this.#links.set(producerId, link);
+    for (const part of written) link.written.add(part);
+    for (const part of needed) link.needed.add(part);
+  }
+
+  list(): readonly ProducerLink[] {
+    return [...this.#links].map(([producerId, { written, needed }]) => ({
+      producerId,
+      written: [...written],
+      needed: [...needed],
+      isGuessed: this.#isGuessed,
+    }));
   }
 }
