@@ -17,7 +17,7 @@ const OTHER_FIELDS = new Set(
   RestoreTopicRequest.configs RestoreTopicResponse.prefix generation sourceCluster storedTopic storedTopics warnings awaitedTopics acceptedLosses
   JobEvent.name JobEvent.stack JobEvent.text JobEvent.worker
   ItemError.name DoubtfulFolder.prefix deleteIds keepReason backedUpTopics
-  ShareAcknowledgement.logs ShareAcknowledgement.stack
+  ShareAcknowledgement.logs ShareAcknowledgement.stack ShareAcknowledgement.successorIds
   topicId traceparent type user users version what`.split(/\s+/),
 );
 

@@ -102,6 +102,41 @@ describe('a job with a taken ID', () => {
   );
 
   it(
+    'is added once if two partitions claim its revision @extended',
+    scenario(async (tidemark, fixture) => {
+      const queue = tidemark.queue('jobs', { partitions: 3 });
+      const worker = queue.process(() => undefined);
+      await queue.wait((await queue.add(0)).id);
+      const producers = [0, 1].map(() => new Producer(fixture.main.options));
+      const send = (partition: number, own: string, revision: number) =>
+        producers[partition]!.send({
+          topic: 'jobs',
+          partition,
+          value: '0',
+          headers: { 'tidemark.job.id': own, 'tidemark.job.revision': `${revision}` },
+        });
+      const { partitions } = await fixture.admin.topics.describe('jobs');
+      const leaders = partitions.map(({ leaderId }) => fixture.hosts.find((host) => host.id === leaderId)!);
+      // Partition 0 has the finished job. It has asked partition 1, and still waits for partition 2, when the rival arrives.
+      fixture.slowDown(leaders[2]!, leaders[0]!, 20);
+      for (let laterMs = 1; laterMs <= 16; laterMs *= 2) {
+        const own = `${laterMs} ms`;
+        await send(0, own, 0);
+        await queue.wait(own);
+        const receipts = await Promise.all([
+          send(0, own, 1),
+          fixture.pause(laterMs).then(() => send(1, own, 1)),
+        ]);
+        expect(
+          receipts.filter(({ isDuplicateJob }) => isDuplicateJob),
+          own,
+        ).to.have.length(1);
+      }
+      await Promise.all([worker, ...producers].map((each) => each.close()));
+    }),
+  );
+
+  it(
     'leaves the ID to its predecessor if its transaction is aborted @extended',
     scenario(async (tidemark, fixture) => {
       const queue = tidemark.queue('jobs', { partitions: 1, deduplicationWindow: 0 });

@@ -33,7 +33,8 @@ async function startTwiceFromSnapshot({ kept, lost, later }: Story): Promise<voi
   await BackedUpCluster.run(
     async (cluster) => {
       const { fixture } = cluster;
-      await cluster.admin.queues.create('jobs', { partitions: 1 });
+      // With one replica, both starts have the same number of elections.
+      await cluster.admin.queues.create('jobs', { partitions: 1, replicationFactor: 1 });
       await kept?.(cluster);
       await fixture.pause(500);
       const snapshots = fixture.hosts.map((host) => host.snapshot());
@@ -196,11 +197,14 @@ for (const [name, run] of Object.entries(EVENTS)) {
     it('a worker that has a lost job does not complete another one', async () => {
       let finish: ((result: string) => void) | undefined;
       await run({
-        kept: ({ fixture }) => fixture.configureGroup('jobs', { 'share.record.lock.duration.ms': '15000' }),
+        kept: ({ fixture }) => fixture.configureGroup('jobs', { 'share.record.lock.duration.ms': '30000' }),
         lost: async ({ tidemark, fixture }) => {
           const queue = tidemark.queue('jobs');
           queue.process(
-            ({ data }) => (data === 'lost' ? new Promise((resolve) => (finish = resolve)) : data),
+            ({ data }) =>
+              data === 'lost'
+                ? new Promise((resolve) => (finish = resolve))
+                : fixture.pause(2_000).then(() => data),
             { concurrency: 2 },
           );
           await queue.add('lost');
