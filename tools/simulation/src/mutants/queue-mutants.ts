@@ -15,7 +15,6 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     file: 'delivery/dist/share-partition/share-partition-leader.js',
     find: 'const unstored = await state.store.stored({ mayLinger: lingers });',
     replace: 'void state.store.stored(); const unstored = undefined;',
-    also: [{ find: 'if (onlyCompletes)', replace: 'if (false)' }],
     expected: ['finished-record-delivered'],
   },
   {

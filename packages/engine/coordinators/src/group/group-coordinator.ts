@@ -97,10 +97,8 @@ export class GroupCoordinator {
       open: (partition) =>
         new GroupPartition(partition, settings, image, {
           initialize: (share) => this.#initializeShare(share),
-          delete: async (share) =>
-            this.#shareStates?.delete(share).finally(() => this.#shareStates?.refresh?.(share)),
-          reset: async (share) =>
-            this.#shareStates?.initialize(share).finally(() => this.#shareStates?.refresh?.(share)),
+          delete: (share) => this.#refreshAfter(share, this.#shareStates?.delete(share)),
+          reset: (share) => this.#refreshAfter(share, this.#shareStates?.initialize(share)),
           describe: async (share) => {
             await this.#shareStates?.refresh?.(share);
             return this.#shareStates?.summary(share) ?? NO_SHARE_STATES;
@@ -118,6 +116,16 @@ export class GroupCoordinator {
   /** Until this is called, the number of groups is not limited. */
   useAdmission(admit: KeyAdmission): void {
     this.#admit = admit;
+  }
+
+  /** Tells the leader of the partition that its state is replaced. That can also be true after an error. */
+  async #refreshAfter(
+    share: SharePartitionRef,
+    replacing: Promise<Failure | undefined> | undefined,
+  ): Promise<Failure | undefined> {
+    const failed = await replacing;
+    await this.#shareStates?.refresh?.(share);
+    return failed;
   }
 
   async #initializeShare(partition: UninitializedPartition): Promise<Failure | undefined> {

@@ -15,6 +15,7 @@ import {
   shareStateTopicSettings,
   type CoordinatorLimits,
   type ShareStateCoordinatorOptions,
+  type ShareStatePort,
 } from '@tidemark/coordinators';
 import type { TopicId } from '@tidemark/core';
 import {
@@ -108,6 +109,13 @@ function warnOfHold(
   );
 }
 
+const shareStatePort = (states: ShareStateClient, checkpoints: QueueCheckpoints): ShareStatePort => ({
+  initialize: (state) => states.initialize(state),
+  delete: (id) => states.delete(id),
+  summary: (id) => states.summary(id),
+  refresh: (id) => checkpoints.refresh(id),
+});
+
 export function openShareGroups(
   context: FeatureContext,
   shares: ShareFeatureSettings,
@@ -173,12 +181,7 @@ export function openShareGroups(
     shareStateCoordinator.settingsChanged(groupIds);
   });
   serveBrokerBarriers(metadata);
-  groups.useShareStates({
-    initialize: (state) => shareStates.initialize(state),
-    delete: (id) => shareStates.delete(id),
-    summary: (id) => shareStates.summary(id),
-    refresh: (id) => checkpoints.refresh(id),
-  });
+  groups.useShareStates(shareStatePort(shareStates, checkpoints));
   const shareMembers = new ShareMemberVerifier({
     ...calls,
     check: (groupId, memberId) => groups.checkShareMember(groupId, memberId),

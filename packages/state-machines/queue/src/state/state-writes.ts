@@ -188,7 +188,7 @@ export class StateWrites<Waiter> {
     return [...append, ...checkpoint, ...others];
   }
 
-  #request(dueMs: number): ReturnType<typeof noRequests<Waiter>> {
+  #request(dueMs: number): Requested<Waiter> {
     invariant(this.#phase !== 'closed', 'no write is requested after close');
     this.#requested.dueMs = Math.min(this.#requested.dueMs, dueMs);
     return this.#requested;
@@ -196,14 +196,27 @@ export class StateWrites<Waiter> {
 }
 
 /** The callers whose changes the next append takes, by the step that answers them. */
-const noRequests = <Waiter>() => ({ dueMs: Infinity, append: [] as Waiter[], checkpoint: [] as Waiter[] });
+interface Requested<Waiter> {
+  dueMs: number;
+  readonly append: Waiter[];
+  readonly checkpoint: Waiter[];
+}
 
-/** What the next checkpoint takes. `firstOffset` is the end of the event log after the first of the changes. */
-const nothingAppended = <Waiter>() => ({
+/** What the next checkpoint takes. */
+interface Appended<Waiter> {
+  dueMs: number;
+  /** The end of the event log after the first of the changes. */
+  firstOffset: number;
+  changes: ShareStateChange[];
+  readonly waiters: Waiter[];
+}
+
+const noRequests = <Waiter>(): Requested<Waiter> => ({ dueMs: Infinity, append: [], checkpoint: [] });
+const nothingAppended = <Waiter>(): Appended<Waiter> => ({
   dueMs: Infinity,
   firstOffset: Infinity,
-  changes: [] as ShareStateChange[],
-  waiters: [] as Waiter[],
+  changes: [],
+  waiters: [],
 });
 
 function reopened(

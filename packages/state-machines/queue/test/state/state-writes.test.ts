@@ -32,7 +32,7 @@ type Waiter = () => void;
 /** One word for each record. */
 const statesIn = (records: SharePartition): string[] =>
   Array.from({ length: RECORDS }, (_, offset) => {
-    const { member = '', deliveryCount = 0 } = records.describe(offset);
+    const { member = '', deliveryCount } = records.describe(offset);
     return records.isFinished(offset) ? 'finished' : `${member}#${deliveryCount}`;
   });
 
