@@ -180,7 +180,10 @@ export async function deleteRecords(
     const message = `records below ${before} cannot be deleted: the high watermark is ${highWatermark}`;
     return { ...named(partition), logStartOffset: -1, failure: failure('OFFSET_OUT_OF_RANGE', message) };
   }
-  if (floors.removableEnd(partition, 'deleteRecords') < before) {
+  // The other half of the timeout remains for the followers.
+  const delay = before > log.logStartOffset ? floors.giveWay(partition, timeoutMs / 2) : undefined;
+  if (delay !== undefined || floors.removableEnd(partition, 'deleteRecords') < before) {
+    await delay;
     await floors.update(partition, 'deleteRecords');
     const floor = await floors.released(partition, before, Math.min(timeoutMs, FLOOR_WAIT_MS));
     const moved = partition.leading === leading ? undefined : failure('NOT_LEADER_OR_FOLLOWER');

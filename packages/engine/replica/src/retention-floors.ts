@@ -41,6 +41,8 @@ export interface RetentionHolder {
   needed?(partition: Partition, removal: RecordRemovalKind): OffsetSet | undefined;
   /** Called on the leader before retention or compaction, and when DeleteRecords meets the floor. They wait for it. */
   update?(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined;
+  /** For a holder that may delay DeleteRecords, but not prevent it. It gives up its records within `maxWaitMs`. */
+  giveWay?(partition: Partition, maxWaitMs: number): Promise<void> | undefined;
 }
 
 export interface RetentionFloor {
@@ -140,6 +142,12 @@ export class RetentionFloors {
     if (!partition.isLeader) return undefined;
     const updates = this.#holders.flatMap((holder) => holder.update?.(partition, removal) ?? []);
     return updates.length === 0 ? undefined : Promise.all(updates);
+  }
+
+  /** Call this before DeleteRecords. Undefined if there is nothing to wait for. */
+  giveWay(partition: Partition, maxWaitMs: number): Promise<unknown> | undefined {
+    const delays = this.#holders.flatMap((holder) => holder.giveWay?.(partition, maxWaitMs) ?? []);
+    return delays.length === 0 ? undefined : Promise.all(delays);
   }
 
   /** For DeleteRecords. Resolves with undefined as soon as nothing below `endOffset` is held, or with the floor after about `timeoutMs`. */

@@ -3,13 +3,15 @@
 // For example, a job is unfinished at the cut, then finishes, and retention removes it. The backup would have
 // the job as unfinished, but lack its record. Records that only expire by age or size are not held.
 
+import { sleep } from '@tidemark/async';
 import type { Clock, Offset, OffsetSet } from '@tidemark/core';
 import type { Partition, RecordRemovalKind, RetentionFloors, RetentionHolder } from '@tidemark/replica';
 
 /** A hold ends if the broker that takes the backup does not ask for the copy for this time. */
 const LEASE_MS = 60_000;
 /** A client waits for DeleteRecords, so a slow store may delay it only briefly. */
-const MAX_DELETE_DELAY_MS = 5_000;
+const MAX_DELETE_DELAY_MS = 15_000;
+const POLL_MS = 50;
 
 export interface CopyHold {
   readonly leaderEpoch: number;
@@ -18,8 +20,7 @@ export interface CopyHold {
   readonly retentionFloor: number;
   /** The offsets from `retentionFloor` on that were needed at the cut. Undefined if there is no floor. */
   readonly needed: OffsetSet | undefined;
-  /** Both times are monotonic. */
-  readonly deletableMs: number;
+  /** Monotonic. */
   expiryMs: number;
 }
 
@@ -37,7 +38,6 @@ export class CopyHolds implements RetentionHolder {
   /** Call this at the moment of a cut. It replaces the hold of an earlier cut. */
   hold(partition: Partition): void {
     const { leaderEpoch, highWatermark, lastStableOffset } = partition;
-    const [replaced, nowMs] = [this.current(partition), this.#clock.monotonicMs()];
     this.#holds.delete(partition);
     const floor = this.#floors.of(partition, 'retention');
     this.#holds.set(partition, {
@@ -47,9 +47,7 @@ export class CopyHolds implements RetentionHolder {
       compactionFloor: Math.min(lastStableOffset, this.#floors.removableEnd(partition, 'compaction')),
       retentionFloor: floor?.offset ?? Infinity,
       needed: floor && this.#floors.needed(partition, 'retention'),
-      // Cuts that fail again and again must not add up their delays.
-      deletableMs: replaced?.deletableMs ?? nowMs + MAX_DELETE_DELAY_MS,
-      expiryMs: nowMs + LEASE_MS,
+      expiryMs: this.#clock.monotonicMs() + LEASE_MS,
     });
   }
 
@@ -68,11 +66,28 @@ export class CopyHolds implements RetentionHolder {
     if (this.#holds.get(partition) === hold) this.#holds.delete(partition);
   }
 
+  /**
+   * An application commits an offset after the cut, and deletes the records below it. A restore brings back the
+   * earlier offset, so the copy needs these records. If it is too slow, it fails, and a new cut follows.
+   * That cut is after the request, and so has the new offset. Its hold is therefore not awaited.
+   */
+  giveWay(partition: Partition, maxWaitMs: number): Promise<void> | undefined {
+    const hold = this.current(partition);
+    return hold && this.#releaseWithin(partition, hold, Math.min(maxWaitMs, MAX_DELETE_DELAY_MS));
+  }
+
+  async #releaseWithin(partition: Partition, hold: CopyHold, waitMs: number): Promise<void> {
+    const endMs = this.#clock.monotonicMs() + waitMs;
+    while (this.current(partition) === hold && this.#clock.monotonicMs() < endMs)
+      await sleep(this.#clock, POLL_MS);
+    this.release(partition, hold);
+  }
+
   needed(partition: Partition, removal: RecordRemovalKind): OffsetSet | undefined {
     return removal === 'retention' ? this.current(partition)?.needed : undefined;
   }
 
-  neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number {
+  neededFrom(partition: Partition, _from: Offset, removal: RecordRemovalKind): number {
     const hold = this.current(partition);
     if (hold === undefined) return Infinity;
     switch (removal) {
@@ -81,7 +96,6 @@ export class CopyHolds implements RetentionHolder {
       case 'retention':
         return hold.retentionFloor;
       case 'deleteRecords':
-        return this.#clock.monotonicMs() < hold.deletableMs ? from : Infinity;
       case 'remoteRetention':
         return Infinity;
     }

@@ -132,7 +132,7 @@ export class LedCopies {
       // A tiered log is not compacted, and keeps its records until they are uploaded.
       if (isHeld || partition.log.remote !== undefined) return;
       const message =
-        'its leader has not kept the records for this backup. If that repeats, check that log.backup.enable is the same on all brokers';
+        'its leader has not kept the records for this backup. Either DeleteRecords could not wait for the store, or log.backup.enable differs between brokers';
       throw new TidemarkError('OFFSET_NOT_AVAILABLE', message);
     };
     await predecessor;
