@@ -35,6 +35,8 @@ export class BackupSchedule {
   readonly #requests = new Set<Request>();
   /** When the current interval has begun, by the monotonic clock. Undefined while this broker takes no backups. */
   #sinceMs: number | undefined;
+  /** When this broker first saw that the cluster has something to back up, by the monotonic clock. */
+  #contentsSinceMs: number | undefined;
   #summary: BackupSummary | undefined;
 
   constructor(context: BackupContext, take: () => Promise<StoredBackup>) {
@@ -119,7 +121,8 @@ export class BackupSchedule {
       metadata: { image },
       sleeper,
     } = this.#context;
-    if (sleeper.isClosed || backupBroker(image) !== calls.self || !hasContents(image)) {
+    this.#contentsSinceMs = hasContents(image) ? (this.#contentsSinceMs ?? clock.monotonicMs()) : undefined;
+    if (sleeper.isClosed || backupBroker(image) !== calls.self || this.#contentsSinceMs === undefined) {
       this.stop();
       return;
     }
@@ -172,7 +175,8 @@ export class BackupSchedule {
       metadata: { image },
     } = this.#context;
     const latest = image.latestBackup;
-    if (latest === undefined) return image.clusterRestore === undefined ? 0 : intervalMs();
+    const waitedMs = clock.monotonicMs() - this.#contentsSinceMs!;
+    if (latest === undefined) return waitedMs + (image.clusterRestore === undefined ? 0 : intervalMs());
     const ageMs = clock.wallMs() - latest.startedMs;
     // A clock that was once wrong leaves a start in the future.
     return ageMs >= 0 ? ageMs : Math.min(intervalMs(), -ageMs);
