@@ -1,12 +1,14 @@
 // Deletes the backups that later ones have replaced. Contract: only prefixes in the metadata of this cluster are deleted, and only while the bucket has
 // its latest backup. A backup stays for `remote.log.cleanup.delay.ms` after it was replaced, so that a drill can finish and late writes arrive.
 
-import type { Backup } from '@tidemark/controller';
+import { historyOf, type Backup } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
 import { CONTROLLER_TIMEOUT_MS, deleteObjects, listSizes, orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import { MANIFEST_NAME } from '../backup-format.ts';
 import { deleteAbandonedCopies } from '../copy/abandoned-copies.ts';
+import { firstBackupMs } from '../copy/copy-format.ts';
+import { pendingDownloads } from '../restore/pending-downloads.ts';
 
 /** The one before the latest helps if that is damaged. */
 const KEPT_BACKUPS = 2;
@@ -29,12 +31,20 @@ export class ObsoleteBackups {
     const whole = metadata.image.latestWholeBackup;
     const isOld = (backup: Backup | undefined): boolean =>
       backup !== undefined && nowMs - this.#seenMs.get(backup.prefix)! >= settings.cleanupDelayMs;
-    return [
+    const replaced = [
       ...complete
         .slice(0, -KEPT_BACKUPS)
         .filter((each, at) => each.prefix !== whole?.prefix && isOld(complete[at + 1])),
       ...all.filter(({ isComplete }, at) => !isComplete && isOld(all[at + 1])),
     ];
+    if (replaced.length === 0) return replaced;
+    // A deleted topic can be restored from these backups. The oldest one that can use its copy keeps the objects.
+    const restoring = [...pendingDownloads(metadata.image)].map((key) =>
+      complete.find(
+        ({ prefix, startedMs }) => key.startsWith(historyOf(prefix)) && startedMs >= firstBackupMs(key),
+      ),
+    );
+    return replaced.filter((each) => !restoring.includes(each));
   }
 
   /** Rejects with ObjectStoreError or TidemarkError. */
@@ -44,15 +54,20 @@ export class ObsoleteBackups {
       scanner: { store },
     } = this.#context;
     const [obsolete, latest] = [this.list(), metadata.image.latestBackup];
-    if (latest !== undefined && !(await listSizes(store, latest.prefix)).has(latest.prefix + MANIFEST_NAME)) {
-      const message = `The latest backup, ${latest.prefix}, has disappeared from the bucket, so older ones are kept. Find out what deletes objects.`;
-      throw new TidemarkError('KAFKA_STORAGE_ERROR', message);
-    }
-    for (const { prefix } of obsolete) {
+    const hasManifest = async (prefix: string): Promise<boolean> =>
+      (await listSizes(store, prefix)).has(prefix + MANIFEST_NAME);
+    const isLatestLost = latest !== undefined && !(await hasManifest(latest.prefix));
+    for (const { prefix, isComplete } of obsolete) {
+      // Failed attempts are deleted in any case, because too many of them prevent the next backup.
+      if (isLatestLost && (isComplete || (await hasManifest(prefix)))) continue;
       // The manifest goes first, so that a restore does not find one without its states.
       await store.delete(prefix + MANIFEST_NAME);
       await deleteObjects(store, [...(await listSizes(store, prefix)).keys()]);
       orThrow(await metadata.submit({ type: 'forgetBackup', prefix }, CONTROLLER_TIMEOUT_MS));
+    }
+    if (isLatestLost) {
+      const message = `The latest backup, ${latest.prefix}, has disappeared from the bucket, so older ones are kept. Find out what deletes objects.`;
+      throw new TidemarkError('KAFKA_STORAGE_ERROR', message);
     }
     await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
     await deleteAbandonedCopies(this.#context);
