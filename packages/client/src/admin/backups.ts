@@ -17,7 +17,7 @@ export interface BackupPart {
    * - `excluded`: an operator has excluded its records.
    * - `overdue`: the latest backup is older than its goal.
    * - `held-back`: it depends on an offline partition, and keeps its state from an earlier backup.
-   * - `missing`: backups lack it until an operator changes a setting.
+   * - `missing`: backups lack it until an operator changes a setting, or `verify` has found its copy damaged.
    */
   readonly state: 'current' | 'excluded' | 'held-back' | 'missing' | 'overdue' | 'pending';
   /** The age of its oldest partition in the latest backup. -1 if the backup lacks the part. */

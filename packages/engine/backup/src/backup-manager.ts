@@ -162,7 +162,7 @@ export class BackupManager {
     return this.#verifications.run(id, waitMs, () => {
       this.#runningVerifications++;
       return this.#verificationSlot
-        .run(() => new BackupVerifier(this.#context, request).verify())
+        .run(() => new BackupVerifier(this.#context, request).verify(this.#sources.copies.damaged))
         .catch(toFailure)
         .finally(() => this.#runningVerifications--);
     });
@@ -246,6 +246,7 @@ export class BackupManager {
         summary,
         nowMs: Math.floor(clock.wallMs()),
         hasSecret: cipher !== undefined,
+        damagedKeys: this.#sources.copies.damaged.byTopic,
         overdueCause: this.#overdueCause,
       }),
     };

@@ -47,7 +47,8 @@ const TIERING_REASONS = [
     activity: 'omission',
     what: 'records-not-backed-up',
     summary: (count: number) => `backups lack the records of ${counted(count, 'topic')}`,
-    remedy: 'set remote.log.copy.disable=false, or exclude the topic with backup.enable=false',
+    remedy:
+      'set remote.log.copy.disable=false, or exclude the topic with backup.enable=false. A new backup replaces damaged objects',
     command: BACKUP_STATUS,
   },
   {

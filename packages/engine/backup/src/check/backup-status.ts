@@ -8,6 +8,7 @@ import {
   SCHEDULES_TOPIC,
   SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
+  type TopicId,
 } from '@tidemark/core';
 import { BackupScope } from '../copy/backup-scope.ts';
 import { usersOf } from '../take/take-backup.ts';
@@ -39,6 +40,8 @@ export interface StatusInputs {
   readonly summary: BackupSummary | undefined;
   readonly nowMs: number;
   readonly hasSecret: boolean;
+  /** See `DamagedCopies.byTopic`. */
+  readonly damagedKeys?: ReadonlyMap<TopicId, string>;
   /** Why the next backup is overdue. Undefined if it is not. */
   readonly overdueCause: string | undefined;
 }
@@ -96,6 +99,9 @@ function topicCondition(inputs: StatusInputs, scope: BackupScope, topic: TopicIm
     topicConfigOf(config, topic.configs).get('remote.log.copy.disable')
   )
     return absent('missing', 'remote.log.copy.disable is true');
+  const damagedKey = inputs.damagedKeys?.get(topic.id);
+  if (damagedKey !== undefined && scope.isCopied(topic))
+    return absent('missing', `${damagedKey} is missing or damaged`);
   const stored = summary?.topics.get(topic.id);
   if (stored?.held === undefined) return regular(inputs, stored?.hasRecords === true);
   const { by, takenMs } = stored.held;

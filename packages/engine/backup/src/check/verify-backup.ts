@@ -6,7 +6,8 @@ import { isInternalTopic, partitionName, TidemarkError, type ObjectStore } from 
 import { BucketScanner, findDamagedObjects, orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import { MANIFEST_NAME } from '../backup-format.ts';
-import { inspectCopy } from '../copy/stored-copies.ts';
+import type { DamagedCopies, DamagedCopy } from '../copy/damaged-copies.ts';
+import { findCopyDamage } from '../copy/stored-copies.ts';
 import { decryptCredentials } from '../restore/cluster-restore.ts';
 import type { ClusterRestoreRequest } from '../restore/restore-types.ts';
 import { RestoredStates } from '../restore/restored-states.ts';
@@ -31,6 +32,7 @@ const MAX_LISTED = 100;
 
 export class BackupVerifier {
   readonly #context: BackupContext;
+  readonly #damagedCopies: DamagedCopy[] = [];
   readonly #request: ClusterRestoreRequest;
   /** Counts its downloads, and keeps them within the quota. */
   readonly #store: ObjectStore;
@@ -49,15 +51,17 @@ export class BackupVerifier {
     this.#store = patientReader(context, (bytes) => (this.#result.sizeBytes += bytes));
   }
 
-  /** Rejects with ObjectStoreError, or with TidemarkError if there is no such backup. */
-  async verify(): Promise<BackupVerification> {
+  /** Tells `damaged` about the latest backup. Rejects with ObjectStoreError, or with TidemarkError if there is no such backup. */
+  async verify(damaged: DamagedCopies): Promise<BackupVerification> {
     const prefix = await this.#choose();
+    const isLatest = prefix === this.#context.metadata.image.latestBackup?.prefix;
     this.#result.backup = backupId(prefix);
     await this.#check(async () => {
       const backup = await readBackup(this.#store, prefix);
       if (backup === undefined) this.#report(`${prefix}${MANIFEST_NAME} is missing.`);
       else await this.#verifyContents(backup, orThrow(imageFromEntries(backup.manifest.entries)));
     });
+    if (isLatest) damaged.set(this.#damagedCopies);
     return this.#result;
   }
 
@@ -88,9 +92,12 @@ export class BackupVerifier {
       if (!isInternalTopic(topic.name)) await this.#check(() => this.#verifyTopic(planner, source, topic));
     for (const { topicId, partition, copy } of manifest.partitions) {
       if (copy === undefined) continue;
-      const { damage } = await inspectCopy(this.#store, copy, { readsRecords: true });
-      if (damage !== '')
+      const keys: string[] = [];
+      for await (const { key, damage } of findCopyDamage(this.#store, copy, { readsRecords: true })) {
+        keys.push(key);
         this.#report(`${partitionName(source.topicById(topicId)!.name, partition)}: ${damage}`);
+      }
+      if (keys.length > 0) this.#damagedCopies.push({ topicId, partition, keys });
     }
     const summary = summarizeBackup(backup, source);
     const inputs = { config: context.config, image: source, summary, nowMs: manifest.takenMs };

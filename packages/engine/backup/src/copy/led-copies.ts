@@ -25,6 +25,7 @@ const requestedCopyCodec = struct({
   fromOffset: unsigned,
   highWatermark: unsigned,
   previous: optional(logCopyCodec),
+  damagedKeys: listOf(text),
 });
 export type RequestedCopy = CodecValue<typeof requestedCopyCodec>;
 export const copyRequestCodec = struct({
@@ -120,7 +121,7 @@ export class LedCopies {
   async #run(
     task: CopyTask,
     partition: Partition,
-    { fromOffset, highWatermark, previous }: RequestedCopy,
+    { fromOffset, highWatermark, previous, damagedKeys }: RequestedCopy,
     predecessor: Promise<void> | undefined,
   ): Promise<void> {
     const { onError, sleeper } = this.#context;
@@ -136,7 +137,14 @@ export class LedCopies {
       throw new TidemarkError('OFFSET_NOT_AVAILABLE', message);
     };
     await predecessor;
-    const order = { backupMs: task.backupMs, fromOffset, endOffset: highWatermark, previous, assertWanted };
+    const order = {
+      backupMs: task.backupMs,
+      fromOffset,
+      endOffset: highWatermark,
+      previous,
+      damagedKeys,
+      assertWanted,
+    };
     task.status = await this.#copy(task.copier, order);
     this.#holds.release(partition, hold);
     await task.copier.deleteUnused().catch((cause: unknown) => {

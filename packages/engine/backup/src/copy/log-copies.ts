@@ -19,6 +19,7 @@ import { readIntactBackup } from '../restore/stored-backups.ts';
 import type { ClusterCut } from '../take/cluster-cut.ts';
 import { BackupScope } from './backup-scope.ts';
 import { emptyCopy } from './copy-format.ts';
+import { DamagedCopies } from './damaged-copies.ts';
 import {
   copyRequestCodec,
   copyStatusCodec,
@@ -50,6 +51,7 @@ interface AwaitedCopy extends RequestedCopy {
 export class LogCopies {
   /** What the running backup waits for. */
   delay: string | undefined;
+  readonly damaged = new DamagedCopies();
   readonly #context: BackupContext;
   readonly #led: LedCopies;
   readonly #calls: BrokerCalls<CopyRequest, readonly CopyStatus[]>;
@@ -99,6 +101,7 @@ export class LogCopies {
         ...cut,
         fromOffset,
         previous: previous.get(partitionName(cut.topicId, cut.partition)),
+        damagedKeys: this.damaged.beginRepair(cut, prefix),
         name: partitionName(topic.name, cut.partition),
         settle: (outcome) => partitions.set(cut, outcome),
       });

@@ -19,6 +19,8 @@ export interface CopyOrder {
   readonly endOffset: number;
   /** The copy in the latest complete backup. */
   readonly previous: LogCopy | undefined;
+  /** These objects count as missing. */
+  readonly damagedKeys: readonly string[];
   /** Throws if the copy must stop. */
   readonly assertWanted: () => void;
 }
@@ -49,7 +51,8 @@ export class PartitionCopier {
   /** A log that has not changed costs one listing, which finds objects that have disappeared from the bucket. */
   async copy(order: CopyOrder): Promise<LogCopy> {
     const { clock, scanner } = this.#context;
-    const sizes = await this.#request(order, () => listSizes(scanner.store, this.folder));
+    const sizes = new Map(await this.#request(order, () => listSizes(scanner.store, this.folder)));
+    for (const key of order.damagedKeys) sizes.delete(key);
     const previous = await this.#previousIndex(order, sizes);
     const list = (this.#list ??= this.#newList(previous.chunks));
     list.retain(({ name, sizeBytes }) => sizes.get(this.folder + name) === sizeBytes);

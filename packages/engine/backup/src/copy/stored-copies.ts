@@ -42,14 +42,19 @@ export function readChunk(
   });
 }
 
-/** Checks that all objects exist with their sizes. With `readsRecords`, it also downloads them, one at a time. */
-export async function inspectCopy(
+/** Checks that all objects exist with their sizes. */
+export async function inspectCopy(store: ObjectStore, copy: LogCopy): Promise<CopyInspection> {
+  const last = await findCopyDamage(store, copy, { readsRecords: false }).next();
+  return last.done === true ? { damage: '', intactOffset: copy.startOffset } : last.value;
+}
+
+/** Yields the last object first. With `readsRecords`, it also downloads the chunks, one at a time. */
+export async function* findCopyDamage(
   store: ObjectStore,
   copy: LogCopy,
   { readsRecords }: { readonly readsRecords: boolean },
-): Promise<CopyInspection> {
-  const intact = { damage: '', intactOffset: copy.startOffset };
-  if (copy.indexKey === '') return intact;
+): AsyncGenerator<CopyInspection & { readonly key: string }> {
+  if (copy.indexKey === '') return;
   const folder = parentFolder(copy.indexKey);
   const sizes = await listSizes(store, folder);
   const checkSize = (key: string, expected: number): Failure | undefined => {
@@ -58,14 +63,17 @@ export async function inspectCopy(
     return damaged(key, found === undefined ? 'is missing' : `has ${found} bytes instead of ${expected}`);
   };
   const chunks = checkSize(copy.indexKey, copy.indexBytes) ?? (await readCopyIndex(store, copy));
-  if (isFailure(chunks)) return { damage: chunks.message, intactOffset: copy.endOffset };
+  if (isFailure(chunks)) {
+    yield { key: copy.indexKey, damage: chunks.message, intactOffset: copy.endOffset };
+    return;
+  }
   for (const chunk of chunks.toReversed()) {
     const checked =
       checkSize(folder + chunk.name, chunk.sizeBytes) ??
       (readsRecords ? await readChunk(store, copy, chunk) : undefined);
-    if (isFailure(checked)) return { damage: checked.message, intactOffset: chunk.endOffset };
+    if (isFailure(checked))
+      yield { key: folder + chunk.name, damage: checked.message, intactOffset: chunk.endOffset };
   }
-  return intact;
 }
 
 /** `decode` throws MalformedRecord. */

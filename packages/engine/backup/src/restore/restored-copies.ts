@@ -29,7 +29,7 @@ export async function planCopy(
   },
   isSingleTopic: boolean,
 ): Promise<CopyPlan> {
-  const { damage, intactOffset: startOffset } = await inspectCopy(store, copy, { readsRecords: false });
+  const { damage, intactOffset: startOffset } = await inspectCopy(store, copy);
   const { endOffset, sizeBytes } = copy;
   const committed = open.filter(({ outcome }) => outcome === 'committing');
   // A single topic has no coordinator that could end a prepared transaction.

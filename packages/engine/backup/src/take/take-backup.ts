@@ -94,6 +94,7 @@ export async function takeBackup(
   await put(context, prefix + MANIFEST_NAME, encodeObject(backupManifestCodec, manifest));
   orThrow(await metadata.submit({ type: 'completeBackup', prefix }, CONTROLLER_TIMEOUT_MS));
   await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
+  copies.damaged.endRepairs(prefix);
   return { prefix, manifest };
 }
 
