@@ -19,7 +19,10 @@ export interface BackupOptions extends RestoreContext {
   /** The current time between two backups. */
   readonly intervalMs: () => number;
   readonly replicas: Pick<ReplicaManager, 'findPartition' | 'floors' | 'followLeaderships' | 'useRestorer'>;
-  readonly remoteLogs: Pick<RemoteLogManager, 'downloadQuota' | 'uploadBelow' | 'uploadQuota'>;
+  readonly remoteLogs: Pick<
+    RemoteLogManager,
+    'downloadQuota' | 'isUploadFailing' | 'uploadBelow' | 'uploadQuota'
+  >;
   readonly transactions: Pick<TransactionCoordinator, 'list'>;
   readonly scheduleForwarder: Pick<ScheduleForwarder, 'neededFrom'>;
   /** Returns `awaitedLogs` of a cut for an event log that this broker leads. */

@@ -74,7 +74,8 @@ export class BackupManager {
     replicas.floors.add(states);
     replicas.floors.add(retention);
     replicas.followLeaderships(cuts);
-    this.#sources = { copies, cuts, failing: new FailingCopies(), states, uploads: new CutUploads(context) };
+    const failing = new FailingCopies();
+    this.#sources = { copies, cuts, failing, states, uploads: new CutUploads(context, failing) };
     this.awaitedRestore = new AwaitedRestore(context);
     this.#writers = { states: new StateWriter(context), logs: new LogRestores(context, transfers) };
     replicas.useRestorer(this.#writers.logs);

@@ -225,6 +225,11 @@ export class RemoteLogManager implements LeadershipListener {
     this.#ledLog(partition)?.writer.uploadBelow(endOffset);
   }
 
+  /** Whether several uploads of a led partition have failed in a row. */
+  isUploadFailing(partition: Partition): boolean {
+    return this.#led.get(partition)?.tasks[0].persistentError !== undefined;
+  }
+
   /** Of all tiered partitions that this broker leads. */
   *uploadStatuses(): Iterable<readonly [Partition, UploadStatus]> {
     for (const partition of this.#led.keys()) {

@@ -12,6 +12,8 @@ export interface TieredStorageSettings {
   readonly taskIntervalMs: number;
   readonly retentionCheckMs: number;
   readonly cleanupDelayMs: number;
+  /** Compaction waits while a backup copies a log, so the copy is interrupted after this time. */
+  readonly maxLogCopyMs: number;
   /** For requests to the controller. */
   readonly requestTimeoutMs: number;
 }
@@ -29,6 +31,7 @@ export function tieredStorageSettings(config: BrokerConfig): TieredStorageSettin
     taskIntervalMs: config.get('remote.log.manager.task.interval.ms'),
     retentionCheckMs: config.get('log.retention.check.interval.ms'),
     cleanupDelayMs: config.get('remote.log.cleanup.delay.ms'),
+    maxLogCopyMs: 600_000,
     requestTimeoutMs: config.get('controller.quorum.request.timeout.ms'),
   };
 }

@@ -37,6 +37,7 @@ export const tieringIntervals = {
   retentionCheckMs: 200,
   // Above the time in which a deposed leader notices its isolation, and its last write arrives.
   cleanupDelayMs: 2_500,
+  maxLogCopyMs: 30_000,
 };
 
 export function drawTiering(prng: SimPrng, hasOwnTopics: boolean): TieringLoadOptions {

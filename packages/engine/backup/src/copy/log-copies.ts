@@ -30,8 +30,6 @@ import {
 } from './led-copies.ts';
 import type { Transfers } from './transfers.ts';
 
-/** Compaction waits for a copy, so a long one is given up. The next backup continues with its chunks. */
-const MAX_COPY_MS = 600_000;
 const TIMEOUT_MS = 10_000;
 /** How long a leader waits for its copies before it responds. */
 const POLL_MS = 1_000;
@@ -141,15 +139,15 @@ export class LogCopies {
     backupMs: number,
     led: readonly AwaitedCopy[],
   ): Promise<void> {
-    const { clock, metadata, sleeper } = this.#context;
-    const endMs = clock.monotonicMs() + MAX_COPY_MS;
+    const { clock, metadata, settings, sleeper } = this.#context;
+    const endMs = clock.monotonicMs() + settings.maxLogCopyMs;
     const reasonToStop = ({ topicId, partition, leaderEpoch }: AwaitedCopy): string | undefined => {
       const { image } = metadata;
       if (sleeper.isClosed || image.backups().at(-1)?.prefix !== prefix) return 'the backup was given up';
       if (image.topicById(topicId)?.partitions[partition]!.leaderEpoch !== leaderEpoch)
         return 'it has a new leader';
       if (clock.monotonicMs() < endMs) return undefined;
-      return `broker ${leader} has not finished within ${MAX_COPY_MS} ms. The next backup continues the copy`;
+      return `broker ${leader} has not finished within ${settings.maxLogCopyMs} ms. The next backup continues the copy`;
     };
     for (let awaited = led; awaited.length > 0;) {
       this.delay = `the records of ${awaited[0]!.name} are still being copied`;
@@ -159,11 +157,12 @@ export class LogCopies {
         partitions: awaited,
       });
       if (isFailure(response)) await sleeper.sleep(RETRY_BACKOFF_MS);
+      const code = clock.monotonicMs() < endMs ? 'OFFSET_NOT_AVAILABLE' : 'REQUEST_TIMED_OUT';
       const running: AwaitedCopy[] = [];
       for (const [at, each] of awaited.entries()) {
         const { copy, error = reasonToStop(each) } = (isFailure(response) ? undefined : response[at]) ?? {};
         if (copy === undefined && error === undefined) running.push(each);
-        else each.settle(copy ?? failure('OFFSET_NOT_AVAILABLE', `${each.name} is not copied: ${error}`));
+        else each.settle(copy ?? failure(code, `${each.name} is not copied: ${error}`));
       }
       awaited = running;
     }

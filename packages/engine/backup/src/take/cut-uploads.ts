@@ -1,7 +1,7 @@
 // Has the leaders upload the records below a cut, and waits until the controller has committed them.
 // Contract: it waits only briefly for an open transaction, whose records cannot be uploaded. The caller copies those.
 
-import { listOf, optional, struct, type CodecValue } from '@tidemark/codec';
+import { flag, listOf, optional, struct, type CodecValue } from '@tidemark/codec';
 import { topicConfigOf } from '@tidemark/config';
 import type { MetadataImage } from '@tidemark/controller';
 import { isFailure, partitionName, TidemarkError, type BrokerId } from '@tidemark/core';
@@ -10,15 +10,20 @@ import { brokerCalls, leaderOf, type BrokerCalls } from '@tidemark/replica';
 import type { BackupContext } from '../backup-context.ts';
 import { partitionId, unsigned } from '../backup-format.ts';
 import type { ClusterCut, PartitionCut } from './cluster-cut.ts';
+import type { FailingCopies } from './failing-copies.ts';
 
 /** After this time, a new cut is more useful than this one. */
 const MAX_WAIT_MS = 3_600_000;
+/** In task intervals. Longer than the backoff of uploads, which report their error until the next attempt. */
+const MAX_FAILING_INTERVALS = 30;
 /** Most transactions end within this time, which saves the copy of their records. */
 const TRANSACTION_WAIT_MS = 2_000;
 
 const requestCodec = listOf(struct({ ...partitionId, endOffset: unsigned }));
 /** Undefined if the broker is not the leader, or does not know its high watermark yet. */
-const responseCodec = listOf(optional(struct({ lastStableOffset: unsigned, highWatermark: unsigned })));
+const responseCodec = listOf(
+  optional(struct({ lastStableOffset: unsigned, highWatermark: unsigned, isFailing: flag })),
+);
 type UploadRequest = CodecValue<typeof requestCodec>;
 type UploadResponse = CodecValue<typeof responseCodec>;
 
@@ -31,15 +36,19 @@ interface AwaitedUpload {
   lacksMarkers: boolean;
   /** Set if the uploads stop at an open transaction. */
   copyFrom?: number;
+  /** Since when its leader has reported failing uploads, by the monotonic clock. */
+  failingSinceMs?: number | undefined;
 }
 
 export class CutUploads {
   /** What the running backup waits for. */
   delay: string | undefined;
   readonly #context: BackupContext;
+  readonly #failing: FailingCopies;
   readonly #calls: BrokerCalls<UploadRequest, UploadResponse>;
 
-  constructor(context: BackupContext) {
+  constructor(context: BackupContext, failing: FailingCopies) {
+    this.#failing = failing;
     this.#context = context;
     this.#calls = brokerCalls(context.calls, {
       kind: requestKinds.backupUploads,
@@ -74,8 +83,11 @@ export class CutUploads {
         await this.#request(awaited, clock.monotonicMs() < startMs + TRANSACTION_WAIT_MS);
         this.delay = `${first.name} is not uploaded up to offset ${first.endOffset}`;
         await sleeper.sleep(settings.taskIntervalMs);
-        if (sleeper.isClosed || clock.monotonicMs() >= startMs + MAX_WAIT_MS)
-          throw new TidemarkError('REQUEST_TIMED_OUT', this.delay);
+        const failedBeforeMs = clock.monotonicMs() - MAX_FAILING_INTERVALS * settings.taskIntervalMs;
+        const isStuck = awaited.every(({ failingSinceMs = Infinity }) => failingSinceMs < failedBeforeMs);
+        if (!isStuck && !sleeper.isClosed && clock.monotonicMs() < startMs + MAX_WAIT_MS) continue;
+        this.#failing.skip(awaited.map(({ cut }) => cut));
+        throw new TidemarkError('REQUEST_TIMED_OUT', this.delay);
       }
     } finally {
       this.delay = undefined;
@@ -110,6 +122,9 @@ export class CutUploads {
       for (const [at, each] of led.entries()) {
         const ends = response[at];
         if (ends === undefined) continue;
+        each.failingSinceMs = ends.isFailing
+          ? (each.failingSinceMs ?? this.#context.clock.monotonicMs())
+          : undefined;
         if (ends.highWatermark < each.endOffset)
           throw new TidemarkError(
             'OFFSET_OUT_OF_RANGE',
@@ -130,7 +145,8 @@ export class CutUploads {
     const partition = replicas.findPartition({ topic: undefined, topicId, partition: index });
     if (isFailure(partition) || partition.leading?.isHighWatermarkKnown !== true) return undefined;
     remoteLogs.uploadBelow(partition, endOffset);
-    return { lastStableOffset: partition.lastStableOffset, highWatermark: partition.highWatermark };
+    const { lastStableOffset, highWatermark } = partition;
+    return { lastStableOffset, highWatermark, isFailing: remoteLogs.isUploadFailing(partition) };
   }
 }
 

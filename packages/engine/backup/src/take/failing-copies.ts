@@ -1,5 +1,5 @@
-// Finds the partitions whose copy keeps failing, for example because of a damaged batch. A backup then treats them as offline, so that they do not
-// stop all others. Contract: the attempt after such a backup tries them again.
+// Finds the partitions whose records do not reach the bucket, for example because of a damaged batch. One attempt
+// then treats them as offline, so that they do not stop all others. Contract: the attempt after it tries them again.
 
 import { isFailure } from '@tidemark/core';
 import { partitionPart, type PartitionCut } from '../backup-format.ts';
@@ -7,18 +7,34 @@ import { partitionPart, type PartitionCut } from '../backup-format.ts';
 const TOLERATED_FAILURES = 2;
 
 export class FailingCopies {
-  /** The parts that the next attempt leaves out. */
-  skipped: ReadonlySet<string> = new Set();
+  /** The parts that the running attempt leaves out. */
+  #skipped: ReadonlySet<string> = new Set();
+  #skippedNext = new Set<string>();
   /** The number of failures in a row. */
   #counts = new Map<string, number>();
 
-  /** Call this with the outcomes of each attempt. */
+  /** Returns the parts that this attempt leaves out. */
+  beginAttempt(): ReadonlySet<string> {
+    [this.#skipped, this.#skippedNext] = [this.#skippedNext, new Set()];
+    return this.#skipped;
+  }
+
+  /** Call this with the outcomes of the copies. One that has used up its time does not get it again at once. */
   observe(outcomes: ReadonlyMap<PartitionCut, object>): void {
-    const failed = [...outcomes].flatMap(([cut, outcome]) => (isFailure(outcome) ? partitionPart(cut) : []));
-    this.#counts = new Map(
-      [...this.skipped, ...failed].map((part) => [part, (this.#counts.get(part) ?? 0) + 1]),
-    );
-    const failing = [...this.#counts].filter(([, count]) => count > TOLERATED_FAILURES);
-    this.skipped = new Set(failed.length === 0 ? [] : failing.map(([part]) => part));
+    const earlier = this.#counts;
+    this.#counts = new Map([...earlier].filter(([part]) => this.#skipped.has(part)));
+    const failed = [...outcomes].flatMap(([cut, outcome]) => (isFailure(outcome) ? { cut, outcome } : []));
+    if (failed.length === 0) return;
+    const failing = failed.filter(({ cut, outcome }) => {
+      const count = (earlier.get(partitionPart(cut)) ?? 0) + 1;
+      this.#counts.set(partitionPart(cut), count);
+      return count > TOLERATED_FAILURES || outcome.error === 'REQUEST_TIMED_OUT';
+    });
+    this.skip(failing.map(({ cut }) => cut));
+  }
+
+  /** The running attempt fails. The next one leaves out these partitions, and those that this one has left out. */
+  skip(cuts: readonly PartitionCut[]): void {
+    this.#skippedNext = new Set([...this.#skippedNext, ...this.#skipped, ...cuts.map(partitionPart)]);
   }
 }

@@ -37,9 +37,10 @@ export async function takeBackup(
   { copies, cuts, failing, states, uploads }: BackupSources,
 ): Promise<StoredBackup> {
   const { metadata } = context;
+  const skipped = failing.beginAttempt();
   // This comes first, so that no traffic is paused during an outage of the store.
   const newest = await newestFolder(context);
-  const whole = await cuts.take(failing.skipped);
+  const whole = await cuts.take(skipped);
   const definitions = await definitionsOf(context, whole);
   const last = whole.image.backups().at(-1)?.prefix;
   const isShared = last !== undefined && newest?.startsWith(historyOf(last)) === true && newest > last;
