@@ -17,11 +17,7 @@ export function declareRestoreCommand(host: ProgramHost, program: Command): void
       .option('--dry-run', 'check the bucket and report, without changing anything')
       .option('--from-cluster <id>', 'the source cluster, if the bucket has several')
       .option('--backup <id>', 'the backup of the cluster (default: the latest)')
-      .addOption(
-        new Option('--topics-only', 'restore all topics, but nothing else of the cluster').conflicts(
-          'backup',
-        ),
-      )
+      .option('--topics-only', 'restore all topics, but nothing else of the cluster')
       .option(
         '--generation <id>',
         'one of several tiered topics that had the same name (default: the latest)',

@@ -64,7 +64,6 @@ export async function restore(
       ...options,
       sourceCluster,
       configs,
-      generation: isSelection ? (options.generation ?? options.backup) : undefined,
       acceptedLosses: options.acceptLoss,
       validateOnly: dryRun,
     };
@@ -76,13 +75,15 @@ export async function restore(
     const skipped = isSelection || detach ? new Set<string>() : await missingEventLogs(admin, stored);
     // The jobs of a queue that the backup lacks are all later than the backup, and such work is always repeated.
     const allowRepeatedJobs = cluster?.contents !== undefined || options.allowRepeatedJobs;
+    const generation = (name: string): string | undefined =>
+      options.generation ?? (isSelection || !tiered.includes(name) ? options.backup : undefined);
     const rows: RestoreRow[] = [];
     for (let at = 0; at < wanted.length && !context.interruption.signal.aborted; at += CONCURRENT_TOPICS) {
       const batch = wanted.slice(at, at + CONCURRENT_TOPICS);
       const restoring = batch.map(async (name) =>
         skipped.has(name)
           ? unchanged(name, name, 'skipped', EVENT_LOG_NOTE)
-          : restoreOne(admin, name, { ...request, allowRepeatedJobs }),
+          : restoreOne(admin, name, { ...request, allowRepeatedJobs, generation: generation(name) }),
       );
       rows.push(...(await Promise.all(restoring)));
     }

@@ -16,7 +16,16 @@ import type { BackupContext } from '../backup-context.ts';
 import type { LogRestores } from './log-restores.ts';
 import { planCopy } from './restored-copies.ts';
 import { lastingConfigs } from './restored-topics.ts';
-import { backupId, chooseBackup, readBackup, type StoredBackup } from './stored-backups.ts';
+import {
+  backupId,
+  chooseBackup,
+  latestBackup,
+  otherHistories,
+  readBackup,
+  readIntactBackup,
+  withoutParents,
+  type StoredBackup,
+} from './stored-backups.ts';
 
 interface CopiedTopic {
   readonly backup: StoredBackup;
@@ -65,19 +74,26 @@ export async function restoreSingleTopic(
   return isRepeated && restored[0] !== undefined ? report({ result: 'already-restored' }) : undefined;
 }
 
-/** The names of the copied topics in the backup that a restore of the whole cluster would use. */
+/**
+ * The names of the copied topics in the latest backup. If that is damaged or ambiguous, the result has those of the
+ * alternatives. Their restore then asks the operator to choose, instead of leaving them out.
+ */
 export async function listCopiedTopics(
   { metadata, scanner }: BackupContext,
   sourceCluster: string,
 ): Promise<readonly string[]> {
-  try {
-    const backup = await chooseBackup(scanner.store, metadata.image, sourceCluster, '');
-    return copiedTopics(backup).map(({ topic }) => topic.name);
-  } catch (cause) {
-    // Tiered topics can be restored without a usable backup.
-    if (cause instanceof TidemarkError) return [];
-    throw cause;
+  const found: StoredBackup[] = [];
+  for (const history of await otherHistories(scanner.store, metadata.image, sourceCluster)) {
+    const backup = await latestBackup(scanner.store, history, '', readIntactBackup);
+    if (backup !== undefined) found.push(backup);
   }
+  return [
+    ...new Set(
+      withoutParents(found)
+        .flatMap(copiedTopics)
+        .map(({ topic }) => topic.name),
+    ),
+  ];
 }
 
 function copiedTopics(backup: StoredBackup | undefined): readonly CopiedTopic[] {

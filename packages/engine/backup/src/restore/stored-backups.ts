@@ -35,11 +35,8 @@ export async function chooseBackup(
   cluster: string,
   id: string,
 ): Promise<StoredBackup | undefined> {
-  const own = image.backups().map(({ prefix }) => historyOf(prefix));
   const found: StoredBackup[] = [];
-  for (const name of await listFolderNames(store, `${cluster}/`)) {
-    const history = `${cluster}/${name}/`;
-    if (!name.startsWith(HISTORY_FOLDER_PREFIX) || own.includes(history)) continue;
+  for (const history of await otherHistories(store, image, cluster)) {
     const latest = await latestBackup(store, history, id);
     if (latest !== undefined) found.push(latest);
   }
@@ -48,25 +45,42 @@ export async function chooseBackup(
       'RESOURCE_NOT_FOUND',
       `Cluster ${cluster} has no complete backup ${id.slice(0, 64)}. Leave out --backup to use the latest one.`,
     );
-  // A restored cluster continues the history of its parent, unless that has gone on, too.
-  const current = found.filter(({ prefix }) => !found.some(({ manifest }) => manifest.parent === prefix));
+  const current = withoutParents(found);
   if (current.length <= 1) return current[0];
   const listed = current.map(
     ({ prefix, manifest }) => `${backupId(prefix)} of ${new Date(manifest.takenMs).toISOString()}`,
   );
-  const message = `Several clusters with the ID ${cluster} have stored backups, for example in a drill: ${listed.join(', ')}. Compare them with --dry-run, and select one with --backup.`;
+  const message = `Several clusters with the ID ${cluster} have stored backups, for example in a drill or after a start from older volumes: ${listed.join(', ')}. Compare them with --dry-run, and select one with --backup.`;
   throw new TidemarkError('INVALID_REQUEST', message);
 }
 
-/** A damaged backup is an error, because an older one loses more. */
-async function latestBackup(
+/** The folders with backups of `cluster`, apart from the one that this cluster writes to. */
+export async function otherHistories(
+  store: ObjectStore,
+  image: MetadataImage,
+  cluster: string,
+): Promise<readonly string[]> {
+  const own = image.backups().map(({ prefix }) => historyOf(prefix));
+  return (await listFolderNames(store, `${cluster}/`))
+    .filter((name) => name.startsWith(HISTORY_FOLDER_PREFIX))
+    .map((name) => `${cluster}/${name}/`)
+    .filter((history) => !own.includes(history));
+}
+
+/** Takes the latest backup of each history. A restored cluster continues that of its parent, unless that has gone on, too. */
+export const withoutParents = (latest: readonly StoredBackup[]): readonly StoredBackup[] =>
+  latest.filter(({ prefix }) => !latest.some(({ manifest }) => manifest.parent === prefix));
+
+/** An empty `id` matches all. By default, a damaged backup is an error, because an older one loses more. */
+export async function latestBackup(
   store: ObjectStore,
   history: string,
   id: string,
+  read = readBackup,
 ): Promise<StoredBackup | undefined> {
   const names = (await listBackupIds(store, history)).filter((name) => id === '' || name === id).reverse();
   for (const name of names) {
-    const backup = await readBackup(store, `${history}${name}/`);
+    const backup = await read(store, `${history}${name}/`);
     if (backup !== undefined) return backup;
   }
   return undefined;
