@@ -16,7 +16,7 @@ const OTHER_FIELDS = new Set(
   RestoreClusterRequest.configs backup deletedTopics notes BackupPart.name problems wholeBackup
   RestoreTopicRequest.configs RestoreTopicResponse.prefix generation sourceCluster storedTopic storedTopics warnings awaitedTopics acceptedLosses
   JobEvent.name JobEvent.stack JobEvent.text JobEvent.worker
-  ItemError.name DoubtfulFolder.prefix deleteIds keepReason backedUpTopics
+  ItemError.name DoubtfulFolder.prefix deleteIds deletedFolders keepReason backedUpTopics
   ShareAcknowledgement.logs ShareAcknowledgement.stack ShareAcknowledgement.successorIds
   topicId traceparent type user users version what`.split(/\s+/),
 );

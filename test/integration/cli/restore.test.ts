@@ -129,7 +129,10 @@ describe('tidemark restore', () => {
     expect(await run(target, 'consume later --from start -e -f %v')).to.equal('c');
     expect(await run(target, 'restore')).to.include('already restored from backup');
     const takeOver = /tidemark (.* --take-over)/.exec(report)![1]!;
-    expect(await run(target, `${takeOver} --yes`)).to.include('were taken over: 5.');
+    expect(await run(target, `${takeOver} --yes`))
+      .to.include('were taken over: 5.')
+      .and.include('Deleted the earlier backups');
+    expect(await run(target, 'backup prune --yes')).to.include('no earlier backups');
   });
 
   it('restores only topics into a cluster that has some, and no event log without its queue @extended', async () => {

@@ -31,7 +31,7 @@ export const grpcCoverage: Coverage = {
     AddPartitions AlterConfig AlterQueue CreateTopic DeclareQueue DeleteConsumerGroup DeleteQueue DeleteTopic DescribeConfig
     DescribeConsumerGroup DescribeQueue DescribeTopic ResetConsumerGroup
     CommitTransaction NotifyConsumer TxnHeartbeat
-    CreateBackup DescribeBackup VerifyBackup
+    CreateBackup DescribeBackup PruneBackups VerifyBackup
     AddFlow AddParents GetChildren
     AddJobs CancelJob DiscardJobs FindJob GetJobCounts ListQueueJobs ProcessJobs ResendJobs RunJobNow WaitForJob WatchJobs JobEventStream
     UpdateQueue EnsureQueue RemoveQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreCluster RestoreTopic WatchMetadata`),

@@ -1,6 +1,6 @@
 // Declares `tidemark backup ...`.
 import type { Command } from 'commander';
-import { setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
+import { collectRepeatedOption, setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
 
 const load = () => import('../commands/cluster/backup.ts');
 
@@ -39,5 +39,21 @@ The exit code is 3 if the backup cannot be restored completely, 4 if there is no
 such backup, and 1 if it could not be checked.`,
       ),
     async () => (await load()).verifyBackup,
+  );
+  setLazyAction(
+    host,
+    withClusterOptions(backup.command('prune'))
+      .description('Take a backup, and delete those of earlier clusters')
+      .option('--from-cluster <id>', 'the ID of the earlier clusters (default: that of this one)')
+      .option(
+        '--accept-loss <id>',
+        'give up what an earlier error listed; repeat for more',
+        collectRepeatedOption,
+      )
+      .addHelpText(
+        'after',
+        '\nUse this after a start from older volumes. "restore --take-over" includes it.',
+      ),
+    async () => (await load()).pruneBackups,
   );
 }

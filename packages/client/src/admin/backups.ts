@@ -117,6 +117,29 @@ export class BackupCalls {
     }
   }
 
+  /**
+   * Takes a backup, and then deletes those of earlier clusters with the ID `sourceCluster`, by default that of this one.
+   * Resolves with the deleted folders. Rejects with POLICY_VIOLATION, and deletes nothing, if the new backup may lack
+   * something that they have. The message then has the IDs for `acceptedLosses`.
+   */
+  async prune(
+    options: {
+      readonly sourceCluster?: string | undefined;
+      readonly acceptedLosses?: readonly string[] | undefined;
+      readonly onWaiting?: (cause: string) => void;
+    } = {},
+  ): Promise<readonly string[]> {
+    const { sourceCluster = '', acceptedLosses = [] } = options;
+    const request = { ...this.#repeatedRequest(), sourceCluster, acceptedLosses: [...acceptedLosses] };
+    for (;;) {
+      const { isRunning, detail, deletedFolders } = await this.#call((brokerId) =>
+        this.#context.any.readFromBroker(brokerId, adminService.PruneBackups, request),
+      );
+      if (!isRunning) return deletedFolders;
+      if (detail !== '') options.onWaiting?.(detail);
+    }
+  }
+
   #repeatedRequest(): { readonly requestId: string; readonly maxWaitMs: number } {
     return { requestId: randomUUID(), maxWaitMs: Math.ceil(this.#context.settings.requestTimeoutMs / 2) };
   }

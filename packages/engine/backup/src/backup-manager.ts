@@ -1,9 +1,11 @@
 // Backups and restores of the whole cluster, on one broker. Every broker takes part, and the active one with the lowest ID does the work.
 
 import { Semaphore, Sleeper } from '@tidemark/async';
+import { clusterFolderOf } from '@tidemark/controller';
 import { failure, type BrokerId, type Failure, type Timer, type TopicId } from '@tidemark/core';
 import {
   isClusterFolder,
+  orThrow,
   RepeatedRequests,
   RetriedTask,
   toFailure,
@@ -21,6 +23,7 @@ import { Transfers } from './copy/transfers.ts';
 import { AwaitedRestore } from './restore/awaited-restore.ts';
 import { isAfterBackup, restoreCluster, type RestoreWriters } from './restore/cluster-restore.ts';
 import { LogRestores } from './restore/log-restores.ts';
+import { pruneBackups, type PruneRequest } from './restore/prune-backups.ts';
 import type { ClusterRestoreReport, ClusterRestoreRequest } from './restore/restore-types.ts';
 import { listCopiedTopics, restoreSingleTopic } from './restore/single-topic.ts';
 import { StateWriter } from './restore/state-writer.ts';
@@ -51,6 +54,7 @@ export class BackupManager {
   readonly #restores: RepeatedRequests<ClusterRestoreReport>;
   readonly #creations: RepeatedRequests<BackupStatus>;
   readonly #verifications: RepeatedRequests<BackupVerification>;
+  readonly #prunings: RepeatedRequests<string[]>;
   readonly #verificationSlot = new Semaphore(1);
   readonly #schedule: BackupSchedule;
   readonly #deletion: RetriedTask;
@@ -82,6 +86,7 @@ export class BackupManager {
     this.#restores = new RepeatedRequests(clock, 'restores');
     this.#creations = new RepeatedRequests(clock, 'backups');
     this.#verifications = new RepeatedRequests(clock, 'verifications');
+    this.#prunings = new RepeatedRequests(clock, 'deletions of backups');
     this.#schedule = new BackupSchedule(context, () => takeBackup(context, this.#sources));
     const obsolete = new ObsoleteBackups(context);
     this.#deletion = new RetriedTask(context, {
@@ -133,7 +138,7 @@ export class BackupManager {
     return isAfterBackup(this.#context, generation);
   }
 
-  /** The broker that takes the backups. Only that one may call `create`, `describe` and `verify`. */
+  /** The broker that takes the backups. Only that one may call `create`, `describe`, `verify` and `prune`. */
   findBroker(): { readonly brokerId: BrokerId; readonly isSelf: boolean } | Failure {
     if (this.#timer === undefined) return NO_STORE;
     const { calls, metadata } = this.#context;
@@ -167,6 +172,16 @@ export class BackupManager {
         .catch(toFailure)
         .finally(() => this.#runningVerifications--);
     });
+  }
+
+  /** See `pruneBackups`. The ID and `waitMs` work as in `restore`. */
+  async prune(id: string, request: PruneRequest, waitMs: number): Promise<string[] | Failure | undefined> {
+    const sourceCluster = request.sourceCluster || clusterFolderOf(this.#context.metadata.image.clusterId);
+    if (!isClusterFolder(sourceCluster)) return BAD_SOURCE;
+    const take = () => this.#schedule.request().then(orThrow);
+    return this.#prunings.run(id, waitMs, () =>
+      pruneBackups(this.#context, { ...request, sourceCluster }, take).catch(toFailure),
+    );
   }
 
   /** Returns a test of whether the records of a topic reach the bucket, as of the current metadata. */

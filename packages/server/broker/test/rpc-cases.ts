@@ -217,6 +217,7 @@ export const cases: Readonly<Record<string, Case>> = {
   'AdminService/DescribeLogDirs': ofCluster(adminService.DescribeLogDirs, 'describe'),
   'AdminService/CreateBackup': ofCluster(adminService.CreateBackup, 'alter'),
   'AdminService/DescribeBackup': ofCluster(adminService.DescribeBackup, 'describe'),
+  'AdminService/PruneBackups': ofCluster(adminService.PruneBackups, 'alter'),
   'AdminService/VerifyBackup': ofCluster(adminService.VerifyBackup, 'alter'),
   'AdminService/ListStoredTopics': ofCluster(adminService.ListStoredTopics, 'alter'),
   'AdminService/ResolveDoubtfulObjects': ofCluster(adminService.ResolveDoubtfulObjects, 'alter'),

@@ -1,4 +1,4 @@
-// Implements `tidemark backup create`, `status` and `verify`.
+// Implements `tidemark backup create`, `status`, `verify` and `prune`.
 import type { BackupPart, BackupStatus } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
@@ -6,6 +6,7 @@ import { writeWithBackpressure, type CommandContext } from '../../command-contex
 import { CommandFailure, exitCodes, type ExitCode } from '../../exit.ts';
 import { formatAge, formatBytes, formatCount } from '../../output/quantity.ts';
 import { renderDocument, renderTable, type Column } from '../../output/report.ts';
+import { confirm } from '../confirmation.ts';
 import { lines } from '../topic/restored-cluster-view.ts';
 
 const columns: readonly Column<BackupPart>[] = [
@@ -17,12 +18,44 @@ const columns: readonly Column<BackupPart>[] = [
 
 const isProblem = ({ state }: BackupPart): boolean => ['held-back', 'missing', 'overdue'].includes(state);
 
-export async function createBackup(context: CommandContext): Promise<ExitCode> {
+/** Returns a function that prints what a backup waits for, whenever that changes. */
+export function waitReporter({ io }: CommandContext): (cause: string) => void {
   let shown = '';
-  const onWaiting = (cause: string): void => {
-    if (cause !== shown) context.io.stderr.write(`Waiting: ${cause}\n`);
+  return (cause) => {
+    if (cause !== shown) io.stderr.write(`Waiting: ${cause}\n`);
     shown = cause;
   };
+}
+
+export const prunedText = (folders: readonly string[]): string =>
+  folders.length === 0
+    ? 'The bucket has no earlier backups.'
+    : `Deleted the earlier backups in ${folders.join(', ')}.`;
+
+export async function pruneBackups(
+  context: CommandContext,
+  _arguments: readonly string[],
+  { fromCluster, acceptLoss }: { readonly fromCluster?: string; readonly acceptLoss?: readonly string[] },
+): Promise<ExitCode> {
+  await confirm(
+    context,
+    `Delete the backups of all other clusters with the ID ${fromCluster ?? 'of this one'}?`,
+  );
+  const options = {
+    sourceCluster: fromCluster,
+    acceptedLosses: acceptLoss,
+    onWaiting: waitReporter(context),
+  };
+  const deletedFolders = await withAdmin(context.cluster, (admin) => admin.backups.prune(options));
+  const text = renderDocument(context.output ?? 'table', { deletedFolders }, () => [
+    lines([prunedText(deletedFolders)]),
+  ]);
+  await writeWithBackpressure(context.io.stdout, text);
+  return exitCodes.ok;
+}
+
+export async function createBackup(context: CommandContext): Promise<ExitCode> {
+  const onWaiting = waitReporter(context);
   const status = await withAdmin(context.cluster, (admin) => admin.backups.create({ onWaiting }));
   const exceptions = status.parts.filter(({ state }) => state !== 'current');
   return showStatus(context, status, `Created backup ${status.backup}.`, exceptions);

@@ -20,6 +20,8 @@ interface RestoreOutcome {
   readonly note: string | undefined;
   /** The topics that were restored or taken over one by one. */
   readonly topics: readonly RestoreRow[];
+  /** What a take-over has done with the backups of the source. */
+  readonly sourceBackups?: string | undefined;
 }
 
 interface Invocation {
@@ -87,6 +89,7 @@ export function renderRestore(format: OutputFormat, outcome: RestoreOutcome, inv
       takenOver > 0
         ? lines([`Topics whose objects ${dryRun ? 'can be' : 'were'} taken over: ${takenOver}.`])
         : '',
+      outcome.sourceBackups === undefined ? '' : lines([outcome.sourceBackups]),
       isRestored ? lines(['Not restored:', ...NOT_RESTORED.map((each) => `  ${each}`)]) : '',
       lines(dryRun ? ['Dry run: nothing was changed.'] : nextSteps(outcome, invocation)),
     ];
@@ -125,7 +128,7 @@ function nextSteps(
   { sourceCluster, cluster, topics }: RestoreOutcome,
   { isSelection, takeOver, hasTieredTopics = true }: Invocation,
 ): readonly string[] {
-  if (!hasTieredTopics) return [];
+  if (!hasTieredTopics && cluster === undefined) return [];
   const command = `tidemark restore --from-cluster=${sourceCluster}`;
   if (topics.some(({ result }) => result === 'detached')) {
     return [
@@ -149,7 +152,7 @@ function nextSteps(
       ? ['--topics-only']
       : [];
   return [
-    "This cluster reads the source's objects, but never deletes them. If the source will never run again:",
+    "This cluster never deletes the source's objects. If the source will never run again:",
     `  ${[command, ...selection, '--take-over'].join(' ')}`,
   ];
 }

@@ -4,6 +4,7 @@ import { parseQueueTopicName, TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { parseKeyValues, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure, type ExitCode } from '../../exit.ts';
+import { prunedText, waitReporter } from '../cluster/backup.ts';
 import { confirm } from '../confirmation.ts';
 import { renderRestore, type RestoreRow } from './restore-view.ts';
 import { clusterReport } from './restored-cluster-view.ts';
@@ -52,7 +53,7 @@ export async function restore(
     if (!dryRun && takeOver)
       await confirm(
         context,
-        `Take over the objects of cluster ${sourceCluster}? If it runs again, it cannot upload or read them.`,
+        `Take over the objects of cluster ${sourceCluster}${isSelection || options.topicsOnly === true ? '' : ', and delete its backups'}? If it runs again, it cannot upload or read them.`,
       );
     if (!dryRun && detach)
       await confirm(
@@ -87,9 +88,22 @@ export async function restore(
       );
       rows.push(...(await Promise.all(restoring)));
     }
+    const results = new Set(rows.map(({ result }) => result));
+    const hasFailed = results.has('failed') || results.has('incomplete') || cluster?.result === 'incomplete';
+    // This comes last, because the restore of the topics reads the backup.
+    const isDone = cluster !== undefined && !hasFailed && rows.length === wanted.length;
+    const sourceBackups =
+      takeOver && !dryRun && isDone ? await pruneSource(context, admin, request) : undefined;
     const report = renderRestore(
       context.output ?? 'table',
-      { sourceCluster, dryRun, cluster: cluster && clusterReport(cluster, Date.now()), note, topics: rows },
+      {
+        sourceCluster,
+        dryRun,
+        cluster: cluster && clusterReport(cluster, Date.now()),
+        note,
+        topics: rows,
+        sourceBackups,
+      },
       { isSelection, detach, takeOver, hasTieredTopics: tiered.length > 0 },
     );
     await writeWithBackpressure(context.io.stdout, report);
@@ -97,9 +111,7 @@ export async function restore(
       throw new CommandFailure(`interrupted after ${rows.length} of ${wanted.length} topics`, {
         hint: 'run the command again',
       });
-    const results = new Set(rows.map(({ result }) => result));
-    if (results.has('failed') || results.has('incomplete') || cluster?.result === 'incomplete')
-      return exitCodes.failure;
+    if (hasFailed) return exitCodes.failure;
     // A name is taken if its topic was tiered only after the backup, or is a new one of the restored cluster.
     if (cluster !== undefined) return exitCodes.ok;
     if (results.has('exists') && !detach) return exitCodes.failure;
@@ -126,6 +138,16 @@ async function restoreCluster(admin: Admin, options: ClusterRestoreOptions): Pro
     )
       throw error;
     return { note: `${error.message}\nThis report is that of --topics-only.` };
+  }
+}
+
+/** Returns the text for the report. Backups that stay only take space, so they do not fail the take-over. */
+async function pruneSource(context: CommandContext, admin: Admin, options: RestoreOptions): Promise<string> {
+  try {
+    return prunedText(await admin.backups.prune({ ...options, onWaiting: waitReporter(context) }));
+  } catch (error) {
+    if (!(error instanceof TidemarkError)) throw error;
+    return `The backups of the source stay until you repeat this command.\n${error.message}`;
   }
 }
 

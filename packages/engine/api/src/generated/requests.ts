@@ -88,6 +88,7 @@ export { produceRecords } from '../requests/records/produce-records.ts';
 export { createBackup } from '../requests/restore/create-backup.ts';
 export { describeBackup } from '../requests/restore/describe-backup.ts';
 export { listStoredTopics } from '../requests/restore/list-stored-topics.ts';
+export { pruneBackups } from '../requests/restore/prune-backups.ts';
 export { resolveDoubtfulObjects } from '../requests/restore/resolve-doubtful-objects.ts';
 export { restoreCluster } from '../requests/restore/restore-cluster.ts';
 export { restoreTopic } from '../requests/restore/restore-topic.ts';

@@ -143,9 +143,9 @@ const isRequested = (prefix: string, { sourceCluster, backup }: ClusterRestoreRe
   prefix.startsWith(`${sourceCluster}/`) && (backup === '' || backup === backupId(prefix));
 
 /** A name that was used again after the deletion has another prefix, too. */
-async function deletedTopics(
+export async function deletedTopics(
   { scanner }: BackupContext,
-  { sourceCluster }: ClusterRestoreRequest,
+  { sourceCluster }: Pick<ClusterRestoreRequest, 'sourceCluster'>,
   source: MetadataImage,
 ): Promise<string[]> {
   const retired = new Set(source.retiredPrefixes());
@@ -282,6 +282,6 @@ function topicWarnings(plans: readonly TopicPlan[]): readonly string[] {
   return [...(later.length > 0 ? [rollback] : []), ...plans.flatMap(({ warnings }) => warnings)];
 }
 
-const namesText = (names: readonly string[]): string =>
+export const namesText = (names: readonly string[]): string =>
   names.slice(0, MAX_NAMES).join(', ') +
   (names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : '');

@@ -4294,6 +4294,36 @@ export interface ProducerDescriptionOutput {
   'transactionStartOffset': (number);
 }
 
+export interface PruneBackupsRequest {
+  'requestId'?: (string);
+  'maxWaitMs'?: (number);
+  'sourceCluster'?: (string);
+  'acceptedLosses'?: (string)[];
+}
+
+export interface PruneBackupsRequestOutput {
+  'requestId': (string);
+  'maxWaitMs': (number);
+  'sourceCluster': (string);
+  'acceptedLosses': (string)[];
+}
+
+export interface PruneBackupsResponse {
+  'error'?: (ErrorDetail | null);
+  'brokerId'?: (number);
+  'isRunning'?: (boolean);
+  'detail'?: (string);
+  'deletedFolders'?: (string)[];
+}
+
+export interface PruneBackupsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'brokerId': (number);
+  'isRunning': (boolean);
+  'detail': (string);
+  'deletedFolders': (string)[];
+}
+
 export interface PutRecurringRecordsRequest {
   'records'?: (NewRecurringRecord)[];
 }

@@ -1,0 +1,20 @@
+// AdminService.PruneBackups. It deletes objects of other clusters, so it needs the same permission as a take-over.
+
+import { isFailure } from '@tidemark/core';
+import type { PruneBackupsRequestOutput, PruneBackupsResponse } from '@tidemark/messages';
+import { onCluster } from '../../access/access-rule.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { defineRequest } from '../../request.ts';
+import { onBackupBroker } from './describe-backup.ts';
+import { limitWait } from './restore-topic.ts';
+
+export const pruneBackups = defineRequest({
+  name: 'PruneBackups',
+  allow: onCluster('alter'),
+  handle: (context: NodeContext, request: PruneBackupsRequestOutput): Promise<PruneBackupsResponse> =>
+    onBackupBroker(context, async (backups) => {
+      const deletedFolders = await backups.prune(request.requestId, request, limitWait(request.maxWaitMs));
+      if (deletedFolders === undefined) return { isRunning: true, detail: backups.delay ?? '' };
+      return isFailure(deletedFolders) ? deletedFolders : { deletedFolders };
+    }),
+});
