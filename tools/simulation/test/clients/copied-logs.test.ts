@@ -1,6 +1,6 @@
 // Backups and restores of topics and queues that are not tiered.
 import { expect } from 'chai';
-import { Producer, UnrecoverableError } from '@tidemark/client';
+import { connect, Producer, UnrecoverableError } from '@tidemark/client';
 import type { PartitionIndex, ProducerId } from '@tidemark/core';
 import { failureOf } from './client-fixture.ts';
 import { BackedUpCluster } from './lost-cluster.ts';
@@ -106,6 +106,48 @@ describe('a cluster that has only a bucket configured', () => {
       expect(await mails.wait('finished')).to.equal('sent finished');
       expect((await mails.list('dead')).map(({ data }) => data)).to.deep.equal(['dead']);
     });
+  });
+});
+
+describe('the default queues of a namespace @extended', () => {
+  it('continue their delayed and repeating jobs and a half-finished flow, through two restores', async () => {
+    const connectShop = ({ fixture }: BackedUpCluster) => {
+      const { brokers, ...options } = fixture.process('shop').options;
+      return connect(brokers, { ...options, namespace: 'shop', onError: () => undefined });
+    };
+    let delayedId = '';
+    const first = await BackedUpCluster.run(async (cluster) => {
+      await cluster.admin.namespaces.create('shop', { allowAnonymous: true });
+      await cluster.admin.queues.create('shop.uploads');
+      const shop = connectShop(cluster);
+      const mails = shop.queue<string>('mails');
+      const worker = mails.process(({ data }) => data);
+      await mails.wait((await mails.add('delivered', { delay: '100ms' })).id);
+      const children = ['mails', 'uploads'].map((queue) => ({ queue, id: queue, data: queue }));
+      await shop.addFlow({ queue: 'uploads', id: 'parent', children });
+      await mails.wait('mails');
+      await worker.close();
+      await mails.cancel((await mails.add('cancelled', { delay: '5s' })).id);
+      await mails.add('due', { delay: '1s' });
+      await mails.cron('tick', '* * * * *', 'tick');
+      delayedId = (await mails.add('delayed', { delay: '1h' })).id;
+      await cluster.admin.backups.create();
+    }, CLEANING);
+    const second = await first.restored(async ({ admin }) => void (await admin.backups.prune()));
+    await second.successor(async (cluster) => {
+      await cluster.restore();
+      const [shop, ran] = [connectShop(cluster), [] as string[]];
+      shop.queue<string>('mails').process(({ data }) => void ran.push(data));
+      shop
+        .queue('uploads')
+        .process(async (job) =>
+          job.id === 'parent' ? (await job.children()).map(({ result }) => result).join() : job.data,
+        );
+      expect(await shop.queue('uploads').wait('parent')).to.equal('mails,uploads');
+      await shop.queue('mails').runNow(delayedId);
+      await cluster.fixture.until(() => ran.includes('tick') && ran.includes('delayed'));
+      expect(ran.filter((data) => data !== 'tick')).to.have.members(['due', 'delayed']);
+    }, CLEANING);
   });
 });
 
