@@ -17,7 +17,7 @@ async function withOrder(cluster: BackedUpCluster, configs: Record<string, strin
 }
 
 describe('the backups of a cluster @extended', () => {
-  it('name the open transaction or the partition without a leader that they wait for', () =>
+  it('wait neither for an open transaction nor for a partition without a leader', () =>
     BackedUpCluster.run(
       async (cluster) => {
         const { admin, fixture } = cluster;
@@ -26,13 +26,15 @@ describe('the backups of a cluster @extended', () => {
         await new Producer({ ...fixture.main.options, config }).transaction(async (transaction) => {
           await transaction.send({ topic: 'orders', value: 'open' });
           await cluster.setInterval(1_000);
-          await fixture.pause(63_000);
-          expect(await cluster.health()).to.match(/overdue-backup.*orders-0.*open transaction/);
+          await fixture.pause(13_000);
+          expect(await cluster.health()).to.equal('');
         });
         await admin.topics.create({ name: 'lonely', partitions: 3, replicationFactor: 1 });
         fixture.hosts[2]!.end('kill');
-        await fixture.pause(66_000);
-        expect(await cluster.health()).to.match(/overdue-backup.*lonely-\d has no leader/);
+        await fixture.pause(16_000);
+        expect(await cluster.health())
+          .to.match(/held-back-backup.*lonely-\d/)
+          .and.not.contain('overdue-backup');
       },
       { maxEvents: 1_000_000 },
     ));
