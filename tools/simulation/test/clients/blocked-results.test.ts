@@ -193,10 +193,7 @@ describe('the commit of a job @extended', () => {
 describe('a throttled worker @extended', () => {
   const large = 'x'.repeat(70_000);
   const throttle = ({ fixture }: CommitScenario, rate: number) =>
-    fixture.admin.security.alterQuotas(
-      { user: 'gateway-node' },
-      { producer_byte_rate: rate },
-    );
+    fixture.admin.security.alterQuotas({ user: 'gateway-node' }, { producer_byte_rate: rate });
 
   commitScenario('keeps its locks and its quota, and completes jobs without a result', async (s, fixture) => {
     await throttle(s, 10_000);
