@@ -25,8 +25,10 @@ export interface BackupOptions extends RestoreContext {
   >;
   readonly transactions: Pick<TransactionCoordinator, 'list'>;
   readonly scheduleForwarder: Pick<ScheduleForwarder, 'neededFrom'>;
-  /** Returns `awaitedLogs` of a cut for an event log that this broker leads. */
-  readonly awaitedLogs: (logId: TopicId) => readonly TopicId[] | undefined;
+  /** Returns `awaitedLogs` of a cut for an event log that this broker leads. `hasUnread`: its latest flows are missing. */
+  readonly awaitedLogs: (
+    logId: TopicId,
+  ) => { readonly logIds: readonly TopicId[]; readonly hasUnread: boolean } | undefined;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
   readonly onError: (cause: unknown, doing: string) => void;
   readonly onFatal: (cause: unknown) => void;

@@ -9,6 +9,7 @@ import {
   failure,
   FIRST_INTERNAL_PRODUCER_ID,
   isFailure,
+  jobEventsTopicName,
   partitionName,
   TidemarkError,
   TRANSACTIONS_TOPIC,
@@ -49,6 +50,10 @@ const reportedPartitionCodec = struct({
   open: listOf(openTransactionCodec),
   /** The partition has had scheduled records. */
   hasSchedules: flag,
+  /** `awaitedLogs` lacks the flows that were just added. */
+  hasUnreadFlows: flag,
+  /** It has jobs that were recently added in a transaction, as those of a flow are. */
+  mayHaveNewChildren: flag,
   /** The producers that have ended a transaction here. Only reported with `mayLackPartitions`. */
   transactionalProducerIds: listOf(unsigned),
 });
@@ -234,6 +239,8 @@ export class ClusterCuts implements LeadershipListener {
       if (open === undefined || (topic === TRANSACTIONS_TOPIC && listed.failure !== undefined)) continue;
       const internalBatches = lastInternalBatches(partition, highWatermark);
       const scheduled = log.producers.scheduledFrom(0 as Offset) ?? log.restoredSchedulesFrom(0);
+      const role = metadata.image.queueOwning(topic)?.role;
+      const awaited = role === 'job-events' ? awaitedLogs(topicId) : { logIds: [], hasUnread: false };
       partitions.push({
         topicId,
         partition: index,
@@ -243,7 +250,11 @@ export class ClusterCuts implements LeadershipListener {
         open,
         unscheduledOffset: Math.min(highWatermark, unscheduledOffset),
         internalBatches,
-        awaitedLogs: metadata.image.queueOwning(topic)?.role === 'job-events' ? awaitedLogs(topicId) : [],
+        awaitedLogs: awaited?.logIds,
+        hasUnreadFlows: awaited?.hasUnread === true,
+        mayHaveNewChildren:
+          role === 'jobs' &&
+          (open.length > 0 || log.producers.all.some(({ coordinatorEpoch }) => coordinatorEpoch >= 0)),
         hasSchedules: internalBatches.length > 0 || scheduled !== undefined,
         transactionalProducerIds: (mayLackPartitions ? log.producers.all : [])
           .filter(({ coordinatorEpoch }) => coordinatorEpoch >= 0)
@@ -313,8 +324,13 @@ function joinCuts(
   });
   const outcomes = new Map(transactions.map((each) => [each.producerId, each.outcome]));
   const outcome = (producerId: number): TransactionOutcome => outcomes.get(producerId) ?? 'undecided';
+  const possibleLogs = [
+    ...offline,
+    ...[...online].filter(({ mayHaveNewChildren }) => mayHaveNewChildren),
+  ].flatMap(({ topicId }) => image.topicByName(jobEventsTopicName(image.topicById(topicId)!.name))?.id ?? []);
   const partitions = [...online].map((cut) => ({
     ...cut,
+    awaitedLogs: cut.hasUnreadFlows ? [...new Set([...cut.awaitedLogs!, ...possibleLogs])] : cut.awaitedLogs,
     open: cut.open.map((each) => ({ ...each, outcome: outcome(each.producerId) })),
   }));
   return { partitions, offline, transactions, outcome };

@@ -53,9 +53,14 @@ export class ParentTracker {
     return this.#parents.firstOffset;
   }
 
-  /** The event logs of the queues that may have unfinished children. Undefined while events of flows are unread. */
-  get awaitedLogs(): FlowParents['awaitedLogs'] | undefined {
-    return this.#reader.neededFrom === Infinity ? this.#parents.awaitedLogs : undefined;
+  /** The event logs of the queues that may have unfinished children. Undefined until the events of earlier leaders are read. */
+  get awaitedLogs():
+    | { readonly logIds: FlowParents['awaitedLogs']; readonly hasUnread: boolean }
+    | undefined {
+    const hasUnread = this.#reader.neededFrom !== Infinity;
+    return hasUnread && !this.#reader.isCurrent
+      ? undefined
+      : { logIds: this.#parents.awaitedLogs, hasUnread };
   }
 
   /** POLICY_VIOLATION if the queue must take no further parents. Its existing parents still get the results of their children. */
