@@ -340,7 +340,7 @@ describe('CommitTransaction with consumed records', () => {
         const killedMs = fixture.nowMs;
         const resumed = await Step.receive(fixture, 4, broker + 1, step.token);
         expect(await commit(fixture, broker + 2, resumed.copy('x'))).to.equal('committed');
-        expect(fixture.nowMs - killedMs).to.be.below(4_500);
+        expect(fixture.nowMs - killedMs).to.be.below(3_500);
         await fixture.pause(killedMs + 4_000 - fixture.nowMs);
         expect(await fixture.values('out')).to.deep.equal(['x']);
       }),

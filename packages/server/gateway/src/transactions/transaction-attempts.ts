@@ -19,7 +19,8 @@ import type { TransactionIdentity, TransactionProducer } from './transaction-ide
  * An attempt has all its records from the start, so its timeout can be short. If both this broker and the client
  * die, readers and the next owner of the partitions wait no longer than this.
  */
-const FIRST_TIMEOUT_MS = 3_000;
+const FIRST_TIMEOUT_MS = 2_000;
+const TOPIC_TIMEOUT_MS = 3_000;
 /** After a slow attempt, the next one may take this many times as long. */
 const TIMEOUT_FACTOR = 3;
 const ABORT_TIMEOUT_MS = 1_000;
@@ -66,7 +67,7 @@ export class TransactionAttempts {
 
   async run(): Promise<CommitTransactionResponse> {
     const { context, calls, limits } = this.#parts;
-    const topic = await context.transactionsTopic.ensure(FIRST_TIMEOUT_MS);
+    const topic = await context.transactionsTopic.ensure(TOPIC_TIMEOUT_MS);
     if (isFailure(topic)) throw TidemarkError.from(topic);
     const isRetriable = (error: unknown): boolean => error instanceof AttemptSuperseded;
     try {
