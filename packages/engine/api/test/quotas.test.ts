@@ -93,6 +93,14 @@ describe('a client quota that changes while a client is throttled', () => {
   }
   const shop = { principal: 'User:ann', host: '127.0.0.1', clientId: 'shop' };
 
+  it('lets open transactions overdraw it only up to a limit', () => {
+    const quota = quotasUnder({ clientId: 'shop', value: 1 }).quotas.of(shop);
+    quota.use('producer_byte_rate', 30_000_000);
+    expect(quota.mayOverdraw()).to.equal(true);
+    quota.use('producer_byte_rate', 10_000_000);
+    expect(quota.mayOverdraw()).to.equal(false);
+  });
+
   it('does not let a call pass that is cancelled while it waits', async () => {
     const { clock, quotas } = quotasUnder({ clientId: 'shop', value: 1 });
     const quota = quotas.of(shop);
@@ -184,7 +192,7 @@ describe('memory for throttled calls', () => {
 });
 
 describe('request_percentage quota', () => {
-  it('delays the next request of a client that exceeded it, but no other client', async () => {
+  it('delays the next request of a client that exceeded it, but no other client, and only a flood of heartbeats', async () => {
     const time = new SimClock();
     let workedMs = 0;
     const clock = {
@@ -213,10 +221,12 @@ describe('request_percentage quota', () => {
         return {};
       },
     };
-    const send = (clientId: string) => {
+    const send = (clientId: string, isKeepAlive = false) => {
       const state = { hasResponse: false };
       const call = { caller: { principal: 'User:ANONYMOUS', host: '', clientId } } as unknown as ApiCall;
-      void runRequest(context, definition as never, {}, call).then(() => (state.hasResponse = true));
+      void runRequest(context, { ...definition, isKeepAlive: () => isKeepAlive } as never, {}, call).then(
+        () => (state.hasResponse = true),
+      );
       return state;
     };
     // The quota allows 100 ms per second, with a burst of the same size.
@@ -227,8 +237,10 @@ describe('request_percentage quota', () => {
     workMs = 0;
     const second = send('greedy');
     const other = send('other');
+    const heartbeats = Array.from({ length: 1_100 }, () => send('greedy', true));
     await time.advance(0);
     expect([second.hasResponse, other.hasResponse]).to.deep.equal([false, true]);
+    expect(heartbeats.filter(({ hasResponse }) => hasResponse)).to.have.length(1_001);
     await time.advance(1_500);
     expect(second.hasResponse).to.equal(false);
     await time.advance(600);

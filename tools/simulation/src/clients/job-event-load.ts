@@ -9,6 +9,7 @@ import {
   type QueueJob,
   type Tidemark,
 } from '@tidemark/client';
+import { CommitRejected } from '@tidemark/client/internal';
 import { decodeUtf8, isFailure, jobEventsTopicName, TidemarkError } from '@tidemark/core';
 import { decodeJobEvent, decodeLoggedChange, isFinalJobEvent, type JobEvent } from '@tidemark/queue';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
@@ -27,6 +28,8 @@ interface Run {
 
 const QUEUE = `${JOB_TOPIC_PREFIX}results`;
 const EFFECTS = `${JOB_TOPIC_PREFIX}effects`;
+const STEPS = `${JOB_TOPIC_PREFIX}steps`;
+const LAST_STEPS = `${JOB_TOPIC_PREFIX}last-steps`;
 const EVENTS = jobEventsTopicName(QUEUE);
 const LOCK_MS = 1_000;
 const PLANS: readonly Plan[] = [
@@ -61,6 +64,7 @@ export class JobEventLoad extends ApplicationLoad {
       }
     });
     this.track(`the events of ${QUEUE}`, this.#run());
+    this.track(`the blocked commits of ${STEPS}`, this.#runBlockedCommits());
   }
 
   async #run(): Promise<void> {
@@ -87,6 +91,36 @@ export class JobEventLoad extends ApplicationLoad {
       this.#ends.has(id) &&
       (plan !== 'transactional' || this.#ends.get(id)!.type !== 'completed' || this.#effects.has(id));
     while (![...this.#plans].every(isSettled)) await process.pause(100);
+  }
+
+  /** Jobs add to their own full queue, and then to another one, which is first read-only and then full. */
+  async #runBlockedCommits(): Promise<void> {
+    const process = this.process('steps-worker');
+    const { queues, configs } = this.admin(process);
+    const options = { partitions: 1, attempts: 100, maxBacklog: { jobs: 1 } };
+    for (const name of [STEPS, LAST_STEPS])
+      await this.until(process, () => queues.create(name, options).catch(unless('DUPLICATE_RESOURCE')));
+    const setAccessMode = (mode: string | null) =>
+      this.until(process, () =>
+        configs.alter({ resource: { type: 'topic', name: LAST_STEPS }, changes: { 'access.mode': mode } }),
+      );
+    await setAccessMode('read-only');
+    const tidemark = this.#connect(process);
+    const [steps, lastSteps] = [tidemark.queue<string>(STEPS), tidemark.queue<string>(LAST_STEPS)];
+    steps.process(({ data: path, transaction }) => {
+      if (path.length === 2) void lastSteps.add(path, { transaction });
+      else for (const branch of 'ab') void steps.add(path + branch, { transaction });
+    });
+    // A repeated call waits for space in the queue, which needs the steps below.
+    const added = this.until(process, () => steps.add(''));
+    await process.pause(2 * LOCK_MS);
+    await setAccessMode(null);
+    await process.pause(LOCK_MS);
+    const paths = new Set<string>();
+    lastSteps.process(({ data }) => void paths.add(data));
+    while (paths.size < 4) await process.pause(100);
+    await added;
+    await tidemark.close({ timeout: LOCK_MS });
   }
 
   async #produce(): Promise<void> {
@@ -213,7 +247,11 @@ export class JobEventLoad extends ApplicationLoad {
       ...own,
       config: CLIENT_CONFIG,
       sendTimeout: 3_000,
-      onError: (error) => this.note(error),
+      onError: (error) => {
+        if (error instanceof CommitRejected)
+          this.world.violations.report('succeeded-job-failed', error.message);
+        else this.note(error);
+      },
     });
   }
 }

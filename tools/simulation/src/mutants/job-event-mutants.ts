@@ -73,6 +73,27 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     replace: 'consumed.acceptIn(own).catch(() => undefined)',
     expected: ['job-effect-wrong'],
   },
+  {
+    name: 'blocked commits: a limit of the operator fails the job',
+    file: 'client/dist/connect/commit-errors.js',
+    find: "'POLICY_VIOLATION',",
+    replace: '',
+    expected: ['succeeded-job-failed'],
+  },
+  {
+    name: 'blocked commits: a full queue fails the job',
+    file: 'client/dist/connect/commit-errors.js',
+    find: 'return error.retriable ||',
+    replace: "return (error.retriable && error.error !== 'THROTTLING_QUOTA_EXCEEDED') ||",
+    expected: ['succeeded-job-failed'],
+  },
+  {
+    name: 'blocked commits: a full queue waits for itself',
+    file: 'queue/dist/backlog/wait-graph.js',
+    find: 'return reached.has(source)',
+    replace: 'return false',
+    expected: ['liveness'],
+  },
 ];
 
 export const jobEventMutants: readonly Mutant[] = mutants.map((mutant) => ({

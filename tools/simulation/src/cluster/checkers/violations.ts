@@ -105,6 +105,8 @@ export const checkerNames = [
   'job-result-wrong',
   /** What a handler wrote in the transaction of its job was committed twice, or without the completion. */
   'job-effect-wrong',
+  /** A temporary limit has failed a job whose handler had succeeded. */
+  'succeeded-job-failed',
   /** The parent in a flow became ready before its children had ended, or did not get their results. */
   'parent-ready-early',
   /** The parent in a flow became ready twice. */
