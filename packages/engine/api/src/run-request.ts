@@ -7,7 +7,7 @@ import type { Caller } from './access/caller.ts';
 import { topicNameResolver } from './access/topic-permission.ts';
 import { outcomeError, errorResponse, fieldOf } from './message-fields.ts';
 import type { NodeContext } from './node-context.ts';
-import { throttleRequest } from './quotas/throttle.ts';
+import { FREE_KEEP_ALIVE_MS, throttleRequest } from './quotas/throttle.ts';
 import type { ApiCall, ForwardingFields, RequestDefinition } from './request.ts';
 import { quorumError } from './requests/quorum/controller-hint.ts';
 import { requestTimeoutOf } from './requests/request-timeout.ts';
@@ -70,11 +70,17 @@ async function respond<Context extends NodeContext, Request, Response extends ob
   if ('response' in permitted) return permitted.response;
   const { complete } = permitted;
   const isFree = quotas.isOff || definition.allow.kind === 'open';
-  const busy = isFree ? undefined : await throttleRequest(context, definition, permitted.request, call);
+  const passes =
+    !isFree && definition.isKeepAlive?.(permitted.request) === true && quotas.of(caller).admitKeepAlive();
+  const busy =
+    isFree || passes ? undefined : await throttleRequest(context, definition, permitted.request, call);
   if (busy !== undefined) return complete(busy);
   const startedMs = clock.monotonicMs();
   const pending = definition.handle(context, permitted.request, call);
-  if (!isFree) quotas.of(caller).use('request_percentage', clock.monotonicMs() - startedMs);
+  if (!isFree) {
+    const chargedMs = clock.monotonicMs() - startedMs - (passes ? FREE_KEEP_ALIVE_MS : 0);
+    quotas.of(caller).use('request_percentage', Math.max(0, chargedMs));
+  }
   const response = await pending;
   const { name, forwarded } = definition;
   if (forwarded === undefined) return complete(response);

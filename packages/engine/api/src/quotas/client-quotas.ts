@@ -62,7 +62,7 @@ export interface CallerQuotas {
    * for the quota, too. The bytes still count, and the debt is limited, so the average rate holds.
    */
   mayOverdraw(): boolean;
-  /** Whether a heartbeat or a renewal may run although `request_percentage` is used up. Counts it if so. */
+  /** Whether `request_percentage` is used up, and a heartbeat or a renewal may run all the same. Counts it if so. */
   admitKeepAlive(): boolean;
   /** Resolves when the quota allows the next request. If `isClosed` becomes true, resolves within about a second. */
   ready(name: QuotaName, isClosed?: () => boolean): Promise<void>;
@@ -163,7 +163,9 @@ export class ClientQuotas {
         return longestMs;
       },
       mayOverdraw: () => quotas('producer_byte_rate').every((quota) => this.#mayOverdraw(quota)),
-      admitKeepAlive: () => quotas('request_percentage').every((quota) => this.#admitKeepAlive(quota)),
+      admitKeepAlive: () =>
+        waitMs('request_percentage') > 0 &&
+        quotas('request_percentage').every((quota) => this.#admitKeepAlive(quota)),
       ready: async (name, isClosed = never) => {
         if (waitMs(name) > 0) this.#metrics.throttled(name);
         for (let left = waitMs(name); left > 0 && !isClosed(); left = waitMs(name)) {

@@ -7,12 +7,18 @@ import type { NodeContext } from '../node-context.ts';
 import type { ApiCall, RequestDefinition } from '../request.ts';
 
 /**
+ * This much of a keep-alive request that passes a used-up quota is not charged. Under a small quota, renewals would
+ * otherwise keep the client in debt, and the results for which it renews would wait for ever.
+ */
+export const FREE_KEEP_ALIVE_MS = 1;
+
+/**
  * Waits until the client may run the request. Returns the response if the request is rejected instead. Throws THROTTLING_QUOTA_EXCEEDED if
  * too many throttled requests are already waiting.
  */
 export async function throttleRequest<Context extends NodeContext, Request, Response>(
   context: Context,
-  { allow, mutations, recordBytes, isKeepAlive }: RequestDefinition<Context, Request, Response>,
+  { allow, mutations, recordBytes }: RequestDefinition<Context, Request, Response>,
   request: Request,
   call: ApiCall,
 ): Promise<Response | undefined> {
@@ -28,7 +34,6 @@ export async function throttleRequest<Context extends NodeContext, Request, Resp
     quota.use('controller_mutation_rate', mutations(request, context));
   }
   if (quota.waitMs('request_percentage') > 0) {
-    if (isKeepAlive?.(request) === true && quota.admitKeepAlive()) return undefined;
     await quotas.readyHeld(quota, 'request_percentage', recordBytes?.(request) ?? 0, () => call.isClosed);
   }
   return undefined;
