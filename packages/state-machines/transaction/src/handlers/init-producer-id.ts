@@ -61,7 +61,9 @@ export function initProducerId(
   if (!isRepeated && isEpochExhausted(current.producerEpoch)) {
     return withNewId(current, request, time.timestampMs);
   }
-  const { sessionTimeoutMs: _formerSession, ...kept } = current;
+  const kept = { ...current };
+  // A session belongs to one producer.
+  delete kept.sessionTimeoutMs;
   return onResponse({
     ...kept,
     ...idle(request, time.timestampMs),
