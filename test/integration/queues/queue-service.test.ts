@@ -593,7 +593,7 @@ describe('QueueService', () => {
     );
     await consumer.close();
     expect(values).to.include('d');
-    expect(values.join()).to.match(/half,.*50,.*12345678901234567890,.*is not JSON/s);
+    expect(values.join()).to.match(/half,.*50,.*12345678901234567890.,.*is not JSON/s);
   });
 
   it('keeps the user of a namespace in it, and within its limits', async () => {
