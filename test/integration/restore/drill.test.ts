@@ -1,17 +1,17 @@
 // Three real nodes lose all their disks under load. One command restores them, and the same applications continue.
-import { fork, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { Kafka, logLevel, type Consumer } from 'kafkajs';
-import { connect } from '@tidemark/client';
+import { connect, Consumer as Reader, type Queue } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
+import { decodeUtf8 } from '@tidemark/core';
 import { freePorts } from '@tidemark/launcher';
 import { eventually, until } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
+import { Shop, within, without } from './shop-process.ts';
 import type { Step } from './shop.ts';
 
 const SECRET = 'the secret of the backups';
@@ -20,57 +20,17 @@ const [TOPICS, QUEUES] = [
   ['shop-mails', 'shop-parcels', 'shop-ticks'],
 ];
 const TIERED = { 'remote.storage.enable': 'true', 'remote.upload.interval.ms': '1000' };
+const COMPACTED = {
+  'cleanup.policy': 'compact',
+  'segment.ms': '500',
+  'max.compaction.lag.ms': '500',
+};
 const PARTITIONS = [0, 1];
 /** The orders of each phase. */
 const ORDERS = 12;
 
-/** One run of the applications. */
-class Shop {
-  readonly #child: ChildProcess;
-  readonly #steps: [Step, string][] = [];
-
-  constructor(addresses: readonly string[]) {
-    this.#child = fork(new URL('shop.ts', import.meta.url), addresses, { execArgv: ['--import=tsx'] });
-    this.#child.on('message', (step: [Step, string]) => this.#steps.push(step));
-  }
-
-  ids(wanted: Step): string[] {
-    return this.#steps.filter(([step]) => step === wanted).map(([, id]) => id);
-  }
-
-  /** Resolves with all orders so far, after `count` more. */
-  async placeOrders(count: number): Promise<readonly string[]> {
-    const total = this.ids('placed').length + count;
-    await this.until(() => this.ids('placed').length >= total);
-    return this.ids('placed');
-  }
-
-  async stopOrders(): Promise<void> {
-    this.#child.send('stop');
-    await this.until(() => this.ids('stopped').length > 0);
-  }
-
-  until(condition: () => boolean | Promise<boolean>): Promise<void> {
-    return until(condition).catch((cause: unknown) => {
-      throw new Error(`${String(cause)}; last errors of the shop: ${this.ids('error').slice(-5).join('\n')}`);
-    });
-  }
-
-  hasDone(step: Step, ids: readonly string[]): Promise<void> {
-    return this.until(() => without(ids, this.ids(step)).length === 0);
-  }
-
-  async kill(): Promise<void> {
-    if (this.#child.kill('SIGKILL')) await once(this.#child, 'exit');
-  }
-}
-
-const without = (ids: readonly string[], others: readonly string[]): string[] =>
-  ids.filter((id) => !others.includes(id));
-const within = (ids: readonly string[], others: readonly string[]): string[] =>
-  ids.filter((id) => others.includes(id));
-
-describe('a restore drill @extended', () => {
+/** Without `isTiered`, the applications create their queues, and backups have their defaults. */
+function drill(isTiered: boolean): void {
   const released = new AbortController();
   const shops: Shop[] = [];
   let survivor: Consumer | undefined;
@@ -108,10 +68,11 @@ describe('a restore drill @extended', () => {
         'authorizer.class.name': 'StandardAuthorizer',
         'super.users': 'User:ANONYMOUS',
         'group.initial.rebalance.delay.ms': '0',
+        'log.cleaner.backoff.ms': '200',
         'remote.log.storage.url': pathToFileURL(bucket).href,
-        'remote.log.manager.task.interval.ms': '100',
-        'log.remote.upload.interval.ms': '3600000',
         'remote.backup.secret': SECRET,
+        // A later backup would leave nothing to roll back.
+        ...(isTiered && { 'log.remote.upload.interval.ms': '3600000' }),
       },
     });
   });
@@ -176,27 +137,72 @@ describe('a restore drill @extended', () => {
       })),
       { ...acl, resourceType: 'transactional-id', resourceName: 'tidemark-' },
     ]);
-    for (const name of TOPICS) await topics.create({ name, partitions: PARTITIONS.length, configs: TIERED });
+    await topics.create({ name: 'shop-stock', partitions: PARTITIONS.length, configs: COMPACTED });
+    for (const name of TOPICS)
+      await topics.create({ name, partitions: PARTITIONS.length, configs: isTiered ? TIERED : {} });
+    if (!isTiered) return;
     for (const name of QUEUES) {
       await queues.create(name, { partitions: PARTITIONS.length });
       await configs.alter({ resource: { type: 'topic', name }, changes: TIERED });
     }
   }
 
-  const setBackupInterval = ({ configs }: Admin, ms: number) =>
-    configs.alter({
-      resource: { type: 'broker', name: '' },
-      changes: { 'log.remote.upload.interval.ms': String(ms) },
+  /** The records of the compacted topic, as keys and values. The value of a tombstone is empty. */
+  async function stockRecords(): Promise<(readonly [string, string])[]> {
+    const reader = new Reader({
+      brokers: cluster.addresses(),
+      config: { 'isolation.level': 'read_committed', 'auto.offset.reset': 'earliest' },
     });
-
-  /** Takes a backup from after the call, and then no further ones. */
-  async function backUp(admin: Admin): Promise<void> {
-    await setBackupInterval(admin, 1_000);
-    await eventually('a backup', async () =>
-      (await readdir(bucket, { recursive: true })).some((path) => /backups=.*manifest$/.test(path)),
-    );
-    await setBackupInterval(admin, 3_600_000);
+    const partitions = PARTITIONS.map((partition) => ({ topic: 'shop-stock', partition }));
+    const records: (readonly [string, string])[] = [];
+    try {
+      reader.assign(partitions);
+      for (const [at, end] of (await reader.endOffsets(partitions)).entries())
+        while ((await reader.position(partitions[at]!)) < end.offset)
+          for (const { key, value } of await reader.poll({ timeoutMs: 200 }))
+            records.push([decodeUtf8(key!), value === null ? '' : (JSON.parse(decodeUtf8(value)) as string)]);
+      return records;
+    } finally {
+      await reader.close();
+    }
   }
+
+  /** Resolves when compaction has removed the reservation of the order. */
+  const compacted = (order: string): Promise<void> =>
+    until(async () =>
+      (await stockRecords()).every(([key, value]) => key !== `reserved-${order}` || value === ''),
+    );
+
+  /** The compacted topic must have exactly the state after one transaction, which is not before `finished`. */
+  async function expectStock(finished: readonly string[]): Promise<void> {
+    const stock = Object.fromEntries([...new Map(await stockRecords())].filter(([, value]) => value !== ''));
+    const { latest = '' } = stock;
+    const [shop, last] = latest.split('-');
+    const sold = Array.from({ length: Number(last) + 1 }, (_, number) => `${shop}-${number}`);
+    expect(sold).to.include.members(finished);
+    expect(stock).to.deep.equal({
+      ...Object.fromEntries(sold.map((id) => [`sold-${id}`, id])),
+      [`reserved-${latest}`]: latest,
+      latest,
+    });
+  }
+
+  async function withFaxes<T>(use: (queue: Queue<string>) => Promise<T>): Promise<T> {
+    const operator = connect(cluster.addresses());
+    return use(operator.queue('shop-faxes')).finally(() => operator.close());
+  }
+
+  const deadFaxes = (): Promise<string[]> =>
+    withFaxes(async (queue) => (await queue.list('dead', { limit: 10_000 })).map(({ data }) => data!));
+
+  /** Each ID from before the loss must name its own job, or none if that job is newer than the backup. */
+  const expectFaxIds = (before: Shop, finished: readonly string[]): Promise<void> =>
+    withFaxes(async (queue) => {
+      for (const [order, jobId] of before.ids('faxed').map((each) => each.split(' '))) {
+        const allowed = finished.includes(order!) ? [order] : [order, undefined];
+        expect((await queue.find(jobId!))?.data, jobId).to.be.oneOf(allowed);
+      }
+    });
 
   /** Resolves when the bucket has the records that the tiered topics had at the call. */
   async function uploaded({ topics }: Admin): Promise<void> {
@@ -234,30 +240,36 @@ describe('a restore drill @extended', () => {
       .cron('tick', '* * * ? * *', null)
       .finally(() => operator.close());
 
-    const survivorOrders = await startSurvivor();
     const before = startShop();
+    const early = await before.placeOrders(ORDERS);
+    const survivorOrders = await startSurvivor();
+    // This backup has values that compaction removes before the next one.
+    await run('backup create');
     const finished = await before.placeOrders(ORDERS);
     await expectResults(finished, finished);
     await before.hasDone('audited', finished);
-    await backUp(admin);
-    const inBucket = await before.placeOrders(ORDERS);
-    await before.hasDone('audited', inBucket);
-    await uploaded(admin);
+    await before.until(async () => without(finished, await deadFaxes()).length === 0);
+    await compacted(early[0]!);
+    await run('backup create');
+    await run('backup status');
+    const later = await before.placeOrders(ORDERS);
+    await before.hasDone('audited', later);
+    if (isTiered) await uploaded(admin);
+    const inBucket = isTiered ? later : finished;
     await before.placeOrders(ORDERS / 4);
 
     await Promise.all([before.kill(), ...cluster.nodes.map(({ server }) => server.kill())]);
     await Promise.all(cluster.nodes.map((node) => node.wipe()));
     await Promise.all(cluster.nodes.map((node) => node.start()));
     await allBrokersActive(cluster.admin());
+    await run('backup verify --from-cluster test-cluster');
     const startMs = performance.now();
     const report = await run('restore --finish-uploads');
     const restoreMs = Math.round(performance.now() - startMs);
-    expect(report)
-      .to.include('1 user, 4 ACLs')
-      .and.include('1 recurring record')
-      .and.include('rolled back in');
-    // The backup has the short interval with which it was taken.
-    await setBackupInterval(cluster.admin(), 3_600_000);
+    expect(report).to.include('1 user, 4 ACLs').and.include('1 recurring record');
+    if (isTiered) expect(report).to.include('rolled back in');
+    await expectStock(finished);
+    expect(await deadFaxes()).to.include.members(finished);
     const keptInvoices = await valuesOf('shop-invoices');
 
     const after = startShop();
@@ -276,7 +288,10 @@ describe('a restore drill @extended', () => {
     await after.until(() => after.ids('tick').length > 0);
     for (const step of ['mailed', 'flow-ran'] as const)
       expect(within(after.ids(step), finished), step).to.deep.equal([]);
-    expect(await run('restore --take-over -y')).to.include('were taken over');
+    await expectFaxIds(before, finished);
+    if (isTiered) expect(await run('restore --take-over -y')).to.include('were taken over');
+    await run('backup create');
+    await run('backup verify');
     expect(cluster.stderr).not.to.include(SECRET);
 
     const placed = before.ids('placed');
@@ -295,4 +310,7 @@ Lost: ${without(placed, orders).length} records, ${lostMails} jobs, ${lostFlows}
 Repeated: ${repeated('shipped')} records of a group, ${repeated('audited')} of a Kafka group, ${repeated('mailed')} jobs, ${repeated('flow-ran')} jobs of flows, ${repeated('tick')} cron jobs.
 Errors that the applications saw after the restore: ${after.ids('error').length}.`);
   });
-});
+}
+
+describe('a restore drill with only a bucket @extended', () => drill(false));
+describe('a restore drill with tiered topics @extended', () => drill(true));
