@@ -45,6 +45,8 @@ export interface BackupScenario {
   readonly isLostAtManifest: boolean;
   /** What is in flight at the cut of that manifest. */
   readonly stall: Stall | undefined;
+  /** The last backup takes so long that compaction runs between its cut and its copies. */
+  readonly isLastBackupSlow: boolean;
   /** This topic has one replica, so a crash takes it offline. */
   readonly unreplicated: string | undefined;
   /** The loss comes after backups during which the first partition of `unreplicated` was offline. */
@@ -86,6 +88,7 @@ export function drawBackupScenario(seed: number): BackupScenario {
   };
   const lost = Array.from({ length: prng.pick([1, 1, 2]) }, () => schedule(1_000 + prng.below(1_500)));
   const tierable = [ORDERS, EFFECTS, JOBS, JOURNAL];
+  const isLastBackupSlow = seed % 8 === 7;
   const isLostInOutage = seed % 4 === 1;
   return {
     tiered: prng.pick([[], [], tierable, tierable, tierable.filter(() => prng.chance(2))]),
@@ -99,9 +102,10 @@ export function drawBackupScenario(seed: number): BackupScenario {
     uploadIntervalsMs: Object.fromEntries(
       [...WORK_TOPICS, JOURNAL].map((name) => [name, prng.pick([100, 100, 300, 60_000])]),
     ),
-    objectBytes: prng.pick([2_000, 100_000]),
+    objectBytes: prng.pick([isLastBackupSlow ? 100_000 : 2_000, 100_000]),
     clusters: [...lost, schedule(500)],
-    isLostAtManifest: seed % 4 === 0,
+    isLostAtManifest: seed % 4 === 0 || isLastBackupSlow,
+    isLastBackupSlow,
     stall: seed % 4 === 0 ? ([undefined, 'delivery', 'offsets'] as const)[seed % 3] : undefined,
   };
 }

@@ -62,8 +62,14 @@ export class BucketChecks {
     this.#backups.set(backup.key, backup);
     this.#cuts.check(backup);
     if (backup.takenMs < this.takenMs) return backup;
+    // A broker can crash after it has written a manifest. That backup was never confirmed, so later ones ignore it.
+    const registered = this.#world.furthest()?.serving?.node.metadata.image.backups() ?? [];
+    const confirmed = registered.findLast(
+      ({ prefix, isComplete }) => isComplete && `${prefix}manifest` < backup.key,
+    );
+    const previous = confirmed && this.#backups.get(`${confirmed.prefix}manifest`);
     for (const { topic, topicId, partition, highWatermark } of backup.partitions) {
-      const before = this.latest?.partitions.find(
+      const before = previous?.partitions.find(
         (each) => each.topicId === topicId && each.partition === partition,
       );
       if (before !== undefined && highWatermark < before.highWatermark) {

@@ -10,6 +10,7 @@ import { SimWorld } from '../cluster/nodes/sim-world.ts';
 import type { NodeFactory } from '../cluster/nodes/simulated-node.ts';
 import { HEALING_MS, scenarioForSeed } from '../cluster/run-seed.ts';
 import { changeStoreFaults } from '../tiering/store-faults.ts';
+import { STORE_TIMEOUT_MS } from '../tiering/tiering-options.ts';
 import { AccountLoad } from './account-load.ts';
 import {
   APPLICATION_TOPICS,
@@ -94,7 +95,7 @@ export class ClusterLife {
   /** The cluster is lost when this resolves. */
   async run(schedule: FaultSchedule, isLast: boolean): Promise<void> {
     const { clock, hosts, objectStore, prng } = this.world;
-    const { isLostAtManifest, isLostInOutage, stall, unreplicated } = this.#scenario;
+    const { isLastBackupSlow, isLostAtManifest, isLostInOutage, stall, unreplicated } = this.#scenario;
     for (const host of hosts) host.start();
     await clock.advance(START_MS);
     const source = this.#ancestors.findLast((each) => each.#bucket.latest !== undefined);
@@ -119,7 +120,11 @@ export class ClusterLife {
     objectStore.clearFaults();
     if (isLast) await this.#finish();
     else if (isLostInOutage) await this.#takeOffline(unreplicated!);
-    else await this.#awaitBackup(stall === undefined ? this.#bucket.takenMs : await this.#stall(stall));
+    else if (isLastBackupSlow) {
+      // A request and its response together stay below the timeout.
+      objectStore.inject({ maxDelayMs: 0.45 * STORE_TIMEOUT_MS });
+      await this.#awaitBackup(clock.wallMs());
+    } else await this.#awaitBackup(stall === undefined ? this.#bucket.takenMs : await this.#stall(stall));
   }
 
   get #applications(): readonly ApplicationLoad[] {

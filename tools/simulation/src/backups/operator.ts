@@ -75,13 +75,17 @@ export class Operator extends ApplicationLoad {
    * For an empty cluster without faults. The backup must pass its verification. While one of its objects is
    * missing, the verification and a dry run must both fail. A changed byte must fail the verification.
    */
-  async verify({ key, objects }: StoredBackup): Promise<void> {
+  async verify({ key, objects, partitions }: StoredBackup): Promise<void> {
     const {
       objectStore: { bucket },
       violations,
     } = this.world;
     const source = { ...(await this.#source()), backup: key.split('/').at(-2) };
-    const verify = async () => (await this.#admin.backups.verify(source)).problems;
+    // A partition that was offline during the first backup is in none, and the verification rightly says so.
+    const lacksPartitions = partitions.some(({ takenMs }) => takenMs === -1);
+    const isDamage = (problem: string): boolean =>
+      !(lacksPartitions && problem.startsWith('The backup lacks'));
+    const verify = async () => (await this.#admin.backups.verify(source)).problems.filter(isDamage);
     const [problem] = await verify();
     if (problem !== undefined) violations.report('verification-wrong', `${key} is intact, but: ${problem}`);
     if (objects.length === 0) return;

@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.ts';
 
 const TAIL = 'replica/dist/restored-tail.js';
 
-const mistakes: readonly Mutant[] = [
+const cuts: readonly Mutant[] = [
   {
     name: 'backups: a cut does not freeze the high watermarks',
     file: 'backup/dist/take/cluster-cut.js',
@@ -17,7 +17,7 @@ const mistakes: readonly Mutant[] = [
     file: 'backup/dist/take/take-backup.js',
     find: 'await uploads.upload(cut)',
     replace: '(uploads.upload(cut).catch(() => undefined), new Map(cut.partitions.map((each) => [each])))',
-    expected: ['restore-failed'],
+    expected: ['restore-failed', 'verification-wrong'],
   },
   {
     name: 'backups: undecided transactions are not rolled back',
@@ -63,4 +63,100 @@ const mistakes: readonly Mutant[] = [
   },
 ];
 
-export const backupMutants = mistakes.map((mutant): Mutant => ({ ...mutant, profile: 'backups' }));
+/** A backup has less than its operator expects, or a restore brings back more. */
+const contents: readonly Mutant[] = [
+  {
+    name: 'backups: compacted topics are not copied',
+    file: 'backup/dist/copy/backup-scope.js',
+    find: 'if (isInternalTopic(topic.name)',
+    replace: "if (isInternalTopic(topic.name) || topic.configs.get('cleanup.policy') === 'compact'",
+    expected: ['lost-write'],
+  },
+  {
+    name: 'backups: a default queue is not copied',
+    file: 'backup/dist/copy/backup-scope.js',
+    find: 'if (isInternalTopic(topic.name)',
+    replace: "if (isInternalTopic(topic.name) || topic.name.startsWith('mails')",
+    expected: ['lost-write'],
+  },
+  {
+    name: 'backups: dead letters are not copied',
+    file: 'backup/dist/copy/backup-scope.js',
+    find: 'if (isInternalTopic(topic.name)',
+    replace: "if (isInternalTopic(topic.name) || topic.name === 'mails-dead'",
+    expected: ['lost-write'],
+  },
+  {
+    name: 'backups: compaction passes the cut before the copy',
+    file: 'backup/dist/copy/copy-holds.js',
+    find: 'return hold.compactionFloor;',
+    replace: 'return Infinity;',
+    expected: ['lost-write', 'partial-transaction'],
+  },
+  {
+    name: 'backups: chunks from before a compaction are kept',
+    file: 'backup/dist/copy/chunk-list.js',
+    find: 'if (isEqual)\n',
+    replace: 'if (true)\n',
+    expected: ['deleted-record-back', 'aborted-record-visible', 'removed-record-kept'],
+  },
+  {
+    name: 'backups: prepared transactions are rolled back',
+    file: 'backup/dist/restore/restored-copies.js',
+    find: "outcome === 'prepared' && isSingleTopic",
+    replace: "outcome === 'prepared'",
+    expected: ['lost-write', 'deleted-record-back', 'partial-transaction'],
+  },
+  {
+    name: 'backups: a generated job ID has no leader epoch',
+    file: 'record/dist/job-id.js',
+    find: ':${offset}:${leaderEpoch}',
+    replace: ':${offset}:0',
+    expected: ['generated-id-reused'],
+  },
+];
+
+const offlinePartitions: readonly Mutant[] = [
+  {
+    name: 'backups: an offline partition stops all backups',
+    file: 'backup/dist/take/backup-plan.js',
+    find: 'previous === undefined && hasOlderBackup',
+    replace: 'true',
+    expected: ['backup-held-back'],
+  },
+  {
+    name: 'backups: transactions hold nothing back',
+    file: 'backup/dist/take/held-parts.js',
+    find: '[transactions, queues,',
+    replace: '[queues,',
+    expected: ['partial-transaction', 'effect-repeated', 'input-skipped'],
+  },
+];
+
+const objects: readonly Mutant[] = [
+  {
+    name: 'backups: unused chunks are never deleted',
+    file: 'backup/dist/copy/partition-copier.js',
+    find: 'if (keys.length > 0)',
+    replace: 'if (false)',
+    expected: ['removed-record-kept'],
+  },
+  {
+    name: 'backups: the copies of a deleted topic are never deleted',
+    file: 'backup/dist/copy/abandoned-copies.js',
+    find: 'if (abandoned.length === 0)',
+    replace: 'if (true)',
+    expected: ['removed-record-kept'],
+  },
+  {
+    name: 'backups: a verification does not read the copies',
+    file: 'backup/dist/check/verify-backup.js',
+    find: 'inspectCopy(this.#store, copy, { readsRecords: true })',
+    replace: 'inspectCopy(this.#store, copy, { readsRecords: false })',
+    expected: ['verification-wrong'],
+  },
+];
+
+export const backupMutants = [...cuts, ...contents, ...offlinePartitions, ...objects].map(
+  (mutant): Mutant => ({ ...mutant, profile: 'backups' }),
+);
