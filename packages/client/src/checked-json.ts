@@ -1,5 +1,13 @@
 // The JSON encoder for records, and for the data, results and progress of jobs.
 
+const REMEDIES: ReadonlyMap<string, string> = new Map([
+  ['Error', 'use error.message'],
+  ['Map', 'use Object.fromEntries(map)'],
+  ['Promise', 'await it'],
+  ['Response', 'use response.status or await response.json()'],
+  ['Set', 'use [...set]'],
+]);
+
 /**
  * Works like `JSON.stringify`, but also throws a TypeError for a value without a JSON form, and for an object at any
  * depth whose content would be replaced by `{}`, such as a Map.
@@ -14,13 +22,31 @@ export function checkedJson(value: unknown): string {
 
 function rejectEmptied(key: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  const type = typeWithHiddenContent(value);
+  if (type === undefined || JSON.stringify(value) !== '{}') return value;
+  const subject = key === '' ? 'the value' : JSON.stringify(key);
+  const remedy = REMEDIES.get(type) ?? 'copy its content to a plain object, or give it a toJSON method';
+  throw new TypeError(
+    `${subject} is ${/^[AEIO]/i.test(type) ? 'an' : 'a'} ${type}, which JSON would store as {}; ${remedy}`,
+  );
+}
+
+/** Returns the name of the object's class if that keeps content where JSON does not look. */
+function typeWithHiddenContent(value: object): string | undefined {
   // Built-in classes keep their content in internal slots. Unlike `instanceof`, their tag also identifies objects from
   // another realm, such as the sandbox of a test runner.
-  const type = Object.prototype.toString.call(value).slice('[object '.length, -1);
-  if (type === 'Object' || JSON.stringify(value) !== '{}') return value;
-  const subject = key === '' ? 'the value' : JSON.stringify(key);
-  const remedy = type === 'Promise' ? 'await it' : 'convert it to an array or a plain object';
-  throw new TypeError(
-    `${subject} is ${/^[AEIO]/.test(type) ? 'an' : 'a'} ${type}, which JSON would store as {}; ${remedy}`,
-  );
+  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  if (tag !== 'Object') return tag;
+  // The last prototype is that of all objects.
+  for (
+    let own = Reflect.getPrototypeOf(value);
+    own && Reflect.getPrototypeOf(own);
+    own = Reflect.getPrototypeOf(own)
+  ) {
+    const hasGetters = Object.values(Object.getOwnPropertyDescriptors(own)).some((each) => 'get' in each);
+    // Only the source of a class shows its private fields.
+    if (hasGetters || String(own.constructor).includes('this.#'))
+      return `instance of ${value.constructor.name || 'a class'}`;
+  }
+  return undefined;
 }

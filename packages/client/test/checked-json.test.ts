@@ -11,6 +11,14 @@ describe('the JSON encoder', () => {
     }
   });
 
+  it('rejects an instance whose content is private, but not one without content', () => {
+    const instance = (members: string): unknown =>
+      runInNewContext(`class Base { ${members} }; new (class Price extends Base {})()`);
+    for (const members of ['#cents = 5; format() { return this.#cents; }', 'get cents() { return 5; }'])
+      expect(() => jsonSerializer(instance(members), '')).to.throw(/an instance of Price.*toJSON/);
+    expect(jsonSerializer(instance('note; format() {}'), '')).to.have.length(2);
+  });
+
   it('accepts empty objects, and objects that convert themselves', () => {
     const converted = Object.assign(new Set([1]), { toJSON: () => [1] });
     const value = [{}, Object.create(null), '{}', { absent: undefined }, new Date(0), converted];

@@ -37,7 +37,7 @@ export function encodeResult(result: unknown): Uint8Array | undefined {
   const encoded = result === undefined ? undefined : encode(result, JOB_LIMITS.resultBytes);
   if (typeof encoded !== 'string') return encoded;
   throw new UnrecoverableError(
-    `the handler has finished, but its result ${encoded}: return nothing, or valid JSON within the size limit`,
+    `the handler has finished, but its result ${encoded}. If the job needs no result, await the last call of the handler instead of returning its value. The work is done, so a resend would repeat it`,
   );
 }
 
