@@ -227,10 +227,15 @@ export class JobWaits {
     }
   }
 
-  /** A user who may not list jobs finds no dead letters. */
+  /** A user who may not list jobs finds no dead letters, and must not conclude that the job is gone. */
   async #deadEvent(queue: string, id: string): Promise<JobEventOutput | undefined> {
-    const job = await this.#ids.findDead(queue, id).catch((error: unknown): undefined => {
+    const job = await this.#ids.findDead(queue, id).catch((error: unknown) => {
       if (!isDenied(error)) throw error;
+      return notFound(
+        queue,
+        id,
+        '. It may still be a dead job, which only a user who may list jobs can find',
+      );
     });
     return job && deadJobEvent(job, this.#clock.wallMs());
   }
@@ -378,7 +383,7 @@ export class JobWaits {
   }
 }
 
-function notFound(queue: string, id: string): never {
-  const text = `${queue} has no job with the ID ${id}: it was never added, was removed, or has ended longer ago than keepFinished`;
+function notFound(queue: string, id: string, hint = ''): never {
+  const text = `${queue} has no job with the ID ${id}: it was never added, was removed, or has ended longer ago than keepFinished${hint}`;
   throw new TidemarkError('RESOURCE_NOT_FOUND', text);
 }
