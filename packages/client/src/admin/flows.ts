@@ -2,14 +2,14 @@
 import { TidemarkError } from '@tidemark/core';
 import { logService, throwFromDetail } from '@tidemark/grpc';
 import type { JobEventOutput, NewParent } from '@tidemark/messages';
-import { flowTokenOf, type RecordHeader } from '@tidemark/record';
+import { flowTokenOf, parentLinkOf, type RecordHeader } from '@tidemark/record';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { AdminContext } from './admin-context.ts';
+import { isDenied } from './denied.ts';
 import type { AwaitedChild, ChildJob, ChildrenSummary } from './flow-types.ts';
-import { firstPosition, isEventOf, type JobEventLog } from './job-event-log.ts';
+import { firstPosition, isEventOf, type JobEventLog, type JobPosition } from './job-event-log.ts';
 import { decodeJson, EVENT_TYPES, type JsonDecoder } from './job-events.ts';
 import type { JobIds } from './job-ids.ts';
-import type { StoredJob } from './job-types.ts';
 
 export interface ParentToAdd {
   readonly queue: string;
@@ -38,18 +38,23 @@ const MAX_LIST_BYTES = 2 * 1024 * 1024;
 export class FlowCalls {
   readonly #context: AdminContext;
   readonly #log: JobEventLog;
-  readonly #ids: Pick<JobIds, 'findDead' | 'findUnfinished'>;
+  readonly #ids: Pick<JobIds, 'findDead' | 'findUnfinished' | 'locate'>;
 
-  constructor(context: AdminContext, log: JobEventLog, ids: Pick<JobIds, 'findDead' | 'findUnfinished'>) {
+  constructor(
+    context: AdminContext,
+    log: JobEventLog,
+    ids: Pick<JobIds, 'findDead' | 'findUnfinished' | 'locate'>,
+  ) {
     this.#context = context;
     this.#log = log;
     this.#ids = ids;
   }
 
-  /** Adds the lists of children to the open transaction of the producer. */
+  /** Adds the lists of children to the open transaction of the producer, which may complete a job of `sourceQueue`. */
   async addParents(
     all: readonly ParentToAdd[],
     { transactionalId, producerId, producerEpoch }: TransactionalProducer,
+    sourceQueue?: string,
   ): Promise<void> {
     const transaction = { transactionalId, producerId, producerEpoch };
     const requests: { queue: string; topicId: string; parents: NewParent[]; bytes: number }[] = [];
@@ -61,10 +66,10 @@ export class FlowCalls {
       request.parents.push(parent);
       request.bytes += bytes;
     }
-    for (const { queue, topicId, parents } of requests)
-      throwFromDetail(
-        (await this.#context.any.read(logService.AddParents, { queue, topicId, parents, transaction })).error,
-      );
+    for (const { queue, topicId, parents } of requests) {
+      const request = { queue, topicId, parents, transaction, completesOwnJob: queue === sourceQueue };
+      throwFromDetail((await this.#context.any.read(logService.AddParents, request)).error);
+    }
   }
 
   /** Undefined if the event log does not have them any more. */
@@ -114,28 +119,36 @@ export class FlowCalls {
       children.filter((child) => child.state === state && !hasEnded(child)),
     );
     const waitingFor = await Promise.all(
-      open.slice(0, MAX_AWAITED).map((child) => this.#awaited(child, decode)),
+      open
+        .slice(0, MAX_AWAITED)
+        .map((child) => this.#awaited(child, flowTokenOf(job.record.headers)!, decode)),
     );
     return { total: children.length, ended: children.length - open.length, waitingFor };
   }
 
-  async #progress(queue: string, { id, record, attempts }: StoredJob, decode: JsonDecoder) {
+  async #progress(queue: string, id: string, position: JobPosition, attempts: number, decode: JsonDecoder) {
     const { events } = await this.#log.last(queue, id, [EVENT_TYPES.progress], 1);
-    const position = firstPosition(queue, record);
     const latest = events.find((event) => isEventOf(event, position) && event.attempt >= attempts);
     return latest && { progress: decode(latest.value) };
   }
 
-  async #awaited({ queue, id, state, reason }: ChildJob, decode: JsonDecoder): Promise<AwaitedChild> {
+  async #awaited(
+    { queue, id, state, reason }: ChildJob,
+    token: string,
+    decode: JsonDecoder,
+  ): Promise<AwaitedChild> {
     try {
       const job = (await this.#ids.findUnfinished(queue, id)) ?? (await this.#ids.findDead(queue, id));
+      // A later revision has the ID of the child, but not its place in the flow.
+      if (job !== undefined && state === 'dead' && parentLinkOf(job.record.headers)?.token !== token)
+        return { queue, id, state, lastError: reason };
       if (job !== undefined)
         return {
           queue,
           id,
           state: job.state,
           lastError: job.lastError,
-          ...(await this.#progress(queue, job, decode)),
+          ...(await this.#progress(queue, id, firstPosition(queue, job.record), job.attempts, decode)),
         };
       const { events } = await this.#log.last(queue, id, [EVENT_TYPES.completed, EVENT_TYPES.cancelled], 1);
       // A job that is being resent can have been missed.
@@ -145,7 +158,20 @@ export class FlowCalls {
       return { queue, id, state: undefined, lastError: isMissing ? MISSING : undefined };
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
-      return { queue, id, state: state === 'dead' ? state : undefined, lastError: reason };
+      if (state === 'dead') return { queue, id, state, lastError: reason };
+      const progress = isDenied(error) ? await this.#unlistedProgress(queue, id, decode) : undefined;
+      return { queue, id, state: undefined, lastError: reason, ...progress };
+    }
+  }
+
+  /** A user who adds flows may read the events of the children's queue, but may not list its jobs. */
+  async #unlistedProgress(queue: string, id: string, decode: JsonDecoder) {
+    try {
+      const job = await this.#ids.locate(queue, id);
+      return job && (await this.#progress(queue, id, job, 0, decode));
+    } catch (error) {
+      if (!(error instanceof TidemarkError)) throw error;
+      return undefined;
     }
   }
 }

@@ -113,9 +113,9 @@ export class QueueCalls {
     queue: string,
     options: NewQueueOptions,
     sinceMs = this.#startedAtMs,
-  ): Promise<{ readonly optionsError: TidemarkError | undefined }> {
+  ): Promise<{ readonly optionsError: TidemarkError | undefined; readonly topicId?: string }> {
     const { any, wiring } = this.#context;
-    const { error, optionsError } = await any.read(adminService.EnsureQueue, {
+    const { error, optionsError, topicId } = await any.read(adminService.EnsureQueue, {
       queue,
       ...toWireDeclaration(options),
       // Each retry reads it again.
@@ -126,7 +126,10 @@ export class QueueCalls {
     throwFromDetail(error);
     const denied = errorFromDetail(optionsError);
     const text = `the queue ${queue} keeps its stored options, because ${denied?.detail}: allow alter-configs, or let an operator run "tidemark queue alter"`;
-    return { optionsError: denied && new TidemarkError(denied.error, text) };
+    return {
+      optionsError: denied && new TidemarkError(denied.error, text),
+      ...(topicId !== '' && { topicId }),
+    };
   }
 
   /**

@@ -116,8 +116,8 @@ function writesOf(clients: SharedClients, root: Flow, format: FormatOptions<neve
       }
       parents = levels.flat().filter(({ children }) => children.length > 0);
     },
-    addParents: (producer) =>
-      clients.provisioner.admin.queues.flows.addParents(parents.map(toParent), producer),
+    addParents: (producer, sourceQueue) =>
+      clients.provisioner.admin.queues.flows.addParents(parents.map(toParent), producer, sourceQueue),
   };
   const writeOf = queueResolver(clients, format);
   const levels = levelsOf(root, (...job) => ({ ...writeOf(...job), flow: buffered }));
@@ -225,7 +225,7 @@ function toParent({ write, stored, children }: FlowJob): ParentToAdd {
 const takenError = ({ flow, write }: FlowJob): TidemarkError =>
   new TidemarkError(
     'DUPLICATE_RESOURCE',
-    `the flow was not added, because the ID ${JSON.stringify(flow.id)} of a child is taken in ${write.record.topic}; use another ID, or none`,
+    `the flow was not added, because the ID ${JSON.stringify(flow.id)} of a child is taken in ${write.record.topic}; use a higher revision, another ID, or none`,
   );
 
 const invalid = (text: string): TidemarkError => new TidemarkError('INVALID_REQUEST', `addFlow: ${text}`);

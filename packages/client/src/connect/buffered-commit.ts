@@ -7,8 +7,8 @@ import type { Receipt } from '../producer/receipt.ts';
 import type { Bytes } from '../serializers.ts';
 import type { OffsetSource } from '../transaction/group-metadata.ts';
 import type { Transaction } from '../transaction/transaction.ts';
-import { rejectionIn } from './commit-errors.ts';
-import type { BufferedWrite, StoreWrites } from './transaction-buffer.ts';
+import { limitReached } from './commit-errors.ts';
+import type { BufferedFlow, BufferedWrite, StoreWrites } from './transaction-buffer.ts';
 import type { TransactionTimeouts } from './transaction-timeouts.ts';
 
 export interface ConsumedOffsets {
@@ -58,8 +58,6 @@ export const newCommit = (
   hasRequestedCommit: false,
 });
 
-export type StoredChecks = ReadonlyMap<NonNullable<BufferedWrite['onStored']>, Promise<Receipt>>;
-
 export const isJob = (consumed: Commit['consumed']): consumed is ConsumedJob =>
   consumed !== undefined && 'acceptIn' in consumed;
 
@@ -67,6 +65,10 @@ const hasOffsets = (consumed: Commit['consumed']): consumed is ConsumedOffsets =
   consumed !== undefined && 'offsets' in consumed;
 
 export const isInFlow = ({ flow }: BufferedWrite): boolean => flow !== undefined;
+
+const flowsIn = (writes: readonly BufferedWrite[]): BufferedFlow[] => [
+  ...new Set(writes.flatMap(({ flow }) => flow ?? [])),
+];
 
 export const setUpAll = (writes: readonly BufferedWrite[]): Promise<unknown> =>
   Promise.all([...new Set(writes.map(({ setUp }) => setUp))].map((setUp) => setUp()));
@@ -79,21 +81,18 @@ export async function storeAll(
   commit: Commit,
   producer: Producer,
   transaction: Transaction<Bytes, Bytes>,
-): Promise<StoredChecks> {
+): Promise<void> {
   const { writes, consumed, rejections, stop } = commit;
-  const checks = new Map<NonNullable<BufferedWrite['onStored']>, Promise<Receipt>>();
+  commit.receipts.clear();
   const store: StoreWrites = (some, headersOf) => {
     const receipts = some.map((write, at) => {
-      const { record, onStored } = write;
+      const { record } = write;
       const receipt = transaction.send(
         headersOf === undefined ? record : { ...record, headers: [...record.headers, ...headersOf(at)] },
       );
-      if (onStored !== undefined) checks.set(onStored, receipt);
       const kept = receipt.then((stored) => (commit.receipts.set(write, stored), stored));
       return kept.catch((error: unknown) => {
-        // The other records fail with an error that has this one as its cause.
-        const rejection =
-          (error as TidemarkError).error === 'TRANSACTION_ABORTABLE' ? undefined : rejectionIn(error);
+        const rejection = limitReached(error);
         if (rejection !== undefined) rejections.set(record.topic, rejection);
         throw error;
       });
@@ -101,22 +100,42 @@ export async function storeAll(
     void producer.flush();
     return Promise.all(receipts);
   };
-  const flows = [...new Set(writes.flatMap(({ flow }) => flow ?? []))];
+  const flows = flowsIn(writes);
   const plain = flows.length === 0 ? writes : writes.filter((write) => !isInFlow(write));
-  const refused = new Set(rejections.keys());
+  const refusedTopics = new Set(rejections.keys());
+  const wasRefused = ({ record }: BufferedWrite): boolean => refusedTopics.has(record.topic);
+  const refusedFlows = new Set(flowsIn(writes.filter(wasRefused)));
   stop.signal.throwIfAborted();
-  if (refused.size > 0) await store(plain.filter(({ record }) => refused.has(record.topic)));
+  if (refusedTopics.size > 0)
+    await Promise.all([
+      store(plain.filter(wasRefused)),
+      ...[...refusedFlows].map((flow) => flow.storeJobs(store)),
+    ]);
   await Promise.all([
-    store(plain.filter(({ record }) => !refused.has(record.topic))),
-    ...flows.map((flow) => flow.storeJobs(store)),
+    store(plain.filter((write) => !wasRefused(write))),
+    ...flows.filter((flow) => !refusedFlows.has(flow)).map((flow) => flow.storeJobs(store)),
     hasOffsets(consumed) ? transaction.sendOffsets(consumed.consumer, consumed.offsets) : undefined,
   ]);
-  if (flows.length > 0) await Promise.all(flows.map((flow) => producer.writeInTransaction(flow.addParents)));
+  await requireQueues(commit);
+  const sourceQueue = isJob(consumed) ? consumed.queue : undefined;
+  if (flows.length > 0)
+    await Promise.all(
+      flows.map((flow) => producer.writeInTransaction((own) => flow.addParents(own, sourceQueue))),
+    );
   stop.signal.throwIfAborted();
   // Last, so that a transaction that waits for a full queue does not hold its job.
   if (isJob(consumed)) await producer.writeInTransaction((own) => consumed.acceptIn(own));
   stop.signal.throwIfAborted();
   commit.isEnding = true;
   commit.hasRequestedCommit = true;
-  return checks;
+}
+
+/** If a plain topic has replaced a queue, its records would be no jobs. The setup then rejects with the reason. */
+async function requireQueues({ receipts }: Commit): Promise<void> {
+  const checked = new Set<string>();
+  for (const [{ onStored, setUp }, { topicId }] of receipts) {
+    if (onStored === undefined || checked.has(topicId)) continue;
+    checked.add(topicId);
+    await onStored(topicId)?.then(setUp);
+  }
 }

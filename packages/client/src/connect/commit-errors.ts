@@ -47,6 +47,12 @@ export const rejectionIn = (error: unknown): TidemarkError | undefined =>
       each instanceof TidemarkError && each.error === 'THROTTLING_QUOTA_EXCEEDED',
   );
 
+/** Returns the error of a record if its own topic is at a limit. The other records have that error as their cause. */
+export function limitReached(error: unknown): TidemarkError | undefined {
+  if (!(error instanceof TidemarkError) || error.error === 'TRANSACTION_ABORTABLE') return undefined;
+  return error.error === 'POLICY_VIOLATION' ? error : rejectionIn(error);
+}
+
 /** The transactional IDs are random, so only a timeout lets a coordinator abort a transaction. */
 export const hasTimedOut = (error: unknown): boolean =>
   withCause(error).some((each) => each instanceof TidemarkError && isAbortedByCoordinator(each));

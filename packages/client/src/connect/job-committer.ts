@@ -2,13 +2,13 @@
 // makes the commit wait for as long as it takes. Between its attempts, it has no open transaction and no producer.
 //
 // Contract: a commit is repeated even if its outcome is unknown, because the leader completes a job only once.
-import { Backoff, Semaphore, settledWithin, sleep } from '@tidemark/async';
+import { Backoff, Semaphore, sleep } from '@tidemark/async';
 import type { Clock, Timer } from '@tidemark/core';
 import { errorMessageOf } from '../handler-outcome.ts';
 import type { BlockedTopics } from '../producer/blocked-topics.ts';
 import type { JobCompletion } from '../queue/job-completion.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
-import { newCommit, setUpAll, writtenTopics, type Commit, type StoredChecks } from './buffered-commit.ts';
+import { newCommit, setUpAll, writtenTopics, type Commit } from './buffered-commit.ts';
 import { isTemporary } from './commit-errors.ts';
 import { followUpContent } from './follow-up-jobs.ts';
 import { UnrecoverableError } from './retries.ts';
@@ -42,8 +42,6 @@ interface Route {
 const BACKOFF = { firstMs: 20, maxMs: 1_000 };
 /** An attempt is aborted when two successive checks find the same topic blocked. */
 const BLOCKED_CHECK_MS = 250;
-/** A completed job waits this long for the declaration of a queue that was deleted and created again. */
-const STORED_CHECK_MS = 5_000;
 
 export class JobCommitter {
   readonly #clock: Clock;
@@ -70,43 +68,35 @@ export class JobCommitter {
       timeouts,
       job.stop,
     );
-    let checks: StoredChecks;
     try {
       await job.reported;
-      checks = await this.#stalled.during(topics, () =>
-        this.#persist(`${queue} ${topics.join()}`, commit, job),
-      );
+      await this.#stalled.during(topics, () => this.#persist(`${queue} ${topics.join()}`, commit, job));
     } catch (error) {
       if (job.stop.signal.aborted) return false;
       throw new CommitRejected(error);
     }
     for (const [write, receipt] of commit.receipts) write.receipt = receipt;
-    for (const [onStored, receipt] of checks) {
-      const checking = onStored((await receipt).topicId);
-      if (checking !== undefined) await settledWithin(this.#clock, [checking], STORED_CHECK_MS);
-    }
     return true;
   }
 
-  async #persist(routeName: string, commit: Commit, job: JobCompletion): Promise<StoredChecks> {
+  async #persist(routeName: string, commit: Commit, job: JobCompletion): Promise<void> {
     const { signal } = commit.stop;
     const route = this.#routes.get(routeName) ?? this.#createRoute();
     this.#routes.set(routeName, route);
     route.commitCount += 1;
-    const retry = async (): Promise<StoredChecks | undefined> => {
+    const retry = async (): Promise<boolean> => {
       await sleep(this.#clock, route.pauseMs, signal);
-      const checks = await this.#attempt(commit, job);
-      if (checks !== undefined) route.backoff.reset();
-      route.pauseMs = checks === undefined ? route.backoff.next() : 0;
-      return checks;
+      const isCommitted = await this.#attempt(commit, job);
+      if (isCommitted) route.backoff.reset();
+      route.pauseMs = isCommitted ? 0 : route.backoff.next();
+      return isCommitted;
     };
     try {
-      let checks = await route.firstAttempts.run(() => this.#attempt(commit, job), { signal });
-      while (checks === undefined) {
+      let isCommitted = await route.firstAttempts.run(() => this.#attempt(commit, job), { signal });
+      while (!isCommitted) {
         await job.confirmLock();
-        checks = await route.retries.run(retry, { signal });
+        isCommitted = await route.retries.run(retry, { signal });
       }
-      return checks;
     } finally {
       if (--route.commitCount === 0) this.#routes.delete(routeName);
     }
@@ -122,17 +112,18 @@ export class JobCommitter {
     };
   }
 
-  /** Resolves with undefined after a temporary error. */
-  async #attempt(commit: Commit, job: JobCompletion): Promise<StoredChecks | undefined> {
+  /** Resolves with false after a temporary error. */
+  async #attempt(commit: Commit, job: JobCompletion): Promise<boolean> {
     const stopWatching = this.#abortIfBlocked(commit);
     try {
       await setUpAll(commit.writes);
       job.requireQuota();
-      return await this.#producers.attempt(commit);
+      await this.#producers.attempt(commit);
+      return true;
     } catch (error) {
       if (!isTemporary(error)) throw error;
       job.blocked(error);
-      return undefined;
+      return false;
     } finally {
       stopWatching();
     }

@@ -29,13 +29,19 @@ export function deadLetterTopicSpec(name: string): NewTopicSpec {
   return { name, partitions: 1, configs };
 }
 
+interface DeclaredTopic {
+  spec?: NewTopicSpec;
+  /** The topic was deleted and could not be created again, so each use has to ask the broker again. */
+  isLost?: boolean;
+}
+
 export class Provisioner {
   readonly admin: Admin;
   /** A topic whose writes stall may have been deleted, so it is set up again. */
   readonly writes: WriteStallDetector;
   readonly #clock: Clock;
   readonly #closing = new AbortController();
-  readonly #topics = new NamedObjects<{ spec?: NewTopicSpec }>();
+  readonly #topics = new NamedObjects<DeclaredTopic>();
   readonly #queues = new NamedObjects<QueueDeclaration>();
   readonly #restoring = new Map<string, Promise<void>>();
 
@@ -57,7 +63,18 @@ export class Provisioner {
     const topic = this.#topics.use(spec.name, () => ({}));
     // `Queue.bind` can be the first use of the topic.
     if (spec.partitions !== undefined) topic.spec ??= spec;
-    return once(() => this.#createTopic((topic.spec = spec)));
+    const create = once(() => this.#createTopic((topic.spec = spec)));
+    return () => (topic.isLost === true ? this.#renewTopic(topic) : create());
+  }
+
+  async #renewTopic(topic: DeclaredTopic): Promise<void> {
+    try {
+      if (topic.spec !== undefined) await this.#createTopic(topic.spec);
+      topic.isLost = false;
+    } catch (error) {
+      topic.isLost = error instanceof TidemarkError && !error.retriable;
+      throw error;
+    }
   }
 
   /**
@@ -86,11 +103,11 @@ export class Provisioner {
     });
   }
 
-  /** Creates a queue, or a topic of `declareTopic`, again if it was deleted. Never rejects: the calls that need it report their own errors. */
+  /** Creates a queue, or a topic of `declareTopic`, again if it was deleted. Never rejects: its next setup reports a lasting error. */
   restoreTopic(name: string): Promise<void> {
-    const [queue, topic] = [this.#queues.find(name), this.#topics.find(name)?.spec];
+    const [queue, topic] = [this.#queues.find(name), this.#topics.find(name)];
     const restore = async (): Promise<void> =>
-      queue?.isDeclared ? queue.renew() : topic && this.#createTopic(topic);
+      queue?.isDeclared ? queue.renew() : topic && this.#renewTopic(topic);
     const restored =
       this.#restoring.get(name) ??
       restore()

@@ -21,7 +21,7 @@ export class QueueDeclaration {
   #topicId: string | undefined;
   /** The declaration that a new topic has caused, while it runs. */
   #checking: Promise<void> | undefined;
-  /** The topic with the name is no queue any more, so each use has to ask the broker again. */
+  /** The queue was deleted and could not be created again, so each use has to ask the broker again. */
   #isLost = false;
 
   constructor(name: string, queues: Pick<QueueCalls, 'declare'>, clock: Clock) {
@@ -54,20 +54,28 @@ export class QueueDeclaration {
 
   /** Creates the queue again if it was deleted. Changes nothing otherwise. */
   async renew(): Promise<void> {
-    await this.#inTurn(() => this.#queues.declare(this.#name, this.#options));
-    this.#isLost = false;
+    try {
+      await this.#inTurn(() => this.#queues.declare(this.#name, this.#options));
+      this.#isLost = false;
+    } catch (error) {
+      this.#isLost ||= error instanceof TidemarkError && !error.retriable;
+      throw error;
+    }
   }
 
-  /** Another ID means that the queue was deleted. Rejects if the new topic is a plain one. */
+  /**
+   * Returns undefined if the topic is known to be that of the queue. Another ID means that the queue was deleted, and
+   * the first check of that ID rejects if the new topic is a plain one.
+   */
   usesTopic(topicId: string): Promise<void> | undefined {
-    if (topicId === (this.#topicId ??= topicId)) return this.#checking;
+    if (topicId === (this.#topicId ??= topicId))
+      return this.#checking ?? (this.#isLost ? Promise.resolve() : undefined);
     const previous = this.#topicId;
     this.#topicId = topicId;
     this.#checking = this.renew()
       .catch((error: unknown) => {
         // After a retriable error, the next job checks the topic again.
         if (error instanceof TidemarkError && error.retriable) this.#topicId = previous;
-        else this.#isLost = true;
         throw error;
       })
       .finally(() => (this.#checking = undefined));
@@ -82,7 +90,8 @@ export class QueueDeclaration {
     );
     // Both declarations would be dated at the start of the client, and the latency of their requests would decide.
     const sinceMs = contradicts ? this.#declaredAtMs : undefined;
-    const { optionsError } = await this.#queues.declare(this.#name, options, sinceMs);
+    const { optionsError, topicId } = await this.#queues.declare(this.#name, options, sinceMs);
+    this.#topicId ??= topicId;
     this.#options = { ...earlier, ...Object.fromEntries(given) };
     this.#declaredAtMs = this.#clock.monotonicMs();
     return optionsError;

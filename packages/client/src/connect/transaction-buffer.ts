@@ -15,7 +15,8 @@ export type StoreWrites = (
 /** Stores the jobs of a flow in steps, because they depend on the receipts of others. Both functions are called for each attempt. */
 export interface BufferedFlow {
   readonly storeJobs: (store: StoreWrites) => Promise<void>;
-  readonly addParents: (producer: TransactionalProducer) => Promise<void>;
+  /** `sourceQueue` is set if the transaction completes a job of that queue. */
+  readonly addParents: (producer: TransactionalProducer, sourceQueue?: string) => Promise<void>;
 }
 
 /** A serialized record. */
@@ -23,7 +24,7 @@ export interface BufferedWrite {
   record: ProducerRecord<Uint8Array, Uint8Array> & { readonly headers: readonly RecordHeader[] };
   /** Resolves when the topic can be written. */
   readonly setUp: () => Promise<unknown>;
-  /** Called when the record is stored, or once after the commit of a transaction. Must not reject. */
+  /** Called when the record is stored, which precedes the commit of a transaction. Must not reject. */
   readonly onStored?: (topicId: string) => Promise<void> | undefined;
   /** Default: `all`, which transactions always use. */
   readonly acks?: 0 | 1 | 'all';

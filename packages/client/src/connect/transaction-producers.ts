@@ -7,7 +7,7 @@ import { newMemberId } from '../group/member-identity.ts';
 import { Producer } from '../producer/producer.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { ProducerFenced, TransactionOutcomeUnknown } from '../transaction/transaction-errors.ts';
-import { isJob, storeAll, writtenTopics, type Commit, type StoredChecks } from './buffered-commit.ts';
+import { isJob, storeAll, writtenTopics, type Commit } from './buffered-commit.ts';
 import { closedError, hasExpired, hasTimedOut } from './commit-errors.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { MAX_RECORD_BYTES } from './provisioner.ts';
@@ -35,7 +35,7 @@ export class TransactionProducers {
   }
 
   /** Rejects like `Producer.transaction`. The next attempt works after any error. */
-  attempt(commit: Commit): Promise<StoredChecks> {
+  attempt(commit: Commit): Promise<void> {
     return this.#attempts.run(() => this.#attempt(commit));
   }
 
@@ -51,7 +51,7 @@ export class TransactionProducers {
     await Promise.all([...this.#all].map((producer) => producer.close({ timeoutMs })));
   }
 
-  async #attempt(commit: Commit): Promise<StoredChecks> {
+  async #attempt(commit: Commit): Promise<void> {
     const { consumed, stop, timeouts, writes } = commit;
     if (this.#isClosed) stop.abort(closedError());
     stop.signal.throwIfAborted();
@@ -62,7 +62,7 @@ export class TransactionProducers {
     commit.producer = producer;
     let beganMs = Infinity;
     try {
-      return await producer.transaction((transaction) => {
+      await producer.transaction((transaction) => {
         beganMs = this.#clock.monotonicMs();
         return storeAll(commit, producer, transaction);
       });

@@ -35,7 +35,7 @@ export class TransactionTimeouts {
 
   /** The timeout exceeds `transaction.max.timeout.ms` of the brokers. */
   refused(): void {
-    this.#maxMs = this.timeoutMs = Math.max(FIRST_TIMEOUT_MS, Math.floor(this.timeoutMs / GROWTH));
+    this.#maxMs = this.timeoutMs = Math.ceil(this.timeoutMs / GROWTH);
     this.sessionMs = Math.min(this.sessionMs, this.timeoutMs);
   }
 

@@ -16,7 +16,6 @@ import {
   writtenTopics,
   type Commit,
   type ConsumedOffsets,
-  type StoredChecks,
 } from './buffered-commit.ts';
 import { CallLanes } from './call-lanes.ts';
 import {
@@ -40,8 +39,8 @@ interface GroupMember {
   readonly writes: readonly BufferedWrite[];
   readonly bytes: number;
   readonly deadline: SendDeadline;
-  /** Resolves with undefined if the group was certainly not committed. Each member then tries alone. */
-  outcome?: Promise<StoredChecks | undefined>;
+  /** Resolves with false if the group was certainly not committed. Each member then tries alone. */
+  outcome?: Promise<boolean>;
   /** The transaction before it has run out of time. */
   followsTimeout?: boolean;
 }
@@ -100,27 +99,20 @@ export class TransactionWriter {
     const canShare =
       consumed === undefined && !isUnordered && deadline.signal === undefined && !writes.some(isInFlow);
     const member: GroupMember | undefined = canShare ? { writes, bytes, deadline } : undefined;
-    const commitInTurn = async (): Promise<StoredChecks> => {
-      const shared = member && (await (member.outcome ?? this.#startGroup(lane, member)));
-      if (shared !== undefined) return shared;
+    const commitInTurn = async (): Promise<void> => {
+      if (member !== undefined && (await (member.outcome ?? this.#startGroup(lane, member)))) return;
       const isTooLate = member !== undefined && this.#isTooLate(lane, member);
       try {
         if (isTooLate) throw deadline.notSentError(lane);
         await deadline.waitForSetUp(lane, setUpAll(writes));
-        return await this.#commitUntil(deadline, newCommit(writes, consumed, timeouts), canRepeat);
+        await this.#commitUntil(deadline, newCommit(writes, consumed, timeouts), canRepeat);
       } finally {
         const next = this.#lanes.waiting(turns).first;
         if (next !== undefined) next.followsTimeout = isTooLate || deadline.leftMs === 0;
       }
     };
     // A transaction's turn comes by its deadline, because those before it have earlier ones.
-    const checks = await this.#lanes.run(turns, bytes, commitInTurn, member);
-    const ownChecks = new Set(writes.map(({ onStored }) => onStored));
-    for (const [onStored, receipt] of checks) {
-      if (!ownChecks.has(onStored)) continue;
-      const checking = onStored((await receipt).topicId);
-      if (checking !== undefined) await deadline.isMetBy(checking);
-    }
+    await this.#lanes.run(turns, bytes, commitInTurn, member);
   }
 
   async close(timeoutMs: number): Promise<void> {
@@ -138,9 +130,9 @@ export class TransactionWriter {
     return deadline.leftMs < Math.min(TOO_LATE.ms, TOO_LATE.share * newestMs);
   }
 
-  /** Commits `first` together with the transactions behind it. Resolves with undefined if it has to try alone. */
-  async #startGroup(lane: string, first: GroupMember): Promise<StoredChecks | undefined> {
-    if (first.deadline.leftMs === 0 || this.#isTooLate(lane, first)) return undefined;
+  /** Commits `first` together with the transactions behind it. Resolves with false if it has to try alone. */
+  async #startGroup(lane: string, first: GroupMember): Promise<boolean> {
+    if (first.deadline.leftMs === 0 || this.#isTooLate(lane, first)) return false;
     first.followsTimeout = false;
     // The callers of the previous group have just been answered, and may begin their next transactions in this turn.
     await sleep(clockOf(this.#options), 0);
@@ -150,35 +142,28 @@ export class TransactionWriter {
     const joins = ({ writes, bytes, deadline }: GroupMember): boolean =>
       deadline.atMs >= first.deadline.atMs && deadline.atMs <= latestMs && group.add(writes, bytes);
     const others = joins(first) ? this.#lanes.claim(lane, joins) : [];
-    if (others.length === 0) return undefined;
+    if (others.length === 0) return false;
     const outcome = this.#commitGroup(lane, group, first.deadline);
     for (const other of others) other.outcome = outcome;
     return outcome;
   }
 
   /** Makes only one attempt, because a record that is refused must fail or delay no transaction before its own. */
-  async #commitGroup(
-    lane: string,
-    { writes }: CommitGroup,
-    deadline: SendDeadline,
-  ): Promise<StoredChecks | undefined> {
+  async #commitGroup(lane: string, { writes }: CommitGroup, deadline: SendDeadline): Promise<boolean> {
     const commit = newCommit(writes, undefined, new TransactionTimeouts(this.#timeoutMs));
     try {
       await deadline.waitForSetUp(lane, setUpAll(writes));
-      return await this.#commitUntil(deadline, commit, () => false);
+      await this.#commitUntil(deadline, commit, () => false);
+      return true;
     } catch (error) {
       const mayBeCommitted = error instanceof TransactionOutcomeUnknown || error instanceof ProducerFenced;
       if (commit.hasRequestedCommit && (mayBeCommitted || !(hasTimedOut(error) || canRepeat(commit, error))))
         throw error;
-      return undefined;
+      return false;
     }
   }
 
-  async #commitUntil(
-    deadline: SendDeadline,
-    commit: Commit,
-    repeats: typeof canRepeat,
-  ): Promise<StoredChecks> {
+  async #commitUntil(deadline: SendDeadline, commit: Commit, repeats: typeof canRepeat): Promise<void> {
     const { stop } = commit;
     const { random = Math.random } = this.#options;
     const isRetriable = (error: unknown): boolean =>
@@ -191,9 +176,9 @@ export class TransactionWriter {
     const isInTime = await deadline.isMetBy(committed);
     this.#running.delete(stop);
     if (isInTime) {
-      const checks = await committed;
+      await committed;
       for (const [write, receipt] of commit.receipts) write.receipt = receipt;
-      return checks;
+      return;
     }
     const error = timeoutError(commit, deadline);
     stop.abort(error);

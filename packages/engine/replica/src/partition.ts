@@ -49,7 +49,7 @@ export interface LeadershipListener {
   /** Nothing can be appended in this leadership anymore. */
   ended(partition: Partition, leading: LeadingReplica): void;
   /** Called right after `count` scheduled or forwarded records were appended. Not for a repeated batch. The write may still fail. */
-  scheduled?(partition: Partition, range: AppendedRange, count: number): void;
+  scheduled?(partition: Partition, range: AppendedRange, count: number, first: ValidatedBatch): void;
 }
 
 /** Brings the records of a restored partition back from a backup. `@tidemark/backup` implements it. */
@@ -282,7 +282,12 @@ export class Partition implements WatchablePartition {
       this.#waiters.appended(endOffset, bytes.length, appended.written);
       for (const listener of this.appendListeners) listener(bytes, batches, appended);
       if (scheduledCount > 0)
-        this.#leaderships.scheduled?.(this, { baseOffset: appended.baseOffset, endOffset }, scheduledCount);
+        this.#leaderships.scheduled?.(
+          this,
+          { baseOffset: appended.baseOffset, endOffset },
+          scheduledCount,
+          batches[0]!,
+        );
     }
     return appended;
   }

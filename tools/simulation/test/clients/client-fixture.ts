@@ -30,6 +30,8 @@ export interface FixtureOptions {
   readonly hasStore?: boolean;
   /** `remote.backup.secret` */
   readonly backupSecret?: string | undefined;
+  /** Further settings of the brokers, each as `name=value`. */
+  readonly brokerSettings?: readonly string[] | undefined;
   /** A cluster whose run has ended. This one has its bucket and its ID, but empty disks. */
   readonly predecessor?: ClientFixture;
   /** Of topics with records. A batch must fit into it. Default: 1 KiB. */
@@ -58,6 +60,7 @@ export class ClientFixture {
       hasRacks,
       hasDefaultTimeouts: options.hasDefaultTimeouts,
       backupSecret,
+      brokerSettings: options.brokerSettings,
       tiering: options.hasStore === true || predecessor !== undefined ? STORE : undefined,
     });
     this.#world = new SimWorld({

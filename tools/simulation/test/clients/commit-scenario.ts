@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { connect, type QueueJob, type Tidemark } from '@tidemark/client';
 import { encodeUtf8 } from '@tidemark/core';
 import { ResumingWorker } from '../../src/clients/resuming-worker.ts';
-import { ClientFixture } from './client-fixture.ts';
+import { ClientFixture, failureOf } from './client-fixture.ts';
 
 export const LOCK_MS = 2_000;
 
@@ -96,6 +96,14 @@ export class CommitScenario {
     expect(this.runs.filter((id) => ids.includes(id))).to.have.members(ids);
   }
 
+  /** The job is dead within moments, after a single run. */
+  async expectRejected(id: string, reason: string): Promise<void> {
+    expect(await failureOf(this.orders.wait(id, { timeout: 3_000 })), this.errors.join('\n')).to.include(
+      reason,
+    );
+    expect(this.runs.filter((each) => each === id)).to.have.length(1);
+  }
+
   async tookMs(call: () => Promise<unknown>): Promise<number> {
     const startedMs = this.fixture.nowMs;
     await call();
@@ -106,6 +114,7 @@ export class CommitScenario {
 export function commitScenario(
   title: string,
   body: (scenario: CommitScenario, fixture: ClientFixture) => Promise<void>,
+  brokerSettings: readonly string[] = [],
 ): void {
   const run = async (fixture: ClientFixture): Promise<void> => {
     await fixture.admin.queues.create('orders', { attempts: 1 });
@@ -113,6 +122,11 @@ export function commitScenario(
     await body(new CommitScenario(fixture), fixture);
   };
   it(title, () =>
-    ClientFixture.run(run, { segmentBytes: 4_000_000, maxEvents: 500_000, hasDefaultTimeouts: true }),
+    ClientFixture.run(run, {
+      segmentBytes: 4_000_000,
+      maxEvents: 500_000,
+      hasDefaultTimeouts: true,
+      brokerSettings,
+    }),
   );
 }

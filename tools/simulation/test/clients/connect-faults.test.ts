@@ -205,7 +205,7 @@ describe('close() of connect() @extended', () => {
 
 describe('the setup of a queue @extended', () => {
   it(
-    'stops later transactions if another client has replaced the queue with a plain topic',
+    'stops transactions if another client has replaced the queue with a plain topic',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       const add = (): Promise<unknown> =>
@@ -213,8 +213,7 @@ describe('the setup of a queue @extended', () => {
       await add();
       await fixture.admin.queues.delete('jobs');
       await fixture.admin.topics.create({ name: 'jobs' });
-      await add();
-      expect(await failureOf(add())).to.include('--adopt');
+      for (let count = 0; count < 2; count++) expect(await failureOf(add())).to.include('--adopt');
     }),
   );
 

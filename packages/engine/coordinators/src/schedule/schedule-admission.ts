@@ -54,14 +54,22 @@ export class ScheduleAdmission {
   #counting: Promise<void> | undefined;
   /** The producers with requests that wait for `#counting`. All producers without an ID share -1. */
   readonly #delayed = new Set<number>();
+  /** The number of scheduled records in each open transaction, by its first offset. */
+  readonly #inTransactions = new Map<number, number>();
 
   constructor(partition: Partition, options: ScheduleForwarderOptions) {
     this.#partition = partition;
     this.#options = options;
   }
 
-  appended(count: number): void {
+  appended(first: ValidatedBatch, count: number): void {
     this.#appended += count;
+    if (!first.isTransactional) return;
+    this.#inTransactions.set(this.#transactionStart(first), this.#countInTransaction(first) + count);
+    for (const start of this.#inTransactions.keys()) {
+      if (start >= this.#partition.lastStableOffset) break;
+      this.#inTransactions.delete(start);
+    }
   }
 
   /** Called when `__schedules` has all appended records. */
@@ -91,12 +99,22 @@ export class ScheduleAdmission {
   check(first: ValidatedBatch, count: number, owner: string | undefined): Failure | undefined {
     if (this.#fits(first, count, owner)) return undefined;
     const usage = this.#tightestUsage(owner);
-    // After POLICY_VIOLATION, a worker would wait for space that can never be enough.
-    if (first.isTransactional && count > usage.limit) {
-      const message = `the transaction has at least ${count} scheduled records for one partition, and ${describeLimit(usage)}: divide it, or raise the limit`;
+    const ownCount = this.#countInTransaction(first) + count;
+    // After any other error, a worker would wait for space that can never be enough.
+    if (first.isTransactional && ownCount > usage.limit) {
+      const message = `the transaction has at least ${ownCount} scheduled records for one partition, and ${describeLimit(usage)}: divide it, or raise the limit`;
       return failure('INVALID_REQUEST', message);
     }
     return this.#rejection(count, usage);
+  }
+
+  /** Returns -1 if the producer of the batch has no open transaction. */
+  #transactionStart({ producerId }: ValidatedBatch): number {
+    return this.#partition.log.producers.get(producerId)?.currentTxnFirstOffset ?? -1;
+  }
+
+  #countInTransaction(first: ValidatedBatch): number {
+    return this.#inTransactions.get(this.#transactionStart(first)) ?? 0;
   }
 
   #fits(first: ValidatedBatch, count: number, owner: string | undefined): boolean {

@@ -62,9 +62,9 @@ export class ScheduleForwarder implements LeadershipListener, ScheduleLimit, Ret
     return count === 0 ? undefined : this.#open(partition)?.admission.check(first, count, owner);
   }
 
-  scheduled(partition: Partition, range: AppendedRange, count: number): void {
+  scheduled(partition: Partition, range: AppendedRange, count: number, first: ValidatedBatch): void {
     const forwarded = this.#open(partition);
-    forwarded?.admission.appended(count);
+    forwarded?.admission.appended(first, count);
     forwarded?.wake(range, this.#options.clock.monotonicMs());
   }
 

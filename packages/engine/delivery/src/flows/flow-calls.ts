@@ -1,6 +1,16 @@
 // The calls to the leader of the event log that has the parents of a flow.
 
-import { byteString, constant, listOf, optional, struct, text, uuid, type CodecValue } from '@tidemark/codec';
+import {
+  byteString,
+  constant,
+  flag,
+  listOf,
+  optional,
+  struct,
+  text,
+  uuid,
+  type CodecValue,
+} from '@tidemark/codec';
 import { failure, isFailure, isTopicId, type ErrorName, type Failure, type TopicId } from '@tidemark/core';
 import { encodeJobEvent, type JobEvent, type JobTransaction } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
@@ -24,7 +34,12 @@ export interface NewParent {
   readonly event: JobEvent<'parent'>;
 }
 
-const parentsCodec = struct({ logId: uuid<TopicId>(), bytes: byteString, transactionalId: text });
+const parentsCodec = struct({
+  logId: uuid<TopicId>(),
+  bytes: byteString,
+  transactionalId: text,
+  isFromWorker: flag,
+});
 type ParentsMessage = CodecValue<typeof parentsCodec>;
 /** An error of the call is transient, unlike this one. */
 const parentsResponseCodec = struct({ error: optional(struct({ error: text, message: text })) });
@@ -76,6 +91,7 @@ export class FlowCalls {
     logId: TopicId,
     parents: readonly NewParent[],
     transaction: JobTransaction,
+    isFromWorker: boolean,
   ): Promise<Failure | undefined> {
     const events = parents.map(({ id, event }) => ({
       id,
@@ -83,7 +99,7 @@ export class FlowCalls {
       headers: [childrenHeader(event.token)],
     }));
     const bytes = buildEventBatch(events, parents[0]!.event.timeMs, transaction);
-    const message = { logId, bytes, transactionalId: transaction.transactionalId };
+    const message = { logId, bytes, transactionalId: transaction.transactionalId, isFromWorker };
     const response = await this.#parents.callLeader(this.#options.image().topicById(logId), 0, message);
     if (isFailure(response)) return failure('LEADER_NOT_AVAILABLE', response.message);
     return response.error && failure(response.error.error as ErrorName, response.error.message);
@@ -107,11 +123,16 @@ export class FlowCalls {
     return isFailure(blocked) ? failure('OFFSET_NOT_AVAILABLE', blocked.message) : blocked;
   }
 
-  async #receiveParents({ logId, ...batch }: ParentsMessage): Promise<ParentsResponse | Failure> {
+  async #receiveParents({
+    logId,
+    isFromWorker,
+    ...batch
+  }: ParentsMessage): Promise<ParentsResponse | Failure> {
     const { eventLogs, ledLog } = this.#options;
     const log = ledLog(logId);
     if (isFailure(log)) return log;
-    const error = log.parents.checkRoom();
+    // Only the workers of the queue can make room, so they would wait for themselves.
+    const error = isFromWorker ? undefined : log.parents.checkRoom();
     if (error !== undefined) return { error };
     const response = await eventLogs.call(logId, 'append', { batches: [batch] });
     return isFailure(response) ? response : { error: response.results[0]!.error };

@@ -6,6 +6,8 @@ import { failure, invariant, type Failure } from '@tidemark/core';
 /** An entry of a Map, a small object and the header of a string. */
 const JOB_BYTES = 180;
 const USER_FACTOR = 4;
+/** The workers of a queue free its IDs. So that they do not wait for themselves, they can fill three quarters of the limit. */
+const topicFactor = (isFromWorker: boolean): number => (isFromWorker ? 3 : 1);
 
 export const jobIdSizeBytes = (id: string): number => JOB_BYTES + 2 * id.length;
 
@@ -27,16 +29,25 @@ export class JobIdMemory {
   }
 
   /** Returns THROTTLING_QUOTA_EXCEEDED if the topic or the user must not take this much more. */
-  check(topic: string, user: string, addedBytes: number): Failure | undefined {
+  check(topic: string, user: string, addedBytes: number, isFromWorker: boolean): Failure | undefined {
     const freeBytes = this.#maxBytes - this.#sizeBytes - addedBytes;
     const topicBytes = this.#topics.get(topic)?.sizeBytes ?? 0;
     const userBytes = this.#users.get(user)?.sizeBytes ?? 0;
-    if (addedBytes === 0 || (topicBytes <= freeBytes && userBytes <= USER_FACTOR * freeBytes))
-      return undefined;
-    const [name, bytes] = topicBytes > freeBytes ? [`queue ${topic}`, topicBytes] : [user, userBytes];
+    const fitsTopic = topicBytes <= topicFactor(isFromWorker) * freeBytes;
+    if (addedBytes === 0 || (fitsTopic && userBytes <= USER_FACTOR * freeBytes)) return undefined;
+    const [name, bytes] = fitsTopic ? [user, userBytes] : [`queue ${topic}`, topicBytes];
     return failure(
       'THROTTLING_QUOTA_EXCEEDED',
       `the job IDs of ${name} take ${bytes} bytes on this broker, which is their share of job.ids.max.bytes = ${this.#maxBytes}, and the request needs ${addedBytes} more. Try again when jobs have finished and their window has passed, shorten share.deduplication.window.ms, or raise the limit`,
+    );
+  }
+
+  /** Returns INVALID_REQUEST if a transaction that has `heldBytes` in a topic could not grow even without any other IDs. */
+  checkTransaction(heldBytes: number, addedBytes: number, isFromWorker: boolean): Failure | undefined {
+    if (heldBytes <= topicFactor(isFromWorker) * (this.#maxBytes - heldBytes - addedBytes)) return undefined;
+    return failure(
+      'INVALID_REQUEST',
+      `the job IDs of the transaction need at least ${heldBytes + addedBytes} bytes on this broker, above the share of one queue in job.ids.max.bytes = ${this.#maxBytes}: divide it, or raise the limit`,
     );
   }
 

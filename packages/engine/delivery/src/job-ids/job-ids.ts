@@ -249,7 +249,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     request: JobIdClaimRequest,
     startedMs: number,
   ): Promise<JobIdClaim | Failure> {
-    const { clock, memory } = this.#options;
+    const { clock } = this.#options;
     const { ids, replacing, revisions, owner = ANONYMOUS, transaction } = request;
     const revised = new Set([...revisions.keys()].map((at) => ids.get(at)!));
     const version = this.#versionOf(partition);
@@ -286,7 +286,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
           return JOB_ID_CLAIM_LOST;
         addedBytes += jobIdSizeBytes(id);
       }
-      return memory.check(partition.topic, owner, addedBytes);
+      return this.#checkMemory(partition, request, addedBytes);
     };
     const cancelReplaced = async (lastOffset: number): Promise<readonly number[]> => {
       // A writer may cancel only its own jobs.
@@ -302,6 +302,17 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       check,
       cancelReplaced: replaced.length === 0 ? undefined : cancelReplaced,
     };
+  }
+
+  #checkMemory({ topic }: Partition, request: JobIdClaimRequest, addedBytes: number): Failure | undefined {
+    const { memory } = this.#options;
+    const { owner = ANONYMOUS, transaction, isFromWorker } = request;
+    const full = memory.check(topic, owner, addedBytes, isFromWorker);
+    if (full === undefined || transaction === undefined) return full;
+    let heldBytes = 0;
+    for (const [partition, { jobs }] of this.#led)
+      if (partition.topic === topic) heldBytes += jobs?.index.openBytes(transaction.producerId) ?? 0;
+    return memory.checkTransaction(heldBytes, addedBytes, isFromWorker) ?? full;
   }
 
   /** Sends one query to each leader of the topic. */

@@ -48,6 +48,11 @@ export class JobIndex {
     return first;
   }
 
+  /** The memory of the IDs in the open transaction of a producer. */
+  openBytes(producerId: number): number {
+    return (this.#open.get(producerId) ?? []).reduce((sum, id) => sum + jobIdSizeBytes(id), 0);
+  }
+
   /** Does nothing if a later job has the ID. */
   add(
     { id, revision, owner, offset, source, transactionOf, formerOffset }: StoredJob,

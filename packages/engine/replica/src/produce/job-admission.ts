@@ -16,6 +16,8 @@ export interface JobIdClaimRequest {
   readonly revisions: ReadonlyMap<number, JobRevision>;
   readonly owner: string | undefined;
   readonly transaction: JobTransaction | undefined;
+  /** The transaction completes a job of the same queue. */
+  readonly isFromWorker: boolean;
   /** On the monotonic clock. */
   readonly deadlineMs: number;
 }

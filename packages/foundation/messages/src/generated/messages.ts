@@ -93,6 +93,7 @@ export interface AddParentsRequest {
   'topicId'?: (string);
   'parents'?: (NewParent)[];
   'transaction'?: (ShareTransaction | null);
+  'completesOwnJob'?: (boolean);
 }
 
 export interface AddParentsRequestOutput {
@@ -100,6 +101,7 @@ export interface AddParentsRequestOutput {
   'topicId': (string);
   'parents': (NewParentOutput)[];
   'transaction': (ShareTransactionOutput | null);
+  'completesOwnJob': (boolean);
 }
 
 export interface AddParentsResponse {
@@ -2153,12 +2155,14 @@ export interface EnsureQueueResponse {
   'error'?: (ErrorDetail | null);
   'isCreated'?: (boolean);
   'optionsError'?: (ErrorDetail | null);
+  'topicId'?: (string);
 }
 
 export interface EnsureQueueResponseOutput {
   'error': (ErrorDetailOutput | null);
   'isCreated': (boolean);
   'optionsError': (ErrorDetailOutput | null);
+  'topicId': (string);
 }
 
 export interface ErrorDetail {

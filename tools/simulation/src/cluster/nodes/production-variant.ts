@@ -57,6 +57,8 @@ export interface ClusterVariant {
   readonly tiering: TieringLoadOptions | undefined;
   /** `remote.backup.secret` */
   readonly backupSecret?: string | undefined;
+  /** Further settings of the brokers, each as `name=value`. */
+  readonly brokerSettings?: readonly string[] | undefined;
   /** Topic settings by their overrides as JSON. */
   readonly settings: Map<string, TopicSettings>;
   /** The configuration of each node. */

@@ -135,7 +135,15 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
 /** Enforces ACLs. Resources without ACLs are open to everyone. */
 function configOf(
   { self, initialVoters }: NodeEnv,
-  { unreachableMs, configs, later, hasDefaultTimeouts, hasRacks, tiering }: ClusterVariant,
+  {
+    unreachableMs,
+    configs,
+    later,
+    hasDefaultTimeouts,
+    hasRacks,
+    tiering,
+    brokerSettings = [],
+  }: ClusterVariant,
 ): BrokerConfig {
   let config = configs.get(self.nodeId);
   if (config !== undefined) return config;
@@ -158,6 +166,7 @@ function configOf(
     ...(hasRacks ? [`broker.rack=${rackOfNode(self.nodeId)}`] : []),
     ...(tiering === undefined ? [] : ['remote.log.storage.url=s3://simulated']),
     ...(later?.maxWaiting === undefined ? [] : [`schedules.max.records.per.partition=${later.maxWaiting}`]),
+    ...brokerSettings,
   ].join('\n');
   const resolved = resolveConfig(brokerConfigs, { file });
   if (!resolved.ok) throw new RangeError(describeProblems(resolved.problems));

@@ -22,6 +22,7 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { producePermission } from '../log/produce-permission.ts';
 import { checkJobTransaction } from '../share/job-content.ts';
 
 const BARRIER_MS = 5_000;
@@ -84,7 +85,8 @@ async function add(
   if (denied !== undefined) return denied;
   const full = namespaces.limiter.checkStorage(jobEventsTopicName(queue));
   const events = parents.map((parent) => toNewParent(context, request.topicId as TopicId, parent));
-  return full ?? context.jobs.flows.addParents(eventLogs.logOf(queue)!, events, transaction);
+  const isFromWorker = request.completesOwnJob && producePermission(context, call.caller).isWorker(queue);
+  return full ?? context.jobs.flows.addParents(eventLogs.logOf(queue)!, events, transaction, isFromWorker);
 }
 
 function faultOf({ id, token, partition, offset, children }: NewParentOutput): string | undefined {

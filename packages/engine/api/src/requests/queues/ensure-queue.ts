@@ -33,7 +33,8 @@ export const ensureQueue = defineRequest({
     call: ApiCall,
   ): Promise<EnsureQueueResponse> {
     const response = await declare(context, request, call);
-    return isFailure(response) ? { error: failureDetail(response) } : response;
+    if (isFailure(response)) return { error: failureDetail(response) };
+    return { ...response, topicId: context.metadata.image.topicByName(request.queue)?.id ?? '' };
   },
 });
 

@@ -102,6 +102,7 @@ function beginClaim(
     revisions,
     owner,
     transaction,
+    isFromWorker: request.sourceQueue === partition.topic,
     deadlineMs: jobs.deadlineMs,
   });
   if (isFailure(claimant)) return claimant;
