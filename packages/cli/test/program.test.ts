@@ -101,7 +101,7 @@ describe('command line', () => {
       [['consume', 'x', '--from', 'middle'], '"middle" is not a position'],
       [['produce', 'x', '-f', '%k %v', '-k', 'k'], '--key and %k'],
       [['restore', '--as', 'x'], 'need exactly one topic'],
-      [['restore', 'x', '--backup', '1'], '--backup restores the whole cluster'],
+      [['restore', 'x', '--backup', '1', '--generation', '2'], 'use only one of them'],
       [['namespace', 'alter', 'x'], 'there is nothing to change'],
       [['topic', 'alter', 'x'], 'there is nothing to change'],
       [['topic', 'alter', 'x', '--set', 'a=1', '--unset', 'a'], 'both set and unset'],

@@ -129,9 +129,11 @@ describe('tidemark restore', () => {
     expect(await run(target, 'consume later --from start -e -f %v')).to.equal('c');
     expect(await run(target, 'restore')).to.include('already restored from backup');
     const takeOver = /tidemark (.* --take-over)/.exec(report)![1]!;
-    expect(await run(target, `${takeOver} --yes`))
-      .to.include('were taken over: 5.')
-      .and.include('Deleted the earlier backups');
+    const takenOver = await run(target, `${takeOver} --yes`);
+    expect(takenOver).to.include('were taken over: 5.');
+    // Only the backup says that the objects of `gone` belong to a deleted topic.
+    const consent = /--accept-loss=\S+/.exec(takenOver)![0];
+    expect(await run(target, `${takeOver} ${consent} --yes`)).to.include('Deleted the earlier backups');
     expect(await run(target, 'backup prune --yes')).to.include('no earlier backups');
   });
 

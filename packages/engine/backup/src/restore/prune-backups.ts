@@ -107,7 +107,7 @@ async function findLoss(
   const found = Object.entries({
     'expired, deleted or excluded records of': partitions,
     'the passwords of': usersWithPasswords(restored).filter((user) => !keptUsers.has(user)),
-    'the note that keeps a repeated restore from bringing back the deleted': await deletedTopics(
+    'the note that keeps a repeated restore from bringing back the deleted topics': await deletedTopics(
       context,
       request,
       source,
