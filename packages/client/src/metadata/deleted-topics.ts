@@ -19,8 +19,13 @@ export class DeletedTopics {
 
   /** Whether the deletion is confirmed. If the metadata only suggests it, asks a broker, so that a later call knows. */
   has({ topic, topicId }: { readonly topic: string; readonly topicId: string }): boolean {
+    if (this.#wiring.metadata.topic(topic)?.id === topicId) {
+      // A restore or a start from older volumes brings a topic back with its ID.
+      this.#deleted.delete(topicId);
+      return false;
+    }
     if (this.#deleted.has(topicId)) return true;
-    if (this.#wiring.metadata.topic(topic)?.id !== topicId && !this.#checking.has(topicId)) {
+    if (!this.#checking.has(topicId)) {
       this.#checking.add(topicId);
       void this.#check(topic, topicId).finally(() => this.#checking.delete(topicId));
     }

@@ -1,4 +1,4 @@
-// The backups that earlier clusters have left in the bucket.
+// The backups and the clients that earlier clusters have left behind.
 import { expect } from 'chai';
 import { failureOf } from './client-fixture.ts';
 import { BackedUpCluster, TIERED } from './lost-cluster.ts';
@@ -111,5 +111,27 @@ describe('the backups of earlier clusters @extended', () => {
       expect(parts.filter(({ state }) => state !== 'current').map(({ name }) => name)).to.deep.equal([
         'logs',
       ]);
+    }, LONG));
+});
+
+describe('a worker that has seen the empty cluster before a restore @extended', () => {
+  it('completes its jobs afterwards', () =>
+    BackedUpCluster.run(async (cluster) => {
+      const { admin, fixture, tidemark } = cluster;
+      const mails = tidemark.queue<string>('mails');
+      let finish: (() => void) | undefined;
+      await revert(cluster, async () => {
+        mails.process(({ data }) =>
+          data === 'lost' ? new Promise<void>((resolve) => (finish = resolve)) : data,
+        );
+        await mails.request('kept');
+        await admin.backups.create();
+        await mails.add('lost');
+        await fixture.until(() => finish);
+      });
+      finish!();
+      await fixture.pause(5_000);
+      await cluster.restore();
+      expect(await mails.request('new')).to.equal('new');
     }, LONG));
 });
