@@ -151,8 +151,8 @@ const objects: readonly Mutant[] = [
   {
     name: 'backups: a verification does not read the copies',
     file: 'backup/dist/check/verify-backup.js',
-    find: 'inspectCopy(this.#store, copy, { readsRecords: true })',
-    replace: 'inspectCopy(this.#store, copy, { readsRecords: false })',
+    find: 'copy, { readsRecords: true })',
+    replace: 'copy, { readsRecords: false })',
     expected: ['verification-wrong'],
   },
 ];
