@@ -79,6 +79,11 @@ export interface LogContext {
   /** The first offset that was never cleaned; undefined if the log was never cleaned. */
   firstDirtyOffset(name: string): number | undefined;
   saveFirstDirtyOffset(name: string, offset: number): Promise<void>;
+  /** See `LogThinning.offloadedEnd`. */
+  offloadedEnd(name: string): number;
+  raiseOffloadedEnd(name: string, offset: number): Promise<void>;
+  /** Persisted with the next checkpoint. */
+  clearOffloadedEnd(name: string): void;
   /** Durably saves the partition's log start offset. Rejects if the disk is full; the next successful checkpoint then includes it. */
   saveLogStart(name: string, offset: number): Promise<void>;
   /** Persisted with the next checkpoint. */

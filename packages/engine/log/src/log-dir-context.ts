@@ -214,6 +214,19 @@ export class LogDirContext implements LogContext {
     await this.#save(this.checkpoints.firstDirty);
   }
 
+  offloadedEnd(name: string): number {
+    return this.checkpoints.offloadedEnds.get(name) ?? 0;
+  }
+
+  async raiseOffloadedEnd(name: string, offset: number): Promise<void> {
+    this.checkpoints.offloadedEnds.set(name, Math.max(offset, this.offloadedEnd(name)));
+    await this.#save(this.checkpoints.offloadedEnds);
+  }
+
+  clearOffloadedEnd(name: string): void {
+    this.checkpoints.offloadedEnds.delete(name);
+  }
+
   async saveLogStart(name: string, offset: number): Promise<void> {
     this.setLogStart(name, offset);
     await this.#save(this.checkpoints.logStarts);

@@ -124,13 +124,14 @@ export class Partition implements WatchablePartition {
     this.#image = image;
     this.localLog = log;
     this.log = new UnifiedLog(log, {
+      settings: () => this.#settings,
       tier: context.remoteTier,
       codecs: options.codecs,
       restored: context.image().restoredPartition(topic.id, image.partition),
       isLeader: () => this.isToLead,
     });
-    this.#readRemoteLog();
     this.#settings = settings;
+    this.#readRemoteLog();
     this.#keptHighWatermark = savedHighWatermark ?? log.logStartOffset;
     this.repair = new ReplicaRepair({
       context,
@@ -329,6 +330,8 @@ export class Partition implements WatchablePartition {
     const before = this.#image;
     if (settings !== this.#settings) {
       const hasNewAccessMode = settings.accessMode !== this.#settings.accessMode;
+      if (settings.isRemoteDeleted === true || this.#settings.isRemoteDeleted === true)
+        this.localLog.thinning.clearOffloadedEnd();
       this.#settings = settings;
       this.localLog.updateConfig(settings.log);
       this.log.mayLackUploads &&= isUploading(settings);

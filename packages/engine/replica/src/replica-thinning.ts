@@ -2,8 +2,8 @@
 // ones.
 //
 // Contract: the leader keeps what the holders need. A follower removes only what its leader has already
-// removed, because a resend can make the leader need any record that it still has. Nothing is stored: a new
-// leader thins its log again, and so finds out what it lacks.
+// removed, because a resend can make the leader need any record that it still has. The gaps are not stored:
+// a new leader thins its log again, and so finds out what it lacks.
 
 import { integer, listOf, struct } from '@tidemark/codec';
 import {
@@ -58,7 +58,7 @@ const gapsCodec = listOf(struct<Gap>({ from: whole, length: whole }));
 function thinnableEnd({ settings: { tiering }, log }: Partition): number {
   const isOnlyLocal =
     tiering === undefined || (tiering.isCopyDisabled && !log.hasRemoteRecords && log.proposed === undefined);
-  return isOnlyLocal ? Infinity : log.localCompleteFrom;
+  return isOnlyLocal ? Infinity : (log.remote?.state.localGapsEnd ?? 0);
 }
 
 export class ReplicaThinning {
@@ -152,8 +152,9 @@ export class ReplicaThinning {
       ? floors.needed(partition, 'retention')
       : await this.#askLeader(partition);
     const sets = { needed: needed.withAllFrom(thinnableEnd(partition)), present: this.#present(partition) };
+    const offloadedEnd = partition.log.remote?.state.localGapsEnd ?? 0;
     const endOffset = await localLog.thinning.run(
-      { ...sets, nowMs: clock.wallMs(), highWatermark: partition.highWatermark },
+      { ...sets, offloadedEnd, nowMs: clock.wallMs(), highWatermark: partition.highWatermark },
       () => partition.leaderEpoch === leaderEpoch && partition.settings === settings,
     );
     if (endOffset === 0) return;

@@ -34,6 +34,8 @@ export interface TopicSettings {
   readonly log: LogConfig;
   /** Undefined unless `remote.storage.enable` is true. */
   readonly tiering?: TieringSettings;
+  /** Tiering is off with `remote.log.delete.on.disable`, so records that only the store had count as deleted. */
+  readonly isRemoteDeleted?: boolean;
   readonly accessMode: AccessMode;
   /** What happens to records that no binding matches. */
   readonly unroutable: 'forward' | 'keep' | 'reject';
@@ -123,6 +125,7 @@ function untieredSettings(
       messageTimestampType: config.get('message.timestamp.type'),
       searchIndex: config.get('search.index.enable'),
     },
+    isRemoteDeleted: !config.get('remote.storage.enable') && config.get('remote.log.delete.on.disable'),
     accessMode: config.get('access.mode'),
     unroutable: config.get('unroutable.topic.name') === '' ? config.get('unroutable.policy') : 'forward',
     requiresKeys: cleanupPolicy !== 'delete',

@@ -17,6 +17,7 @@ import type { Codecs } from '@tidemark/record';
 import type { DeferredResult, RemoteTier, UnifiedReadOptions } from './remote-tier.ts';
 import { withoutRolledBack } from './restored-tail.ts';
 import { beforeNeededGap } from './thinned-read.ts';
+import type { TopicSettings } from './topic-settings.ts';
 
 export interface UnifiedLogHost {
   readonly tier: () => RemoteTier;
@@ -25,6 +26,7 @@ export interface UnifiedLogHost {
   readonly restored: RestoredPartition | undefined;
   /** A leader knows all commits to the remote log. The metadata of a follower can be behind. */
   readonly isLeader: () => boolean;
+  readonly settings: () => Pick<TopicSettings, 'isRemoteDeleted' | 'tiering'>;
 }
 
 type Reading<R> = R | DeferredResult | Promise<R | DeferredResult>;
@@ -119,6 +121,11 @@ export class UnifiedLog {
     return Math.max(expiringEnd, proposed?.startOffset ?? 0, thins ? proposed.localGapsEnd : 0);
   }
 
+  /** Whether records have left the disk that the metadata does not know as uploaded. */
+  get lacksUploads(): boolean {
+    return this.remoteEndOffset < this.localCompleteFrom;
+  }
+
   get hasRemoteRecords(): boolean {
     return this.remoteEndOffset > this.logStartOffset;
   }
@@ -177,8 +184,7 @@ export class UnifiedLog {
     const remote =
       this.remote &&
       (await this.#host.tier().offsetForTimestamp(this.remote, timestampMs, this.#remoteOnlyEnd(upTo)));
-    if (remote === undefined && this.remoteEndOffset < this.#local.logStartOffset)
-      throw TidemarkError.from(this.#gapFailure());
+    if (remote === undefined && this.lacksUploads) throw TidemarkError.from(this.#gapFailure());
     return remote ?? local;
   }
 
@@ -248,6 +254,10 @@ export class UnifiedLog {
           : read,
       );
     }
+    return this.#readOffloaded(offset, options);
+  }
+
+  #readOffloaded(offset: Offset, options: UnifiedReadOptions): Reading<never> {
     if (offset < this.remoteEndOffset) return this.#readRemote(offset, options);
     if (this.#host.isLeader())
       return this.#host.tier().failRead(this.name, offset, this.#gapFailure(), options.mayDefer === true);
@@ -263,17 +273,19 @@ export class UnifiedLog {
     readLocal: LocalRead<R>,
   ): Promise<R | DeferredResult> {
     const { nextNeeded } = options;
-    if (nextNeeded === undefined) return this.#readRemote(offset, options);
+    if (nextNeeded === undefined) return this.#readOffloaded(offset, options);
     const read = await readLocal(this.#local, offset, options);
     if (!this.#mayBeThinned(offset)) return this.#read(offset, options, readLocal);
     const isNeeded = (from: number, to: number): boolean =>
       nextNeeded(from) < Math.min(to, this.#localGapsEnd);
     const usable = read.ok ? beforeNeededGap(read, offset, isNeeded, this.#host.codecs) : undefined;
-    return (usable as R | undefined) ?? this.#readRemote(offset, options);
+    return (usable as R | undefined) ?? this.#readOffloaded(offset, options);
   }
 
   get #localGapsEnd(): number {
-    return this.remote?.state.localGapsEnd ?? 0;
+    const { thinning, nextOffset } = this.#local;
+    if (this.#host.settings().isRemoteDeleted === true) return 0;
+    return Math.max(this.remote?.state.localGapsEnd ?? 0, Math.min(thinning.offloadedEnd, nextOffset));
   }
 
   #mayBeThinned(offset: Offset): boolean {
@@ -290,9 +302,13 @@ export class UnifiedLog {
   }
 
   #gapFailure(): Failure {
+    const remedy =
+      this.#host.settings().tiering === undefined
+        ? 'save them with `tidemark restore TOPIC --as NAME`, and set remote.log.delete.on.disable=true to continue without them'
+        : '`tidemark cluster health` has the details';
     return failure(
       'KAFKA_STORAGE_ERROR',
-      `offsets ${this.remoteEndOffset} to ${this.#local.logStartOffset - 1} of ${this.name} have left the disk, but the metadata knows of no upload: \`tidemark cluster health\` has the details`,
+      `offsets ${this.remoteEndOffset} to ${this.localCompleteFrom - 1} of ${this.name} have left the disk, but the metadata knows of no upload: ${remedy}`,
     );
   }
 

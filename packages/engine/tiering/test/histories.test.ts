@@ -177,14 +177,6 @@ describe('a leader whose metadata lacks uploads', () => {
     return cluster;
   }
 
-  async function detach({ clock, controller, partition: { topicId } }: TieredCluster): Promise<void> {
-    const { prefix } = controller.image.remoteTopic(topicId)!;
-    await clock.settle(
-      controller.submit({ type: 'detachRemoteTopic', topicId, prefix, fingerprint: 0 }, 1_000),
-    );
-    await clock.advance(2_000);
-  }
-
   for (const offset of [0, 10]) {
     it(`fails reads and lookups at offset ${offset}, where the known uploads end`, async () => {
       const cluster = await withGap(offset);
@@ -204,7 +196,7 @@ describe('a leader whose metadata lacks uploads', () => {
 
     it(`gets the uploads from offset ${offset} on back when it is detached`, async () => {
       const cluster = await withGap(offset);
-      await detach(cluster);
+      await cluster.detach();
       await cluster.upload(40, 50);
       expect(cluster.partition.log.localLogStartOffset).to.equal(50);
       expect(await cluster.consume()).to.deep.equal(range(0, 50));
@@ -217,7 +209,7 @@ describe('a leader whose metadata lacks uploads', () => {
     const key = cluster.keys('/manifests/').at(-1)!;
     const manifest = decodeObject(manifestCodec, cluster.store.bucket.get(key)!);
     cluster.store.bucket.put(`${key}z`, encodeObject(manifestCodec, { ...manifest, endOffset: 60 }));
-    await detach(cluster);
+    await cluster.detach();
     expect(cluster.problems('upload')).to.include('Offsets 10 to 29 of t-0 are only in');
     expect(await cluster.listOffset({ kind: 'start' })).to.equal(0);
     await cluster.deleteRecords(30);

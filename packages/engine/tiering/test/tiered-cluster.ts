@@ -263,6 +263,16 @@ export class TieredCluster {
     return response.resources[0]!.ok ? undefined : response.resources[0];
   }
 
+  async detach(): Promise<void> {
+    const { clock, controller } = this;
+    const { topicId } = this.partition;
+    const { prefix } = controller.image.remoteTopic(topicId)!;
+    await clock.settle(
+      controller.submit({ type: 'detachRemoteTopic', topicId, prefix, fingerprint: 0 }, 1_000),
+    );
+    await clock.advance(2_000);
+  }
+
   async deleteTopic(name = 't'): Promise<void> {
     await this.#succeed(this.controller.submit({ type: 'deleteTopics', topics: [{ name }] }, TIMEOUT_MS));
   }
@@ -290,7 +300,7 @@ export class TieredCluster {
         partitions,
         transactionalId: build?.isTransactional === true ? transactionalId : undefined,
       });
-      expect((await this.clock.settle(outcomes))[0]!.failure).to.equal(undefined);
+      expect((await this.clock.settle(outcomes))[0]!.failure?.message).to.equal(undefined);
     }
   }
 

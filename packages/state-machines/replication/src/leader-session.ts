@@ -81,6 +81,8 @@ interface Slot<P> {
   nextOffset: Offset;
   /** Where the latest read ends. `nextOffset` follows when all of it is in the outbox. */
   readEndOffset: Offset;
+  /** See `SlotBatches`. It is from the end of the latest read. */
+  offloadedEnd: number;
   offsets: ReplicaOffsets;
   /** The offsets last sent to the follower. */
   reportedHighWatermark: number;
@@ -180,6 +182,7 @@ export class LeaderSession<P> {
       hasConsumers: hasConsumers === true,
       nextOffset: fetchOffset,
       readEndOffset: fetchOffset,
+      offloadedEnd: 0,
       offsets,
       ...reported,
       state: 'resting',
@@ -261,7 +264,12 @@ export class LeaderSession<P> {
    * Completes a read with complete batches from the order's offset up to `endOffset`. Without batches, the read is repeated when the
    * partition has more data.
    */
-  readDone(order: LogReadRequest<P>, parts: readonly Uint8Array[], endOffset: Offset): void {
+  readDone(
+    order: LogReadRequest<P>,
+    parts: readonly Uint8Array[],
+    endOffset: Offset,
+    offloadedEnd = 0,
+  ): void {
     const found = this.#finish(order);
     if (found === undefined) return;
     const { session, slot } = found;
@@ -273,6 +281,7 @@ export class LeaderSession<P> {
     });
     slot.state = 'sending';
     slot.readEndOffset = endOffset;
+    slot.offloadedEnd = offloadedEnd;
     if (this.#options.isCatchingUp(slot.partition)) session.catchUp.add(slot, parts);
     else this.#send(session, { key: slot, parts, isLast: true });
   }
@@ -391,10 +400,11 @@ export class LeaderSession<P> {
       return;
     }
     const { highWatermark, logStartOffset } = slot.offsets;
-    const baseOffset = slot.nextOffset;
+    const { nextOffset: baseOffset, offloadedEnd } = slot;
+    const batches = { type: 'batches', baseOffset, highWatermark, logStartOffset, parts, sizeBytes } as const;
     session.outbox.push({
       slot: slot.number,
-      response: { type: 'batches', baseOffset, highWatermark, logStartOffset, parts, sizeBytes },
+      response: baseOffset < offloadedEnd ? { ...batches, offloadedEnd } : batches,
     });
     slot.nextOffset = slot.readEndOffset;
     slot.state = 'resting';

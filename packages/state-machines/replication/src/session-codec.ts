@@ -83,7 +83,8 @@ const response: FieldCodec<LeaderEntry['response']> = {
   write: (writer, value) => {
     switch (value.type) {
       case 'batches':
-        writer.byte(1);
+        writer.byte(value.offloadedEnd === undefined ? 1 : 9);
+        if (value.offloadedEnd !== undefined) writer.unsigned(value.offloadedEnd);
         writer.unsigned(value.baseOffset);
         writeProgress(writer, value);
         // `writeLeader` adds the batches.
@@ -121,6 +122,8 @@ const response: FieldCodec<LeaderEntry['response']> = {
     switch (reader.byte()) {
       case 1:
         return readBatches(reader);
+      case 9:
+        return { offloadedEnd: readOffset(reader), ...readBatches(reader) };
       case 2:
         return readProgress(reader);
       case 3:

@@ -65,6 +65,8 @@ export interface SlotBatches {
   readonly baseOffset: Offset;
   readonly highWatermark: Offset;
   readonly logStartOffset: Offset;
+  /** Set if gaps in these batches, and in later ones below this offset, can stand for uploaded records. */
+  readonly offloadedEnd?: number;
   /** Complete batches, together with the preceding pieces. A decoded message has one part. */
   readonly parts: readonly Uint8Array[];
   readonly sizeBytes: number;

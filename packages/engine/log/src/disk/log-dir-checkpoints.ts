@@ -128,6 +128,7 @@ const RECOVERY_POINT_FILE = 'recovery-point-offset-checkpoint';
 const FLUSHED_FILE = 'flushed-offset-checkpoint';
 const LOG_START_FILE = 'log-start-offset-checkpoint';
 const HIGH_WATERMARK_FILE = 'replication-offset-checkpoint';
+const OFFLOADED_FILE = 'offloaded-offset-checkpoint';
 const CLEANER_FILE = 'cleaner-offset-checkpoint';
 
 /**
@@ -144,13 +145,21 @@ export class LogDirCheckpoints {
   readonly highWatermarks: OffsetCheckpoint;
   /** The first offset that was never cleaned. */
   readonly firstDirty: OffsetCheckpoint;
+  /** See `LogThinning.offloadedEnd`. Kafka has no such file. */
+  readonly offloadedEnds: OffsetCheckpoint;
   /** The partition directories that this folder has created. Kafka has no such file. */
   readonly topicIds: Checkpoint<TopicId>;
 
   private constructor(
     files: Pick<
       LogDirCheckpoints,
-      'recoveryPoints' | 'flushedOffsets' | 'logStarts' | 'highWatermarks' | 'firstDirty' | 'topicIds'
+      | 'recoveryPoints'
+      | 'flushedOffsets'
+      | 'logStarts'
+      | 'highWatermarks'
+      | 'firstDirty'
+      | 'offloadedEnds'
+      | 'topicIds'
     >,
   ) {
     this.recoveryPoints = files.recoveryPoints;
@@ -158,6 +167,7 @@ export class LogDirCheckpoints {
     this.logStarts = files.logStarts;
     this.highWatermarks = files.highWatermarks;
     this.firstDirty = files.firstDirty;
+    this.offloadedEnds = files.offloadedEnds;
     this.topicIds = files.topicIds;
   }
 
@@ -184,6 +194,7 @@ export class LogDirCheckpoints {
       logStarts: await load(LOG_START_FILE, readNumber),
       highWatermarks: await load(HIGH_WATERMARK_FILE, readNumber),
       firstDirty: await load(CLEANER_FILE, readNumber),
+      offloadedEnds: await load(OFFLOADED_FILE, readNumber),
       topicIds: await load(TOPIC_ID_FILE, readTopicId, decodeAppendedCheckpoint),
     });
   }
@@ -237,6 +248,7 @@ export class LogDirCheckpoints {
   get #all(): readonly (OffsetCheckpoint | Checkpoint<TopicId>)[] {
     return [
       this.firstDirty,
+      this.offloadedEnds,
       this.flushedOffsets,
       this.recoveryPoints,
       this.logStarts,

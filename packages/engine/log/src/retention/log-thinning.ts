@@ -21,6 +21,8 @@ export interface ThinningRequest extends ThinningSets {
   /** The wall clock. */
   readonly nowMs: number;
   readonly highWatermark: Offset;
+  /** The records below this offset are not deleted, because they stay in the object store. Default: 0. */
+  readonly offloadedEnd?: number;
 }
 
 interface LogParts {
@@ -39,11 +41,36 @@ export class LogThinning {
   #current: ThinningRequest | undefined;
   #pass: Promise<unknown> | undefined;
   #passes = { count: 0, endOffset: 0 };
+  #offloadedEnd: number;
 
   constructor(context: LogContext, state: LogState, parts: LogParts) {
     this.#context = context;
     this.#state = state;
     this.#parts = parts;
+    this.#offloadedEnd = context.offloadedEnd(state.name);
+  }
+
+  /**
+   * Below this offset, a gap can stand for records that are only in the object store. It is durable before
+   * the log gets such a gap, because the metadata of a broker can be older than its disk.
+   */
+  get offloadedEnd(): number {
+    return this.#offloadedEnd;
+  }
+
+  /** Rejects if the disk is full or fails. */
+  async raiseOffloadedEnd(offset: number): Promise<void> {
+    const { name, isReleased } = this.#state;
+    if (offset <= this.#offloadedEnd || isReleased) return;
+    await this.#context.raiseOffloadedEnd(name, offset);
+    // The offset may have been cleared during the write.
+    this.#offloadedEnd = Math.max(this.#offloadedEnd, Math.min(offset, this.#context.offloadedEnd(name)));
+  }
+
+  /** Call this when the records in the object store were deleted on purpose. */
+  clearOffloadedEnd(): void {
+    this.#context.clearOffloadedEnd(this.#state.name);
+    this.#offloadedEnd = 0;
   }
 
   /** The passes since the log was opened, for callers that cache what they have read below `endOffset`. */
@@ -86,7 +113,10 @@ export class LogThinning {
     if (part === undefined || !isAllowed() || this.#state.truncations !== truncations) return 0;
     const pass = this.#parts.compaction.runPass(
       part,
-      (host) => new ThinningPass(host, request.needed).run(part),
+      async (host) => {
+        await this.raiseOffloadedEnd(Math.min(part.endOffset, request.offloadedEnd ?? 0));
+        return new ThinningPass(host, request.needed).run(part);
+      },
       isAllowed,
     );
     this.#pass = Promise.allSettled([pass]);

@@ -178,6 +178,12 @@ export class FollowingReplica {
       return;
     }
     const { log, context } = this.#options;
+    const { offloadedEnd = 0 } = response;
+    if (offloadedEnd > log.thinning.offloadedEnd) {
+      done();
+      this.#prepareForGaps(offloadedEnd);
+      return;
+    }
     const bytes = joinBytes(response.parts, response.sizeBytes);
     const checked = this.#check(bytes);
     const last = checked.ok ? checked.batches.at(-1)! : undefined;
@@ -211,6 +217,16 @@ export class FollowingReplica {
     this.#learned();
     if (this.#hasConsumers) this.#expireConsumers();
     this.#throttle(bytes.length);
+  }
+
+  /** Saves that the leader's batches can lack uploaded records, and requests them again after the backoff. */
+  #prepareForGaps(offloadedEnd: number): void {
+    const { log, context } = this.#options;
+    log.thinning.raiseOffloadedEnd(offloadedEnd).catch((cause: unknown) => {
+      if (isCausedByFullDisk(cause)) this.#error = errorOf(cause);
+      else this.#failed(cause, 'saving the offloaded offset');
+    });
+    this.#do(this.#machine.appendFailed(context.clock.monotonicMs()));
   }
 
   /** Pauses replication when the quota is exceeded, then continues at the same position. */

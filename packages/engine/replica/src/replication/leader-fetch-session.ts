@@ -35,6 +35,8 @@ import type { ReplicationSettings } from './replication-settings.ts';
 /** A led partition, as a session serves it to a follower. */
 export interface SessionLeaderReplica {
   readonly offsets: ReplicaOffsets;
+  /** See `LogThinning.offloadedEnd`. */
+  readonly offloadedEnd?: number;
   readonly logStartOffset: Offset;
   readonly logEndOffset: Offset;
   /** Handles a follower's fetch request. If the position is accepted, the session starts to serve it. */
@@ -302,7 +304,7 @@ export class LeaderFetchSession {
       const { quota, peer } = this.#options;
       if (quota.isLimited && order.partition.isThrottledFor(peer)) quota.charge(result.sizeBytes, this.#now);
       for (const part of result.parts) this.#unsent.retain(part);
-      this.#session.readDone(order, result.parts, result.nextOffset);
+      this.#session.readDone(order, result.parts, result.nextOffset, order.partition.offloadedEnd);
       return;
     }
     if (result.error === 'OFFSET_OUT_OF_RANGE') {

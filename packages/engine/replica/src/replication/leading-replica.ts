@@ -281,6 +281,10 @@ export class LeadingReplica implements IsrProposer, Tickable {
     );
   }
 
+  get offloadedEnd(): number {
+    return this.#log.thinning.offloadedEnd;
+  }
+
   get hasFollowerCatchingUp(): boolean {
     return this.#machine.hasFollowerCatchingUp;
   }

@@ -14,7 +14,7 @@ export interface MissingObject extends OffsetRange {
 
 /** The next step for an object that ends at `endOffset`. The advice spares the records that are still on the disk. */
 export function lossRemedy({ log, topic, index }: Partition, endOffset: number): string {
-  const before = Math.min(endOffset, log.localLogStartOffset);
+  const before = Math.min(endOffset, log.localCompleteFrom);
   const check = 'Check that all brokers use the same store.';
   if (before <= log.logStartOffset)
     return `${check} The records are still on the disks, and stay there until they are uploaded again.`;
@@ -57,9 +57,7 @@ export class MissingObjects {
   isOnDisk({ baseOffset }: MissingObject): boolean {
     const { partition, state, tiering } = this.#leadership;
     return (
-      !tiering.isCopyDisabled &&
-      Math.max(partition.localLog.logStartOffset, state.localGapsEnd) <=
-        Math.max(baseOffset, state.startOffset)
+      !tiering.isCopyDisabled && partition.log.localCompleteFrom <= Math.max(baseOffset, state.startOffset)
     );
   }
 

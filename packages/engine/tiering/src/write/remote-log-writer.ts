@@ -176,6 +176,9 @@ export class RemoteLogWriter {
     const recovered = await findLostUploads(this.#leadership);
     if (recovered === undefined) await this.#commitLocalStart();
     const state = this.#state;
+    // The bucket has no uploads either. So tiering was switched off and on while this replica was away.
+    if (state.manifest === undefined && this.#borrowedPrefixes.length === 0)
+      this.#partition.localLog.thinning.clearOffloadedEnd();
     return { change: this.#change({ ...(recovered ?? state), version: state.version + 1 }), droppedKeys: [] };
   }
 
@@ -206,6 +209,8 @@ export class RemoteLogWriter {
     const missing = this.missing.replaceable().slice(0, SEGMENTS_PER_ROUND);
     const { committed, extents } = await this.#committedExtents(borrowed, missing);
     while (this.#uploaded.length < SEGMENTS_PER_ROUND && this.#isUploadDue()) {
+      // Readers of the store would take the gaps of a thinned disk for deleted records.
+      if (partition.log.lacksUploads) break;
       const segment = await this.#uploader.putSegment(this.#uploadedEnd, partition.lastStableOffset);
       if (segment === undefined) break;
       const { key, endOffset } = segment.extent;

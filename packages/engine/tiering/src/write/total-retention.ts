@@ -69,14 +69,14 @@ export class TotalRetention {
   /** An upper bound for the time of the records that have left the disk. They can be newer than the local ones. */
   get #newestRemoteOnlyMs(): number {
     const { context, partition, state } = this.#leadership;
-    const { logStartOffset, localLogStartOffset, remoteEndOffset } = partition.log;
-    if (logStartOffset === localLogStartOffset) return -Infinity;
+    const { logStartOffset, localCompleteFrom, remoteEndOffset } = partition.log;
+    if (logStartOffset === localCompleteFrom) return -Infinity;
     // The metadata lacks uploads.
-    if (remoteEndOffset < localLogStartOffset) return Infinity;
+    if (remoteEndOffset < localCompleteFrom) return Infinity;
     const manifest = context.catalog.cachedManifest(state.manifest!);
     if (manifest === undefined) return state.maxTimestampMs;
     const remoteOnly = manifest.extents.filter(
-      ({ baseOffset, endOffset }) => endOffset > logStartOffset && baseOffset < localLogStartOffset,
+      ({ baseOffset, endOffset }) => endOffset > logStartOffset && baseOffset < localCompleteFrom,
     );
     return Math.max(...remoteOnly.map(({ newestMs }) => newestMs));
   }
