@@ -1,6 +1,7 @@
 // One old job does not keep the later ones on the disks or in the bucket, and loses nothing by that.
 import { expect } from 'chai';
 import { connect, Postpone, UnrecoverableError, type Queue, type Tidemark } from '@tidemark/client';
+import type { PartitionIndex } from '@tidemark/core';
 import { ClientFixture, type FixtureOptions } from './client-fixture.ts';
 import { BackedUpCluster } from './lost-cluster.ts';
 
@@ -75,6 +76,12 @@ class Scenario {
         .reduce((sum, key) => sum + bucket.get(key)!.length, 0);
     await cluster.setInterval(2_000);
     await this.fixture.until(() => sizeBytes() < BOUND_BYTES);
+  }
+
+  /** The stored ranges of cancelled jobs. */
+  async cancellations() {
+    const { replicas, sharePartitions } = (await this.replicas('jobs')).leader.node!.serving!.node.broker!;
+    return sharePartitions.cancelledJobs!(replicas.partition('jobs', 0 as PartitionIndex)!);
   }
 
   async replicas(topic: string) {
@@ -162,6 +169,32 @@ describe('the space behind an old job @extended', () => {
       await queue.resume();
       await fixture.pause(1_000);
       expect(started).to.deep.equal(['postponed 1']);
+    }),
+  );
+
+  it(
+    'has no cancellations after their window, and the cancelled jobs stay finished',
+    scenario(async (test) => {
+      const { fixture, queue, started } = test;
+      await queue.add('postponed', { id: 'old' });
+      await fixture.configureGroup('jobs', { 'share.deduplication.window.ms': '1000' });
+      const ids = Array.from({ length: LATER_JOBS }, (_, at) => `job-${at}`);
+      for (const id of ids) {
+        await queue.add('quick');
+        await queue.add('cancelled', { id });
+      }
+      await Promise.all(ids.map((id) => queue.cancel(id)));
+      await fixture.pause(5_000);
+      expect(await test.cancellations()).to.have.length(LATER_JOBS);
+      test.work();
+      await fixture.pause(5_000);
+      await fixture.restartBrokers();
+      await fixture.pause(3_000);
+      expect(await test.cancellations()).to.deep.equal([]);
+      expect(started)
+        .to.have.length(LATER_JOBS + 1)
+        .and.not.include('cancelled 1');
+      expect((await queue.add('again', { id: 'old' })).isDuplicate).to.equal(true);
     }),
   );
 

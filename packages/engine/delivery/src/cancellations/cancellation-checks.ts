@@ -1,9 +1,10 @@
 // Finds out what has become of an announced cancellation whose sender has not said so.
 
-import { flag, integer, struct, text, type CodecValue } from '@tidemark/codec';
+import { flag, integer, oneOf, struct, text, type CodecValue } from '@tidemark/codec';
 import type { ScheduleClient, ShareStateClient } from '@tidemark/coordinators';
 import {
   deadLetterTopicName,
+  failure,
   isFailure,
   type Failure,
   type Offset,
@@ -12,29 +13,34 @@ import {
 } from '@tidemark/core';
 import { includesOffset, type JobEvent, type JobEventType } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
-import { brokerCalls, type BrokerCalls, type CallContext } from '@tidemark/replica';
+import { brokerCalls, type BrokerCalls, type CallContext, type ReplicaManager } from '@tidemark/replica';
 import type { DeadLetterIndexes } from '../dead-letters/dead-letter-indexes.ts';
 import type { EventLogSource } from '../job-events/event-reader.ts';
 import type { JobResults } from '../job-results/job-results.ts';
-import { JOB_ID_STATE_GROUP } from '../share-partition/share-partitions.ts';
+import { JOB_ID_STATE_GROUP, type SharePartitions } from '../share-partition/share-partitions.ts';
 import { announcementKey, type Announcement, type CheckOutcome } from './announcements.ts';
 
 export interface CancellationChecksOptions extends CallContext {
   readonly schedules: Pick<ScheduleClient, 'send'>;
   readonly states: Pick<ShareStateClient, 'committed'>;
   readonly deadLetters: Pick<DeadLetterIndexes, 'find'>;
+  readonly replicas: Pick<ReplicaManager, 'partition'>;
+  readonly sharePartitions: Pick<SharePartitions, 'cancelledJobs' | 'unfinished'>;
   readonly results: Pick<JobResults, 'close' | 'open'>;
 }
 
 /** `finished`: the job has ended, but it is not known any more how. */
-type Stored = 'cancelled' | 'finished' | 'not-stored' | 'void' | Failure;
+const storedCodec = oneOf(['cancelled', 'finished', 'not-stored', 'void'] as const);
+type Stored = CodecValue<typeof storedCodec> | Failure;
 
-const discardCodec = struct({
+const position = {
   queue: text,
   partition: integer<PartitionIndex>(2 ** 31 - 1),
   offset: integer<number>(Number.MAX_SAFE_INTEGER),
-  requestId: text,
-});
+};
+const jobCodec = struct(position);
+type QueuedJob = CodecValue<typeof jobCodec>;
+const discardCodec = struct({ ...position, requestId: text });
 type Discard = CodecValue<typeof discardCodec>;
 
 const TIMEOUT_MS = 2_000;
@@ -43,9 +49,17 @@ const PAGE_EVENTS = 100;
 export class CancellationChecks {
   readonly #options: CancellationChecksOptions;
   readonly #discards: BrokerCalls<Discard, boolean>;
+  readonly #jobs: BrokerCalls<QueuedJob, CodecValue<typeof storedCodec>>;
 
   constructor(options: CancellationChecksOptions) {
     this.#options = options;
+    this.#jobs = brokerCalls(options, {
+      kind: requestKinds.cancellationChecks,
+      timeoutMs: TIMEOUT_MS,
+      request: jobCodec,
+      response: () => storedCodec,
+      handle: (job) => this.#storedByLeader(job),
+    });
     this.#discards = brokerCalls(options, {
       kind: requestKinds.discardChecks,
       timeoutMs: TIMEOUT_MS,
@@ -112,7 +126,25 @@ export class CancellationChecks {
       return 'cancelled';
     // The job IDs forget a cancellation when the group has passed it.
     const group = await read(queue);
-    return isFailure(group) ? group : group.startOffset > offset ? 'finished' : 'not-stored';
+    if (isFailure(group)) return group;
+    if (group.startOffset > offset) return 'finished';
+    const topic = image().topicByName(queue);
+    return topic?.id === topicId
+      ? this.#jobs.callLeader(topic, partition, { queue, partition, offset })
+      : 'not-stored';
+  }
+
+  /** The summaries of the states lack their pages, and do not show each finished job behind an old one. */
+  async #storedByLeader({ queue, partition: index, offset }: QueuedJob): Promise<Stored> {
+    const { replicas, sharePartitions } = this.#options;
+    const partition = replicas.partition(queue, index);
+    if (partition?.isLeader !== true) return failure('NOT_LEADER_OR_FOLLOWER');
+    const cancelled = (await sharePartitions.cancelledJobs?.(partition)) ?? [];
+    if (isFailure(cancelled)) return cancelled;
+    if (includesOffset(cancelled, offset)) return 'cancelled';
+    const unfinished = await sharePartitions.unfinished(queue, partition);
+    if (isFailure(unfinished)) return unfinished.error === 'RESOURCE_NOT_FOUND' ? 'not-stored' : unfinished;
+    return unfinished.has(offset) ? 'not-stored' : 'finished';
   }
 
   /** The first event of the job that has one of these types. */

@@ -30,6 +30,8 @@ export interface JobPlace {
 interface MovedJobs {
   readonly index: KeyIndex;
   readonly scans: Semaphore;
+  /** Up to where the log was thinned when the index was created. */
+  readonly thinnedEnd: number;
   /** The index has the moved jobs in this range. */
   from: number;
   to: number;
@@ -114,9 +116,16 @@ export class DerivedJobIds {
     if (leadership === undefined) return loading(partition);
     const from = Math.min(jobs.next(undefined, 0), partition.highWatermark);
     let known = this.#moved.get(leadership);
+    const thinnedEnd = partition.localLog.thinning.passes.endOffset;
+    // An old job keeps `from` in place, so the index is built again when most of its range was thinned.
+    if (
+      known !== undefined &&
+      thinnedEnd - Math.max(from, known.thinnedEnd) > partition.highWatermark - thinnedEnd
+    )
+      known = undefined;
     // After a seek, earlier jobs are unfinished again.
     if (known === undefined || from < known.from)
-      known = { index: new KeyIndex(), scans: new Semaphore(1), from, to: from };
+      known = { index: new KeyIndex(), scans: new Semaphore(1), thinnedEnd, from, to: from };
     const moved = known;
     this.#moved.set(leadership, moved);
     moved.from = from;

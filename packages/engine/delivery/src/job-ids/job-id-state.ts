@@ -5,7 +5,7 @@
 
 import type { Sleeper } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
-import { failure, invariant, isFailure, partitionName, type Failure } from '@tidemark/core';
+import { failure, invariant, isFailure, OffsetSet, partitionName, type Failure } from '@tidemark/core';
 import {
   allStateBatches,
   applyStateChange,
@@ -23,6 +23,12 @@ export type JobIdStates = Pick<ShareStateClient, 'initialize' | 'isEmpty' | 'rea
 
 /** Limits the ranges of cancelled jobs. This many take about 8 MB, and each cancellation copies their list. */
 const MAX_CANCELLED_RANGES = 100_000;
+/** Fewer ranges are not worth a checkpoint of the share group. */
+const MIN_FORGOTTEN_RANGES = 32;
+
+const isCancellation = ({ state }: StateBatch): boolean => state !== 'available';
+const toOffsetSet = (batches: readonly StateBatch[]): OffsetSet =>
+  OffsetSet.fromRanges(batches.map(({ firstOffset, lastOffset }) => [firstOffset, lastOffset + 1]));
 
 export class JobIdState {
   readonly #partition: Partition;
@@ -88,7 +94,7 @@ export class JobIdState {
       const { startOffset, batches } = this.#state!;
       if (batches.length >= MAX_CANCELLED_RANGES) {
         const name = partitionName(this.#partition.topic, this.#partition.index);
-        const message = `${name} remembers ${batches.length} ranges of cancelled jobs, which is the limit: try again when the jobs before them are finished and their window has passed`;
+        const message = `${name} remembers ${batches.length} ranges of cancelled jobs, which is the limit: try again when workers have passed them and their window has passed`;
         return failure('POLICY_VIOLATION', message);
       }
       // A job with a derived ID can be before the start offset.
@@ -117,6 +123,40 @@ export class JobIdState {
     });
   }
 
+  /**
+   * Forgets the cancellations below `endOffset` that the share group has stored as finished. `advance` cannot
+   * do that behind an old job. Only after `open`.
+   */
+  async forget(
+    endOffset: number,
+    readUnfinished: () => Promise<OffsetSet | Failure>,
+  ): Promise<Failure | undefined> {
+    const known = this.#state!.batches;
+    if ((known[MIN_FORGOTTEN_RANGES - 1]?.lastOffset ?? Infinity) >= endOffset) return undefined;
+    // This is not serialized, because the group calls `cancelled` when it loads its state.
+    const unfinished = await readUnfinished();
+    if (isFailure(unfinished)) return unfinished;
+    const finished = unfinished.withAllFrom(endOffset).complement().intersection(toOffsetSet(known));
+    if (finished.first === Infinity) return undefined;
+    return this.#serialize(() => {
+      const { startOffset, batches } = this.#state!;
+      const kept = toOffsetSet(batches).intersection(finished.complement());
+      // One batch covers all offsets between two kept ranges, so that the stored state shrinks, too.
+      const cleared = [
+        ...kept.withAllFrom(endOffset).complement().intersection(OffsetSet.allFrom(startOffset)).ranges(),
+      ].filter(([from, to]) => finished.next(from) < to);
+      return this.#write(
+        startOffset,
+        cleared.map(([from, to]) => ({
+          firstOffset: from,
+          lastOffset: to - 1,
+          state: 'available',
+          deliveryCount: 0,
+        })),
+      );
+    });
+  }
+
   async #read(): Promise<ShareSnapshot | Failure> {
     if (this.#states.isEmpty) return failure('RESOURCE_NOT_FOUND');
     const state = await this.#states.read(this.#id, this.#leaderEpoch, this.#sleeper);
@@ -127,7 +167,7 @@ export class JobIdState {
     const failed = correction && (await this.#states.write(this.#id, state, correction, this.#sleeper));
     if (failed !== undefined) return failed;
     const corrected = applyStateChange(state, correction);
-    const batches = [...allStateBatches(corrected)].filter((batch) => batch.state !== 'available');
+    const batches = [...allStateBatches(corrected)].filter(isCancellation);
     return { ...state, startOffset: corrected.startOffset, batches };
   }
 
@@ -146,7 +186,11 @@ export class JobIdState {
     };
     const failed = await this.#states.write(this.#id, state, change, this.#sleeper);
     if (failed !== undefined) return failed;
-    this.#state = { ...state, startOffset, batches: mergeBatches(state.batches, batches, startOffset) };
+    this.#state = {
+      ...state,
+      startOffset,
+      batches: mergeBatches(state.batches, batches, startOffset).filter(isCancellation),
+    };
     return undefined;
   }
 

@@ -29,7 +29,7 @@ export interface PartitionJobIdsOptions {
   readonly codecs: Codecs;
   readonly memory: JobIdMemory;
   readonly cancellations: Pick<Cancellations, 'confirm' | 'run'>;
-  readonly sharePartitions: Pick<SharePartitions, 'cancel' | 'progress' | 'stored'>;
+  readonly sharePartitions: Pick<SharePartitions, 'cancel' | 'progress' | 'stored' | 'unfinished'>;
   readonly schedules: Pick<ScheduleClient, 'send' | 'isUsed'>;
   readonly forwarder: Pick<ScheduleForwarder, 'accepted' | 'neededFrom'>;
   /** `share.deduplication.window.ms` of the share group that has the name of the topic. */
@@ -342,6 +342,7 @@ export class PartitionJobIds {
     while (await this.#pause(SWEEP_INTERVAL_MS)) {
       const entries = this.index.entries();
       let firstOffset: number = partition.lastStableOffset;
+      let windowOffset = firstOffset;
       for (let isDone = false; !isDone;) {
         const windowStartMs = this.#windowStartMs;
         const ids: string[] = [];
@@ -349,7 +350,7 @@ export class PartitionJobIds {
           const [id, job] = entries.next().value ?? [];
           isDone = job === undefined || job.addedMs > windowStartMs;
           if (!isDone) ids.push(id!);
-          else if (job !== undefined) firstOffset = Math.min(firstOffset, job.sourceOffset ?? job.offset);
+          else if (job !== undefined) windowOffset = Math.min(windowOffset, job.sourceOffset ?? job.offset);
         }
         await this.refresh(ids);
         const kept = ids.flatMap((id) => this.index.get(id) ?? []);
@@ -362,9 +363,13 @@ export class PartitionJobIds {
       await this.#state.advance(
         Math.min(
           firstOffset,
+          windowOffset,
           this.index.firstDisplacedOffset,
           this.#options.forwarder.neededFrom(partition, startOffset),
         ),
+      );
+      await this.#state.forget(Math.min(windowOffset, this.index.firstDisplacedOffset), () =>
+        this.#options.sharePartitions.unfinished(partition.topic, partition),
       );
     }
   }

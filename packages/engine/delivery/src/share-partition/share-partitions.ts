@@ -4,7 +4,15 @@
 
 import { PeriodicTask } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
-import { failure, isFailure, partitionName, type Clock, type Failure, type TopicId } from '@tidemark/core';
+import {
+  failure,
+  isFailure,
+  partitionName,
+  type Clock,
+  type Failure,
+  type OffsetSet,
+  type TopicId,
+} from '@tidemark/core';
 import {
   RevokedLocks,
   shareStateKey,
@@ -123,10 +131,7 @@ export class SharePartitions implements LeadershipListener {
       ...options,
       checkpoint: (partition, groupId) =>
         this.#led.get(partition)?.groups.get(groupId)?.controls.checkpointed(),
-      unfinished: async ({ topic, topicId, index }, groupId, deadlineMs) => {
-        const leader = this.find(groupId, { topic, topicId, partition: index });
-        return isFailure(leader) ? leader : leader.controls.unfinished(deadlineMs);
-      },
+      unfinished: (partition, groupId, deadlineMs) => this.unfinished(groupId, partition, deadlineMs),
       skipUnmatched: (partition, groupId, hasStarted) => {
         if (replicas.routes.stored(partition, groupId) === undefined) return;
         const { topicId, index } = partition;
@@ -337,6 +342,16 @@ export class SharePartitions implements LeadershipListener {
   async stored(groupId: string, partition: Partition): Promise<Failure | undefined> {
     const failed = await this.#led.get(partition)?.groups.get(groupId)?.controls.stored();
     return failed ? failure('LEADER_NOT_AVAILABLE', failed.message) : partition.checkLeader(undefined);
+  }
+
+  /** See `ShareControls.unfinished`. */
+  async unfinished(
+    groupId: string,
+    { topic, topicId, index }: Partition,
+    deadlineMs = 0,
+  ): Promise<OffsetSet | Failure> {
+    const leader = this.find(groupId, { topic, topicId, partition: index });
+    return isFailure(leader) ? leader : leader.controls.unfinished(deadlineMs);
   }
 
   /** Which jobs of a queue are finished: none, if its group does not consume the partition yet. */

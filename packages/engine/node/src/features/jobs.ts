@@ -85,7 +85,15 @@ export function openJobs(
   });
   replicas.followLeaderships(deadLetters);
   replicas.floors.add(new DeadLetterRetention({ image: () => replicas.image, deadLetters }));
-  const checks = new CancellationChecks({ ...calls, schedules, states: shareStates, deadLetters, results });
+  const checks = new CancellationChecks({
+    ...calls,
+    replicas,
+    sharePartitions,
+    schedules,
+    states: shareStates,
+    deadLetters,
+    results,
+  });
   const ledLogs: LedEventLogs = new LedEventLogs({
     ...options,
     states: shareStates,

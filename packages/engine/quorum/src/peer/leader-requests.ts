@@ -80,6 +80,7 @@ export const requestKinds = {
   cancellationAnnouncements: 110,
   cancellationOutcomes: 111,
   discardChecks: 112,
+  cancellationChecks: 117,
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);
