@@ -49,7 +49,10 @@ export class LogCleanup implements BackgroundWork {
       },
     });
     const parts = { writer, maintenance, retention: this.#retention, compaction: this.compaction };
-    this.thinning = new LogThinning(context, state, parts);
+    this.thinning = new LogThinning(context, state, {
+      ...parts,
+      cleanablePart: this.cleanablePart.bind(this),
+    });
   }
 
   idle(): Promise<void> {
@@ -106,7 +109,11 @@ export class LogCleanup implements BackgroundWork {
     });
   }
 
-  async cleanablePart(nowMs: number, highWatermark: Offset): Promise<CleanableRange | undefined> {
+  async cleanablePart(
+    nowMs: number,
+    highWatermark: Offset,
+    visitedEnd = 0,
+  ): Promise<CleanableRange | undefined> {
     const { minCompactionLagMs = 0 } = this.#state.config;
     const mayWait = isCompacted(this.#state.config) && minCompactionLagMs > 0;
     if (mayWait && this.#state.segments.hasUnknown) {
@@ -121,7 +128,7 @@ export class LogCleanup implements BackgroundWork {
       const { active } = this.#state.segments;
       if (active.sizeBytes > 0 && active.ageMs(nowMs) > maxSegmentMs(config)) await this.#writer.rollIdle();
       const limit = Math.min(lastStableOffset(this.#state, highWatermark), this.#writer.acknowledgeable);
-      return findCleanableRange(this.#context, this.#state, this.#times, limit, nowMs);
+      return findCleanableRange(this.#context, this.#state, this.#times, limit, nowMs, visitedEnd);
     });
   }
 }

@@ -79,6 +79,9 @@ export interface LogContext {
   /** The first offset that was never cleaned; undefined if the log was never cleaned. */
   firstDirtyOffset(name: string): number | undefined;
   saveFirstDirtyOffset(name: string, offset: number): Promise<void>;
+  /** The end of the dirty part that was compacted around held records; 0 if there is none. */
+  compactedEnd(name: string): number;
+  raiseCompactedEnd(name: string, offset: number): Promise<void>;
   /** See `LogThinning.offloadedEnd`. */
   offloadedEnd(name: string): number;
   raiseOffloadedEnd(name: string, offset: number): Promise<void>;

@@ -173,7 +173,7 @@ export class LogDirContext implements LogContext {
   }
 
   async lowerRecoveryPoint(name: string, offset: number, end: number): Promise<void> {
-    const { recoveryPoints, flushedOffsets, firstDirty, highWatermarks } = this.checkpoints;
+    const { recoveryPoints, flushedOffsets, firstDirty, compactedEnds, highWatermarks } = this.checkpoints;
     // Happens only after an unclean leader election. A restart would otherwise treat new records at these offsets as committed.
     if ((highWatermarks.get(name) ?? 0) > end) highWatermarks.set(name, end);
     await this.#save(highWatermarks);
@@ -182,6 +182,10 @@ export class LogDirContext implements LogContext {
     // Records appended above the truncation offset were never cleaned.
     if ((firstDirty.get(name) ?? 0) > offset) firstDirty.set(name, offset);
     await this.#save(firstDirty);
+    if (compactedEnds.get(name) !== undefined) {
+      compactedEnds.set(name, Math.min(offset, this.compactedEnd(name)));
+      await this.#save(compactedEnds);
+    }
     // Repeats a save that failed earlier. Nothing is written if the file is up to date.
     await this.#save(recoveryPoints);
     await this.#save(flushedOffsets);
@@ -212,6 +216,15 @@ export class LogDirContext implements LogContext {
   async saveFirstDirtyOffset(name: string, offset: number): Promise<void> {
     this.checkpoints.firstDirty.set(name, offset);
     await this.#save(this.checkpoints.firstDirty);
+  }
+
+  compactedEnd(name: string): number {
+    return this.checkpoints.compactedEnds.get(name) ?? 0;
+  }
+
+  async raiseCompactedEnd(name: string, offset: number): Promise<void> {
+    this.checkpoints.compactedEnds.set(name, Math.max(offset, this.compactedEnd(name)));
+    await this.#save(this.checkpoints.compactedEnds);
   }
 
   offloadedEnd(name: string): number {

@@ -347,9 +347,10 @@ export class PartitionLog {
     return this.#cleanup.thinning;
   }
 
-  /** The end of the part that the cleaner of this log has compacted. The log start offset if there is none, or if that is unknown. */
+  /** The end of the part that the cleaner of this log has compacted, also around held records. The log start offset if there is none, or if that is unknown. */
   get firstDirtyOffset(): Offset {
-    return firstDirtyOffsetOf(this.#context, this.#state) as Offset;
+    const compactedEnd = Math.min(this.#context.compactedEnd(this.name), this.nextOffset);
+    return Math.max(firstDirtyOffsetOf(this.#context, this.#state), compactedEnd) as Offset;
   }
 
   /** Whether records may have been removed from the middle of the log. */

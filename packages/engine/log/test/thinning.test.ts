@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import { OffsetSet } from '@tidemark/core';
-import { countWorthThinning, type LogConfig, type PartitionLog } from '@tidemark/log';
+import { countWorthThinning, isCausedByFullDisk, type LogConfig, type PartitionLog } from '@tidemark/log';
 import { crashModes, SimPrng, type SimDisk } from '@tidemark/simulation';
+import { cleanAll, openCompacted, put, recordsOf, rollOver } from './compaction-scenario.ts';
 import {
   append,
   appended,
@@ -109,6 +110,45 @@ describe('thinning', () => {
       await thin(log, only(0));
       expect(await sizeInPause).to.equal(log.sizeBytes);
     }
+  });
+
+  it('loses nothing if the disk is full at any write, and succeeds later @extended', async () => {
+    for (let skip = 0; skip < 40; skip++) {
+      const world = await openLogManager();
+      const log = await openLog(world, expiring);
+      await writeTransactions(log);
+      world.disk.inject({ error: 'ENOSPC', operation: 'write', skip });
+      await thin(log, only(10, 20)).catch((cause: unknown) =>
+        expect(isCausedByFullDisk(cause)).to.equal(true),
+      );
+      expect((await committedValues(log)).join())
+        .to.include('commit 10')
+        .and.not.include('abort');
+      world.disk.clearFaults();
+      await thin(log, only(10, 20));
+      expect(await valuesOf(log), `write ${skip}`).to.deep.equal(['commit 10', 'abort 20']);
+    }
+  });
+
+  it('compacts behind a held value, and keeps its tombstone until the value has gone', async () => {
+    const world = await openCompacted();
+    const { log } = world;
+    const values = async () =>
+      (await recordsOf(log)).filter(({ key }) => key === 'k').map(({ value }) => value);
+    for (const value of ['held', 'finished', null]) await put(log, [['k', value]]);
+    for (const nowMs of [10_000, 20_000, 30_000]) {
+      await rollOver(log);
+      await world.logManager.checkpoint();
+      await log.thinning.compact({ needed: only(0), nowMs, highWatermark: log.logEndOffset, visitedEnd: 0 });
+      expect(await values()).to.deep.equal(['held', null]);
+    }
+    // A follower copies its log again instead of truncating below this offset.
+    expect(log.firstDirtyOffset).to.be.above(2);
+    await cleanAll(world, 40_000);
+    expect(await values()).to.deep.equal([null]);
+    await rollOver(log);
+    await cleanAll(world, 50_000);
+    expect(await values()).to.deep.equal([]);
   });
 
   it('leaves unexpired records, open transactions and compacted logs alone', async () => {

@@ -570,6 +570,7 @@ export class ReplicaManager implements TransactionPartitions {
       const report = await logManager.cleanNext(clock.wallMs(), (name) => known.get(name) ?? (0 as Offset));
       type = report?.type;
     }
+    await this.thinning.compact([...this.#hosted.all()]);
   }
 
   async #saveHighWatermarks(): Promise<void> {

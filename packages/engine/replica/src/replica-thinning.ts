@@ -5,7 +5,7 @@
 // removed, because a resend can make the leader need any record that it still has. The gaps are not stored:
 // a new leader thins its log again, and so finds out what it lacks.
 
-import { integer, listOf, struct } from '@tidemark/codec';
+import { flag, integer, listOf, struct } from '@tidemark/codec';
 import {
   isFailure,
   OffsetSet,
@@ -36,6 +36,19 @@ export interface OversizedLog {
   readonly heldBytes: number;
 }
 
+interface Thinned {
+  readonly leaderEpoch: LeaderEpoch;
+  /** In a compacted log, the records outside `present` have gone only if they were replaced. */
+  readonly isCompacted: boolean;
+  readonly present: OffsetSet;
+  readonly visitedEnd: number;
+}
+
+interface GapsQuery {
+  readonly leadership: FloorQuery;
+  readonly isCompacted: boolean;
+}
+
 interface Gap {
   readonly from: number;
   readonly length: number;
@@ -49,6 +62,7 @@ const TOLERATED_SEGMENTS = 2;
 const MAX_OVERSIZED = 100;
 
 const whole = integer<number>(Number.MAX_SAFE_INTEGER);
+const queryCodec = struct<GapsQuery>({ leadership: floorQueryCodec, isCompacted: flag });
 const gapsCodec = listOf(struct<Gap>({ from: whole, length: whole }));
 
 /**
@@ -61,16 +75,18 @@ function thinnableEnd({ settings: { tiering }, log }: Partition): number {
   return isOnlyLocal ? Infinity : (log.remote?.state.localGapsEnd ?? 0);
 }
 
+const compacts = ({ settings }: Partition): boolean => (settings.log.cleanupPolicy ?? 'delete') !== 'delete';
+
 export class ReplicaThinning {
   readonly #options: ReplicaThinningOptions;
   /**
    * What the passes of one leader epoch have left. After an unclean election, an offset can have another
    * record.
    */
-  readonly #thinned = new WeakMap<Partition, { leaderEpoch: LeaderEpoch; present: OffsetSet }>();
+  readonly #thinned = new WeakMap<Partition, Thinned>();
   /** The leaders that have not responded in the current run. */
   readonly #unavailable = new Set<BrokerId>();
-  #calls: BrokerCalls<FloorQuery, readonly Gap[]> | undefined;
+  #calls: BrokerCalls<GapsQuery, readonly Gap[]> | undefined;
   #isRunning = false;
   #oversized: readonly OversizedLog[] = [];
   /** Whether the current run has thinned a log. */
@@ -91,7 +107,7 @@ export class ReplicaThinning {
     this.#calls = brokerCalls(context, {
       kind: requestKinds.thinnedOffsets,
       timeoutMs: TIMEOUT_MS,
-      request: floorQueryCodec,
+      request: queryCodec,
       response: () => gapsCodec,
       handle: (query) => Promise.resolve(this.#report(query)),
     });
@@ -107,6 +123,33 @@ export class ReplicaThinning {
     void this.#run(partitions).finally(() => (this.#isRunning = false));
   }
 
+  /** Call this after the cleaner, which stops at the first held record of each log. */
+  async compact(partitions: readonly Partition[]): Promise<void> {
+    const unavailable = new Set<BrokerId>();
+    for (const partition of partitions) {
+      if (!this.#isClosed && compacts(partition) && partition.settings.retentionGroups.length > 0)
+        await this.#compact(partition, unavailable);
+    }
+  }
+
+  async #compact(partition: Partition, unavailable: Set<BrokerId>): Promise<void> {
+    const { clock, floors } = this.#options;
+    const { leaderEpoch, settings, localLog, highWatermark } = partition;
+    if (floors.removableEnd(partition, 'compaction') >= highWatermark) return;
+    // The passes over other logs can have taken minutes, in which an operator may have reset a group.
+    await floors.update(partition, 'compaction');
+    const needed = partition.isLeader
+      ? floors.needed(partition, 'compaction')
+      : await this.#askLeader(partition, unavailable);
+    const result = await localLog.thinning.compact(
+      { needed, highWatermark, nowMs: clock.wallMs(), visitedEnd: this.#known(partition)?.visitedEnd ?? 0 },
+      () => partition.leaderEpoch === leaderEpoch && partition.settings === settings,
+    );
+    if (result === undefined) return;
+    const present = needed.withAllFrom(result.mappedEnd);
+    this.#thinned.set(partition, { leaderEpoch, isCompacted: true, present, visitedEnd: result.visitedEnd });
+  }
+
   /** Closing a log waits for its running pass. */
   close(): void {
     this.#isClosed = true;
@@ -119,7 +162,7 @@ export class ReplicaThinning {
     for (const partition of partitions) {
       try {
         if (this.#isClosed || (await this.#measure(partition)) === undefined) continue;
-        await this.#thin(partition);
+        if (!compacts(partition)) await this.#thin(partition);
         const held = partition.isLeader ? await this.#measure(partition) : undefined;
         const { config, sizeBytes } = partition.localLog;
         const toleratedBytes = Math.max(TOLERATED_SEGMENTS * config.segmentBytes, sizeBytes / 2);
@@ -150,7 +193,7 @@ export class ReplicaThinning {
     if (this.#hasThinned) await floors.update(partition, 'retention');
     const needed = partition.isLeader
       ? floors.needed(partition, 'retention')
-      : await this.#askLeader(partition);
+      : await this.#askLeader(partition, this.#unavailable);
     const sets = { needed: needed.withAllFrom(thinnableEnd(partition)), present: this.#present(partition) };
     const offloadedEnd = partition.log.remote?.state.localGapsEnd ?? 0;
     const endOffset = await localLog.thinning.run(
@@ -159,28 +202,48 @@ export class ReplicaThinning {
     );
     if (endOffset === 0) return;
     this.#hasThinned = true;
-    this.#thinned.set(partition, { leaderEpoch, present: presentAfter(sets, endOffset) });
+    this.#thinned.set(partition, {
+      leaderEpoch,
+      isCompacted: false,
+      visitedEnd: endOffset,
+      present: presentAfter(sets, endOffset),
+    });
   }
 
   #present(partition: Partition): OffsetSet {
+    return this.#known(partition)?.present ?? OffsetSet.ALL;
+  }
+
+  #known(partition: Partition): Thinned | undefined {
     const thinned = this.#thinned.get(partition);
-    return thinned?.leaderEpoch === partition.leaderEpoch ? thinned.present : OffsetSet.ALL;
+    return thinned?.leaderEpoch === partition.leaderEpoch && thinned.isCompacted === compacts(partition)
+      ? thinned
+      : undefined;
   }
 
   /** Resolves with the offsets that the leader may still have. */
-  async #askLeader({ topicId, index, leaderEpoch, leaderHint }: Partition): Promise<OffsetSet> {
+  async #askLeader(partition: Partition, unavailable: Set<BrokerId>): Promise<OffsetSet> {
+    const { topicId, index, leaderEpoch, leaderHint } = partition;
     const leader = (leaderHint?.leaderId ?? -1) as BrokerId;
-    if (this.#calls === undefined || leader < 0 || this.#unavailable.has(leader)) return OffsetSet.ALL;
-    const gaps = await this.#calls.call(leader, { topicId, partition: index, leaderEpoch });
+    if (this.#calls === undefined || leader < 0 || unavailable.has(leader)) return OffsetSet.ALL;
+    const gaps = await this.#calls.call(leader, {
+      leadership: { topicId, partition: index, leaderEpoch },
+      isCompacted: compacts(partition),
+    });
     if (!isFailure(gaps))
       return OffsetSet.fromRanges(gaps.map(({ from, length }) => [from, from + length])).complement();
-    this.#unavailable.add(leader);
+    unavailable.add(leader);
     return OffsetSet.ALL;
   }
 
-  #report({ topicId, partition: index, leaderEpoch }: FloorQuery): readonly Gap[] {
+  #report({
+    leadership: { topicId, partition: index, leaderEpoch },
+    isCompacted,
+  }: GapsQuery): readonly Gap[] {
     const partition = this.#options.find({ topic: undefined, topicId, partition: index });
     if (isFailure(partition) || partition.checkLeader(leaderEpoch) !== undefined) return [];
+    // One of the two brokers does not know of a new `cleanup.policy` yet.
+    if (isCompacted !== compacts(partition)) return [];
     const gaps = [...this.#present(partition).complement().ranges()].slice(0, MAX_GAPS);
     return gaps.map(([from, to]) => ({ from, length: to - from }));
   }

@@ -1,5 +1,5 @@
 // The retention floor of a partition is the lowest offset that a named holder still needs. The start of the log and compaction stop there.
-// Above the floor, `ReplicaThinning` removes the expired records that no holder needs.
+// Above the floor, `ReplicaThinning` removes the expired or replaced records that no holder needs.
 //
 // Contract: the floor applies on every replica, because each can become the leader. Nothing is stored. A holder that does not know what it
 // needs, after a restart or on a follower, holds everything that it may need. Followers then get the exact floor from their leader.

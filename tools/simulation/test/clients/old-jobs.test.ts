@@ -215,6 +215,68 @@ describe('the space behind an old job @extended', () => {
   );
 
   it(
+    'is compacted in a bound topic, and the replaced job still runs after a failover',
+    scenario(async (test) => {
+      const { fixture, queue, started, tidemark } = test;
+      const events = tidemark.topic('events', { partitions: 1 });
+      await events.send('earlier', { key: 'k', routingKey: 'other' });
+      await queue.bind('events', 'order');
+      await fixture.configureTopic('events', {
+        'cleanup.policy': 'compact',
+        'max.compaction.lag.ms': '1000',
+      });
+      test.work();
+      await events.send('postponed', { key: 'k', routingKey: 'order' });
+      for (let sent = 0; sent < LATER_JOBS; sent++)
+        await events.send(padded('later'), { key: 'k', routingKey: 'other' });
+      await test.freed('events');
+      (await test.replicas('events')).leader.end('kill');
+      test.isRepaired = true;
+      await fixture.until(() => started.length === 2);
+      await fixture.until(async () => (await fixture.values('events')).length === 1);
+      expect(started).to.deep.equal(['postponed 1', 'postponed 1']);
+    }),
+  );
+
+  it(
+    'keeps new jobs at thinned offsets after an unclean election',
+    scenario(async (test) => {
+      const { fixture, queue, started } = test;
+      const { admin, hosts } = fixture;
+      const [ahead, behind, partition] = [hosts[0]!, hosts[1]!, { topic: 'jobs', partition: 0 }];
+      await queue.add('postponed');
+      await fixture.configureTopic('jobs', { 'min.insync.replicas': '1' });
+      await admin.cluster.reassignPartitions([{ ...partition, brokerIds: [1, 2] }]);
+      test.work();
+      await test.runLaterJobs();
+      await fixture.pause(1_000);
+      fixture.allowDataLoss();
+      behind.end('kill');
+      await fixture.pause(2_000);
+      await test.runLaterJobs();
+      const { localLog } = ahead.node!.serving!.node.broker!.replicas.partition('jobs', 0 as PartitionIndex)!;
+      const { sizeBytes } = localLog;
+      await test.expire('jobs');
+      // The leader fails in the middle of its pass, beyond the end of the other log.
+      while (localLog.sizeBytes > sizeBytes / 3) await fixture.pause(1);
+      ahead.end('kill');
+      behind.start();
+      await fixture.pause(3_000);
+      await admin.cluster.electLeaders('unclean', [partition]);
+      await queue.add('retrying');
+      await test.runLaterJobs();
+      ahead.start();
+      await test.freed('jobs', [ahead, behind]);
+      await fixture.pause(3_000);
+      behind.end('kill');
+      started.length = 0;
+      test.isRepaired = true;
+      await fixture.until(() => started.length === 2);
+      expect(started).to.have.members(['postponed 1', 'retrying 2']);
+    }),
+  );
+
+  it(
     'is freed in a bound topic while no worker runs',
     scenario(async (test) => {
       const { fixture, queue, started, tidemark } = test;

@@ -198,7 +198,7 @@ export class ShareRetention implements RetentionHolder {
   /** Undefined if the start offset of the group is not decided yet. */
   async #readUnfinished(partition: Partition, groupId: string): Promise<OffsetSet | Failure | undefined> {
     const { checkpoint, clock, states, unfinished } = this.#options;
-    const { topicId, index, settings } = partition;
+    const { topicId, index } = partition;
     const id = { groupId, topicId, partition: index };
     await withTimeout(
       clock,
@@ -210,7 +210,7 @@ export class ShareRetention implements RetentionHolder {
     if (isFailure(summary)) return summary.error === NOT_STARTED.error ? NOT_STARTED : summary;
     if (summary.startOffset < 0) return undefined;
     const fromStart = OffsetSet.allFrom(summary.startOffset);
-    if (summary.completeCount === 0 || settings.log.cleanupPolicy !== 'delete') return fromStart;
+    if (summary.completeCount === 0) return fromStart;
     // The stored state joins waiting records with finished neighbors, so only the loaded one is exact.
     const read = () => unfinished(partition, groupId, clock.monotonicMs() + INSPECTION_MS);
     const exact = await withTimeout(clock, STATE_TIMEOUT_MS, read, () => fromStart);

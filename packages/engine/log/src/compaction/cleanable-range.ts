@@ -7,6 +7,7 @@
 // - segments in which an earlier pass has stopped at a record ID, until `record.id.window.ms` has passed
 
 import { NO_LIMIT } from '@tidemark/config';
+import type { OffsetSet } from '@tidemark/core';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import type { TimeLookup } from '../read/time-lookup.ts';
@@ -24,17 +25,20 @@ export interface CleanableRange {
   readonly dirtyRatio: number;
   /** Whether the ratio exceeds `min.cleanable.dirty.ratio` or a record has waited longer than `max.compaction.lag.ms`. */
   readonly isDue: boolean;
+  /** These records stay even if they are replaced. */
+  readonly held?: OffsetSet;
 }
 
 const DEFAULT_DIRTY_RATIO = 0.5;
 
-/** Returns undefined if nothing is dirty or nothing can be cleaned yet. */
+/** Returns undefined if nothing is dirty or nothing can be cleaned yet. Segments below `visitedEnd` do not make a pass due. */
 export async function findCleanableRange(
   context: LogContext,
   state: LogState,
   times: TimeLookup,
   lastStableOffset: number,
   nowMs: number,
+  visitedEnd = 0,
 ): Promise<CleanableRange | undefined> {
   const { segments, config, flushedOffset, logStartOffset, name, nextOffset } = state;
   const recoveryPoint = await context.durableRecoveryPoint(name);
@@ -56,7 +60,7 @@ export async function findCleanableRange(
     const isDirty = end > firstDirtyOffset;
     if (isDirty && lagMs > 0 && (await times.newestTime(segment)) > nowMs - lagMs) break;
     if (isDirty && segment.hasRecordIds && isInRecordIdWindow(segment, config, nowMs)) break;
-    if (isDirty) {
+    if (isDirty && end > visitedEnd) {
       dirtyBytes += segment.sizeBytes;
       const firstMs = await times.firstTimestamp(segment);
       // Records without a timestamp, or with one in the future, count from the time they were written.

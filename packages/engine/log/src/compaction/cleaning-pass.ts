@@ -10,6 +10,8 @@
 // - The last batch of each producer and the last batch of the cleaned part are kept, possibly without records. Without the latter, a
 //   follower might never reach the log end.
 // - Segments are replaced from oldest to newest, so that deleted values are removed before their tombstones.
+// - The log stays dirty from the first held record on. So no later tombstone goes before a held value, and a
+//   later pass removes that value when it is no longer held.
 // - A batch with an invalid CRC is never rewritten.
 
 import { NO_LIMIT } from '@tidemark/config';
@@ -42,6 +44,8 @@ export interface CleaningResult {
   readonly segmentsAfter: number;
   readonly bytesBefore: number;
   readonly bytesAfter: number;
+  /** Only records below this offset have replaced earlier ones. */
+  readonly mappedEnd: number;
   /** Everything below this offset is clean. */
   readonly firstDirtyOffset: number;
 }
@@ -94,7 +98,11 @@ export class CleaningPass {
       segmentsAfter,
       bytesBefore,
       bytesAfter,
-      firstDirtyOffset: this.#mappedEnd,
+      mappedEnd: this.#mappedEnd,
+      firstDirtyOffset: Math.max(
+        this.#part.firstDirtyOffset,
+        Math.min(this.#mappedEnd, this.#part.held?.first ?? Infinity),
+      ),
     };
   }
 
@@ -167,6 +175,7 @@ export class CleaningPass {
       deleteHorizonMs: this.#nowMs + deleteRetentionMs,
       renewsHorizon: isDirty,
       isKept: ({ bytes, keyAt, keyLength, offset, isTombstone }) => {
+        if (this.#part.held?.has(offset) === true) return true;
         if (keyLength < 0) return false;
         if (!this.#keys.takes(keyLength)) return true;
         if (offset < this.#keys.get(bytes, keyAt, keyLength)) return false;

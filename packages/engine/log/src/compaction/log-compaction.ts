@@ -55,13 +55,18 @@ export class LogCompaction {
     while (this.#running !== undefined) await this.#running;
   }
 
-  clean(part: CleanableRange, nowMs: number): Promise<CleaningReport> {
-    return this.runPass(part, async (host): Promise<CleaningReport> => {
-      await this.#begin(part.firstDirtyOffset, host.isWanted);
-      const result = await new CleaningPass(host, part, nowMs).run();
-      if (result.isComplete) await this.#finish(result.firstDirtyOffset, host.isWanted);
-      return { type: result.isComplete ? 'cleaned' : 'interrupted', name: this.#state.name, ...result };
-    });
+  clean(part: CleanableRange, nowMs: number, isAllowed?: () => boolean): Promise<CleaningReport> {
+    return this.runPass(
+      part,
+      async (host): Promise<CleaningReport> => {
+        await this.#begin(part.firstDirtyOffset, host.isWanted);
+        if (part.held !== undefined) await this.#beginBehindHeld(part.endOffset, host.isWanted);
+        const result = await new CleaningPass(host, part, nowMs).run();
+        if (result.isComplete) await this.#finish(result.firstDirtyOffset, host.isWanted);
+        return { type: result.isComplete ? 'cleaned' : 'interrupted', name: this.#state.name, ...result };
+      },
+      isAllowed,
+    );
   }
 
   /** Lets `pass` replace the segments of `part`, after any running pass, and only while `isAllowed`. */
@@ -126,6 +131,13 @@ export class LogCompaction {
   async #begin(firstDirtyOffset: number, isWanted: () => boolean): Promise<void> {
     const { name } = this.#state;
     if (this.#context.firstDirtyOffset(name) === undefined) await this.#finish(firstDirtyOffset, isWanted);
+  }
+
+  /** After an unclean election, a follower must know that it cannot truncate into this part. */
+  async #beginBehindHeld(endOffset: number, isWanted: () => boolean): Promise<void> {
+    await this.#host.exclusively(async () => {
+      if (isWanted()) await this.#context.raiseCompactedEnd(this.#state.name, endOffset);
+    });
   }
 
   async #finish(firstDirtyOffset: number, isWanted: () => boolean): Promise<void> {

@@ -129,6 +129,7 @@ const FLUSHED_FILE = 'flushed-offset-checkpoint';
 const LOG_START_FILE = 'log-start-offset-checkpoint';
 const HIGH_WATERMARK_FILE = 'replication-offset-checkpoint';
 const OFFLOADED_FILE = 'offloaded-offset-checkpoint';
+const COMPACTED_FILE = 'compacted-offset-checkpoint';
 const CLEANER_FILE = 'cleaner-offset-checkpoint';
 
 /**
@@ -145,6 +146,8 @@ export class LogDirCheckpoints {
   readonly highWatermarks: OffsetCheckpoint;
   /** The first offset that was never cleaned. */
   readonly firstDirty: OffsetCheckpoint;
+  /** The end of the dirty part that was compacted around held records. Kafka has no such file. */
+  readonly compactedEnds: OffsetCheckpoint;
   /** See `LogThinning.offloadedEnd`. Kafka has no such file. */
   readonly offloadedEnds: OffsetCheckpoint;
   /** The partition directories that this folder has created. Kafka has no such file. */
@@ -158,6 +161,7 @@ export class LogDirCheckpoints {
       | 'logStarts'
       | 'highWatermarks'
       | 'firstDirty'
+      | 'compactedEnds'
       | 'offloadedEnds'
       | 'topicIds'
     >,
@@ -167,6 +171,7 @@ export class LogDirCheckpoints {
     this.logStarts = files.logStarts;
     this.highWatermarks = files.highWatermarks;
     this.firstDirty = files.firstDirty;
+    this.compactedEnds = files.compactedEnds;
     this.offloadedEnds = files.offloadedEnds;
     this.topicIds = files.topicIds;
   }
@@ -194,6 +199,7 @@ export class LogDirCheckpoints {
       logStarts: await load(LOG_START_FILE, readNumber),
       highWatermarks: await load(HIGH_WATERMARK_FILE, readNumber),
       firstDirty: await load(CLEANER_FILE, readNumber),
+      compactedEnds: await load(COMPACTED_FILE, readNumber),
       offloadedEnds: await load(OFFLOADED_FILE, readNumber),
       topicIds: await load(TOPIC_ID_FILE, readTopicId, decodeAppendedCheckpoint),
     });
@@ -228,7 +234,7 @@ export class LogDirCheckpoints {
     const firstDirty = this.firstDirty.get(name) ?? 0;
     // Nothing is cleaned above a durable recovery point.
     const isBounded = firstDirty === UNKNOWN_FIRST_DIRTY && this.recoveryPoints.get(name) !== undefined;
-    return isBounded ? 0 : firstDirty;
+    return isBounded ? 0 : Math.max(firstDirty, this.compactedEnds.get(name) ?? 0);
   }
 
   forget(name: string): void {
@@ -248,6 +254,7 @@ export class LogDirCheckpoints {
   get #all(): readonly (OffsetCheckpoint | Checkpoint<TopicId>)[] {
     return [
       this.firstDirty,
+      this.compactedEnds,
       this.offloadedEnds,
       this.flushedOffsets,
       this.recoveryPoints,

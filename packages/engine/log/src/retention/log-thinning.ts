@@ -2,11 +2,12 @@
 // gaps.
 //
 // Contract: it changes only closed segments below the last stable offset and the durable recovery point. A
-// compacted log is never thinned, because an old value that stays would become the latest one of its key
-// again.
+// compacted log loses only replaced records, because an old value that stays could otherwise become the latest
+// one of its key again.
 
 import type { Offset } from '@tidemark/core';
 import type { LogWriter } from '../append/log-writer.ts';
+import type { CleanableRange } from '../compaction/cleanable-range.ts';
 import type { LogCompaction } from '../compaction/log-compaction.ts';
 import type { LogPrefix } from '../compaction/segment-rewriter.ts';
 import { isCompacted } from '../log-config.ts';
@@ -25,11 +26,21 @@ export interface ThinningRequest extends ThinningSets {
   readonly offloadedEnd?: number;
 }
 
+export interface CompactionRequest extends Pick<ThinningRequest, 'highWatermark' | 'needed' | 'nowMs'> {
+  /** From the previous result, or 0. */
+  readonly visitedEnd: number;
+}
+
 interface LogParts {
   readonly writer: LogWriter;
   readonly maintenance: LogMaintenance;
   readonly retention: LogRetention;
   readonly compaction: LogCompaction;
+  readonly cleanablePart: (
+    nowMs: number,
+    endOffset: Offset,
+    visitedEnd: number,
+  ) => Promise<CleanableRange | undefined>;
 }
 
 export class LogThinning {
@@ -37,8 +48,8 @@ export class LogThinning {
   readonly #state: LogState;
   readonly #parts: LogParts;
   #pauses = 0;
-  /** Identifies the call of `run` that may still replace segments. */
-  #current: ThinningRequest | undefined;
+  /** Identifies the call of `run` or `compact` that may still replace segments. */
+  #current: ThinningRequest | CompactionRequest | undefined;
   #pass: Promise<unknown> | undefined;
   #passes = { count: 0, endOffset: 0 };
   #offloadedEnd: number;
@@ -104,7 +115,7 @@ export class LogThinning {
    * must be from the same turn of the event loop. Rejects with KAFKA_STORAGE_ERROR if the disk fails.
    */
   async run(request: ThinningRequest, isWanted = (): boolean => true): Promise<number> {
-    if (this.#pauses > 0) return 0;
+    if (this.#isBusy || isCompacted(this.#state.config)) return 0;
     this.#current = request;
     const { truncations } = this.#state;
     const isAllowed = (): boolean => this.#current === request && isWanted();
@@ -119,12 +130,41 @@ export class LogThinning {
       },
       isAllowed,
     );
+    const outcome = await this.#track(pass, endOffset);
+    return typeof outcome === 'number' ? outcome : 0;
+  }
+
+  /** Like `run`, for a compacted log. Resolves with undefined unless a pass was due and is complete. */
+  async compact(
+    request: CompactionRequest,
+    isWanted = (): boolean => true,
+  ): Promise<{ readonly mappedEnd: number; readonly visitedEnd: number } | undefined> {
+    if (this.#isBusy) return undefined;
+    this.#current = request;
+    const { needed, nowMs, highWatermark, visitedEnd } = request;
+    const isAllowed = (): boolean => this.#current === request && isWanted();
+    // A backup needs all records from its cut on, and those must not replace earlier ones.
+    const limit = Math.min(highWatermark, needed.completeFrom) as Offset;
+    const part = await this.#parts.cleanablePart(nowMs, limit, visitedEnd);
+    if (part?.isDue !== true || needed.complement().next(needed.first) >= part.endOffset || !isAllowed())
+      return undefined;
+    const pass = this.#parts.compaction.clean({ ...part, held: needed }, nowMs, isAllowed);
+    const report = await this.#track(pass, part.endOffset);
+    return report.type === 'cleaned'
+      ? { mappedEnd: report.mappedEnd, visitedEnd: part.endOffset }
+      : undefined;
+  }
+
+  get #isBusy(): boolean {
+    return this.#pauses > 0 || this.#pass !== undefined;
+  }
+
+  async #track<T>(pass: Promise<T>, endOffset: number): Promise<T> {
     this.#pass = Promise.allSettled([pass]);
     await this.#pass;
     this.#pass = undefined;
     this.#passes = { count: this.#passes.count + 1, endOffset: Math.max(this.#passes.endOffset, endOffset) };
-    const outcome = await pass;
-    return typeof outcome === 'number' ? outcome : 0;
+    return pass;
   }
 
   /** Interrupts a running pass, and then runs `work`, during which no record is thinned out. */
