@@ -334,3 +334,11 @@ export const byteString: FieldCodec<Uint8Array> = {
   },
   read: (reader) => reader.bytes(reader.unsigned()),
 };
+
+/** Stores the position of a value among up to 128, so new ones go at the end. */
+export function oneOf<T extends string>(values: readonly T[]): FieldCodec<T> {
+  return {
+    write: (writer, value) => writer.byte(values.indexOf(value)),
+    read: (reader) => values[reader.unsigned(values.length - 1)]!,
+  };
+}

@@ -11,6 +11,7 @@ import {
   listOf,
   MalformedRecord,
   optional,
+  oneOf,
   struct,
   text,
   trailingOptional,
@@ -35,13 +36,6 @@ const time: FieldCodec<number> = {
   ...count,
   write: (writer, ms) => writer.unsigned(Math.max(0, Math.floor(ms))),
 };
-
-function oneOf<T extends string>(values: readonly T[]): FieldCodec<T> {
-  return {
-    write: (writer, value) => writer.byte(values.indexOf(value)),
-    read: (reader) => values[reader.unsigned(values.length - 1)]!,
-  };
-}
 
 const common = {
   /** The position of the job's record, in the queue's topic or in a bound one. */
