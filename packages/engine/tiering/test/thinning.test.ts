@@ -103,6 +103,11 @@ describe('a thinned disk that is newer than its metadata @extended', () => {
     await cluster.stopNode(1);
     await rollBack();
     await start(cluster);
+    // A real recovery raises the leader epochs. Here, restarts do that.
+    while (cluster.partition.leaderEpoch < cluster.partition.localLog.latestEpoch!) {
+      await cluster.stopNode(1);
+      await start(cluster);
+    }
     return cluster;
   }
 
