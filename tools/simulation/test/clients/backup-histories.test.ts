@@ -33,7 +33,9 @@ async function revert({ fixture }: BackedUpCluster, lost: () => Promise<unknown>
 describe('the backups of earlier clusters @extended', () => {
   it('are pruned after two restores, also if the store fails in between', async () => {
     const first = await BackedUpCluster.run(withOrder);
-    const second = await first.restored(async (cluster) => void (await order(cluster, 2)));
+    const second = await first.restored(async (cluster) => {
+      await order(cluster, 2);
+    });
     const third = await second.restored(async (cluster) => {
       const { admin, fixture } = cluster;
       const keys = fixture.store.bucket.keys();

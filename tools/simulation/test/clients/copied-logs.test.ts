@@ -133,7 +133,9 @@ describe('the default queues of a namespace @extended', () => {
       delayedId = (await mails.add('delayed', { delay: '1h' })).id;
       await cluster.admin.backups.create();
     }, CLEANING);
-    const second = await first.restored(async ({ admin }) => void (await admin.backups.prune()));
+    const second = await first.restored(async ({ admin }) => {
+      await admin.backups.prune();
+    });
     await second.successor(async (cluster) => {
       await cluster.restore();
       const [shop, ran] = [connectShop(cluster), [] as string[]];
