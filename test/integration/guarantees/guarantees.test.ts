@@ -148,7 +148,7 @@ const table: readonly Row[] = [
     title: 'a job is retried until it succeeds or is dead',
     brokers: [1],
     async check({ client: { jobs }, topic: queue, admin }) {
-      await admin.queues.create(queue, { attempts: 2, backoff: 0 });
+      await admin.queues.create(queue, { attempts: 2, backoff: 0 }, { adopt: true });
       await jobs.add(queue, [{ data: 'flaky' }, { data: 'broken' }]);
       const worker = await jobs.work(queue, 1);
       const runs: string[] = [];

@@ -21,6 +21,7 @@ function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
   const log = {
     logStartOffset: 0,
     logEndOffset: 1,
+    isReplaced: () => false,
     abortedTransactions: () => [],
     read: () => ({ ok: true, parts: [builder.build()] }),
   };

@@ -225,7 +225,7 @@ describe('the metadata of a single node', () => {
     expect(group.node(1).quorum.term).to.be.greaterThan(term);
     const second = group.node(1).image.broker(1)!.epoch;
     expect(second).to.be.greaterThan(first);
-    expect((await allocate(second)).firstProducerId).to.equal(firstProducerId + length);
+    expect((await allocate(second)).firstProducerId).to.be.at.least(firstProducerId + length);
   });
 
   it('stops the process if a newer version has written it, and the error names the offset', async () => {

@@ -48,14 +48,14 @@ describe('a fetch that waits for a download', () => {
     } as never);
 
     const read = reader.tryRead(
-      { partition: 0, state: {} } as never,
+      { partition: 0, state: { thinningCount: 0 } } as never,
       7 as Offset,
       { maxBytes: 100 } as never,
     );
     let isWoken = false;
     if ('download' in read) void read.download.then(() => (isWoken = true));
     for (const baseOffset of [0, 5, 10]) {
-      blocks.release(await blocks.load('topic/0', [blockAt(baseOffset)], 10, true));
+      blocks.release(await blocks.load('topic/0/0', [blockAt(baseOffset)], 10, true));
       await clock.advance(1);
       expect(isWoken, `after the block from ${baseOffset}`).to.equal(baseOffset >= 5);
     }

@@ -76,11 +76,11 @@ describe('the object store of a broker', () => {
     try {
       expect(await sample('backup_age_seconds'), 'without topics').to.be.NaN;
       await admin.topics.create({ name: 'orders', configs: { 'remote.storage.enable': 'true' } });
-      await admin.topics.create({ name: 'clicks' });
+      await admin.topics.create({ name: 'clicks', configs: { 'backup.enable': 'false' } });
       await producer.send({ topic: 'orders', value: 'a' });
-      expect(await sample('untiered_bytes')).to.equal(0);
+      expect(await sample('backup_excluded_bytes')).to.equal(0);
       await producer.send({ topic: 'clicks', value: 'a' });
-      expect(await sample('untiered_bytes')).to.be.above(0);
+      expect(await sample('backup_excluded_bytes')).to.be.above(0);
       await until(async () => (await sample('backup_age_seconds')) > 0);
       expect(await sample('backup_interval_seconds')).to.equal(300);
     } finally {

@@ -142,20 +142,20 @@ describe('share groups over gRPC', () => {
     });
   });
 
-  it('leave requests with the client while a stream has sixteen in progress', async () => {
+  it('leave requests with the client while a stream has 24 in progress', async () => {
     await join('c');
     const stream = broker.shareStream();
     const member = { groupId: 'workers', memberId: 'c' };
     const waiting = { ...member, partitions: [orders], maxWaitMs: 60_000 };
-    for (let correlationId = 1; correlationId <= 16; correlationId++) {
+    for (let correlationId = 1; correlationId <= 24; correlationId++) {
       stream.send({ calls: [{ correlationId, fetch: waiting }] });
     }
-    stream.send({ calls: [{ correlationId: 17, acknowledge: member }] });
+    stream.send({ calls: [{ correlationId: 25, acknowledge: member }] });
     // Meanwhile, the broker would read the messages.
     for (let turn = 0; turn < 20; turn++) expect(await acknowledge('c', [])).to.equal('ok');
     await broker.produce({ topic: 'orders', batches: batchOf(['8']) });
     expect((await resultOf(stream))!.fetch!.results[0]!.acquired).to.have.length(1);
-    expect((await resultOf(stream))!.correlationId).to.equal(17);
+    expect((await resultOf(stream))!.correlationId).to.equal(25);
     stream.cancel();
   });
 
