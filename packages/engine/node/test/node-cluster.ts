@@ -31,6 +31,7 @@ export async function startCluster(count: number, settings = '', { hasRealReserv
   const network = new SimNetwork({ clock, prng: new SimPrng(2) });
   const ids = Array.from({ length: count }, (_, at) => at + 1);
   const voters = ids.map((id) => `${id}@node-${id}:9291`).join(',');
+  let startCount = 0;
   const start = async (id: number, former?: readonly [SimDisk, SimKeyValueStore]): Promise<Machine> => {
     const file = `node.id=${id}\ncluster.id=test\ncontroller.quorum.voters=${voters}\n${settings}`;
     const resolved = resolveConfig(brokerConfigs, { file });
@@ -47,7 +48,8 @@ export async function startCluster(count: number, settings = '', { hasRealReserv
     const node = await openNode(
       {
         clock,
-        prng: new SimPrng(id),
+        // A restarted process must not draw the incarnation ID of an earlier one.
+        prng: new SimPrng(++startCount),
         disk,
         directory: '/data',
         codecs: {} as Codecs,
