@@ -97,6 +97,8 @@ function deniedOperation(message: string): string | undefined {
 
 function hintOf(error: TidemarkError): string | undefined {
   if (CAUSES_BEYOND_ACLS.test(error.message)) return undefined;
+  // The name of a queue is taken. No setting helps, and the message has the next step.
+  if (error.error === 'INVALID_CONFIG' && error.message.includes('--adopt')) return undefined;
   // Other limits have the same error code.
   if (error.error === 'MESSAGE_TOO_LARGE' && !error.message.includes('max.message.bytes'))
     return 'send smaller records, or raise the setting that the error names';

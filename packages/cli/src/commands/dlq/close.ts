@@ -96,6 +96,10 @@ async function findDeadJobs(admin: Admin, queue: string, ids: readonly string[])
   for (const id of new Set(ids)) {
     const job = await admin.queues.findJob(queue, id);
     if (job?.state === 'dead') found.push(job.record);
+    else if (job?.revision)
+      missingIds.push(
+        `${id} (its revision ${job.revision} is ${job.state}; name an earlier one by its RECORD)`,
+      );
     else missingIds.push(id);
   }
   return { found, missingIds };
