@@ -49,3 +49,4 @@ export { exchangeOf } from './request/request-headers.ts';
 export { ownHeaders } from './connect/record-options.ts';
 export { EncodedJson } from './connect/job-content.ts';
 export { CommitRejected } from './connect/job-committer.ts';
+export { findDeadPredecessors } from './admin/dead-predecessors.ts';

@@ -62,6 +62,8 @@ const WIRE_MODES = {
 /** The progress of one call. */
 interface Closing {
   readonly action: DeadLetterAction;
+  /** Whether a job whose ID a later revision has stays dead without an error. */
+  readonly skipsCorrected: boolean;
   count: number;
   rejection: TidemarkError | undefined;
 }
@@ -136,7 +138,7 @@ export class DeadLetters {
   ): Promise<ClosedDeadLetters> {
     const topic = deadLetterTopic ?? (await this.topics([groupId]))[0];
     const partitions = topic === undefined ? [] : await this.partitions(groupId, topic);
-    const closing: Closing = { action, count: 0, rejection: undefined };
+    const closing: Closing = { action, skipsCorrected: records === 'all', count: 0, rejection: undefined };
     if (records === 'all') await this.#closeAll(closing, partitions);
     const notOpen = records === 'all' ? [] : await this.#closeNamed(closing, partitions, records);
     const { count, rejection } = closing;
@@ -236,7 +238,9 @@ export class DeadLetters {
         this.#timeoutMs,
       );
       for (const offset of response.closedOffsets) closed.add(offset);
-      closing.rejection ??= errorFromDetail(response.rejection);
+      const rejection = errorFromDetail(response.rejection);
+      if (!closing.skipsCorrected || rejection?.error !== 'DUPLICATE_RESOURCE')
+        closing.rejection ??= rejection;
       const { nextOffset = sent.at(-1)! + 1 } = response;
       left = left.filter((offset) => offset >= nextOffset);
     }

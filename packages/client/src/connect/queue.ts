@@ -2,6 +2,7 @@
 import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, jobOptionHeaders, MAX_JOB_REVISION, validateNewJobId } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
+import { findDeadPredecessors } from '../admin/dead-predecessors.ts';
 import type { ChildJob } from '../admin/flow-types.ts';
 import type { ResultDecoder } from '../admin/flows.ts';
 import type { DrainOptions } from '../admin/queue-drain.ts';
@@ -354,7 +355,7 @@ export class Queue<T = unknown, R = unknown> {
     requireHandler(handler, 'process(handler, options)');
     requireKnownProperties('process', processOptions, options);
     const worker = this.#workerOptions(handler, options);
-    return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker));
+    return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker), this.name);
   }
 
   /** See `declareQueue` in internal-queue-calls.ts. @internal */
@@ -501,13 +502,16 @@ export class Queue<T = unknown, R = unknown> {
 
   /**
    * Resends the jobs that are dead now, and resolves with their number. If the topic does not accept some of them, resends the others and then
-   * rejects with the topic's error.
+   * rejects with the topic's error. Skips jobs whose ID a later revision has.
    */
   resendAll(): Promise<number> {
     return this.#ifExists(({ queues }) => queues.closeDeadJobs(this.name, 'resend'), 0);
   }
 
-  /** Removes a job from the dead ones. The argument, the result and the errors are those of `resend`. */
+  /**
+   * Removes a job from the dead ones. The argument, the result and the errors are those of `resend`. If the
+   * latest job with the ID is not dead, it removes the earlier revisions that are.
+   */
   discard(job: JobReference | string): Promise<boolean> {
     return this.#closeDeadJob('discard', job);
   }
@@ -523,11 +527,15 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   #closeDeadJob(action: 'discard' | 'resend', job: JobReference | string): Promise<boolean> {
-    return this.#ifExists(async ({ queues }) => {
+    return this.#ifExists(async (admin) => {
+      const { queues } = admin;
       if (typeof job !== 'string') return queues.closeDeadJob(this.name, action, job);
       requireJobId(job);
       const found = await this.#results.history.find(this.name, job);
-      return found?.state === 'dead' && queues.closeDeadJob(this.name, action, found);
+      if (found?.state === 'dead') return queues.closeDeadJob(this.name, action, found);
+      if (found === undefined || action === 'resend') return false;
+      const earlier = await findDeadPredecessors(admin, this.name, found);
+      return earlier.length > 0 && (await queues.closeListedJobs(this.name, action, earlier)) > 0;
     }, false);
   }
 

@@ -62,7 +62,8 @@ export class SharedClients {
   readonly #transactionPrefix: string;
   /** Requests have deadlines of their own, which must not end the batches of other jobs. */
   readonly #requests: RecordWriter;
-  readonly #workers = new Set<GracefulClose>();
+  /** Each worker with the queue that it processes, if any. */
+  readonly #workers = new Map<GracefulClose, string | undefined>();
   /** Calls that `close` waits for. */
   readonly #calls = new Set<Promise<unknown>>();
   readonly #closing: GracefulClose;
@@ -125,8 +126,24 @@ export class SharedClients {
     if (transaction instanceof TransactionBuffer) return transaction.add(create, resultOf());
     return this.call(async () => {
       requireNoTransaction(transaction);
-      return resultOf(await this.#records.write(create(), this.sendDeadline()));
+      const write = create();
+      try {
+        return resultOf(await this.#records.write(write, this.sendDeadline()));
+      } catch (error) {
+        throw this.#withHandlerAdvice(error, write.record.topic);
+      }
     });
+  }
+
+  /** A handler that waits for space in its own queue keeps its worker from making that space. */
+  #withHandlerAdvice(error: unknown, queue: string): unknown {
+    const isFull =
+      error instanceof TidemarkError &&
+      error.error === 'THROTTLING_QUOTA_EXCEEDED' &&
+      error.detail.includes('maxBacklog');
+    if (!isFull || ![...this.#workers.values()].includes(queue)) return error;
+    const advice = `In a handler of ${queue}, use add(data, { transaction: job.transaction }), so that a full queue costs no attempt`;
+    return new TidemarkError(error.error, `${error.detail}. ${advice}`, { cause: error });
   }
 
   /** Returns the deadline of a write that begins now. */
@@ -185,7 +202,7 @@ export class SharedClients {
     if (this.#isClosed) throw closedError();
   }
 
-  startWorker(create: () => WorkerLoop): Worker {
+  startWorker(create: () => WorkerLoop, queue?: string): Worker {
     if (this.#closing.hasBegun) throw closedError();
     const loop = create();
     const stop = new AbortController();
@@ -194,14 +211,14 @@ export class SharedClients {
       await loop.close(timeout);
       this.#workers.delete(closing);
     });
-    this.#workers.add(closing);
+    this.#workers.set(closing, queue);
     void this.#keepRunning(loop, stop.signal);
     return { close: async (options = {}) => closing.within(closeTimeoutMs(options)) };
   }
 
   async close(options: CloseOptions): Promise<void> {
     const timeoutMs = closeTimeoutMs(options);
-    await Promise.all([...this.#workers, this.#closing].map((each) => each.within(timeoutMs)));
+    await Promise.all([...this.#workers.keys(), this.#closing].map((each) => each.within(timeoutMs)));
   }
 
   async #keepRunning(loop: WorkerLoop, closing: AbortSignal): Promise<void> {
@@ -221,7 +238,7 @@ export class SharedClients {
   }
 
   async #close(timeout: AbortSignal): Promise<void> {
-    await Promise.all([...this.#workers].map((worker) => worker.within(Infinity)));
+    await Promise.all([...this.#workers.keys()].map((worker) => worker.within(Infinity)));
     this.#isClosed = true;
     await settledUntil(this.#calls, timeout);
     if (this.#owner !== undefined) return;

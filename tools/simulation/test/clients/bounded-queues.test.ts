@@ -94,6 +94,21 @@ const scenario =
 const never = (): Promise<void> => new Promise(() => undefined);
 
 describe('a backlog limit', () => {
+  it(
+    'names its option, and advises a client with a worker to use job.transaction',
+    scenario({ jobs: 1 }, 1, async (q) => {
+      await q.queue.pause();
+      await q.queue.add(1);
+      expect(await failureOf(q.queue.add(2)))
+        .to.include('maxBacklog')
+        .and.not.include('job.transaction');
+      q.work();
+      expect(await failureOf(q.queue.add(2)))
+        .to.match(FULL)
+        .and.include('job.transaction');
+    }),
+  );
+
   for (const [limit, sent, kept, dead] of [
     [{ jobs: 2 }, [1, 2, 3, 4, 5], [1, 2], []],
     [{ jobs: 2, overflow: 'dead-letter' }, [1, 2, 3, 4, 5], [4, 5], [1, 2, 3]],

@@ -96,8 +96,10 @@ describe('a job with a taken ID', () => {
       await fixture.restartBrokers();
       expect([await correct(), (await queue.add('wrong', { id })).isDuplicate]).to.deep.equal([0, true]);
       const [dead] = await queue.list('dead');
-      expect(await failureOf(queue.resend(dead!))).to.include('a later revision');
-      expect([await queue.discard(dead!), await queue.wait(id)]).to.deep.equal([true, 'right']);
+      expect(await failureOf(queue.resend(dead!))).to.include(`job "${id}" stays dead: a later revision`);
+      expect(await queue.resendAll()).to.equal(0);
+      expect([await queue.discard(id), await queue.wait(id)]).to.deep.equal([true, 'right']);
+      expect([await queue.discard(id), await queue.list('dead')]).to.deep.equal([false, []]);
     }),
   );
 

@@ -1,5 +1,5 @@
 // Implements `tidemark backup create`, `status`, `verify` and `prune`.
-import type { BackupPart, BackupStatus } from '@tidemark/client/admin';
+import type { Admin, BackupPart, BackupStatus } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -61,9 +61,23 @@ export async function createBackup(context: CommandContext): Promise<ExitCode> {
   return showStatus(context, status, `Created backup ${status.backup}.`, exceptions);
 }
 
+export async function latestBackupText(admin: Admin, backup: string): Promise<string> {
+  if (backup !== '') return `The latest backup is ${backup}.`;
+  // The status is also shown if the health check fails.
+  const health = await admin.cluster.health().catch((error: unknown) => {
+    if (!(error instanceof TidemarkError)) throw error;
+    return undefined;
+  });
+  return health?.reasons.some(({ what }) => what === 'awaited-restore') === true
+    ? 'This cluster is empty and waits for its restore from the bucket: run `tidemark restore`.'
+    : 'There is no backup yet.';
+}
+
 export async function showBackupStatus(context: CommandContext): Promise<ExitCode> {
-  const status = await withAdmin(context.cluster, (admin) => admin.backups.status());
-  const latest = status.backup === '' ? 'There is no backup yet.' : `The latest backup is ${status.backup}.`;
+  const { status, latest } = await withAdmin(context.cluster, async (admin) => {
+    const found = await admin.backups.status();
+    return { status: found, latest: await latestBackupText(admin, found.backup) };
+  });
   const goal = `A backup is due every ${formatAge(status.intervalMs)}, and overdue after ${formatAge(status.goalMs)}.`;
   return showStatus(context, status, `${latest} ${goal}`, status.parts);
 }

@@ -1,5 +1,6 @@
 // Implements `resend` and `discard` of `tidemark dlq` and `tidemark queue`. A queue gets copies of its dead jobs, and a share group the original records.
 import type { Admin, DeadLetterAction, DeadLetterReference } from '@tidemark/client/admin';
+import { findDeadPredecessors } from '@tidemark/client/internal';
 import { deadLetterTopicName } from '@tidemark/core';
 import {
   formatRecordAddress,
@@ -48,7 +49,7 @@ const command =
       const { admin } = operation;
       if (kind === 'queue') await requireQueue(admin, name);
       else if (all) await requireDeadLetterTopic(admin, name);
-      const { found, missingIds } = await findDeadJobs(admin, name, ids);
+      const { found, missingIds } = await findDeadJobs(admin, name, ids, verb);
       const resend: DeadLetterAction =
         kind === 'queue' ? { mode: 'copy', topic: name } : { mode: 'redeliver' };
       const action = verb === 'resend' ? resend : ({ mode: 'discard' } as const);
@@ -90,16 +91,19 @@ export const discardDeadLetters = command('group', 'discard');
 export const resendDeadJobs = command('queue', 'resend');
 export const discardDeadJobs = command('queue', 'discard');
 
-async function findDeadJobs(admin: Admin, queue: string, ids: readonly string[]) {
+async function findDeadJobs(admin: Admin, queue: string, ids: readonly string[], verb: 'discard' | 'resend') {
   const found: DeadLetterReference[] = [];
   const missingIds: string[] = [];
   for (const id of new Set(ids)) {
     const job = await admin.queues.findJob(queue, id);
-    if (job?.state === 'dead') found.push(job.record);
-    else if (job?.revision)
-      missingIds.push(
-        `${id} (its revision ${job.revision} is ${job.state}; name an earlier one by its RECORD)`,
-      );
+    if (job?.state === 'dead') {
+      found.push(job.record);
+      continue;
+    }
+    const earlier =
+      job !== undefined && verb === 'discard' ? await findDeadPredecessors(admin, queue, job) : [];
+    if (earlier.length > 0) found.push(...earlier.map(({ record }) => record));
+    else if (job?.revision) missingIds.push(`${id} (its revision ${job.revision} is ${job.state})`);
     else missingIds.push(id);
   }
   return { found, missingIds };

@@ -12,6 +12,7 @@ const json = (value: unknown): string => (value === undefined ? '-' : JSON.strin
 const timeOf = (date: Date | undefined): string | null => date?.toISOString() ?? null;
 
 export const detailsRow = (job: JobDetails) => ({
+  ...(job.isPostponed && { isPostponed: true }),
   result: job.result ?? null,
   completedBy: job.completedBy ?? null,
   cancelReason: job.cancelReason ?? null,
@@ -27,6 +28,7 @@ export const detailsRow = (job: JobDetails) => ({
 
 /** The lines below the row of a job. */
 export function detailsText({
+  isPostponed,
   revision,
   result,
   progress,
@@ -40,6 +42,7 @@ export function detailsText({
     text.replaceAll(/[^\P{Cc}\n]/gu, '\uFFFD').replaceAll('\n', '\n  ');
   const lines = [
     revision > 0 && `revision: ${revision}`,
+    isPostponed === true && 'postponed: a worker has delayed this job without using an attempt',
     parent && printable(`parent: ${parent.id} in ${parent.queue}`),
     children && `children: ${children.ended} of ${children.total} have ended`,
     ...(children?.waitingFor ?? []).map(({ queue, id, state = 'unknown', lastError, progress: reported }) =>

@@ -63,6 +63,7 @@ const TIERING_REASONS = [
     what: 'awaited-restore',
     summary: () => 'no topic can be created, and Kafka clients are disconnected',
     remedy: 'restore the cluster (docs/operations/restore.md)',
+    command: 'tidemark restore',
   },
   {
     activity: 'read',

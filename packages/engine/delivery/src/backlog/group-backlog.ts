@@ -219,7 +219,7 @@ export class GroupBacklog {
         ? 'bytes'
         : 'records';
     const state = isFull ? 'is full' : 'has too little space for this batch';
-    return `${state}: ${size[unit]} ${unit} are waiting, and ${SETTINGS[unit]} is ${limit[unit]}. Retry later, add workers, or raise the limit`;
+    return `${state}: ${size[unit]} ${unit} are waiting, and ${SETTINGS[unit]} (maxBacklog of a queue) is ${limit[unit]}. Retry later, add workers, or raise the limit`;
   }
 
   #hasOpenTransaction(producerId: number): boolean {

@@ -232,7 +232,7 @@ export class CloseRequest {
         producer.charge(owner, batch.length);
         const error = await this.#append(letters, target);
         if (error !== undefined) return error;
-      } else if (letters.length === 1) this.rejection = rejectionOf(first.offset, invalid);
+      } else if (letters.length === 1) this.#noteRejection(first, invalid);
       // Halves the batch until it fits, or the dead letters that cause the error are found.
       else batches.unshift(letters.slice(0, letters.length >> 1), letters.slice(letters.length >> 1));
     }
@@ -256,7 +256,7 @@ export class CloseRequest {
       if (job === undefined) return undefined;
       const { id } = job;
       if (revised.some((holder) => holder.id === id && holder.revision > job.revision))
-        return failure('POLICY_VIOLATION', `a later revision has its ID ${JSON.stringify(id)}: discard it`);
+        return failure('DUPLICATE_RESOURCE', `a later revision has its ID ${JSON.stringify(id)}: discard it`);
       if (!taken.has(id)) return void taken.add(id);
       const message = `an unfinished job has its ID ${JSON.stringify(id)}: discard it, or wait until that job is finished`;
       return failure('POLICY_VIOLATION', message);
@@ -314,10 +314,23 @@ export class CloseRequest {
     );
   }
 
+  #noteRejection({ origin, headers, offset }: OpenDeadLetter, cause: Failure): void {
+    // A client that resends all jobs ignores the error of a corrected one, so it must not hide another error.
+    if (cause.error === 'DUPLICATE_RESOURCE' && this.rejection !== undefined) return;
+    const { action } = this.#parameters;
+    const isJob = action.mode === 'copy' && action.topic === this.#log.groupId && isTopicId(origin.topicId);
+    this.rejection = isJob
+      ? failure(
+          cause.error,
+          `the job ${JSON.stringify(identifyJob(origin, headers, 0).id)} stays dead: ${cause.message}`,
+        )
+      : rejectionOf(offset, cause);
+  }
+
   #reject(check: (letter: OpenDeadLetter) => Failure | undefined): void {
     this.#letters = this.#letters.filter((letter) => {
       const error = check(letter);
-      if (error !== undefined) this.rejection = rejectionOf(letter.offset, error);
+      if (error !== undefined) this.#noteRejection(letter, error);
       return error === undefined;
     });
   }

@@ -88,6 +88,15 @@ const pausedDeadLetters: Rule = ({ pausedDeadLetters: [first] = [], controls }) 
     detail: `Failed jobs stay in ${formatPartition(first)} until their dead letters can be written: ${first.message}`,
   };
 
+const blockedResults: Rule = ({ blockedResult: job }) =>
+  job?.blockedBy === undefined
+    ? undefined
+    : {
+        type: 'blocked-results',
+        title: 'Results blocked',
+        detail: `Job ${job.id} has succeeded, but stays active until its result can be stored: ${shortened(job.blockedBy)}`,
+      };
+
 const failingJobs: Rule = ({ kind, jobs, failing }) => {
   if (jobs === undefined || jobs.retrying === 0) return undefined;
   const lastError = failing?.job.lastError?.split('\n')[0];
@@ -166,6 +175,7 @@ const OBSTACLES = [
   unreadTopic,
   openTransaction,
   pausedDeadLetters,
+  blockedResults,
   failingJobs,
 ];
 /** Bottlenecks are inferred, so only the first one is reported, and only if no obstacle explains the waiting records. */

@@ -58,6 +58,8 @@ export interface BacklogFacts {
   readonly jobs?: Omit<JobTotals, 'dead'> & { readonly dead: number | undefined };
   readonly controls?: ShareControls | undefined;
   readonly pausedDeadLetters?: readonly PausedDeadLetters[] | undefined;
+  /** An active job whose result waits for a limit. */
+  readonly blockedResult?: Pick<StoredJob, 'blockedBy' | 'id'> | undefined;
   /** A retrying job, preferably one for which later jobs with its key wait. */
   readonly failing?: { readonly job: StoredJob; readonly blocksKey: boolean } | undefined;
 }
@@ -70,6 +72,7 @@ export const BACKLOG_CAUSE_TYPES = [
   'unread-topic',
   'open-transaction',
   'paused-dead-letters',
+  'blocked-results',
   'failing-key',
   'retries',
   'max-active',

@@ -59,6 +59,7 @@ async function shareFacts(reads: PartialReads, scope: GroupScope) {
   const failing = undefinedOnError(
     findFailingJob(admin, groupId, having('retrying'), controls?.isOrderedByKey === true),
   );
+  const active = scope.kind === 'queue' ? having('active') : [];
   return {
     partitions,
     controls,
@@ -70,11 +71,30 @@ async function shareFacts(reads: PartialReads, scope: GroupScope) {
       dead: letters === undefined ? undefined : letters + sum('dead'),
     },
     failing: await reads.optional('the retrying jobs', failing),
+    blockedResult:
+      active.length === 0
+        ? undefined
+        : await reads.optional(
+            'the active jobs',
+            undefinedOnError(findBlockedResult(admin, groupId, active)),
+          ),
     pausedDeadLetters: await reads.optional(
       'the paused dead letters',
       pausedDeadLetters(admin, groupId, stuck),
     ),
   };
+}
+
+async function findBlockedResult(
+  admin: Admin,
+  groupId: string,
+  partitions: readonly PartitionBacklog[],
+): Promise<BacklogFacts['blockedResult']> {
+  const sampled = partitions
+    .slice(0, SAMPLED_PARTITIONS)
+    .map(({ topic, partition }) => ({ topic, partition }));
+  const active = await admin.queues.listJobsIn(groupId, 'active', sampled, SAMPLE);
+  return active.find(({ blockedBy }) => blockedBy !== undefined);
 }
 
 async function countDeadLetters(admin: Admin, groupId: string, topic: string | undefined): Promise<number> {

@@ -28,6 +28,7 @@ const FAULTS: readonly Cause['type'][] = [
   'no-members',
   'open-transaction',
   'paused-dead-letters',
+  'blocked-results',
   'failing-key',
 ];
 export const toneOf = ({ type }: Cause): Tone => (FAULTS.includes(type) ? 'bad' : 'warning');

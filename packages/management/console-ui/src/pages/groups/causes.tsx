@@ -87,6 +87,7 @@ export function nextStep(
           {view('Show active jobs', { state: 'active' })}
         </>
       );
+    case 'blocked-results':
     case 'busy':
       return view('Show active jobs', { state: 'active' });
     case 'failing-key':
