@@ -1,6 +1,6 @@
 // Backups whose copies are slow, fail or are damaged.
 import { expect } from 'chai';
-import { failure, type PartitionIndex } from '@tidemark/core';
+import { failure, type PartitionIndex, type TopicName } from '@tidemark/core';
 import { failureOf } from './client-fixture.ts';
 import { BackedUpCluster } from './lost-cluster.ts';
 
@@ -35,7 +35,7 @@ describe('DeleteRecords during a backup @extended', () => {
     it(`succeeds, and takes no record from a restored group, if the copy needs ${copyMs} ms`, async () => {
       const lost = await BackedUpCluster.run(async (cluster) => {
         const { admin, fixture } = cluster;
-        const address = { topic: 'orders', topicId: undefined, partition: 0 as PartitionIndex };
+        const address = { topic: 'orders' as TopicName, topicId: undefined, partition: 0 as PartitionIndex };
         const commit = (offset: number) => admin.groups.alterOffsets('app', [{ ...address, offset }]);
         await withOrders(cluster);
         await commit(0);

@@ -23,7 +23,7 @@ const untilAborted = ({ signal }: QueueJob<string>): Promise<never> =>
 const untilCount = (
   fixture: ClientFixture,
   queue: Queue<string>,
-  state: 'dead' | 'retrying',
+  state: 'dead' | 'delayed' | 'retrying',
   count: number,
 ) => fixture.until(async () => (await queue.counts())[state] === count);
 

@@ -78,7 +78,7 @@ describe('a queue whose checkpoint is behind', () => {
     scenario(async ({ fixture, runs, run }) => {
       await run('first');
       const [deleted] = await fixture.admin.topics.deleteRecords([ALL_EVENTS]);
-      expect(deleted!.error).to.equal(undefined);
+      expect(deleted!.logStartOffset).to.be.above(0);
       await fixture.restartBrokers();
       await run('second');
       expect(runs).to.deep.equal(['first', 'second']);
