@@ -68,7 +68,7 @@ describe('QueueService in a cluster', () => {
       expect(await attemptOf(second)).to.equal('unseen 1');
       expect(await second.stop()).to.deep.equal([]);
       expect(second.confirmed).to.deep.equal([
-        { deliveryId: kept.deliveryId, alreadyEnded: false, error: null },
+        { deliveryId: kept.deliveryId, alreadyEnded: false, error: null, duplicateJobs: [] },
       ]);
     });
   }

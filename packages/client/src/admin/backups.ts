@@ -68,6 +68,10 @@ const BROKER_IS_GONE: readonly ErrorName[] = [
 /**
  * The backups in the bucket of the cluster. All calls reject with INVALID_CONFIG if there is no bucket. `create` and `verify` take as
  * long as their work, and begin again on another broker if theirs fails.
+ *
+ * @example
+ * const { parts } = await admin.backups.create();
+ * for (const { name, state } of parts) console.log(name, state);
  */
 export class BackupCalls {
   readonly #context: AdminContext;

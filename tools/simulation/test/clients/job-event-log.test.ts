@@ -1,7 +1,7 @@
 // What brokers write to the event log of a queue, and the completion of a job in a transaction.
 import { expect } from 'chai';
 import { connect, Consumer, Producer, type QueueJob } from '@tidemark/client';
-import { decodeUtf8 } from '@tidemark/core';
+import { decodeUtf8, type PartitionIndex } from '@tidemark/core';
 import { decodeJobEvent, type JobEvent } from '@tidemark/queue';
 import type { ClientProcess } from '../../src/clients/client-process.ts';
 import { ClientFixture, failureOf } from './client-fixture.ts';
@@ -315,17 +315,19 @@ describe('the transaction of a job', () => {
       const { tidemark, queue } = await prepare(fixture, 5);
       const worker = fixture.process('worker');
       let pinnedMs: number | undefined;
-      let hasStarted = false;
+      // The event log also gets the lock and the start of the job, which are not in its transaction.
+      const isPinned = (): boolean =>
+        fixture.hosts.some(({ node }) => {
+          const log = node?.replicas?.partition('jobs-job-events', 0 as PartitionIndex);
+          return log !== undefined && log.lastStableOffset < log.highWatermark;
+        });
       fixture.onCommitted((topic) => {
-        if (topic !== 'jobs-job-events' || !hasStarted || pinnedMs !== undefined) return;
+        if (topic !== 'jobs-job-events' || pinnedMs !== undefined || !isPinned()) return;
         pinnedMs = fixture.nowMs;
         worker.kill();
       });
       const first = connected(worker);
-      first.queue('jobs').process(({ transaction }) => {
-        hasStarted = true;
-        return first.topic('effects').send('first', { transaction });
-      });
+      first.queue('jobs').process(({ transaction }) => first.topic('effects').send('first', { transaction }));
       await queue.add('photo', { id: 'a' });
       await fixture.until(() => pinnedMs);
       void sendHeartbeatsInstead(fixture);

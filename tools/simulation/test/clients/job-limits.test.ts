@@ -300,7 +300,7 @@ describe('the dead-letter topic of a queue', () => {
         const [a, b, c] = await queue.list('dead');
         await Promise.all([queue.discard(a!), queue.discard(c!)]);
         await fixture.pause(10_000);
-        expect(await fixture.values('jobs-dead')).to.deep.equal(['"b"', '"c"']);
+        expect(await fixture.values('jobs-dead')).to.deep.equal(['"b"']);
         expect((await queue.list('dead')).map(({ data }) => data)).to.deep.equal(['b']);
         await queue.discard(b!);
         await fixture.pause(10_000);
