@@ -100,8 +100,10 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
 export function queueSettings(config: GroupConfig): ShareGroupSettings {
   const settings = shareGroupSettings(config);
   const { rules = NO_RULES } = settings;
-  const jobRules = { ...rules, inspection: `${rules.inspection}\njobs`, hasPolicies: true };
-  return { ...settings, isQueue: true, rules: jobRules };
+  // A property that is added after a spread gives each queue's object a hidden class of its own, so every new
+  // queue would make V8 compile the delivery code again.
+  const jobRules = { hasPolicies: true, ...rules, inspection: `${rules.inspection}\njobs` };
+  return { isQueue: true, ...settings, rules: jobRules };
 }
 
 export interface SettingSources {
@@ -147,7 +149,7 @@ export class PartitionShareSettings {
       known.route !== route ||
       known.isUnbound !== isUnbound
     )
-      this.#known = known = { ...inputs, settings: combine(inputs) };
+      this.#known = known = { group, ttlMs, route, isUnbound, settings: combine(inputs) };
     return known.settings;
   }
 
