@@ -92,13 +92,13 @@ describe('a controller command', () => {
       const [follower] = await group.followers();
       const brokerEpoch = group.node(1).image.broker(1)!.epoch;
       group.network.faults = { dropOneIn: 0, duplicateOneIn: 1, reorderOneIn: 3 };
-      const before = (await leaderImage(group)).nextProducerId;
+      const before = (await leaderImage(group)).offset;
       const command = { type: 'allocateProducerIds', brokerId: 1 as BrokerId, brokerEpoch } as const;
       const responses = [];
       for (let at = 0; at < 5; at++) responses.push(await group.submit(follower!, command));
       const firsts = responses.map((response) => ('error' in response ? -1 : response.firstProducerId));
       expect(new Set(firsts).size, `seed ${seed}`).to.equal(5);
-      expect((await leaderImage(group)).nextProducerId - before, `seed ${seed}`).to.equal(5_000);
+      expect((await leaderImage(group)).offset - before, `the records of seed ${seed}`).to.equal(5);
       group.network.faults = { dropOneIn: 3, duplicateOneIn: 3, reorderOneIn: 3 };
       const names = ['a', 'b', 'c', 'd'];
       const made = await group.clock.settle(

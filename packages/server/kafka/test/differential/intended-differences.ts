@@ -21,6 +21,10 @@ const records: readonly IntendedDifference[] = [
   {
     text: '**Scheduled records**: set a header such as `tidemark.delay.ms` ([Scheduled records](../guides/scheduled-records.md)).',
   },
+  {
+    text: 'Producer IDs are large numbers that follow the clock. So are leader epochs after all replicas were down, and in partitions that are added to a topic. A cluster that starts from a backup therefore does not issue them twice.',
+    matches: [match('Metadata.topics.partitions.leaderEpoch', '0', NUMBER, /^CreatePartitions\/topic/)],
+  },
   { text: 'Retention does not delete records of open transactions, nor later ones.' },
   {
     text: 'Brokers store batches as the producer compressed them. Topics accept any `compression.type`, but are never recompressed.',
