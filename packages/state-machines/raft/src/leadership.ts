@@ -489,7 +489,8 @@ export class Leadership {
     snapshot.isReading = true;
     outbox.snapshotReads.push({
       to,
-      snapshot: snapshot.id,
+      // A replica that was away when its first piece was sent would otherwise get an outdated snapshot first.
+      snapshot: snapshot.position === 0 ? undefined : snapshot.id,
       position: snapshot.position,
       maxBytes: Math.min(limits.maxSnapshotPieceBytes, window.limitBytes(nowMs)),
     });
