@@ -89,7 +89,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   },
   {
     name: 'a new leader skips the records that its predecessor has not delivered',
-    file: 'delivery/dist/share-partition/loaded-state.js',
+    file: 'queue/dist/state/loaded-state.js',
     find: 'return state.startOffset === -1 ?',
     replace: 'return state.startOffset >= -1 ?',
     expected: ['liveness'],

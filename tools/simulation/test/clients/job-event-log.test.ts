@@ -10,6 +10,13 @@ import { sendHeartbeatsInstead } from './slow-transaction.ts';
 const LOCK_MS = 2_000;
 const ignore = (): void => undefined;
 
+/** Whether the event log has an open transaction. Its other commits have the lock and the start of the job. */
+const isPinned = ({ hosts }: ClientFixture): boolean =>
+  hosts.some(({ node }) => {
+    const log = node?.replicas?.partition('jobs-job-events', 0 as PartitionIndex);
+    return log !== undefined && log.lastStableOffset < log.highWatermark;
+  });
+
 function connected({ options: { brokers, clock, random, transport } }: ClientProcess) {
   return connect(brokers, { clock, random, transport, onError: ignore });
 }
@@ -286,17 +293,15 @@ describe('the transaction of a job', () => {
       ClientFixture.run(async (fixture) => {
         const { queue } = await prepare(fixture);
         let cancelling: Promise<string> | undefined;
-        let hasStarted = false;
         fixture.onCommitted((topic) => {
-          if (topic !== 'jobs-job-events' || !hasStarted || cancelling !== undefined) return;
+          if (topic !== 'jobs-job-events' || cancelling !== undefined || !isPinned(fixture)) return;
           fixture.isolate('worker');
           cancelling = queue.cancel('a');
         });
         const worker = connected(fixture.process('worker'));
-        worker.queue('jobs').process(({ transaction }) => {
-          hasStarted = true;
-          return worker.topic('effects').send('first', { transaction });
-        });
+        worker
+          .queue('jobs')
+          .process(({ transaction }) => worker.topic('effects').send('first', { transaction }));
         await queue.add('photo', { id: 'a' });
         await fixture.until(() => cancelling !== undefined);
         await fixture.pause(1_000);
@@ -315,14 +320,8 @@ describe('the transaction of a job', () => {
       const { tidemark, queue } = await prepare(fixture, 5);
       const worker = fixture.process('worker');
       let pinnedMs: number | undefined;
-      // The event log also gets the lock and the start of the job, which are not in its transaction.
-      const isPinned = (): boolean =>
-        fixture.hosts.some(({ node }) => {
-          const log = node?.replicas?.partition('jobs-job-events', 0 as PartitionIndex);
-          return log !== undefined && log.lastStableOffset < log.highWatermark;
-        });
       fixture.onCommitted((topic) => {
-        if (topic !== 'jobs-job-events' || pinnedMs !== undefined || !isPinned()) return;
+        if (topic !== 'jobs-job-events' || pinnedMs !== undefined || !isPinned(fixture)) return;
         pinnedMs = fixture.nowMs;
         worker.kill();
       });
