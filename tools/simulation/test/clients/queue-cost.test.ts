@@ -128,8 +128,9 @@ describe('the cost of a queue', () => {
     ClientFixture.run(async (fixture) => {
       const application = new Application(fixture);
       const [first, second] = await application.startQueues(2);
-      // The producer begins to watch the list of brokers.
-      await fixture.pause(2_000);
+      // The producer begins to watch the list of brokers. If a first job has reached its leader before that had
+      // opened the partition, the producer also polls the metadata for a while.
+      await fixture.pause(12_000);
       await first!.close();
       await application.tidemark.queue('queue-1').add(2);
       await fixture.until(async () => {
