@@ -96,7 +96,7 @@ export class BackupCalls {
     }
   }
 
-  /** Returns the age of each part in the latest backup, and names those that it lacks. */
+  /** Returns the age of each part in the latest backup, and names the missing parts. */
   async status(): Promise<BackupStatus> {
     const { status } = await this.#call((brokerId) =>
       this.#context.any.readFromBroker(brokerId, adminService.DescribeBackup, {}),

@@ -31,7 +31,7 @@ export interface Commit {
   readonly stop: AbortController;
   /** The topics that have refused a record. Further attempts write to them first, and to the others only if that succeeds. */
   readonly rejections: Map<string, TidemarkError>;
-  /** Those of the last attempt. */
+  /** The receipts of the records that the last attempt has stored. */
   readonly receipts: Map<BufferedWrite, Receipt>;
   /** The producer of the running attempt. */
   producer: Producer | undefined;

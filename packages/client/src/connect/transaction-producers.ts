@@ -77,7 +77,7 @@ export class TransactionProducers {
       throw error;
     } finally {
       commit.producer = undefined;
-      // A producer that got no transactional ID must not be preferred to those that have one.
+      // A producer that got no transactional ID must not be preferred to a producer that has one.
       if (!this.#discarded.has(producer)) idle.splice(beganMs === Infinity ? 0 : idle.length, 0, producer);
     }
   }

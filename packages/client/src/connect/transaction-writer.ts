@@ -1,4 +1,4 @@
-// Commits buffered transactions within `sendTimeout`. `JobCommitter` commits those that complete a job.
+// Commits buffered transactions within `sendTimeout`. `JobCommitter` commits the transactions of jobs.
 //
 // Transactions with the same topics are committed in order, and waiting transactions share a commit. Others run at
 // the same time. An open transaction stops the readers of all its partitions, so one that a full queue refuses is

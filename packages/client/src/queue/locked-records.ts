@@ -25,7 +25,7 @@ export interface LockedRecords extends RecordLock {
   readonly recordEpoch: number;
   /** Set when an acknowledgement that ends the lock is made. */
   hasResult?: boolean;
-  /** That acknowledgement is stored or has failed for good, so a renewal that is not sent yet is dropped. */
+  /** The final acknowledgement is stored or has failed for good, so a renewal that is not sent yet is dropped. */
   isSettled?: boolean;
   /** The limit that holds the result back. */
   blockedBy?: TidemarkError | undefined;

@@ -95,7 +95,7 @@ const producerLinkCodec = struct({
   written: listOf(text),
   /** The partitions whose offsets they have committed, and the internal ones that store their state. */
   needed: listOf(text),
-  /** Its transactions could not be read, so the link has every part that they may have touched. */
+  /** The producer's transactions could not be read, so the link has every part that they may have touched. */
   isGuessed: flag,
 });
 export type ProducerLink = CodecValue<typeof producerLinkCodec>;

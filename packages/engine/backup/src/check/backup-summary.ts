@@ -7,7 +7,7 @@ import type { StoredBackup } from '../restore/stored-backups.ts';
 
 interface TopicSummary {
   readonly hasRecords: boolean;
-  /** Of its oldest partition. */
+  /** Says why and since when the oldest partition of this part is held back. */
   readonly held: StoredPartition['held'];
 }
 

@@ -35,7 +35,7 @@ export const copyRequestCodec = struct({
 });
 export type CopyRequest = CodecValue<typeof copyRequestCodec>;
 
-/** Has neither field while the copy is running. */
+/** The status has neither field while the copy is running. */
 export const copyStatusCodec = struct({ copy: optional(logCopyCodec), error: optional(text) });
 export type CopyStatus = CodecValue<typeof copyStatusCodec>;
 

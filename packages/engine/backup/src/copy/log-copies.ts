@@ -1,4 +1,4 @@
-// Has the leaders copy their logs up to a cut, and collects the results for the manifest.
+// Asks the leaders to copy their logs up to a cut, and collects the results for the manifest.
 
 import { listOf } from '@tidemark/codec';
 import { historyOf, type LogCopy } from '@tidemark/controller';
@@ -37,7 +37,7 @@ const RETRY_BACKOFF_MS = 200;
 
 export interface CopiedLogs {
   readonly topics: BackupManifest['copiedTopics'];
-  /** Has an entry for each partition that needs a copy, unless its topic was deleted during the copy. */
+  /** Each partition that needs a copy has an entry, unless its topic was deleted during the copy. */
   readonly partitions: ReadonlyMap<PartitionCut, LogCopy | Failure>;
 }
 

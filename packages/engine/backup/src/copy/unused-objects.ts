@@ -1,6 +1,6 @@
 // Decides which objects in the folder of a partition no backup needs any more.
 //
-// A backup uses only new objects, those that the leader has in its list, and those of the latest complete backup.
+// A backup uses only new objects, the chunks in the leader's list, and the objects of the latest complete backup.
 // So the backups that use an object are consecutive: from the one in its name, until one finds it unused.
 
 import type { Backup } from '@tidemark/controller';

@@ -43,7 +43,7 @@ export async function pruneBackups(
   const own =
     image.latestBackup?.isPartial === false ? await readBackup(store, image.latestBackup.prefix) : undefined;
   if (own === undefined || [...pendingDownloads(image)].length > 0)
-    throw refusal(
+    throw backupsKeptError(
       'a part of this cluster is held back or is being restored. Check "tidemark backup status".',
     );
 
@@ -69,7 +69,7 @@ export async function pruneBackups(
         : 'a backup from which this cluster was not restored, and its cluster may still be running';
     if (loss !== undefined) losses.push(`${folder} has ${loss}. To give that up, add --accept-loss=${id}`);
   }
-  if (losses.length > 0) throw refusal(losses.join('\n'));
+  if (losses.length > 0) throw backupsKeptError(losses.join('\n'));
 
   // Without the history between them, a restore could not tell that this cluster has replaced an older one.
   const age = ({ latest }: History): number => ancestors.findIndex((each) => each === latest?.prefix);
@@ -78,7 +78,7 @@ export async function pruneBackups(
   return histories.map(({ folder }) => folder);
 }
 
-const refusal = (why: string): TidemarkError =>
+const backupsKeptError = (why: string): TidemarkError =>
   new TidemarkError('POLICY_VIOLATION', `Earlier backups are kept: ${why}`);
 
 /** Describes what only the restored backup has. For example, its records may have expired during the outage. */

@@ -1,4 +1,4 @@
-// Divides a cluster into the parts that a backup takes from its cut, and those that it takes over from the previous backup.
+// Decides for each part of a cluster whether a backup takes it from its cut or from the previous backup.
 // Contract: while every partition has a leader, nothing is taken over and nothing is read here.
 
 import { imageFromEntries, type MetadataImage } from '@tidemark/controller';

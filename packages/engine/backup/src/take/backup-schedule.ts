@@ -94,7 +94,7 @@ export class BackupSchedule {
     return this.#unknownPrefix && this.#loading.persistentError?.message;
   }
 
-  /** Of the latest backup that this broker has taken or read. */
+  /** Summarizes the latest backup that this broker has taken or read. */
   get summary(): BackupSummary | undefined {
     return this.#summary;
   }

@@ -33,7 +33,7 @@ export class FailingCopies {
     this.skip(failing.map(({ cut }) => cut));
   }
 
-  /** The running attempt fails. The next one leaves out these partitions, and those that this one has left out. */
+  /** The running attempt fails. The next one leaves out these partitions, in addition to the ones already left out. */
   skip(cuts: readonly PartitionCut[]): void {
     this.#skippedNext = new Set([...this.#skippedNext, ...this.#skipped, ...cuts.map(partitionPart)]);
   }
