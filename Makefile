@@ -34,7 +34,7 @@ generate: node_modules/.package-lock.json ## Regenerate files from the protos, t
 	node tools/build/sync-requests.js
 	node tools/build/sync-chart.js
 	node tools/build/sync-exports.js
-	node packages/server/grpc/generate.js
+	node packages/transport/grpc/generate.js
 	$(TSC) -b --stopBuildOnErrors packages/foundation/config
 	node packages/foundation/config/generate-config-docs.js
 	node --import=tsx packages/server/kafka/test/differential/generate-docs.ts
@@ -54,7 +54,7 @@ check-build:
 	node tools/build/sync-chart.js --check
 	node tools/build/sync-exports.js --check
 	$(BIN)/buf lint proto
-	node packages/server/grpc/generate.js --check
+	node packages/transport/grpc/generate.js --check
 	$(TSC) -b --stopBuildOnErrors
 	node tools/build/bundle-console.js
 	node packages/foundation/config/generate-config-docs.js --check

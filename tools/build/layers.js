@@ -301,18 +301,40 @@ export const layers = {
   },
 };
 
-/** The folders in `packages/`, which `packages/README.md` explains. The published packages are in none of them. */
-const groups = {
+/**
+ * The folders in `packages/` with their packages, from the bottom up. A package may import only from its own
+ * folder and from lower ones. Each published package is a folder of its own. See `packages/README.md`.
+ */
+const folders = {
   foundation: ['core', 'config', 'codec', 'record', 'filter', 'messages', 'async', 'compression'],
   'state-machines': ['raft', 'controller', 'replication', 'group', 'transaction', 'queue', 'schedule'],
   engine: ['log', 'quorum', 'replica', 'tiering', 'coordinators', 'delivery', 'backup', 'node', 'api'],
-  server: ['broker', 'net', 'grpc', 'kafka', 'gateway', 'object-store'],
+  transport: ['net', 'grpc'],
+  client: ['client'],
   management: ['operations', 'console', 'console-ui', 'launcher'],
+  server: ['broker', 'kafka', 'gateway', 'object-store'],
+  cli: ['cli'],
+  testing: ['testing'],
 };
+const FOLDER_ORDER = [...Object.keys(folders), 'tools'];
+
+/** Returns the entry of `FOLDER_ORDER` that contains a package. */
+function findTopFolder(name) {
+  if (layers[name].kind === 'dev') return 'tools';
+  const folder = Object.keys(folders).find((each) => folders[each].includes(name));
+  if (folder === undefined) throw new Error(`Add the package ${name} to a folder in tools/build/layers.js.`);
+  return folder;
+}
 
 /** The folder of a package, from the root of the repository. */
 export function folderOf(name) {
-  if (layers[name].kind === 'dev') return `tools/${name}`;
-  const group = Object.keys(groups).find((each) => groups[each].includes(name));
-  return group === undefined ? `packages/${name}` : `packages/${group}/${name}`;
+  const folder = findTopFolder(name);
+  if (folder === 'tools') return `tools/${name}`;
+  return folder === name ? `packages/${name}` : `packages/${folder}/${name}`;
+}
+
+/** Lists the packages in higher folders. Lint rejects their imports even if the table above names them. */
+export function packagesAbove(name) {
+  const level = (each) => FOLDER_ORDER.indexOf(findTopFolder(each));
+  return Object.keys(layers).filter((other) => level(other) > level(name));
 }

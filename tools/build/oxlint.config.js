@@ -1,6 +1,6 @@
 // The lint configuration of the whole repository: the rules of ESLint's `recommended` and typescript-eslint's `strictTypeChecked` presets, and
 // our own. The import rules are generated from layers.js.
-import { folderOf, layers } from './layers.js';
+import { folderOf, layers, packagesAbove } from './layers.js';
 
 const packages = Object.keys(layers);
 const GLOBALS = ['AbortController', 'AbortSignal', 'URL', 'URLSearchParams', 'console', 'fetch', 'process'];
@@ -85,6 +85,10 @@ function importRule(name) {
   const escape = (text) => text.replace(/[/.]/g, '\\$&');
   const own = packages.filter((other) => !imports.includes(other));
   const patterns = [
+    {
+      regex: `^@tidemark/(${packagesAbove(name).join('|')})(/|$)`,
+      message: `${name} may not import from a higher folder (packages/README.md). Move the shared code down.`,
+    },
     {
       regex: `^@tidemark/(${own.join('|')})(/|$)`,
       message: `${name} may import only: ${imports.join(', ') || 'nothing'} (tools/build/layers.js).`,

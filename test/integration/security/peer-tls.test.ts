@@ -15,8 +15,8 @@ import { PeerCalls } from '../../../packages/server/broker/src/network/peer-call
 import { openPeerNetwork } from '../../../packages/server/broker/src/network/peer-network.ts';
 import { NodeClock } from '../../../packages/server/broker/src/process/node-clock.ts';
 import { testConfig } from '../../../packages/server/broker/test/harness.ts';
-import type { TcpNetwork } from '../../../packages/server/net/src/peer/tcp-network.ts';
-import { sendUntilHeard, until } from '../../../packages/server/net/test/peer-scenario.ts';
+import type { TcpNetwork } from '../../../packages/transport/net/src/peer/tcp-network.ts';
+import { sendUntilHeard, until } from '../../../packages/transport/net/test/peer-scenario.ts';
 import { Authority, type Identity } from '../certificates.ts';
 
 interface Node {

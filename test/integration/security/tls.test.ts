@@ -13,7 +13,7 @@ import { Channel, clusterService, tlsCredentials } from '@tidemark/grpc';
 import { readTlsMaterial, type TlsFiles } from '@tidemark/net';
 import { eventually } from '../../eventually.ts';
 import { TestBroker } from '../../../packages/server/broker/test/harness.ts';
-import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/server/net/src/peer/handshake.ts';
+import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/transport/net/src/peer/handshake.ts';
 import { Authority, type Identity } from '../certificates.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 import { runCommand } from '../start-server.ts';

@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import type { NodeId } from '@tidemark/core';
 import { adminService, authService, clusterService, logService } from '@tidemark/grpc';
 import { batchOf } from '../../../packages/server/broker/test/harness.ts';
-import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/server/net/src/peer/handshake.ts';
+import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/transport/net/src/peer/handshake.ts';
 import { kafkaAttacks } from './kafka-attacks.ts';
 import { publicAttacks } from './public-attacks.ts';
 import { call, closed, frame, http2, repeat, serialized, Sessions } from './raw-grpc.ts';

@@ -1,7 +1,7 @@
 // Followers must be able to receive every message that a leader can create, regardless of the limits for client requests.
 
 import { expect } from 'chai';
-import { ThreeNodes } from '../../net/test/peer-scenario.ts';
+import { ThreeNodes } from '../../../transport/net/test/peer-scenario.ts';
 import { createListenerMemoryPools } from '../src/listeners/listeners.ts';
 import { largestPeerMessageBytes, peerQueueBytes } from '../src/network/peer-limits.ts';
 import { testConfig } from './harness.ts';

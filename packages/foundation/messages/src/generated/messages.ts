@@ -1,4 +1,4 @@
-// Generated from proto/tidemark by packages/server/grpc/generate.js; do not edit.
+// Generated from proto/tidemark by packages/transport/grpc/generate.js; do not edit.
 
 export interface AbortedTransaction {
   'producerId'?: (number);

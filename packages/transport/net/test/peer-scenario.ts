@@ -2,8 +2,8 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import type { Clock, Network, NodeId, Timer, PeerEndpoint } from '@tidemark/core';
 import { ReceiveMemory } from '@tidemark/net';
-import { SocketListener } from '../../broker/src/listeners/socket-listener.ts';
-import { NodeClock } from '../../broker/src/process/node-clock.ts';
+import { SocketListener } from '../../../server/broker/src/listeners/socket-listener.ts';
+import { NodeClock } from '../../../server/broker/src/process/node-clock.ts';
 import { TcpNetwork, type TcpNetworkOptions } from '../src/peer/tcp-network.ts';
 
 export const LIMIT_BYTES = 4 * 1024 * 1024;

@@ -1,4 +1,4 @@
-// One test for each internal of grpc-js that packages/server/grpc/src/grpc-internals uses. If one fails after an upgrade of grpc-js, the module that
+// One test for each internal of grpc-js that packages/transport/grpc/src/grpc-internals uses. If one fails after an upgrade of grpc-js, the module that
 // it names has to be adapted.
 import { once } from 'node:events';
 import { createSecureServer } from 'node:http2';

@@ -1,5 +1,5 @@
 // Generates from proto/: the message types of the public API (packages/foundation/messages), and the service definitions and the descriptor set
-// (packages/server/grpc), which the process loads and serves through reflection. With `--check`, writes nothing and exits with code 1 if the
+// (packages/transport/grpc), which the process loads and serves through reflection. With `--check`, writes nothing and exits with code 1 if the
 // committed files are outdated.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync, existsSync, statSync } from 'node:fs';
@@ -9,7 +9,7 @@ import protobuf from 'protobufjs';
 
 const root = new URL('../../..', import.meta.url).pathname;
 const out = mkdtempSync(join(tmpdir(), 'tidemark-proto-'));
-const committed = join(root, 'packages/server/grpc/src/generated');
+const committed = join(root, 'packages/transport/grpc/src/generated');
 const messagesFile = join(root, 'packages/foundation/messages/src/generated/messages.ts');
 const bin = (name) => join(root, 'node_modules/.bin', name);
 
@@ -49,7 +49,7 @@ function joinMessages() {
       rmSync(file);
     }
   }
-  return `// Generated from proto/tidemark by packages/server/grpc/generate.js; do not edit.\n\n${[...parts.values()].join('\n\n')}\n`;
+  return `// Generated from proto/tidemark by packages/transport/grpc/generate.js; do not edit.\n\n${[...parts.values()].join('\n\n')}\n`;
 }
 
 try {
@@ -88,7 +88,7 @@ try {
   rmSync(set);
   writeFileSync(
     join(out, 'descriptor-set.ts'),
-    `// Generated from proto/ by packages/server/grpc/generate.js; do not edit.\n\n/** A google.protobuf.FileDescriptorSet of every .proto file, base64. */\nexport const descriptorSetBase64 = \`\n${base64}\`;\n`,
+    `// Generated from proto/ by packages/transport/grpc/generate.js; do not edit.\n\n/** A google.protobuf.FileDescriptorSet of every .proto file, base64. */\nexport const descriptorSetBase64 = \`\n${base64}\`;\n`,
   );
   // Reflection serves the descriptors as protoc writes them. The process itself loads this JSON form with camelCase names.
   const protoRoot = new protobuf.Root();
@@ -97,7 +97,7 @@ try {
   const json = JSON.stringify(protoRoot.toJSON());
   writeFileSync(
     join(out, 'root-json.ts'),
-    `// Generated from proto/ by packages/server/grpc/generate.js; do not edit.\n\n/** Every message and service, as protobufjs writes a root. */\nexport const rootJson = ${JSON.stringify(json)};\n`,
+    `// Generated from proto/ by packages/transport/grpc/generate.js; do not edit.\n\n/** Every message and service, as protobufjs writes a root. */\nexport const rootJson = ${JSON.stringify(json)};\n`,
   );
   if (process.argv.includes('--check')) {
     const same =

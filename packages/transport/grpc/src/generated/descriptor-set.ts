@@ -1,4 +1,4 @@
-// Generated from proto/ by packages/server/grpc/generate.js; do not edit.
+// Generated from proto/ by packages/transport/grpc/generate.js; do not edit.
 
 /** A google.protobuf.FileDescriptorSet of every .proto file, base64. */
 export const descriptorSetBase64 = `

@@ -100,5 +100,5 @@ export const peerName = (remoteAddress: string, remotePort: number | undefined):
 
 /** Checks that grpc-js still has an internal member. */
 export function requireInternal(isPresent: boolean, member: string): asserts isPresent {
-  invariant(isPresent, `@grpc/grpc-js has ${member}, which packages/server/grpc/src/grpc-internals uses`);
+  invariant(isPresent, `@grpc/grpc-js has ${member}, which packages/transport/grpc/src/grpc-internals uses`);
 }

@@ -4,7 +4,7 @@
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import protobuf from 'protobufjs/light.js';
 
-/** Must match the options for the generated types in `packages/server/grpc/generate.js`. */
+/** Must match the options for the generated types in `packages/transport/grpc/generate.js`. */
 const conversion: protobuf.IConversionOptions = {
   longs: Number,
   enums: String,
