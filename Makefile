@@ -1,6 +1,6 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
 .DEFAULT_GOAL := help
-.PHONY: help build generate docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures pack publish clean
+.PHONY: help build format generate docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures pack publish clean
 # The steps of `verify` and `test`, which run in parallel.
 .PHONY: check-format check-build check-lint check-types run-tests
 BIN := node_modules/.bin
@@ -28,6 +28,10 @@ build: node_modules/.package-lock.json ## Compile all packages
 	$(TSC) -b --stopBuildOnErrors
 	node tools/build/bundle-console.js
 	@chmod +x packages/cli/dist/main.js
+
+format: node_modules/.package-lock.json ## Format all files, and wrap comments at the width of the code
+	$(BIN)/oxfmt .
+	$(BIN)/oxlint -c tools/build/oxlint.comments.js --ignore-pattern '**/generated/**' --fix
 
 generate: node_modules/.package-lock.json ## Regenerate files from the protos, the package table and the settings
 	node tools/build/sync-layers.js

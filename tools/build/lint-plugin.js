@@ -1,4 +1,5 @@
-// Two rules of ESLint that Oxlint lacks or implements only in part.
+// Two rules of ESLint that Oxlint lacks or implements only in part, and the rule that wraps comments.
+import { wrapComments } from './wrap-comments.js';
 
 /** Each option is `{ selector, message }`. */
 const noRestrictedSyntax = {
@@ -23,5 +24,9 @@ const noRestrictedImports = {
 
 export default {
   meta: { name: 'tidemark' },
-  rules: { 'no-restricted-syntax': noRestrictedSyntax, 'no-restricted-imports': noRestrictedImports },
+  rules: {
+    'no-restricted-syntax': noRestrictedSyntax,
+    'no-restricted-imports': noRestrictedImports,
+    'wrap-comments': wrapComments,
+  },
 };
