@@ -249,6 +249,9 @@ const groups: readonly IntendedDifference[] = [
       match('AddOffsetsToTxn.errorCode', 'NONE', 'INVALID_GROUP_ID', /groupId=""/),
     ],
   },
+  {
+    text: 'The first record of a classic group in `__consumer_offsets` describes its first generation. Kafka writes a record without members before that one.',
+  },
 ];
 
 const transactions: readonly IntendedDifference[] = [
