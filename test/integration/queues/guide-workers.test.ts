@@ -110,7 +110,7 @@ describe('the workers in the guide to QueueService', () => {
       await until(async () => (await mails.counts()).active === 0);
       await worker.close();
       child.kill();
-      await closed;
+      expect(await closed, 'exit code and signal after SIGTERM').to.deep.equal([0, null]);
       proxy.server.close();
       expect(proxy.hasCut()).to.equal(true);
       expect(output.trim().split('\n')).to.have.members([
