@@ -38,6 +38,7 @@ generate: node_modules/.package-lock.json ## Regenerate files from the protos, t
 	node tools/build/sync-requests.js
 	node tools/build/sync-chart.js
 	node tools/build/sync-exports.js
+	node tools/build/sync-grpc-reference.js
 	node packages/transport/grpc/generate.js
 	$(TSC) -b --stopBuildOnErrors packages/foundation/config
 	node packages/foundation/config/generate-config-docs.js
@@ -57,6 +58,7 @@ check-build:
 	node tools/build/sync-requests.js --check
 	node tools/build/sync-chart.js --check
 	node tools/build/sync-exports.js --check
+	node tools/build/sync-grpc-reference.js --check
 	$(BIN)/buf lint proto
 	node packages/transport/grpc/generate.js --check
 	$(TSC) -b --stopBuildOnErrors
