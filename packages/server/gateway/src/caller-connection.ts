@@ -1,4 +1,5 @@
-// Connects a client in this process to the cluster for a caller, while there is memory for it.
+// Gives an in-process client access to the cluster on behalf of a gRPC caller, and reserves the client's
+// memory.
 
 import type { Caller } from '@tidemark/api';
 import type { Clock } from '@tidemark/core';
@@ -7,11 +8,14 @@ import type { ClusterAccess, GatewayContext } from './context.ts';
 
 export interface CallerConnection {
   readonly connection: ClusterAccess & { readonly clock: Clock };
-  /** Must be called once, when the client in this process is closed. */
+  /** Releases the reserved memory. Call this function once, when the in-process client is closed. */
   readonly release: () => void;
 }
 
-/** Admits a stream and its client. Throws the error for the caller. */
+/**
+ * Reserves memory for a call and its in-process client, and returns the client's connection options. Throws
+ * THROTTLING_QUOTA_EXCEEDED if the memory budget is exhausted.
+ */
 export function connectCaller(context: GatewayContext, caller: Caller, role: ClientRole): CallerConnection {
   const { clock, gateway, streamMemory } = context;
   const release = streamMemory.admit(caller, clientBytes(context, role), role === 'admin' ? 'write' : 'read');

@@ -1,4 +1,4 @@
-// What RecordService and QueueService need of their node.
+// The dependencies that a node provides to the gateway's request handlers.
 
 import type { Caller, StreamMemory } from '@tidemark/api';
 import type { Transport } from '@tidemark/client/internal';
@@ -7,12 +7,12 @@ import type { CommitPacer } from './records/commit-pacer.ts';
 import type { SendRounds } from './records/send-rounds.ts';
 import type { SharedFetches } from './records/shared-fetches.ts';
 
-/** Options of a client in this process. */
+/** The options with which an in-process client connects to the cluster. */
 export interface ClusterAccess {
-  /** Only this broker, as `host:port`. */
+  /** The bootstrap addresses. The list contains only this broker, as `host:port`. */
   readonly brokers: readonly string[];
   readonly transport: Transport;
-  /** From 0 to below 1. Default: `Math.random`. */
+  /** Returns a random number in [0, 1). The default is `Math.random`. */
   readonly random?: () => number;
 }
 
@@ -22,7 +22,10 @@ export interface GatewayContext {
   readonly gateway: {
     /** Connects a client in this process to the cluster, with the permissions and quotas of `caller`. */
     readonly connect: (caller: Caller) => ClusterAccess;
-    /** The number of brokers, which share the memory of a stream. */
+    /**
+     * Returns the number of brokers in the cluster. A stream may fetch from each broker, so its memory
+     * estimate depends on this number.
+     */
     readonly brokerCount: () => number;
     readonly rounds: SendRounds;
     readonly fetches: SharedFetches;

@@ -1,4 +1,4 @@
-// The error for a field that cannot be honored. Its status is INVALID_ARGUMENT.
+// Creates the error for an invalid request field. The caller receives the gRPC status INVALID_ARGUMENT.
 
 import { TidemarkError } from '@tidemark/core';
 

@@ -20,7 +20,10 @@ export class RetainedMemory {
     this.#records.set(buffer, others + 1);
   }
 
-  /** Must be called once for each record that was held. */
+  /**
+   * Stops counting a record, and stops counting its batch if no other held record uses it. Call this method
+   * once for each call of `hold`.
+   */
   release(record: RetainedRecord): void {
     const buffer = bufferOf(record);
     if (buffer === undefined) return;
@@ -33,6 +36,9 @@ export class RetainedMemory {
   }
 }
 
-/** All parts of a record are in the same batch. */
+/**
+ * Returns the buffer of the batch that contains the record. The key, value and headers are all views into
+ * that buffer, so any of them identifies it.
+ */
 const bufferOf = ({ headers, keyBytes, valueBytes }: RetainedRecord): ArrayBufferLike | undefined =>
   (valueBytes ?? keyBytes ?? headers.find(({ value }) => value !== null)?.value)?.buffer;

@@ -1,5 +1,5 @@
-// A connection to another node, some of whose calls stay in this process. This node replays the same metadata, so
-// questions about it need not cross the network once more for each of its clients.
+// A connection to another node that redirects the methods in `localPaths` to this node. All nodes replay the
+// same metadata, so the in-process clients can get metadata without crossing the network.
 
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import type { CallDefinition, CallOptions } from '@tidemark/grpc';

@@ -1,4 +1,5 @@
-// Runs the calls of the public AdminService that need other brokers, on an `Admin` of the caller.
+// Creates the in-process `Admin` client through which an AdminService call reaches other brokers, with the
+// permissions of its caller.
 
 import type { ApiCall } from '@tidemark/api';
 import { Admin } from '@tidemark/client/admin';

@@ -1,5 +1,5 @@
-// AdminService.DescribeTopic. A partition without a working leader has an error, and the others are still
-// described, because the description is needed most during an outage.
+// Implements AdminService.DescribeTopic. A partition without a working leader gets its own error instead of
+// failing the call, because operators need the description most during an outage.
 
 import { defineAdminCall, requireName } from '@tidemark/api';
 import type { Admin, TopicDescription } from '@tidemark/client/admin';
@@ -15,7 +15,10 @@ import { openAdmin } from './caller-admin.ts';
 
 const MAX_LOOKUP_MS = 5_000;
 
-/** The time for each step of a description, so that a silent leader does not use up that of the call. */
+/**
+ * Returns the timeout for one lookup, given the timeout of the whole call. The lookup gets at most half, so
+ * that there is still time to respond if a leader never answers.
+ */
 export const lookupTimeoutMs = (timeoutMs: number): number =>
   Math.min(MAX_LOOKUP_MS, Math.ceil(timeoutMs / 2));
 
@@ -60,7 +63,10 @@ export async function describePartitions(
   return described;
 }
 
-/** All these partitions have the same leader. */
+/**
+ * Fills in the start and end offsets of `partitions`, which must all have the same leader. If the lookup
+ * fails, each partition gets the error instead.
+ */
 async function addOffsets(
   admin: Admin,
   topic: string,

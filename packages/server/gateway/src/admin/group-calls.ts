@@ -1,5 +1,5 @@
-// The public calls for consumer groups. Queues and Kafka Connect have groups, too, which these calls treat as
-// not found, so that they cannot repeat or drop jobs.
+// Implements the AdminService calls for consumer groups. Queues and Kafka Connect also use groups, but these
+// calls report their groups as not found, so that a reset or deletion cannot repeat or drop jobs.
 
 import { defineAdminCall, pageByName, requireName, type NodeContext } from '@tidemark/api';
 import type { Admin, GroupInfo, GroupSeekTarget } from '@tidemark/client/admin';
@@ -29,7 +29,9 @@ export const listConsumerGroups = defineAdminCall(
     timeoutMs,
   ): Promise<ListConsumerGroupsResponse> => {
     const { groups, incomplete } = await openAdmin(context, call, lookupTimeoutMs(timeoutMs)).groups.list();
-    // The list is complete without a broker that has failed, once others have taken over its groups.
+    // A broker that did not respond only matters if it still coordinates groups, which means that it leads a
+    // partition of the offsets topic. Fail in that case, or if a partition is leaderless, rather than return
+    // a partial list.
     for (const { leader } of context.metadata.image.topicByName(OFFSETS_TOPIC)?.partitions ?? []) {
       if (leader >= 0 && incomplete.every(({ brokerId }) => brokerId !== leader)) continue;
       const text = 'the coordinator of some groups is not available; try again';
@@ -104,7 +106,10 @@ export const deleteConsumerGroup = defineAdminCall(
   },
 );
 
-/** A group that has only positions has no protocol type. */
+/**
+ * Returns true for a consumer group. A group that only stores committed offsets has an empty protocol type,
+ * and counts as a consumer group too.
+ */
 const isConsumerGroup = ({ type, protocolType }: Pick<GroupInfo, 'type' | 'protocolType'>): boolean =>
   type !== 'share' && ['consumer', ''].includes(protocolType);
 
@@ -132,7 +137,8 @@ async function describeProgress(admin: Admin, { groupId, members }: GroupInfo): 
   for (const { topic, partition, offset } of await admin.groups.listOffsets(groupId))
     add(topic, partition, { committedOffset: offset });
 
-  // A topic that is deleted or hidden from the caller has no partitions.
+  // A topic that was deleted, or that the caller may not describe, yields no partitions here and so is left
+  // out of the result.
   const topics = await admin.topics.describeMany(
     [...new Set([...known.values()].map(({ topic }) => topic!))].sort(),
   );

@@ -1,4 +1,4 @@
-// The calls of the public AdminService that need other brokers. The others are in `@tidemark/api`.
+// The AdminService calls that have to contact other brokers. `@tidemark/api` implements the remaining calls.
 
 export { describeTopic } from './describe-topic.ts';
 export {

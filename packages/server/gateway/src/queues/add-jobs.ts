@@ -1,4 +1,4 @@
-// QueueService.AddJobs
+// Implements QueueService.AddJobs.
 
 import { allowAuthenticated, defineRequest, shuttingDownError, type ApiCall } from '@tidemark/api';
 import type { Queue } from '@tidemark/client';
@@ -35,7 +35,8 @@ export const addJobs = defineRequest({
     const results = await addWithin(context, call, { queue, bytes: jobsBytes(jobs) }, (opened) =>
       Promise.all(jobs.map((job) => add(opened, job, call).catch(failed))),
     );
-    // Any other status would tell the caller that no job was stored.
+    // If every job failed, the whole call fails. Prefer an error that means "outcome unknown", because any
+    // other status would promise the caller that no job was stored.
     if (errors.length === jobs.length) throw errors.find(mayBeStored) ?? errors[0]!;
     return { results };
   },

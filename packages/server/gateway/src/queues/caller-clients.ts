@@ -1,8 +1,9 @@
-// The `connect()` clients behind QueueService. All calls and workers of one identity share one of them, with its
-// connections, metadata, heartbeats and producer ID.
+// The pool of in-process clients behind QueueService. All calls and workers with the same identity
+// (principal, host and client ID) share one client, including its connections, metadata, heartbeats and
+// producer ID.
 //
-// Contract: a client serves one identity, so no caller gets the permissions or quotas of another. It is charged
-// once, and closed when it is unused for a minute or when its memory is needed.
+// A client serves only one identity, so no caller gets the permissions or quotas of another caller. An unused
+// client is closed after a minute, or earlier if its memory is needed.
 
 import {
   namespaceOfCaller,
@@ -18,8 +19,9 @@ import type { GatewayContext } from '../context.ts';
 
 const IDLE_MS = 60_000;
 /**
- * A client remembers each queue that it has used. After this many, the identity gets a new client, so that the
- * old one can be closed although a busy caller uses ever new queues.
+ * Maximum number of queues that one client serves. A client keeps state for every queue that it has used, so
+ * a busy caller that keeps using new queues would grow it without bound. At this limit the caller gets a
+ * fresh client, which lets the old client become idle and be closed.
  */
 const MAX_QUEUES = 1_000;
 
@@ -31,13 +33,16 @@ interface CallerClient {
   readonly releaseMemory: ReleaseMemory;
   readonly queues: Map<string, ReleaseMemory>;
   users: number;
-  /** Set while the client has no users. Keeps it from being closed. */
+  /**
+   * Cancels the scheduled closing of an idle client. The field is set only while no call or worker uses the
+   * client.
+   */
   endIdleTime: (() => void) | undefined;
 }
 
 export class CallerClients {
   readonly #context: CallerClientsContext;
-  /** The client that new users get, by identity. */
+  /** Map from caller identity to the client that new calls of that identity borrow. */
   readonly #current = new Map<string, CallerClient>();
   readonly #open = new Set<CallerClient>();
 
@@ -45,7 +50,10 @@ export class CallerClients {
     this.#context = context;
   }
 
-  /** `release` must be called once. Throws the error for the caller. */
+  /**
+   * Borrows the client of the caller's identity, creating it if necessary. Call `release` exactly once
+   * afterwards. Throws if the queue name is invalid or the memory budget is exhausted.
+   */
   acquire(caller: Caller, queue: string, use: MemoryUse): { shared: Tidemark; release: () => void } {
     requireQueueName(queue);
     const identity = JSON.stringify([
@@ -68,7 +76,8 @@ export class CallerClients {
       if (!client.queues.has(queue))
         client.queues.set(queue, this.#context.streamMemory.admit(caller, QUEUE_BYTES, use));
     } catch (thrown) {
-      // If the client's own queues have filled the memory, the next call can reclaim it.
+      // This client's own per-queue state may be what exhausted the memory. Retire the client, so that the
+      // next call creates a fresh client and can reclaim the memory of this idle one.
       if (client.users === 1 && this.#current.get(identity) === client) this.#current.delete(identity);
       release();
       throw thrown;
@@ -76,12 +85,15 @@ export class CallerClients {
     return { shared: client.tidemark, release };
   }
 
-  /** Waits for pending calls for up to `timeoutMs`. */
+  /** Closes all clients, after waiting up to `timeoutMs` for their pending calls. */
   async close(timeoutMs: number): Promise<void> {
     await Promise.all([...this.#open].map((client) => this.#close(client, timeoutMs)));
   }
 
-  /** The IDs that a Node client of this user would have, so that the same ACLs and the same namespace cover them. */
+  /**
+   * Returns the prefix of the transactional IDs that the gateway uses for this caller. A Node client of the
+   * same user would use the same prefix, so the same ACLs and namespace apply to both.
+   */
   #transactionPrefix(caller: Caller): string {
     const namespace = namespaceOfCaller(this.#context.metadata.image.access, caller);
     const prefix = userTransactionPrefix(caller.principal.replace(/^User:/, ''));

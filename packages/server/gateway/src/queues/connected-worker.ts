@@ -1,7 +1,9 @@
-// One stream of a worker. It runs a worker of the client library, whose handler is at the other end of the stream.
+// Serves one ProcessJobs stream. It runs a worker of the client library whose job handler is the remote gRPC
+// client.
 //
-// Contract: only a half-close releases running jobs. After any other end they stay locked at their leaders, and this
-// broker keeps nothing, so the worker can resume on any broker.
+// Running jobs are released only if the client half-closes the stream (closes its sending side). If the
+// stream breaks, the jobs stay locked at their leaders and this broker keeps no state, so the worker can
+// resume on any broker.
 
 import { fieldInRange } from '@tidemark/api';
 import { settledWithin } from '@tidemark/async';
@@ -21,11 +23,15 @@ import { findQueueId, requireQueue, resolveJob } from './worker-queue.ts';
 import { MAX_SLOTS, WorkerSlots } from './worker-slots.ts';
 
 /**
- * The jobs of a worker that has closed its side wait this long for a reset of the stream. A failed connection looks
- * like a half-close at first, and grpc-js sends one before it cancels a call.
+ * How long to wait after a half-close before releasing the worker's running jobs. A failed connection looks
+ * like a half-close at first, and grpc-js also half-closes just before it cancels a call. If the stream is
+ * reset within this time, the jobs stay locked so that the worker can resume.
  */
 const RESET_WAIT_MS = 500;
-/** A stream that ends waits this long for the results that it has received. */
+/**
+ * How long an ending stream waits for the results that it has already received to be stored, depending on why
+ * the stream ends.
+ */
 const STORE_WAIT_MS = { broken: 5_000, shutdown: 1_000 };
 const HOUR_MS = 3_600_000;
 
@@ -44,7 +50,7 @@ export class ConnectedWorker {
   #stopWatching: (() => void) | undefined;
   #stopping: Promise<void> | undefined;
 
-  /** Throws the error for the caller. */
+  /** Throws if a field of `start` is invalid or the broker has no memory for another worker. */
   constructor(context: QueueServiceContext, stream: JobStream, start: WorkerStartOutput) {
     const { random = Math.random } = context.gateway.connect(stream.caller);
     this.#context = context;
@@ -68,7 +74,10 @@ export class ConnectedWorker {
     });
   }
 
-  /** Throws INVALID_REQUEST. */
+  /**
+   * Looks up the queue in the background and then starts delivering jobs. Throws INVALID_REQUEST for an
+   * invalid slot count or a duplicate delivery ID.
+   */
   start(): void {
     const { resumption } = this.#identity;
     this.#slots.resize(this.#firstSlots);
@@ -78,7 +87,10 @@ export class ConnectedWorker {
       .catch((thrown: unknown) => this.#stream.fail(thrown));
   }
 
-  /** Throws INVALID_REQUEST. */
+  /**
+   * Applies a worker's new slot count, reports and results, in this order. Throws INVALID_REQUEST if any of
+   * them is invalid.
+   */
   update({ slots, reports, results }: WorkerUpdateOutput): void {
     if (this.#stopping !== undefined) return;
     if (slots !== undefined) this.#slots.resize(slots);
@@ -94,7 +106,10 @@ export class ConnectedWorker {
     else void this.#leave();
   }
 
-  /** The jobs use an attempt, or else a worker that cannot send a valid result would get its job for ever. */
+  /**
+   * Ends the stream after an invalid request. The locks of the running jobs expire at once, which costs each
+   * job an attempt. Otherwise, a worker that cannot send a valid result would receive the same job forever.
+   */
   reject(error: TidemarkError): void {
     void this.#stop({ lockMs: 1, mayHaveCrashed: true }, STORE_WAIT_MS.broken).then(() =>
       this.#stream.fail(error),
@@ -105,7 +120,10 @@ export class ConnectedWorker {
     return this.#stop({ lockMs: this.#resumeTimeoutMs, mayHaveCrashed: false }, STORE_WAIT_MS.shutdown);
   }
 
-  /** A worker that does not read keeps its last responses in memory until now. */
+  /**
+   * Stops the worker and releases its memory reservation once the stream is closed. The release cannot happen
+   * earlier, because responses that the worker has not read stay in memory until the stream closes.
+   */
   close(): void {
     void this.#breakOff().then(() => this.#client.release());
   }
@@ -168,7 +186,10 @@ export class ConnectedWorker {
     this.#stream.end();
   }
 
-  /** The status can wait behind unread responses, so the worker stops without waiting for `close`. */
+  /**
+   * Fails the stream and stops the worker immediately. Waiting for `close` could take long, because the error
+   * status is queued behind any responses that the worker has not read.
+   */
   #fail(error: unknown): void {
     this.#stream.fail(error);
     void this.#breakOff();
@@ -190,7 +211,8 @@ export class ConnectedWorker {
       storeWaitMs,
     );
     this.#stopWatching?.();
-    // The client library now gives up its jobs. The worker must not hear of that, because it can still resume them.
+    // Suspending makes the client library abort its running jobs, which would send `lost` messages. Close the
+    // outbox first, because the worker can still resume these jobs on another stream.
     const sent = this.#outbox.close();
     await this.#processing?.suspend(options);
     await this.#client.close(0);

@@ -25,7 +25,10 @@ const STATES = {
   dead: 'CHILD_STATE_DEAD',
   pending: 'CHILD_STATE_PENDING',
 } as const;
-/** A response ends after this size. One more result of 1 MiB stays below the usual limit of gRPC clients. */
+/**
+ * GetChildren stops adding children when its response reaches this size. Even if the last child brings a
+ * result of 1 MiB, the response stays below the 4 MiB that gRPC clients accept by default.
+ */
 const RESPONSE_BYTES = 2 * 1024 * 1024;
 
 const requestBytes = ({ jobs }: AddFlowRequestOutput): number =>
@@ -75,7 +78,10 @@ export const getChildren = defineQueueCall(
   },
 );
 
-/** Throws INVALID_REQUEST. */
+/**
+ * Builds the tree of a flow from the flat job list of a request, and returns the root. Throws INVALID_REQUEST
+ * if the list is not a valid tree or uses an option that flows do not support.
+ */
 function toFlow(jobs: readonly FlowJobOutput[]): Flow {
   if (jobs.length === 0) throw new TidemarkError('INVALID_REQUEST', 'the flow has no jobs');
   if (jobs[0]!.optional) throw invalidRequest('jobs[0] is the root, which has no parent; remove `optional`');

@@ -19,7 +19,9 @@ interface Following<Response> {
   readonly queue: Queue<JobData>;
   /** This signal is aborted when the stream has ended. */
   readonly signal: AbortSignal;
-  /** Counts `bytes` as memory in use until the transport has taken the response. */
+  /**
+   * Sends a response, and charges `bytes` to the memory budget until the transport has accepted the response.
+   */
   readonly send: (response: Response, bytes?: number) => Promise<void>;
 }
 

@@ -28,14 +28,20 @@ export const STATES = {
 
 const REFERENCE = /^([\w.-]{1,249}):([\w-]{1,36}):(\d{1,9}):(\d{1,15}):(-1|\d{1,10})$/;
 
-/** Throws INVALID_REQUEST. */
+/**
+ * Converts the state in a list request to the client library's name. Throws INVALID_REQUEST if the state is
+ * unspecified or cancelled, because neither can be listed.
+ */
 export function parseJobState(state: QueueJobStateOutput): Exclude<JobState, 'cancelled'> {
   const found = (Object.keys(STATES) as JobState[]).find((each) => STATES[each] === state);
   if (found !== undefined && found !== 'cancelled') return found;
   throw new TidemarkError('INVALID_REQUEST', `state is ${state}; use for example QUEUE_JOB_STATE_DEAD`);
 }
 
-/** Throws INVALID_REQUEST. */
+/**
+ * Parses a job reference of the form `topic:topicId:partition:offset:leaderEpoch`. Throws INVALID_REQUEST if
+ * it is malformed.
+ */
 export function parseReference(reference: string): JobReference {
   const [, topic, topicId = '', partition, offset, leaderEpoch] = REFERENCE.exec(reference) ?? [];
   if (topic !== undefined && Number(leaderEpoch) < 2 ** 31)

@@ -63,7 +63,10 @@ export const completedJobMessage = (job: CompletedJob): JobInfo => ({
   ...timesOf(job),
 });
 
-/** Only a result can make an event large. */
+/**
+ * Returns the bytes to charge for an unsent event. Only the result of a completed job is counted, because all
+ * other fields are small.
+ */
 export const eventBytes = (event: JobEvent): number =>
   event.type === 'completed' ? bytesOf(event.result).length : 0;
 

@@ -6,11 +6,14 @@ import type { HeaderOutput, NewJobOutput } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
 import { CALL_BYTES } from './queue-call.ts';
 
-/** The memory of a pending job or of a header, in addition to its bytes. */
+/** Estimated memory overhead of each pending job and of each header, on top of their content. */
 const JOB_BYTES = 400;
 const HEADER_BYTES = 100;
 
-/** Throws INVALID_REQUEST for fields that would be ignored. The library checks the others. */
+/**
+ * Converts a job of a request into the options of `Queue.add`. Throws INVALID_REQUEST for input that the
+ * conversion would silently drop; the client library validates everything else.
+ */
 export function toAddOptions(job: NewJobOutput): AddOptions {
   const { id, key, priority, delayMs, deliverAtMs, headers, backoffDelaysMs } = job;
   if (job.backoffMs !== undefined && backoffDelaysMs.length > 0)
@@ -32,7 +35,10 @@ export function toAddOptions(job: NewJobOutput): AddOptions {
   };
 }
 
-/** Throws INVALID_REQUEST for a header that the library would drop. */
+/**
+ * Converts the headers of a request for the client library. Throws INVALID_REQUEST for a reserved header,
+ * which the library would silently drop.
+ */
 export function toHeaders(given: readonly HeaderOutput[]): AddOptions['headers'] {
   if (given.length === 0) return undefined;
   const headers = given.map(({ key, value }) => ({ key, value: value ?? null }));
@@ -44,7 +50,7 @@ export function toHeaders(given: readonly HeaderOutput[]): AddOptions['headers']
   );
 }
 
-/** The memory of a call that adds these jobs. */
+/** Estimates the memory, in bytes, of a call that adds these jobs. */
 export function jobsBytes(jobs: readonly NewJobOutput[]): number {
   let bytes = CALL_BYTES;
   for (const { data, id, key, name, backoffDelaysMs, headers } of jobs) {

@@ -1,5 +1,5 @@
-// What the unary calls of QueueService have in common. The brokers authorize each request
-// of the caller's client.
+// Memory accounting and client handling for the unary calls of QueueService. Each call runs on an in-process
+// client with the caller's identity, so the brokers that serve this client's requests enforce the ACLs.
 
 import {
   allowAuthenticated,
@@ -15,16 +15,21 @@ import { TidemarkError } from '@tidemark/core';
 import type { JobData } from './queue-client.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, type QueueServiceContext } from './queue-gateway.ts';
 
-/** The memory of a pending call, without its jobs. */
+/** Estimated memory of a pending call, excluding its jobs. */
 export const CALL_BYTES = 4 * 1024;
-/** The memory for the jobs that a call reads. One large job can exceed it. */
+/**
+ * Memory that a call reserves for the page of jobs that it reads. A single large job can exceed this size.
+ */
 export const PAGE_BYTES = 512 * 1024;
 const MAX_SEND_TIMEOUT_MS = 120_000;
 
 export const callEndedError = (): TidemarkError =>
   new TidemarkError('NETWORK_EXCEPTION', 'the call has ended');
 
-/** Runs a call that adds jobs of this size, with a client that sends nothing after the call has ended. */
+/**
+ * Runs `add` within the limits of a call: checks the write permission, reserves `bytes` of memory for the
+ * jobs, and applies the call's deadline. Jobs that are still unsent when the call ends are dropped.
+ */
 export async function addWithin<Response>(
   context: QueueServiceContext,
   call: ApiCall,
@@ -34,7 +39,8 @@ export async function addWithin<Response>(
   const { clock, queueGateway, streamMemory } = context;
   if (call.isClosed) throw callEndedError();
   requireQueueName(queue);
-  // The first internal request needs only `describe`, and its error would name too weak a permission.
+  // Check the `write` permission up front. Otherwise, the client's first internal request would fail for lack
+  // of `describe`, and the error would tell the user to grant a permission that is not sufficient.
   const denied = topicPermission(context, call.caller, 'write')({ topic: queue, topicId: '' });
   if (denied !== undefined) throw TidemarkError.from(denied);
   const sendTimeout =
@@ -53,7 +59,10 @@ export async function addWithin<Response>(
   }
 }
 
-/** Declares a call that waits for `readBytes` of memory, and keeps them until the caller has taken the response. */
+/**
+ * Defines a unary QueueService call. The handler waits until `readBytes` of memory are available, runs
+ * `respond`, and keeps that memory charged until the caller has received the response.
+ */
 export function defineQueueCall<Request extends { readonly queue: string }, Response extends object>(
   name: string,
   readBytes: number,
@@ -80,7 +89,10 @@ export function defineQueueCall<Request extends { readonly queue: string }, Resp
   });
 }
 
-/** Also resolves when the call has ended. */
+/**
+ * Waits until `bytes` of memory are reserved, and resolves with the function that releases them. If the call
+ * ends first, the promise resolves with a no-op.
+ */
 function waitForMemory(
   { streamMemory }: QueueServiceContext,
   call: ApiCall,

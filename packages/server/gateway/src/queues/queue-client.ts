@@ -1,5 +1,7 @@
-// A `Queue` of the client library that runs in this process, with the identity of one caller. It has no options for the queue: callers
-// repeat their calls, so an old process would undo newer changes.
+// Provides a `Queue` of the client library that runs inside the broker with a caller's identity.
+//
+// This client never declares queue options. Applications keep making calls for as long as they run, so a
+// process with old code would keep undoing newer changes to the options.
 
 import type { Caller, MemoryUse } from '@tidemark/api';
 import type { Queue, Tidemark } from '@tidemark/client';
@@ -8,7 +10,7 @@ import { clientBytes } from '../client-memory.ts';
 import type { GatewayContext } from '../context.ts';
 import type { CallerClients } from './caller-clients.ts';
 
-/** Undefined is a record without a value. */
+/** The raw payload of a job, or undefined if the job's record has no value. */
 export type JobData = Uint8Array | undefined;
 
 export interface QueueClientOptions {
@@ -16,22 +18,28 @@ export interface QueueClientOptions {
   readonly onError?: ((error: unknown) => void) | undefined;
   /** How long a write may take, in ms. The default and the maximum are two minutes. */
   readonly sendTimeout?: number | undefined;
-  /** Writes that still wait are dropped when it is aborted. */
+  /** Aborting this signal drops the writes that are still waiting to be sent. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface QueueClient {
   readonly tidemark: Tidemark;
   readonly queue: Queue<JobData>;
-  /** Gives the client back, with its memory in `StreamMemory`. Must be called once. */
+  /** Returns the client to the pool and releases its memory reservation. Call this function exactly once. */
   readonly release: () => void;
-  /** Closes its workers, and waits for its pending calls for up to `timeoutMs`. Never rejects. */
+  /**
+   * Closes the workers of this client, and waits up to `timeoutMs` for its pending calls. The promise never
+   * rejects.
+   */
   readonly close: (timeoutMs: number) => Promise<void>;
 }
 
 export const AS_BYTES = { serializer: (data: JobData) => data!, deserializer: (bytes: Uint8Array) => bytes };
 
-/** Admits the stream of a worker. Throws the error for the caller, for example for an invalid name. */
+/**
+ * Reserves the memory of a worker's stream and borrows a client for the worker. Throws if the queue name is
+ * invalid or the memory budget is exhausted.
+ */
 export function openQueueClient(
   context: GatewayContext & { readonly queueGateway: { readonly clients: CallerClients } },
   caller: Caller,
@@ -39,7 +47,8 @@ export function openQueueClient(
 ): QueueClient {
   const releaseWorker = context.streamMemory.admit(caller, clientBytes(context, 'worker'), 'read');
   try {
-    // The queue may have been deleted since the shared client has declared it.
+    // The last argument makes the shared client declare the queue again, because the queue may have been
+    // deleted since that client first declared it.
     const client = borrowQueueClient(context.queueGateway.clients, caller, 'read', options, options.queue);
     const release = (): void => {
       client.release();
@@ -52,7 +61,10 @@ export function openQueueClient(
   }
 }
 
-/** Throws the error for the caller. */
+/**
+ * Borrows the pooled client of the caller's identity, and opens a queue on it that passes payloads through as
+ * bytes. Throws if the queue name is invalid or the memory budget is exhausted.
+ */
 export function borrowQueueClient(
   clients: CallerClients,
   caller: Caller,

@@ -1,4 +1,5 @@
-// What the calls and streams of QueueService share on one broker: clients for reuse, a limit for each queue, and the shutdown.
+// Holds the state that all QueueService calls on a broker share: the pool of in-process clients, the size of
+// each queue's pending jobs, and the shutdown flag.
 
 import { shuttingDownError, type Caller, type MemoryUse, type NodeContext } from '@tidemark/api';
 import { settledWithin } from '@tidemark/async';
@@ -9,9 +10,15 @@ import { CallerClients, type CallerClientsContext } from './caller-clients.ts';
 import { borrowQueueClient, type JobData, type QueueClientOptions } from './queue-client.ts';
 
 export const DEFAULT_SEND_TIMEOUT_MS = 30_000;
-/** The part of the gateway's memory from which a queue accepts no more jobs until some are stored. */
+/**
+ * Fraction of the gateway's memory that the pending jobs of one queue may use. Beyond this fraction, calls
+ * that add jobs to the queue are rejected.
+ */
 const PENDING_PART = 1 / 32;
-/** How long a shutdown waits for the clients to close, in ms. Other brokers may be stopping, too. */
+/**
+ * Extra time that a shutdown allows for closing the in-process clients. The wait is bounded because the
+ * brokers that these clients talk to may be stopping too.
+ */
 const CLEANUP_MS = 3_000;
 
 export interface QueueServiceContext
@@ -24,7 +31,7 @@ export interface QueueServiceContext
 export class QueueGateway {
   readonly clients: CallerClients;
   readonly #context: GatewayContext;
-  /** The size of the jobs that are not stored yet, by queue. */
+  /** Map from queue name to the total size of the jobs that are being added but are not stored yet. */
   readonly #pendingBytes = new Map<string, number>();
   #isClosed = false;
 
@@ -37,7 +44,10 @@ export class QueueGateway {
     return this.#isClosed;
   }
 
-  /** Runs a call with the client of this caller. Rejects with the error for the caller. */
+  /**
+   * Runs `work` with the in-process client of the caller's identity. A rejection can be passed on to the gRPC
+   * caller unchanged.
+   */
   async call<T>(
     caller: Caller,
     { queue, sendTimeout = DEFAULT_SEND_TIMEOUT_MS, signal }: Omit<QueueClientOptions, 'onError'>,
@@ -49,14 +59,18 @@ export class QueueGateway {
     try {
       return await work(client.queue, client.tidemark);
     } catch (thrown) {
-      // The caller must not be told that a client is closed, but to try another broker.
+      // During a shutdown, the error may only say that the in-process client was closed. Replace it with an
+      // error that tells the caller to try another broker.
       throw this.isClosed && thrown instanceof TidemarkError ? shuttingDownError() : thrown;
     } finally {
       client.release();
     }
   }
 
-  /** Runs `add` unless too many jobs wait for this queue. Otherwise, a full queue could take all memory of the gateway. */
+  /**
+   * Runs `add`, or throws THROTTLING_QUOTA_EXCEEDED if too many bytes are already waiting to be added to this
+   * queue. Without this limit, the calls blocked on one full queue could use all memory of the gateway.
+   */
   async limitPending<T>(queue: string, bytes: number, add: () => Promise<T>): Promise<T> {
     const pending = this.#pendingBytes.get(queue) ?? 0;
     const maxBytes = Math.floor(this.#context.streamMemory.maxBytes * PENDING_PART);
@@ -74,7 +88,10 @@ export class QueueGateway {
     }
   }
 
-  /** Rejects new calls, and waits for pending ones for up to `timeoutMs`. The broker must still lead its partitions. */
+  /**
+   * Rejects new calls, and waits up to `timeoutMs` for pending calls. Call this method while the broker still
+   * leads its partitions, so that the pending calls can finish.
+   */
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
     await settledWithin(this.#context.clock, [this.clients.close(timeoutMs)], timeoutMs + CLEANUP_MS);

@@ -1,7 +1,8 @@
-// The results of the children in one response. They arrive in the order in which the children have ended, and together they can be far larger than
-// the memory of the broker.
+// Collects the results of child jobs for one GetChildren response. Results arrive in the order in which the
+// children ended, not in index order, and together they can be far larger than the broker's memory.
 //
-// Contract: it keeps the results with the lowest indexes from `fromIndex` on, and exceeds `maxBytes` by less than one of them.
+// The page therefore keeps only the results with the lowest indexes from `fromIndex` on. It exceeds
+// `maxBytes` by less than one result.
 
 export class ResultPage {
   readonly #fromIndex: number;
@@ -16,12 +17,15 @@ export class ResultPage {
     this.#maxBytes = maxBytes;
   }
 
-  /** Each index is added at most once. */
+  /**
+   * Adds the result of the child at `index`, and evicts the highest indexes if the page overflows. Do not add
+   * an index twice.
+   */
   add(index: number, result: Uint8Array): void {
     const indexes = this.#indexes;
     if (index < this.#fromIndex || (this.#sizeBytes >= this.#maxBytes && index > indexes.at(-1)!)) return;
     indexes.splice(indexes.findLastIndex((each) => each < index) + 1, 0, index);
-    // A copy, because the result is a view of a larger response.
+    // Copy the result, because it is a view into a larger response that would otherwise stay in memory.
     this.#results.set(index, new Uint8Array(result));
     this.#sizeBytes += result.length;
     for (;;) {

@@ -1,6 +1,8 @@
-// Which worker a stream belongs to, and the tokens and delivery IDs that let another stream continue its jobs.
+// Identifies the worker behind a ProcessJobs stream, and encodes the resume tokens and delivery IDs with
+// which a later stream takes over the worker's jobs.
 //
-// Contract: a client can forge all of them. They only name locks, which the leaders check with the caller's permissions.
+// A client can forge tokens and delivery IDs, so they grant no permission. They only name job locks, which
+// the partition leaders check with the caller's permissions.
 
 import { invalidTokenError, jobDeliveryId, workerToken } from '@tidemark/api';
 import type { ResumableJob } from '@tidemark/client/internal';
@@ -15,10 +17,13 @@ import {
 import type { WorkerResumeOutput, WorkerStartOutput } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
 
-/** A delivery of an earlier stream. */
+/** A job that the worker received on an earlier stream and listed in its resume request. */
 export interface ResumedDelivery {
   readonly id: Uint8Array;
-  /** The job is undefined if the worker also has a later delivery of it, which means that this one has ended. */
+  /**
+   * The job to take over. The field is undefined if the worker also listed a later delivery of the same job,
+   * which proves that this delivery has ended.
+   */
   readonly job: Omit<ResumableJob, 'topic'> | undefined;
 }
 
@@ -37,7 +42,10 @@ export class WorkerIdentity {
   readonly #tokenScope: string;
   #sequence = 0;
 
-  /** Throws INVALID_REQUEST. */
+  /**
+   * Creates a new identity, or continues the identity in `resume`. Throws INVALID_REQUEST if the resume
+   * token, the stream number or a delivery ID is invalid.
+   */
   constructor(clusterId: string, { queue, resume }: WorkerStartOutput, random: () => number) {
     const randomId = topicIdFromBytes(Uint8Array.from({ length: 16 }, () => Math.floor(random() * 256)));
     this.#tokenScope = `${clusterId} ${queue}`;

@@ -11,7 +11,10 @@ import {
 
 export type JobStream = MessageStream<ProcessJobsRequestOutput, ProcessJobsResponse>;
 
-/** Further errors are dropped while the worker does not read. Jobs and their losses are limited by its slots. */
+/**
+ * Maximum number of warnings queued for a worker that is not reading its stream. Further warnings are
+ * dropped. Job and `lost` messages need no limit of their own, because the worker's slots bound their number.
+ */
 const MAX_WAITING_ERRORS = 16;
 
 export class WorkerOutbox {
@@ -25,7 +28,10 @@ export class WorkerOutbox {
     this.#stream = stream;
   }
 
-  /** `next` is called at the response's turn, and can return undefined to send nothing. Resolves when the transport has taken it. */
+  /**
+   * Queues a response. `next` builds the response once all earlier responses are sent, and may return
+   * undefined to send nothing. The promise resolves when the transport has accepted the response.
+   */
   send(next: () => ProcessJobsResponse | undefined): Promise<void> {
     if (this.#isClosed) return this.#last;
     this.#last = this.#last.then(() => {
@@ -35,7 +41,10 @@ export class WorkerOutbox {
     return this.#last;
   }
 
-  /** Confirmations that wait at the same time share a response. */
+  /**
+   * Queues the confirmation of a job's result. All confirmations that accumulate before the next send are
+   * batched into one response.
+   */
   confirm(result: ConfirmedResult): void {
     if (!this.#isClosed && this.#confirmed.push(result) === 1)
       void this.send(() => ({ confirmed: { results: this.#confirmed.splice(0) } }));
@@ -47,7 +56,10 @@ export class WorkerOutbox {
     void this.send(() => ({ warning: errorDetailFromThrown(error) })).then(() => (this.#waitingErrors -= 1));
   }
 
-  /** Drops all later responses. Resolves when the transport has taken the earlier ones. */
+  /**
+   * Stops accepting responses. Resolves when the transport has accepted the responses that were already
+   * queued.
+   */
   close(): Promise<void> {
     this.#isClosed = true;
     return this.#last;

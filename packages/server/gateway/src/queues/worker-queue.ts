@@ -1,4 +1,5 @@
-// Finds the queue of a worker in this broker's metadata, and checks that the worker can go on.
+// Looks up a worker's queue in this broker's metadata, and checks that the queue still exists and that the
+// worker may read it.
 
 import { requirePermission, syncMetadata, topicPermission, type Caller } from '@tidemark/api';
 import type { Queue } from '@tidemark/client';
@@ -9,8 +10,11 @@ import type { QueueServiceContext } from './queue-gateway.ts';
 import type { ResumedDelivery, Resumption } from './worker-identity.ts';
 
 /**
- * Returns the ID of the queue, which a new worker creates if necessary. A worker that resumes needs the controller
- * only if this broker lacks something that it names, because the broker that has failed may have been the controller.
+ * Returns the ID of the worker's queue. For a new worker, this function creates the queue if it is missing.
+ *
+ * For a resuming worker, the function syncs with the controller only if the local metadata does not match the
+ * worker's queue or jobs. The broker whose failure caused the resume may also have been the controller, so a
+ * sync could have to wait for an election.
  */
 export async function findQueueId(
   context: QueueServiceContext,
@@ -34,7 +38,10 @@ export async function findQueueId(
   return currentId();
 }
 
-/** Throws the error with which the stream of the worker has to end, if any. */
+/**
+ * Throws if the caller may not read the queue, or if the queue with `queueId` was deleted. The error ends the
+ * worker's stream.
+ */
 export function requireQueue(
   context: QueueServiceContext,
   caller: Caller,
@@ -47,7 +54,10 @@ export function requireQueue(
   throw new TidemarkError('RESOURCE_NOT_FOUND', text);
 }
 
-/** Adds the name of the job's topic. Returns undefined unless its partition exists and the caller may read it. */
+/**
+ * Returns the job together with the name of its topic, or undefined if the job's partition does not exist or
+ * the caller may not read the topic.
+ */
 export function resolveJob(
   { authorizer, metadata }: QueueServiceContext,
   caller: Caller,

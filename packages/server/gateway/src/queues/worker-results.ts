@@ -1,4 +1,5 @@
-// Translates between the results of a worker and the handlers of the client library, which return or throw.
+// Translates the result messages of a gRPC worker into what the client library expects from a job handler: a
+// return value or a thrown error.
 
 import {
   Postpone,
@@ -35,7 +36,7 @@ const MAX_DELAY_MS = 7 * 24 * 60 * 60_000;
 class JobFailed extends Error {}
 class JobUnrecoverable extends UnrecoverableError {}
 
-/** Throws INVALID_REQUEST. */
+/** Throws INVALID_REQUEST unless the result has exactly one outcome with valid retry options. */
 export function checkOutcome({ completed, failed, released }: JobOutcome): void {
   if ([completed, failed, released].filter(Boolean).length !== 1)
     throw invalidRequest('a result needs exactly one outcome; set completed, failed or released');
@@ -46,7 +47,10 @@ export function checkOutcome({ completed, failed, released }: JobOutcome): void 
     throw invalidRequest('both delay_ms and unrecoverable are set; set only one');
 }
 
-/** Returns or throws what a handler would for this outcome. */
+/**
+ * Reports a worker's outcome the way a local job handler would: returns the value of a completed job, and
+ * throws the matching error for a failed or released job.
+ */
 export function applyOutcome(
   tidemark: Tidemark,
   { writer }: RemoteAttempt,
@@ -75,7 +79,8 @@ function addFollowUps(
   transaction: TransactionBuffer,
   { jobs, records }: CompleteJobOutput,
 ): void {
-  // The jobs come first, so that their indexes in the transaction are those in the result.
+  // Add the jobs before the records, so that a job's index in the transaction equals its index in
+  // `CompleteJob.jobs`. The confirmation reports duplicates by that index.
   for (const { queue, job } of jobs) {
     if (job === null) throw invalidRequest('a follow-up job has only a queue; set its field `job`');
     const data = job.data.length === 0 ? undefined : job.data;
@@ -87,7 +92,10 @@ function addFollowUps(
   }
 }
 
-/** Throws INVALID_REQUEST. */
+/**
+ * Passes a worker's progress and log lines on to the running attempt. Throws INVALID_REQUEST for invalid
+ * progress.
+ */
 export function applyReport({ writer }: RemoteAttempt, { progress, logs }: JobReportOutput): void {
   if (progress.length > 0) writer.progress(new EncodedJson(new Uint8Array(progress)));
   for (const line of logs) writer.log(line);
@@ -95,7 +103,8 @@ export function applyReport({ writer }: RemoteAttempt, { progress, logs }: JobRe
 
 export function toConfirmation({ thrown, unstored, duplicateJobs }: AttemptEnd): ConfirmedResult {
   if (duplicateJobs.length > 0) return { duplicateJobs };
-  // A leader responds with INVALID_REQUEST if the job waits for its first delivery again.
+  // Both errors mean that the worker no longer held the job's lock. The leader responds with INVALID_REQUEST
+  // if the job is back to waiting for its first delivery.
   if (unstored?.error === 'INVALID_RECORD_STATE' || unstored?.error === 'INVALID_REQUEST')
     return { alreadyEnded: true };
   if (unstored !== undefined) return { error: errorDetailFromThrown(unstored) };

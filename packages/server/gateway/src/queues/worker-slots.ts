@@ -1,8 +1,10 @@
-// The jobs that a worker has, from their delivery until their results are confirmed. For the client library, each of
-// them is a handler that returns when the result arrives.
+// Tracks the jobs of a gRPC worker from their delivery until their results are confirmed. A slot is the
+// worker's capacity to run one job. To the client library, each job looks like a local handler that returns
+// when the worker's result arrives.
 //
-// Contract: a job keeps its slot until the worker sends a result, also if it is lost, because the worker may still be
-// busy with it. A result that waits for a limit takes a slot again. Each result gets one confirmation.
+// A job occupies its slot until the worker sends a result, even after the job's lock is lost, because the
+// worker may still be running the job. A result that is blocked by a cluster limit, such as a full queue,
+// occupies a slot again. Each result gets exactly one confirmation.
 
 import type { StreamMemory } from '@tidemark/api';
 import { deferred, type Deferred } from '@tidemark/async';
@@ -33,11 +35,17 @@ import {
 } from './worker-results.ts';
 
 export const MAX_SLOTS = 1_000;
-/** This limits both the jobs on their way and the results that are not stored. One job or request can exceed it. */
+/**
+ * Backpressure threshold of one worker. It applies separately to the jobs that wait to be sent and to the
+ * received results that wait to be stored. A single job or request can exceed it.
+ */
 export const MAX_HELD_BYTES = 256 * 1024;
-/** What all brokers together may send ahead to one worker. Each can exceed its part by one batch. */
+/**
+ * Bounds on the bytes that all leaders together may send ahead for one worker. Each leader can exceed its
+ * share by one batch.
+ */
 const FETCH_BYTES = { min: 96 * 1024, max: 2 * 1024 * 1024 };
-/** Within these limits, there is room for this many jobs for each slot. */
+/** The fetch size aims at this many jobs per worker slot, within the bounds of `FETCH_BYTES`. */
 const FETCHED_PER_SLOT = 8;
 
 export interface WorkerSlotsOptions {
@@ -45,22 +53,31 @@ export interface WorkerSlotsOptions {
   readonly outbox: WorkerOutbox;
   readonly memory: Pick<StreamMemory, 'charge' | 'chargeUnsent' | 'hasWaiters' | 'tryReserve'>;
   readonly tidemark: Tidemark;
-  /** The worker may be able to take more jobs. */
+  /** Called whenever the worker may have become able to take more jobs. */
   readonly onChange: () => void;
 }
 
 interface Delivery {
   readonly id: Uint8Array;
   readonly key: string;
-  /** A delivery is `finished` when the worker has sent its result, and `withdrawn` when the broker releases it. */
+  /**
+   * The stage of the delivery:
+   * - `unsent`: the job waits in the outbox.
+   * - `running`: the job was sent to the worker.
+   * - `finished`: the worker has sent its result.
+   * - `withdrawn`: the gateway releases the job without a result.
+   */
   state: 'unsent' | 'running' | 'finished' | 'withdrawn';
   sentBytes?: number;
   outcome?: JobOutcome;
   readonly decided: Deferred;
-  /** A resumed job has no attempt until its lock is taken over. Its reports wait meanwhile. */
+  /**
+   * The client library's handle for the running attempt. For a resumed job, the field is unset until this
+   * stream has taken over the job's lock; until then, the worker's reports are buffered in `earlyReports`.
+   */
   attempt?: RemoteAttempt;
   earlyReports?: { readonly report: JobReportOutput; readonly release: () => void }[] | undefined;
-  /** The attempt has ended, so a result can change nothing. */
+  /** True once the attempt is over, so that a result from the worker can no longer change the job. */
   hasEnded: boolean;
   releaseResult?: () => void;
 }
@@ -73,10 +90,15 @@ const toKey = (id: Uint8Array): string => Buffer.from(id).toString('latin1');
 export class WorkerSlots implements RemoteWorker {
   readonly #options: WorkerSlotsOptions;
   readonly #deliveries = new Map<string, Delivery>();
-  /** The client library names a delivery by its record, or by its job until that is resumed. */
+  /**
+   * Map from the object that the client library passes to its callbacks to the matching delivery. The key is
+   * the job's record, or the `ResumableJob` while the job is still being resumed.
+   */
   readonly #handled = new Map<RemoteAttempt['record'] | ResumableJob, Delivery>();
   readonly #unsent = new RetainedMemory();
-  /** The results of these deliveries wait for a limit of the cluster. */
+  /**
+   * Deliveries whose results cannot be stored yet because of a cluster limit, such as a full follow-up queue.
+   */
   readonly #blocked = new Set<Delivery>();
   #heldBytes = 0;
   #buffered: { readonly bytes: number; readonly release?: () => void } = { bytes: 0 };
@@ -110,7 +132,10 @@ export class WorkerSlots implements RemoteWorker {
     return bytes >= MAX_HELD_BYTES || (bytes > 0 && this.#options.memory.hasWaiters('read'));
   }
 
-  /** A fetch reserves nothing, because it can wait for jobs for a long time. */
+  /**
+   * The number of bytes that the next fetch may ask for, or 0 if that much memory is not available. The
+   * memory is only probed and not kept reserved, because a fetch can wait a long time for jobs.
+   */
   get spareBytes(): number {
     const { memory, stream } = this.#options;
     const neededBytes = FETCHED_PER_SLOT * this.#size * this.#lastJobBytes;
@@ -133,7 +158,9 @@ export class WorkerSlots implements RemoteWorker {
     return this.#usedCount > 0;
   }
 
-  /** Throws INVALID_REQUEST. */
+  /**
+   * Sets how many jobs the worker runs at the same time. Throws INVALID_REQUEST if `size` is out of range.
+   */
   resize(size: number): void {
     if (size < 0 || size > MAX_SLOTS) throw invalidRequest(`slots is ${size}; use 0 to ${MAX_SLOTS}`);
     this.#size = size;
@@ -147,14 +174,22 @@ export class WorkerSlots implements RemoteWorker {
     return this.#handle(delivery, toRemoteAttempt(job));
   }
 
-  /** Accepts reports and a result for a job of an earlier stream. Call `resume` later. Throws INVALID_REQUEST. */
+  /**
+   * Registers a job that the worker received on an earlier stream, so that its reports and result are
+   * accepted while the takeover is still pending. Call `resume` for the job later. Throws INVALID_REQUEST for
+   * a duplicate ID.
+   */
   expect(id: Uint8Array): void {
     if (this.#deliveries.has(toKey(id)))
       throw invalidRequest('resume.delivery_ids has an ID twice; list each one once');
     this.#add(id, 'running').earlyReports = [];
   }
 
-  /** `job` is what the client library will resume, or undefined if the attempt is known to have ended. */
+  /**
+   * Links a delivery that was registered with `expect` to the job whose lock the client library will take
+   * over. Pass undefined if the attempt is known to have ended; a worker that still runs the job is then told
+   * that it is lost.
+   */
   resume(id: Uint8Array, job: ResumableJob | undefined): void {
     const delivery = this.#deliveries.get(toKey(id))!;
     if (job === undefined) this.#notResumed(delivery);
@@ -169,7 +204,10 @@ export class WorkerSlots implements RemoteWorker {
     this.#notResumed(this.#take(job)!);
   }
 
-  /** Returns false if the stream has no such job. Throws INVALID_REQUEST. */
+  /**
+   * Applies a worker's progress and log lines, or buffers them while the job is being resumed. Returns false
+   * if this stream does not know the delivery. Throws INVALID_REQUEST for an invalid report.
+   */
   report(report: JobReportOutput): boolean {
     const delivery = this.#deliveries.get(toKey(report.deliveryId));
     if (delivery?.attempt !== undefined) applyReport(delivery.attempt, report);
@@ -177,7 +215,10 @@ export class WorkerSlots implements RemoteWorker {
     return delivery !== undefined;
   }
 
-  /** Throws INVALID_REQUEST. */
+  /**
+   * Accepts the worker's result for a job and frees the job's slot. Throws INVALID_REQUEST if the job is not
+   * running on this stream or the outcome is invalid.
+   */
   finish(result: JobResultOutput): void {
     const delivery = this.#deliveries.get(toKey(result.deliveryId));
     if (delivery?.state !== 'running')
@@ -196,7 +237,8 @@ export class WorkerSlots implements RemoteWorker {
     const delivery = this.#handled.get(record);
     if (delivery?.state !== 'finished' || this.#blocked.has(delivery) || this.#isClosed) return;
     this.#blocked.add(delivery);
-    // While the broker has memory to spare, this result does not keep the stream from reading those of other jobs.
+    // A blocked result can wait for a long time. If the broker has spare memory, stop counting the result
+    // toward this stream's backpressure limit, so that the stream keeps reading the results of other jobs.
     const release = memory.tryReserve(stream.caller, outcomeBytes(delivery.outcome!), 'write');
     if (release === undefined) return;
     delivery.releaseResult?.();
@@ -208,13 +250,13 @@ export class WorkerSlots implements RemoteWorker {
     if (delivery !== undefined) this.#ended(delivery, toConfirmation(end));
   }
 
-  /** Takes no more jobs, and gives back those that have not left this process. */
+  /** Stops taking jobs, and returns to the queue the jobs that were not yet sent to the worker. */
   stop(): void {
     this.#isStopped = true;
     this.#withdraw('unsent');
   }
 
-  /** Gives back the jobs without a result. */
+  /** Returns to the queue all jobs for which the worker has not sent a result. */
   releaseRunning(): void {
     this.#withdraw('running');
   }
@@ -226,7 +268,7 @@ export class WorkerSlots implements RemoteWorker {
       : (this.#stored ??= deferred()).promise;
   }
 
-  /** Releases the memory of what was never stored. */
+  /** Releases the memory that is still charged for fetched jobs, buffered reports and unstored results. */
   close(): void {
     this.onBuffered(0);
     this.#isClosed = true;
@@ -249,7 +291,11 @@ export class WorkerSlots implements RemoteWorker {
     return delivery;
   }
 
-  /** This is the handler of the job. It has no reference to the job's data. */
+  /**
+   * Acts as the job's handler for the client library: waits for the worker's outcome, and then returns or
+   * throws accordingly. The method takes no reference to the job's payload, so the payload can be freed while
+   * the job runs.
+   */
   async #handle(delivery: Delivery, attempt: RemoteAttempt): Promise<unknown> {
     const { record, signal } = attempt;
     const lose = (): void => this.#lose(delivery, TidemarkError.wrap(signal.reason).detail);
@@ -277,7 +323,8 @@ export class WorkerSlots implements RemoteWorker {
     });
     this.#unsent.release(record);
     release();
-    // The record stays until the job ends, and its content would keep its whole batch in memory.
+    // The record object lives until the job ends. Clear its content, because these fields are views that
+    // would keep the whole fetched batch in memory.
     Object.assign(record, { headers: [], keyBytes: null, valueBytes: null });
     onChange();
   }
@@ -329,7 +376,10 @@ export class WorkerSlots implements RemoteWorker {
     return earlyReports.map(({ report }) => report);
   }
 
-  /** Counts what the worker has sent, and reads no further request while that is too much. */
+  /**
+   * Charges the memory of a received result or report, and pauses reading from the worker if too much is
+   * pending. Returns a function that releases the charge and resumes reading.
+   */
   #hold(bytes: number): () => void {
     const { memory, stream } = this.#options;
     const release = memory.charge(stream.caller, bytes, 'write');

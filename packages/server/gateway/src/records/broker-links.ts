@@ -1,5 +1,6 @@
-// The connections of one stream of records to the brokers. They take the metadata from this broker, and notice when it
-// cannot reach another one that is not fenced.
+// Manages the connections from one record stream to the brokers. Metadata requests are always answered by the
+// local broker. The connections also detect when this broker cannot reach a peer that the controller still
+// considers alive.
 
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import { TidemarkError, type Clock } from '@tidemark/core';
@@ -20,9 +21,15 @@ const LOCAL_PATHS: ReadonlySet<string> = new Set([
   groupService.FindCoordinator.path,
 ]);
 
-/** The controller fences a broker that has failed well within this time. */
+/**
+ * How long requests to a broker must keep failing before it is reported as unreachable. The controller fences
+ * a crashed broker well within this time, so longer failures point to the network between the two brokers.
+ */
 const UNREACHABLE_MS = 10_000;
-/** A stream without records gives no sign of success, so failures further apart than this count as separate. */
+/**
+ * Failures that are further apart than this count as separate outages. A time limit is needed because an idle
+ * fetch stream receives no response that would show a recovery.
+ */
 const SAME_OUTAGE_MS = 30_000;
 const MIN_FAILURES = 3;
 
@@ -31,7 +38,10 @@ export class BrokerLinks {
     readonly clock: Clock;
     readonly openFetchStream: (connection: Connection) => SharingFetchStream;
   };
-  /** Calls to a broker keep failing although it is not fenced. Another broker may be able to reach it. */
+  /**
+   * Called when requests to a broker keep failing although the broker is not fenced. The client should then
+   * resume on another broker, which may be able to reach it.
+   */
   readonly onUnreachable: (error: TidemarkError) => void;
   readonly #links = new Map<string, BrokerLink>();
 
@@ -47,7 +57,10 @@ export class BrokerLinks {
     return address === own ? link : new SplitConnection(link, this.connect(own), LOCAL_PATHS);
   }
 
-  /** The failures so far say nothing about the links of this broker. */
+  /**
+   * Forgets the failed requests to a broker that the controller has fenced. That broker was down, so the
+   * failures do not indicate a network problem of the local broker.
+   */
   onFenced(address: string): void {
     this.#links.get(address)?.forgetFailures();
   }
@@ -62,7 +75,10 @@ class BrokerLink implements Connection {
   readonly isMonitored = true;
   readonly #links: BrokerLinks;
   readonly #connection: Connection;
-  /** The fetcher has at most one stream to a broker at a time. */
+  /**
+   * The latest fetch stream, kept so that `close` can cancel it. One field is enough, because the fetcher
+   * opens at most one stream to a broker at a time.
+   */
   #fetchStream: SharingFetchStream | undefined;
   #outage: { readonly sinceMs: number; lastMs: number; failures: number } | undefined;
 

@@ -1,10 +1,13 @@
-// Spaces the commits of the busy consumers of a broker. A commit is a replicated write, which costs far more than
-// a message with records, so consumers that commit back to back would take all the time of the cluster.
+// Inserts pauses between the offset commits of a broker's busy consumers. A commit is a replicated write and
+// costs far more than delivering a message, so consumers that commit back to back would saturate the cluster.
 
 import type { Clock } from '@tidemark/core';
 
 const STEP_MS = 50;
-/** A pause grows with the number of pausing consumers, so that together they commit at a constant rate. */
+/**
+ * A pause between commits lasts this long for each consumer that is already pausing. That keeps the combined
+ * commit rate of all consumers roughly constant.
+ */
 const PAUSE_MS_PER_CONSUMER = 100;
 const MAX_PAUSE_MS = 1_000;
 
@@ -16,7 +19,11 @@ export class CommitPacer {
     this.#clock = clock;
   }
 
-  /** The pause ends early if `requestCount` stops rising, because the client may be waiting for the commit. */
+  /**
+   * Calls `resume` when the consumer may commit again. `requestCount` returns how many acknowledgement
+   * requests the client has sent. If that count stops rising, the pause ends early, because the client may be
+   * waiting for the commit.
+   */
   pause(requestCount: () => number, resume: () => void): void {
     const pauseMs = Math.min(MAX_PAUSE_MS, PAUSE_MS_PER_CONSUMER * this.#pausingCount);
     const endMs = this.#clock.monotonicMs() + pauseMs;

@@ -1,7 +1,8 @@
-// RecordService.ConsumeRecords: a client joins a group, receives records, and acknowledges them.
+// Implements RecordService.ConsumeRecords: a client joins a group, receives records and acknowledges them.
 //
-// Contract: a client that closes its side leaves the group at once. After an end from which it can resume, its
-// member keeps the partitions for `resume_timeout_ms`. In both cases, its acknowledgements are stored first.
+// A client that closes its sending side leaves the group at once. If the stream breaks or ends with a
+// retriable error, the member keeps its partitions for `resume_timeout_ms` so that the client can resume. In
+// both cases, the broker first commits the acknowledgements that it has received.
 
 import {
   definePublicStream,
@@ -23,7 +24,10 @@ import { RecordOutbox, type RecordsResponse } from './record-outbox.ts';
 type Stream = MessageStream<ConsumeRecordsRequestOutput, RecordsResponse>;
 
 const FLUSH_TIMEOUT_MS = 5_000;
-/** Node.js closes its side of a stream just before it cancels it. A cancellation within this time is no leave. */
+/**
+ * How long to wait after a half-close before leaving the group. A Node.js client half-closes a stream just
+ * before cancelling it, and a cancelled consumer must keep its partitions so that it can resume.
+ */
 const CANCEL_DELAY_MS = 20;
 
 export const consumeRecords = definePublicStream({
@@ -39,7 +43,10 @@ class ConsumerStream implements StreamHandler {
   #client: ReadingClient | undefined;
   #starting: Promise<void> | undefined;
   #consumer: GroupConsumer | undefined;
-  /** The acknowledgements that arrive while the topics are checked. */
+  /**
+   * Buffer for acknowledgements that arrive before the consumer is created, while the topics of the join are
+   * still being checked.
+   */
   #acknowledged: RecordDelivery[] = [];
   #error: TidemarkError | undefined;
   #ending: Promise<void> | undefined;
@@ -86,9 +93,11 @@ class ConsumerStream implements StreamHandler {
       this.#fail(thrown),
     ));
     const start = (): void => {
-      // The client may have resumed elsewhere by now, and a join would fence that stream.
+      // Do not join if the stream ended while its topics were being checked. The client may already have
+      // resumed on another broker, and a late join would fence that newer stream.
       if (this.#stream.isClosed || this.#error !== undefined) return;
-      // The first internal request needs only `describe`, and its error would name too weak a permission.
+      // Check the `read` permission up front. Otherwise, the first internal request would fail for lack of
+      // `describe`, and the error would tell the user to grant a permission that is not sufficient.
       requirePermission(this.#context, caller, 'read', 'group', join.groupId);
       caller.connection?.addGroup(join.groupId);
       this.#consumer = new GroupConsumer({
@@ -138,7 +147,8 @@ class ConsumerStream implements StreamHandler {
       await this.#consumer?.flush();
       if (!isHalfClose) return;
       await sleep(this.#context.clock, CANCEL_DELAY_MS);
-      // The join of a broken stream must not go on, because it would fence the stream on which the client resumes.
+      // `flushEarlier` waits for the join to finish. Skip it if the stream is broken, because a late join
+      // would fence the new stream on which the client resumes.
       if (!this.#stream.isClosed) await this.#consumer?.flushEarlier();
     };
     const onTimeout = (): void => {

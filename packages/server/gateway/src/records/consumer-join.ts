@@ -1,4 +1,4 @@
-// Checks the first request of a consumer.
+// Validates the `join` request of a ConsumeRecords stream, and applies its defaults.
 
 import {
   consumerToken,
@@ -15,9 +15,15 @@ import { parseMessageLimit, type MessageLimit } from './message-limit.ts';
 import { parseStart, type Start } from './start-position.ts';
 
 interface ConsumerIdentity {
-  /** This is undefined for a new consumer without a name. */
+  /**
+   * The static member's instance ID, from `join.member` or the resume token. It is undefined for a new
+   * consumer without a name.
+   */
   readonly instanceId: string | undefined;
-  /** This and `streamNumber` make up a `StreamMember`. It is undefined for a new consumer. */
+  /**
+   * The ID that all streams of this consumer share, or undefined for a new consumer. The member ID is built
+   * from this ID and `streamNumber`.
+   */
   readonly ownerId: string | undefined;
   readonly streamNumber: number;
 }
@@ -31,20 +37,29 @@ export interface ConsumerJoin extends ConsumerIdentity, MessageLimit, WindowLimi
 }
 
 const MAX_RECORDS = 10_000;
-/** A consumer can have a full window, and as many acknowledgements that are not stored yet. */
+/**
+ * Maximum number of delivery IDs in a list. A consumer can hold `MAX_RECORDS` unacknowledged records, plus as
+ * many acknowledged records that are not committed yet.
+ */
 export const MAX_DELIVERY_IDS = 2 * MAX_RECORDS;
 const MAX_TOPICS = 1_000;
 const MAX_MEMBER_LENGTH = 249;
 const MIB = 1024 * 1024;
 
-/** Throws INVALID_REQUEST. */
+/**
+ * Decodes the delivery IDs in the request field `field`. Throws INVALID_REQUEST if an ID is malformed or
+ * there are too many.
+ */
 export function parseDeliveryIds(field: string, ids: readonly Uint8Array[]): RecordDelivery[] {
   if (ids.length > MAX_DELIVERY_IDS)
     throw invalidRequest(`${field} has ${ids.length} IDs; send at most ${MAX_DELIVERY_IDS}`);
   return ids.map((id) => decodeRecordDelivery(field, id));
 }
 
-/** Throws the error for the client. */
+/**
+ * Returns the options of a join with defaults applied. Throws INVALID_GROUP_ID for an empty group name, and
+ * INVALID_REQUEST for other invalid fields.
+ */
 export function parseJoin(clusterId: string, join: ConsumeJoinOutput): ConsumerJoin {
   const topics = [...new Set(join.topics)];
   if (join.group === '') throw new TidemarkError('INVALID_GROUP_ID', 'join.group is empty; set a name');

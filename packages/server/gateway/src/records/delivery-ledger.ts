@@ -1,27 +1,40 @@
-// The deliveries of one partition whose acknowledgements are not stored yet, and the offset that may be committed.
-//
-// Contract: records are acknowledged in any order, but the offset never passes one that is not.
+// A ledger lists the records of one partition that were sent to a consumer but are not committed yet, and
+// computes the offset that may be committed. Records can be acknowledged in any order, but that offset never
+// passes an unacknowledged record.
 
 import type { RecordDelivery } from '@tidemark/api';
 import type { SentRecord } from './delivery-window.ts';
 import type { LogPosition, PartitionPosition } from './reading-client.ts';
 
 export interface Delivery extends RecordDelivery, SentRecord {
-  /** An earlier stream may have sent the record with other values, and the client expects its own ID back. */
+  /**
+   * `fromOffset` and `heldBytes` are encoded in the delivery ID. They are mutable because the client may
+   * acknowledge with an ID from an earlier stream that had other values, and the confirmation must echo that
+   * exact ID.
+   */
   fromOffset: number;
   heldBytes: number;
   isAcknowledged: boolean;
 }
 
 export class DeliveryLedger {
-  /** The position of the feed, which also passes markers and records that the group does not get. */
+  /**
+   * The live read position of the partition. It also advances over transaction markers and filtered records,
+   * which are never delivered.
+   */
   readonly position: PartitionPosition;
   committedOffset: number;
-  /** The `fromOffset` of the next delivery. */
+  /**
+   * The offset at which the previous delivery ended. The next delivery ID carries it as `fromOffset`, so that
+   * skipped offsets can be told from missing records.
+   */
   nextFromOffset: number;
-  /** The log was truncated to this position, and the committed offset may still be beyond it. */
+  /**
+   * The position to which the log was truncated. The field is set until the group's committed offset is known
+   * not to lie beyond that position.
+   */
   truncatedTo: LogPosition | undefined;
-  /** These are in the order of their offsets. */
+  /** The uncommitted deliveries, sorted by offset. */
   readonly #deliveries: Delivery[] = [];
 
   constructor(position: PartitionPosition, committedOffset: number) {
@@ -63,7 +76,9 @@ export class DeliveryLedger {
     return found?.offset === offset && found.leaderEpoch === leaderEpoch ? found : undefined;
   }
 
-  /** Removes and returns the deliveries below an offset that the group has stored. */
+  /**
+   * Records that the group has committed `offset`, and removes and returns the deliveries below that offset.
+   */
   takeStored(offset: number): Delivery[] {
     this.committedOffset = Math.max(this.committedOffset, offset);
     return this.#deliveries.splice(0, this.#countBelow(offset));

@@ -1,9 +1,11 @@
-// Decides how many unacknowledged records a consumer may have. A rebalance waits for them, and a crash repeats them,
-// so the window holds about a second of work beyond what keeps the consumer busy.
+// Flow control for a consumer: decides how many unacknowledged records it may hold (the window). A rebalance
+// has to wait for these records and a crash redelivers them, so the window holds only about a second of work
+// beyond what keeps the consumer busy.
 //
-// Each acknowledgement gives a rate: the records that were acknowledged while this one was out, over that time. The
-// shortest such time is what a record takes without waiting behind others. It includes the network, and the interval
-// of a client that acknowledges on a timer.
+// Each acknowledgement yields a latency (the time since the record was sent) and a rate (the records
+// acknowledged during that time, divided by the latency). The lowest latency estimates how long a record
+// takes when it does not queue behind other records. That estimate includes the network, and the interval of
+// a client that acknowledges on a timer.
 
 import type { Room } from './record-feed.ts';
 
@@ -23,11 +25,20 @@ export interface SentRecord {
 
 const INITIAL_RECORDS = 10;
 const QUEUED_WORK_MS = 1_000;
-/** This margin lets the window of a consumer with idle threads grow. */
+/**
+ * Factor on the lowest measured latency when sizing the window. The headroom lets the window grow if the
+ * consumer has idle threads.
+ */
 const LATENCY_GAIN = 1.5;
-/** The window grows to at most this multiple of the records that the client has had at once. */
+/**
+ * One acknowledgement can grow the window to at most this multiple of the records that the client held at
+ * that moment.
+ */
 const MAX_GROWTH = 8;
-/** A slow client that has not answered this many small messages gets the next records together. */
+/**
+ * When a slow client has this many small messages unacknowledged, the broker holds back further records so
+ * that they go out in one larger message.
+ */
 const MAX_SMALL_MESSAGES = 3;
 const SMALL_MESSAGE_BYTES = 32 * 1024;
 const SLOW_MS = 50;
@@ -40,10 +51,16 @@ export class DeliveryWindow {
   #acknowledgedCount = 0;
   #minLatencyMs = Infinity;
   #progressMs = 0;
-  /** The last few messages, as far as they were sent after all acknowledged records. */
+  /**
+   * The send time and size of the latest messages (up to `MAX_SMALL_MESSAGES`) that are newer than every
+   * acknowledged record.
+   */
   #unanswered: { readonly sentMs: number; bytes: number }[] = [];
   #isSlow = false;
-  /** A refill begins when half of the window is free, and lasts until it is full. */
+  /**
+   * True while the broker is filling the window with records. A refill begins when half of the window is
+   * free, and lasts until the window is full.
+   */
   #isRefilling = true;
 
   constructor(limits: WindowLimits) {
@@ -55,19 +72,26 @@ export class DeliveryWindow {
     return this.#acknowledgedCount;
   }
 
-  /** Since when the client has had records without acknowledging one. It is Infinity while the client has none. */
+  /**
+   * The time since which the client has held records without acknowledging any, or Infinity if it holds no
+   * records.
+   */
   get stalledSinceMs(): number {
     return this.#records === 0 ? Infinity : this.#progressMs;
   }
 
-  /** True if the client gets no more records, although its `maxRecords` would allow them. */
+  /**
+   * True if the adaptive window is full although it is smaller than the `maxRecords` that the client asked
+   * for.
+   */
   get isBelowLimitAndFull(): boolean {
     return this.#records >= this.#size && this.#size < this.#limits.maxRecords;
   }
 
   get room(): Room {
     const free = this.#size - this.#records;
-    // Many clients pay for each message, for example with a commit, so a window must not crumble into small ones.
+    // Do not send records as soon as a little room is free. Many clients have a fixed cost per message, such
+    // as a commit, so many small messages would slow them down.
     const isWorthSending =
       (this.#isRefilling && !this.#hasSmallMessages) || this.#records < this.#limits.minRecords;
     return { records: isWorthSending ? free : 0, bytes: this.#limits.maxBytes - this.#bytes };
@@ -89,7 +113,10 @@ export class DeliveryWindow {
     this.#bytes -= bytes;
   }
 
-  /** `records` were acknowledged together. */
+  /**
+   * Frees the room of records that the client acknowledged together, and resizes the window from their
+   * latency.
+   */
   acknowledge(records: readonly SentRecord[], nowMs: number): void {
     if (records.length === 0) return;
     const held = this.#records;
@@ -104,11 +131,14 @@ export class DeliveryWindow {
     this.#unanswered = this.#unanswered.filter(({ sentMs }) => sentMs > records.at(-1)!.sentMs);
     const count = this.#acknowledgedCount - oldest.acknowledgedBefore;
     const rate = count / latencyMs;
-    // Records that reach an idle client may arrive just before its timer, so their latency is too short. A very
-    // short one corrects itself, because it leads to the smallest window.
+    // Ignore the measurement if the client was idle. A client that acknowledges on a timer may have received
+    // these records just before the timer fired, so the latency would understate its interval. A latency
+    // below `QUEUED_WORK_MS` is used anyway: if it is wrong, the window shrinks to its minimum, where the
+    // latency is measured anew.
     const wasIdle = latencyMs > QUEUED_WORK_MS && this.#records === 0 && (isFirst || held < this.#size);
     const wanted = wasIdle ? this.#size : rate * this.#workMs(latencyMs, count);
-    // A client that acknowledges a whole window at once must finish it well within its timeout.
+    // Cap the window at what the client can process in half of its timeout, because it may only acknowledge
+    // after finishing the whole window.
     const safe = (rate * this.#limits.processingTimeoutMs) / 2;
     const largest = Math.max(this.#size, MAX_GROWTH * held);
     this.#size = this.#clamp(
@@ -122,9 +152,13 @@ export class DeliveryWindow {
     return this.#unanswered.filter(({ bytes }) => bytes < SMALL_MESSAGE_BYTES).length === MAX_SMALL_MESSAGES;
   }
 
-  /** Returns the time that the window should cover. `count` records were acknowledged within `latencyMs`. */
+  /**
+   * Updates the estimate of the lowest latency, and returns how many milliseconds of work the window should
+   * hold. `count` is the number of records that were acknowledged within `latencyMs`.
+   */
   #workMs(latencyMs: number, count: number): number {
-    // Records hardly wait in the smallest window, so this latency replaces one from a time when they were faster.
+    // In the smallest window, records hardly queue at the client, so the measured latency is accurate. Let it
+    // replace the stored minimum, which may date from a time when processing was faster.
     const isSmallest = Math.max(this.#size, count) <= this.#limits.minRecords;
     this.#minLatencyMs = isSmallest ? latencyMs : Math.min(this.#minLatencyMs, latencyMs);
     return LATENCY_GAIN * this.#minLatencyMs + QUEUED_WORK_MS;

@@ -1,4 +1,5 @@
-// The records that a resumed consumer has from an earlier stream, until the new stream reaches their offsets.
+// Remembers the records that a resumed consumer received on an earlier stream. An entry stays here until the
+// new stream takes it over into the partition's ledger or reports it as acknowledged or lost.
 
 import type { RecordDelivery } from '@tidemark/api';
 import { logService } from '@tidemark/grpc';
@@ -17,7 +18,7 @@ interface PartitionId {
 export const partitionIdKey = ({ topicId, partition }: PartitionId): string => `${topicId}:${partition}`;
 
 export class EarlierDeliveries {
-  /** The keys are those of partitions, and then offsets. */
+  /** Map from partition (see `partitionIdKey`) to a map from offset to delivery. */
   readonly #partitions = new Map<string, Map<number, EarlierDelivery>>();
   #size = 0;
 
@@ -39,8 +40,9 @@ export class EarlierDeliveries {
   }
 
   /**
-   * Returns the deliveries that continue the committed offset without a hole. After a hole, such as the one that an
-   * operator leaves by moving the group back, all records are delivered again, so that they stay in order.
+   * Returns the unbroken run of deliveries that starts at the committed offset. The run stops at the first
+   * missing record, which occurs for example when an operator has rewound the group. All records from there
+   * on are delivered again, so that the client sees them in order.
    */
   contiguous(at: PartitionId, committedOffset: number): EarlierDelivery[] {
     const open = this.list(at).filter(({ offset }) => offset >= committedOffset);
@@ -68,7 +70,10 @@ export class EarlierDeliveries {
   }
 }
 
-/** Leaves out the deliveries whose offsets belong to other records since a restore or an unclean election. */
+/**
+ * Asks the leader which of the delivered records are still in the log, and returns their deliveries. After a
+ * restore or an unclean election, the same offsets can belong to different records.
+ */
 export async function stillInLog(
   { leaders }: ReadingClient,
   { topic, partition }: PartitionRef,

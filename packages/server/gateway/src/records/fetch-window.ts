@@ -1,19 +1,22 @@
-// Decides how far the leaders may send ahead to one stream, which gets at most one window in each round trip.
+// Sizes a stream's fetch window, which is the number of bytes that each leader may send ahead. The window
+// limits throughput, because a stream receives at most one window per round trip.
 //
-// Contract: the small window needs no reservation. A stream that outruns it gets a large one from spare memory, and
-// keeps that only while it is fast.
+// The default, small window needs no memory reservation. A stream that is limited by it gets a large window
+// from spare memory, and keeps that window only while its throughput stays high.
 
 import { READ_SETTINGS } from './reading-client.ts';
 
 const MIB = 1024 * 1024;
 const MIN_LARGE_BYTES = 2 * READ_SETTINGS.windowBytes;
 const MAX_LARGE_BYTES = 4 * MIB;
-/** A stream is fast if it sends this much within the time. */
+/**
+ * A stream counts as fast, and so qualifies for a large window, if it sends `FAST_BYTES` within `FAST_MS`.
+ */
 const FAST_BYTES = MIB;
 const FAST_MS = 3_000;
 
 export class FetchWindow {
-  /** The window for each leader. */
+  /** The number of bytes that each leader may currently send ahead. */
   #bytes = READ_SETTINGS.windowBytes;
   #leaderCount = 0;
   #sentBytes = 0;
@@ -46,7 +49,10 @@ export class FetchWindow {
     return nowMs >= this.#fastUntilMs || leaderCount > this.#leaderCount;
   }
 
-  /** Returns true if the window has grown. It leaves half of `spareBytes` to other fast streams. */
+  /**
+   * Switches to a large window if the stream is fast and enough memory is spare, and returns whether it did.
+   * The stream takes at most half of `spareBytes`, to leave memory for other fast streams.
+   */
   grow(leaderCount: number, spareBytes: number, nowMs: number): boolean {
     const bytes = Math.min(MAX_LARGE_BYTES, Math.floor(spareBytes / 2 / leaderCount));
     if (nowMs >= this.#fastUntilMs || bytes < MIN_LARGE_BYTES) return false;

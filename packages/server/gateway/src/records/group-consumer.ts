@@ -1,7 +1,8 @@
-// The member of a group that stands for one ConsumeRecords stream.
+// Acts as a consumer group member on behalf of one ConsumeRecords stream.
 //
-// Contract: it is a static member (KIP-345) with a short session. A stream that resumes joins with the same instance
-// ID and a new member ID, so the coordinator hands over the partitions and rejects all requests of the old stream.
+// The member is static (KIP-345) and has a short session timeout. A resuming stream joins with the same
+// instance ID and a new member ID, so the coordinator hands the partitions to the new stream and rejects all
+// requests of the old stream.
 
 import { consumerToken, type RecordDelivery, type StoredPosition } from '@tidemark/api';
 import { unlessAborted } from '@tidemark/async';
@@ -32,16 +33,25 @@ export interface GroupConsumerOptions {
   readonly client: ReadingClient;
   readonly outbox: RecordOutbox;
   readonly join: ConsumerJoin;
-  /** The member must leave its group, and the stream must end with this error. */
+  /**
+   * Called when the consumer cannot continue. The callback must make the member leave its group, and end the
+   * stream with `error`.
+   */
   readonly onExpelled: (error: TidemarkError) => void;
 }
 
 const NO_ROOM: Room = { records: 0, bytes: 0 };
-/** A position that has only passed markers and filtered records is committed after this time. */
+/**
+ * Delay before committing a position that has advanced only over transaction markers and filtered records. No
+ * acknowledgement would trigger that commit.
+ */
 const SKIPPED_COMMIT_MS = 1_000;
-/** The coordinator cannot see a client's progress, so `ProgressWatch` limits a revocation instead. */
+/**
+ * The coordinator's rebalance timeout is effectively disabled, because the coordinator cannot see whether the
+ * client is making progress. `ProgressWatch` expels a stalled client instead.
+ */
 const REBALANCE_TIMEOUT_MS = 2 ** 31 - 1;
-/** The ledgers get memory for this many records before each message. */
+/** Before each message, the consumer reserves bookkeeping memory for up to this many more deliveries. */
 const MESSAGE_RECORDS = 1_000;
 const LEAVE_TIMEOUT_MS = 1_000;
 
@@ -61,11 +71,14 @@ export class GroupConsumer implements RecordSink {
   readonly #commitTimer: DeadlineTimer;
   readonly #joining: Promise<void>;
   #onMember: (() => void) | undefined;
-  /** This is set when the client is told that it has joined. */
+  /**
+   * Removes this consumer from the broker's registry of consumers. The field is set when `joined` is sent, so
+   * it also shows that the client was given a resume token.
+   */
   #unregister: (() => void) | undefined;
   /** When the coordinator last confirmed the membership. */
   #confirmedMs: number;
-  /** The time of the message that is being written. */
+  /** The send time that is recorded for all records of the message that is being built. */
   #sendingMs = 0;
   #blocked: TidemarkError | undefined;
   #lacksMemory = false;
@@ -126,18 +139,22 @@ export class GroupConsumer implements RecordSink {
     for (const id of ids) this.#deliveries.earlier.add(id, false);
   }
 
-  /** Throws THROTTLING_QUOTA_EXCEEDED if there is no memory for the deliveries of an earlier stream. */
+  /**
+   * Marks records as processed and schedules an offset commit. Throws THROTTLING_QUOTA_EXCEEDED if there is
+   * no memory to track the deliveries from an earlier stream.
+   */
   acknowledge(ids: readonly RecordDelivery[]): void {
     this.#deliveries.acknowledge(ids);
     const error = this.#memory.resize(this.#deliveryCount);
     if (error !== undefined) throw error;
     if (ids.length > 0) this.#committer.onAcknowledged();
     this.#commitSoon();
-    // The next records do not wait for the commit.
+    // The acknowledgements have freed room in the window, so send more records without waiting for the
+    // commit.
     this.#feed.onRoom();
   }
 
-  /** A transaction has acknowledged records. */
+  /** Called when a CommitTransaction call has committed these offsets for the consumer. */
   onCommitted(positions: readonly StoredPosition[]): void {
     this.#deliveries.onStored(positions);
     this.#onProgress();
@@ -150,7 +167,9 @@ export class GroupConsumer implements RecordSink {
     this.#partitions.announce();
     if (this.#mayHaveExpired(nowMs) || ledgers.some(({ truncatedTo }) => truncatedTo !== undefined))
       return NO_ROOM;
-    // Progress in other partitions must not hide forever that the client keeps a record of a revoked one.
+    // Stop sending if a revocation has lasted longer than the processing timeout. Otherwise, a client could
+    // block the rebalance forever by keeping one record of a revoked partition, while its acknowledgements in
+    // other partitions keep resetting the timeout.
     if (nowMs >= this.#partitions.revokingSinceMs + join.processingTimeoutMs) return NO_ROOM;
     const { records, bytes } = window.room;
     const wanted = Math.min(records, 2 * join.maxRecords - size);
@@ -181,7 +200,10 @@ export class GroupConsumer implements RecordSink {
       this.#commitTimer.setAt(this.#options.client.context.clock.monotonicMs() + SKIPPED_COMMIT_MS);
   }
 
-  /** The client first finishes the records that it has, so that the next stream begins at the obstacle. */
+  /**
+   * Handles an error that the feed cannot get past, such as an oversized record. The stream fails only after
+   * the records already sent are committed, so that the next stream begins exactly at the problem.
+   */
   onBlocked(error: TidemarkError): void {
     this.#blocked = error;
     this.#options.outbox.warn(error);
@@ -195,7 +217,10 @@ export class GroupConsumer implements RecordSink {
     await this.#committer.commit();
   }
 
-  /** Like `flush`, for the acknowledgements of an earlier stream that still wait for the join. */
+  /**
+   * Commits the acknowledgements for records from an earlier stream. They can only be applied once the
+   * partitions are assigned, so this method waits for the join if there are any.
+   */
   async flushEarlier(): Promise<void> {
     if (this.#deliveries.earlier.size > 0) await this.#joining.then(() => this.#partitions.whenStarted());
     await this.#committer.commit();
@@ -206,7 +231,10 @@ export class GroupConsumer implements RecordSink {
     return this.#partitions.lose();
   }
 
-  /** Unless the member `leaves`, it keeps its partitions until its session ends, so that the client can resume. */
+  /**
+   * Stops the consumer. If `leaves` is false and the client is able to resume, the member stays in the group
+   * and keeps its partitions until its session times out.
+   */
   async close(leaves: boolean): Promise<void> {
     const canResume = this.#unregister !== undefined || this.#options.join.instanceId !== undefined;
     this.#isClosed = true;
@@ -222,12 +250,18 @@ export class GroupConsumer implements RecordSink {
     return this.#deliveries.size + this.#deliveries.earlier.size;
   }
 
-  /** If the session has ended without this broker's knowledge, other members already read the partitions. */
+  /**
+   * Returns true if no heartbeat was confirmed for a whole session timeout. The coordinator may then have
+   * given the partitions to other members, so no more records may be sent.
+   */
   #mayHaveExpired(nowMs: number): boolean {
     return nowMs >= this.#confirmedMs + this.#options.join.resumeTimeoutMs;
   }
 
-  /** A commit must not pause if a rebalance or the next records wait for it. */
+  /**
+   * Commits the acknowledged offsets. The usual pause between commits is skipped if a rebalance or the
+   * delivery of further records is waiting for the commit.
+   */
   #commitSoon(): void {
     const isFull = this.#lacksMemory || this.#deliveries.size >= this.#options.join.maxRecords;
     if (isFull || this.#partitions.revokingSinceMs < Infinity) void this.#committer.commit();
@@ -241,7 +275,10 @@ export class GroupConsumer implements RecordSink {
     else this.onIdle();
   }
 
-  /** Another broker may be able to reach the coordinator, so the client is sent on when this one has not for long. */
+  /**
+   * Fails the stream if the coordinator has not confirmed a heartbeat for three session timeouts. The client
+   * then resumes on another broker, which may be able to reach the coordinator.
+   */
   #onCoordinatorError({ message }: TidemarkError): void {
     const { client, join } = this.#options;
     const silentMs = Math.round(client.context.clock.monotonicMs() - this.#confirmedMs);
@@ -260,7 +297,9 @@ export class GroupConsumer implements RecordSink {
     const { memberId } = this.#membership.identity;
     const initialize = (): Promise<void> =>
       this.#offsets.initialize(partitions(), start).catch((thrown: unknown) => {
-        // A partition without an offset begins at its earliest record anyway, so the others need not wait for it.
+        // With the start position `earliest`, a retriable error can be ignored: a partition without a
+        // committed offset begins at its earliest record anyway. So one unavailable partition does not delay
+        // the join.
         if (start.kind !== 'earliest' || !isRetriable(thrown)) throw thrown;
       });
     await client.persist(initialize, (error) => outbox.warn(error));

@@ -1,4 +1,4 @@
-// Reads and commits the offsets of a consumer's group, and fixes where a new group begins.
+// Reads and commits the offsets of a consumer's group, and stores the starting offsets of a new group.
 
 import type { StoredPosition } from '@tidemark/api';
 import {
@@ -42,8 +42,11 @@ export class GroupOffsets {
   }
 
   /**
-   * Stores `start` for all partitions without an offset, also for those of other members. Their owners may look for
-   * the latest offset only after this client has sent a record, or crash before they commit one.
+   * Commits the start position for all partitions that have no offset yet, including partitions of other
+   * members. Leaving that to each owner could skip records when the group starts at `latest`:
+   * 1. This client is told that it has joined, and produces a record.
+   * 2. The partition's owner, or its successor after a crash, only now looks up the latest offset.
+   * 3. The group starts after the record, and never receives it.
    */
   async initialize(partitions: readonly PartitionRef[], start: Start): Promise<void> {
     const offsets = await this.#fetch(partitions);
@@ -51,7 +54,8 @@ export class GroupOffsets {
     const begun = new Set(
       offsets.filter((each) => each.offset >= 0 || each.startsAtBeginning).map(({ topic }) => topic),
     );
-    // The records of a partition that was added to a topic of the group are all new to it.
+    // If the group already reads a topic, a partition without an offset was added later. All its records are
+    // new to the group, so `latest` must not skip them.
     const isAdded = ({ topic }: PartitionRef): boolean => start.kind === 'latest' && begun.has(topic);
     await this.#storeStart(
       partitions.filter((each) => !known.has(partitionKey(each)) && !isAdded(each)),
@@ -59,7 +63,10 @@ export class GroupOffsets {
     );
   }
 
-  /** Returns the committed position. It waits for an open transaction that may replace it. */
+  /**
+   * Returns the committed position of a partition, after waiting for any open transaction that may change it.
+   * If no offset exists, the earliest offset is committed first.
+   */
   async position(at: PartitionRef): Promise<PartitionPosition> {
     for (;;) {
       const { committed } = await this.#stable.find(at);
@@ -75,7 +82,8 @@ export class GroupOffsets {
 
   async commit(positions: readonly PartitionPosition[], condition: Condition): Promise<void> {
     if (positions.length === 0) return;
-    // Retries keep this identity. With a later one, they could overwrite the offset of another owner or of a seek.
+    // Capture the member ID and epoch once, so that retries reuse them. A retry with a newer epoch could
+    // overwrite an offset that another owner or an operator's reset has stored in between.
     const { identity } = this.#membership;
     if (identity.generation < 0) throw rejoiningError();
     const request = {
@@ -89,7 +97,8 @@ export class GroupOffsets {
     };
     const response = await this.#calls.call(groupService.CommitOffsets, () => request, this.#callOptions());
     const error = errorFromDetail(response.error);
-    // The heartbeats get the same news. Only they tell a member that was replaced from one that must join again.
+    // Report a lost membership as retriable, and leave its handling to the heartbeats. They get the same
+    // error, and only they can tell whether the member was replaced or has to rejoin.
     if (
       error?.error === 'STALE_MEMBER_EPOCH' ||
       (error !== undefined && MEMBER_REMOVED_ERRORS.has(error.error))

@@ -1,10 +1,11 @@
-// Charges the deliveries that a consumer's ledgers remember. They last as long as the client takes, so they count as
-// a cost of the stream, and leave the memory for data to others.
+// Reserves memory for the bookkeeping entries of a consumer's uncommitted records. These entries live for as
+// long as the client takes to acknowledge, so they are charged as overhead of the stream and do not use the
+// part of the budget that is meant for record data.
 
 import type { Caller, ReleaseMemory, StreamMemory } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
 
-/** The admission of a stream covers this many deliveries. */
+/** The number of entries that the stream's initial memory reservation already covers. */
 const INCLUDED_DELIVERIES = 64;
 const BLOCK_DELIVERIES = 512;
 const DELIVERY_BYTES = 128;
@@ -23,7 +24,10 @@ export class LedgerMemory {
     return INCLUDED_DELIVERIES + BLOCK_DELIVERIES * this.#blocks.length;
   }
 
-  /** Grows or shrinks to `count` deliveries. Returns the error if they do not fit. */
+  /**
+   * Grows or shrinks the reservation, in whole blocks, to cover `count` deliveries. If the budget is
+   * exhausted, the method returns the error instead of throwing it.
+   */
   resize(count: number): TidemarkError | undefined {
     while (this.#blocks.length > 0 && this.capacity - BLOCK_DELIVERIES >= count) this.#blocks.pop()!();
     try {

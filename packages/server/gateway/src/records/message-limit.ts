@@ -1,4 +1,4 @@
-// What happens to a record that is larger than the messages which a client accepts.
+// Parses a client's maximum message size, and creates the error for a record that exceeds it.
 
 import { fieldInRange } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
@@ -12,7 +12,7 @@ export interface MessageLimit {
 
 const GRPC_DEFAULT_BYTES = 4 * 1024 * 1024;
 
-/** Throws INVALID_REQUEST. */
+/** Applies the default of `max_message_bytes`. Throws INVALID_REQUEST if the value is out of range. */
 export function parseMessageLimit({ maxMessageBytes, omitOversized }: MessageLimit): MessageLimit {
   const given = fieldInRange('max_message_bytes', maxMessageBytes, 64 * 1024, 2 ** 31 - 1);
   return { maxMessageBytes: given ?? GRPC_DEFAULT_BYTES, omitOversized };

@@ -1,7 +1,8 @@
-// Keeps the committed offsets of a group in line with a consumer's ledgers.
+// Commits a group's offsets as a consumer acknowledges records.
 //
-// Contract: one request is in flight at a time, and the acknowledgements that arrive meanwhile share the next one.
-// A client that waits for each confirmation is never delayed.
+// One commit is in flight at a time, and the acknowledgements that arrive meanwhile are batched into the next
+// commit. Commits of a busy client are spaced out, but a client that waits for each confirmation is never
+// delayed.
 
 import type { DeliveryLedger } from './delivery-ledger.ts';
 import type { GroupOffsets } from './group-offsets.ts';
@@ -24,7 +25,7 @@ function locate({ position }: DeliveryLedger, to: LogPosition): PartitionPositio
 export class OffsetCommitter {
   readonly #options: CommitterOptions;
   #last: Promise<void> = Promise.resolve();
-  /** The commit that has not begun yet. */
+  /** The commit that is queued but has not started. Further calls of `commit` share this promise. */
   #next: Promise<void> | undefined;
   #pendingCount = 0;
   /** How many requests with acknowledgements have arrived since the last commit ended. */
@@ -39,12 +40,18 @@ export class OffsetCommitter {
     this.#requestCount += 1;
   }
 
-  /** Does nothing during a request or a pause. Both end with `onStored`, after which the caller must try again. */
+  /**
+   * Starts a commit, unless a request is in flight or commits are paused. In both cases `onStored` is called
+   * later, and the caller must then try again.
+   */
   commitUnlessBusy(): void {
     if (!this.#isPausing && this.#pendingCount === 0) void this.commit();
   }
 
-  /** Resolves when all that can be committed now is stored, or when the stream has failed. */
+  /**
+   * Commits the acknowledged offsets, even during a pause. Resolves when they are stored or the stream has
+   * failed.
+   */
   commit(): Promise<void> {
     this.#next ??= this.#enqueue(
       () => this.#commitDue(),
@@ -53,7 +60,10 @@ export class OffsetCommitter {
     return this.#next;
   }
 
-  /** Learns of transactions that have acknowledged records, in case their notice was lost. */
+  /**
+   * Reloads the committed offsets from the coordinator. This finds records that a transaction has
+   * acknowledged, in case the NotifyConsumer request about that transaction was lost.
+   */
   refresh(): Promise<void> {
     return this.#enqueue(async () => {
       const { offsets, deliveries } = this.#options;
@@ -69,7 +79,8 @@ export class OffsetCommitter {
       onBegin?.();
       await client.persist(attempt, (error) => outbox.warn(error));
       this.#pendingCount -= 1;
-      // The client has acknowledged more without waiting for a confirmation.
+      // Several acknowledgement requests since the last commit show that the client does not wait for each
+      // confirmation, so the next commit can be delayed.
       const isBusy = this.#requestCount > 1;
       this.#requestCount = 0;
       if (isBusy) this.#pause();
@@ -102,16 +113,22 @@ export class OffsetCommitter {
       const due = ledger.due();
       return due === undefined ? [] : [locate(ledger, due)];
     });
-    // A transaction of the client may have committed a higher offset through another broker.
+    // Use `forwardOnly` so that this commit cannot undo a higher offset that a transaction of the client
+    // committed through another broker.
     await offsets.commit(positions, { forwardOnly: true });
-    // A partition that was lost and assigned again meanwhile has a new ledger.
+    // Ignore a partition that was lost and assigned again during the commit. It has a new ledger, to which
+    // this result does not apply.
     deliveries.onStored(positions.filter((position) => ledgers.has(deliveries.ledger(position)!)));
   }
 
-  /** New records will get the truncated offsets, so the group must go back before they are delivered. */
+  /**
+   * Moves the group's committed offset back after the log was truncated. New records will reuse the truncated
+   * offsets, and the group would skip them if its offset stayed ahead.
+   */
   async #rewind(ledger: DeliveryLedger, to: LogPosition): Promise<void> {
     const { offsets, deliveries } = this.#options;
-    // A commit whose response was lost may have gone further than the ledger knows.
+    // Ask the coordinator for the stored offset, because a commit whose response was lost may have advanced
+    // it further than the ledger knows.
     const [stored] = await offsets.stored([ledger.position]);
     if (deliveries.ledger(ledger.position) !== ledger) return;
     if (stored !== undefined && stored.offset > to.offset) await offsets.commit([locate(ledger, to)], {});

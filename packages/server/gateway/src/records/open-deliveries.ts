@@ -1,6 +1,7 @@
-// The deliveries of a consumer over all its partitions, from sending a record until its acknowledgement is stored.
+// Tracks the records of a consumer across all its partitions, from the moment a record is sent until its
+// offset is committed.
 //
-// Contract: each acknowledged ID comes back to the client as `acknowledged` or as `lost`.
+// Every delivery ID that the client acknowledges is answered in either an `acknowledged` or a `lost` message.
 
 import { encodeRecordDelivery, type RecordDelivery, type StoredPosition } from '@tidemark/api';
 import type { Clock } from '@tidemark/core';
@@ -12,7 +13,10 @@ import { EarlierDeliveries, partitionIdKey, type EarlierDelivery } from './earli
 import type { LogPosition, PartitionPosition, PartitionRef } from './reading-client.ts';
 import type { RecordOutbox } from './record-outbox.ts';
 
-/** This many IDs fit into the smallest `max_message_bytes`. */
+/**
+ * Maximum number of delivery IDs in one response, chosen so that the response fits into the smallest allowed
+ * `max_message_bytes`.
+ */
 const IDS_PER_MESSAGE = 1_000;
 const LOST = errorDetail(
   'INVALID_RECORD_STATE',
@@ -25,9 +29,15 @@ export class OpenDeliveries {
   readonly #clock: Clock;
   readonly #outbox: Pick<RecordOutbox, 'send'>;
   readonly #ledgers = new Map<string, DeliveryLedger>();
-  /** The partitions that the consumer has kept from its earlier stream. This is undefined until they are known. */
+  /**
+   * The keys of the partitions that a resumed consumer has kept from its earlier stream, or undefined until
+   * its assignment is known.
+   */
   #inherited: Set<string> | undefined;
-  /** Records come in runs of one partition, so this saves most lookups. */
+  /**
+   * Caches the ledger that was looked up last. Consecutive records usually belong to the same partition, so
+   * the cache saves most map lookups.
+   */
   #recent: DeliveryLedger | undefined;
   #size = 0;
 
@@ -54,7 +64,10 @@ export class OpenDeliveries {
     return this.#recent;
   }
 
-  /** Gives up the earlier deliveries of all other partitions. */
+  /**
+   * Records which partitions a resumed consumer has kept. Deliveries from its earlier stream that belong to
+   * any other partition are reported as lost.
+   */
   inherit(partitions: readonly PartitionRef[]): void {
     const inherited = (this.#inherited ??= new Set(partitions.map(partitionIdKey)));
     this.#report(
@@ -63,7 +76,10 @@ export class OpenDeliveries {
     );
   }
 
-  /** Begins a partition. `kept` are the earlier deliveries from `committedOffset` up to `position`. */
+  /**
+   * Creates the ledger of a newly assigned partition. `kept` lists the records from `committedOffset` up to
+   * `position` that the client received on an earlier stream, and that are therefore not sent again.
+   */
   open(position: PartitionPosition, committedOffset: number, kept: readonly EarlierDelivery[]): void {
     const ledger = new DeliveryLedger(position, committedOffset);
     const key = partitionIdKey(position);
@@ -72,7 +88,8 @@ export class OpenDeliveries {
       acknowledgedBefore: this.window.acknowledgedCount,
     };
     this.#ledgers.set(key, ledger);
-    // The client may have acknowledged a record since `kept` was read.
+    // Prefer the current entry in `earlier`, because the client may have acknowledged the record since `kept`
+    // was computed.
     for (const each of kept)
       this.#add(ledger, {
         ...(this.earlier.take(each, each.offset) ?? each),
@@ -102,7 +119,10 @@ export class OpenDeliveries {
     this.#recent = undefined;
   }
 
-  /** Returns the delivery ID, or undefined if the client has already acknowledged the record. */
+  /**
+   * Registers a record that is about to be sent, and returns its delivery ID. Returns undefined if the client
+   * has already acknowledged the record, which must then be skipped.
+   */
   deliver(
     at: PartitionRef,
     { offset, leaderEpoch }: LogPosition,
@@ -154,7 +174,10 @@ export class OpenDeliveries {
     this.#report('lost', lost);
   }
 
-  /** The group has stored these positions, for this stream or for a transaction. */
+  /**
+   * Confirms to the client all deliveries below these positions, which this stream or a transaction has
+   * committed.
+   */
   onStored(positions: readonly StoredPosition[]): void {
     const stored = positions.flatMap((position) => this.ledger(position)?.takeStored(position.offset) ?? []);
     this.#size -= stored.length;
@@ -165,7 +188,10 @@ export class OpenDeliveries {
     this.#report('acknowledged', stored);
   }
 
-  /** The log no longer has the records from `position` on. */
+  /**
+   * Handles a truncation of the log at `position`: drops the deliveries from there on, and marks the ledger
+   * so that the committed offset is moved back.
+   */
   onTruncated(position: PartitionPosition): void {
     const { offset, leaderEpoch } = position;
     const ledger = this.ledger(position)!;

@@ -1,7 +1,9 @@
-// Begins and ends the partitions that a group assigns to a consumer, and tells its client.
+// Starts and stops reading partitions as the group assigns and revokes them, and reports these changes to the
+// client.
 //
-// Contract: a partition is given up only when the client has acknowledged its records and the group has stored
-// that, so that two members never work on one key. A partition without a leader delays no other.
+// A revoked partition is handed over only after the client has acknowledged its records and the offset is
+// committed, so that two members never process the same key at once. Partitions start independently, so a
+// leaderless partition does not delay the rest.
 
 import { unlessAborted } from '@tidemark/async';
 import type { TopicPartition } from '@tidemark/client';
@@ -32,7 +34,9 @@ export interface OwnedPartitionsOptions {
 /** A partition that is being read, or is about to be. */
 interface Reading {
   readonly at: PartitionRef;
-  /** This is undefined until the committed offset is known. */
+  /**
+   * The source of the partition's records, or undefined while the committed offset is still being looked up.
+   */
   feed: PartitionFeed | undefined;
 }
 
@@ -44,12 +48,18 @@ interface Revocation {
 
 export class OwnedPartitions implements AssignmentHandler {
   readonly #options: OwnedPartitionsOptions;
-  /** The keys of these three maps are the names of partitions. */
+  /**
+   * The partitions that the group has assigned to this member. This map and the next two are keyed by
+   * partition name.
+   */
   readonly #owned = new Map<string, TopicPartition>();
   readonly #assignedTopicIds = new Map<string, string>();
   readonly #readings = new Map<string, Reading>();
   readonly #starting = new Set<Promise<void>>();
-  /** The subscribed topics with their current IDs. It is empty until the client is told that it has joined. */
+  /**
+   * Map from each subscribed topic to its current ID, or to undefined if the topic was deleted. The map is
+   * empty until the `joined` response is sent.
+   */
   readonly #topicIds = new Map<string, TopicId | undefined>();
   #unannounced: RecordPosition[] = [];
   #revocation: Revocation | undefined;
@@ -59,7 +69,7 @@ export class OwnedPartitions implements AssignmentHandler {
     this.#options = options;
   }
 
-  /** It is Infinity while no partition is being revoked. */
+  /** The time at which the pending revocation began, or Infinity if no partition is being revoked. */
   get revokingSinceMs(): number {
     return this.#revocation?.sinceMs ?? Infinity;
   }
@@ -76,13 +86,19 @@ export class OwnedPartitions implements AssignmentHandler {
     await Promise.all(this.#starting);
   }
 
-  /** The membership compares only names, so it does not notice that a partition now belongs to a new topic. */
+  /**
+   * Records the topic IDs in the coordinator's assignment. `ConsumerMembership` compares partitions only by
+   * name, so it would not notice that a topic was deleted and created again.
+   */
   onAssignment(partitions: readonly (TopicPartition & { readonly topicId: string })[]): void {
     for (const each of partitions) this.#assignedTopicIds.set(partitionKey(each), each.topicId);
     this.#reconcile();
   }
 
-  /** Must be called before records are sent. Partitions that have begun together share one message. */
+  /**
+   * Sends one `assigned` message for all partitions that have started since the last call. Call this method
+   * before sending records, so that the client learns of a partition first.
+   */
   announce(): void {
     if (this.#unannounced.length === 0) return;
     this.#options.outbox.send({ assigned: { positions: this.#unannounced } });
@@ -91,7 +107,10 @@ export class OwnedPartitions implements AssignmentHandler {
     this.#options.feed.findEnds();
   }
 
-  /** Must be called after records were sent or acknowledgements were stored. */
+  /**
+   * Completes a pending revocation and sends `caught_up` when their conditions are met. Call this method
+   * after sending records or committing offsets.
+   */
   update(): void {
     const { feed, outbox } = this.#options;
     const revocation = this.#revocation;
@@ -138,12 +157,15 @@ export class OwnedPartitions implements AssignmentHandler {
     return Promise.resolve();
   }
 
-  /** The end of the stream tells the client. */
+  /** Does nothing, because the end of the stream already tells the client that its partitions are gone. */
   revokeOnClose(): Promise<void> {
     return Promise.resolve();
   }
 
-  /** The ledgers of lost partitions are gone, so the member can join again at once. */
+  /**
+   * Resolves immediately. `lose` has already dropped all state of the lost partitions, so the member can
+   * rejoin without waiting.
+   */
   whenReleased(): Promise<void> {
     return Promise.resolve();
   }
@@ -158,7 +180,8 @@ export class OwnedPartitions implements AssignmentHandler {
       topicId: this.#assignedTopicIds.get(key) ?? '',
       partition: this.#owned.get(key)?.partition ?? -1,
     };
-    // Until a partition has its ledger, the client can only have records of it from an earlier stream.
+    // A partition without a ledger has sent no records on this stream yet, so only deliveries from an earlier
+    // stream can be outstanding.
     return (deliveries.ledger(at)?.size ?? deliveries.earlier.list(at).length) === 0;
   }
 
@@ -172,7 +195,11 @@ export class OwnedPartitions implements AssignmentHandler {
     if (this.#owesCaughtUp) feed.findEnds();
   }
 
-  /** Reads the owned partitions for which the coordinator and this broker know the same topic. */
+  /**
+   * Starts reading each assigned partition whose topic ID is the same in the coordinator's assignment and in
+   * this broker's metadata, and stops reading partitions whose IDs differ. The IDs differ for a while when a
+   * topic is deleted or created again.
+   */
   #reconcile(): void {
     const { client, outbox, feed } = this.#options;
     const isCurrent = (at: PartitionRef): boolean =>
@@ -210,7 +237,8 @@ export class OwnedPartitions implements AssignmentHandler {
     const { earlier } = deliveries;
     let checked: readonly EarlierDelivery[] = [];
     let kept = checked;
-    // More acknowledgements of the earlier stream may arrive during the check.
+    // While `stillInLog` waits for the leader, the client may acknowledge more records from its earlier
+    // stream. Repeat the check until it has covered all of them.
     while (earlier.contiguous(at, committed.offset).length > checked.length) {
       checked = earlier.contiguous(at, committed.offset);
       kept = await stillInLog(client, at, checked);

@@ -1,6 +1,8 @@
-// Steps through the fetched records of one partition, without an object for each.
+// Iterates over the fetched records of one partition with a cursor, which avoids allocating an object per
+// record.
 //
-// Contract: `offset` is the position of the client. The fetcher's position is ahead of it while a batch is open.
+// `offset` is the next offset to send to the client. While a batch is open (being iterated), the fetcher's
+// own position is already past that batch.
 
 import { ConsumerPartition, type Fetcher } from '@tidemark/client/internal';
 import { TidemarkError, type TopicId } from '@tidemark/core';
@@ -14,13 +16,19 @@ export class PartitionFeed implements PartitionPosition {
   readonly partition: number;
   offset: number;
   leaderEpoch: number;
-  /** The client has caught up at this offset. It is Infinity until it is known. */
+  /**
+   * The offset at which the client counts as caught up, or Infinity until the end of the log has been looked
+   * up.
+   */
   endOffset = Infinity;
-  /** The open batch, at the next record for the client. */
+  /** A cursor on the next record to send, or undefined if no batch is open. */
   record: RecordCursor | undefined;
   readonly #fetcher: Fetcher;
   readonly #fetched: ConsumerPartition;
-  /** The fetcher changes the generation of a partition when it moves its position. */
+  /**
+   * The last seen value of a counter that the fetcher changes whenever it repositions the partition.
+   * `takeGap` compares the two values to detect a jump.
+   */
   #generation = 0;
 
   constructor(fetcher: Fetcher, position: PartitionPosition, isPaused: boolean) {
@@ -40,7 +48,7 @@ export class PartitionFeed implements PartitionPosition {
     return this.offset >= this.endOffset;
   }
 
-  /** True if the leader had more records when it last sent some. */
+  /** True if the client's position is below the high watermark that the leader last reported. */
   get hasBacklog(): boolean {
     return this.offset < this.#fetched.highWatermark;
   }
@@ -50,7 +58,11 @@ export class PartitionFeed implements PartitionPosition {
     return this.record?.recordsBytes ?? 0;
   }
 
-  /** A client beyond the end of the log has not caught up, because it still has to learn of the truncation. */
+  /**
+   * Lowers `endOffset` to the current end of the log. If the log now ends before the client's position, a
+   * known `endOffset` stays unchanged, because the client must learn of the truncation before it counts as
+   * caught up.
+   */
   limitEnd(logEndOffset: number): void {
     if (logEndOffset >= this.offset || this.endOffset === Infinity)
       this.endOffset = Math.min(this.endOffset, logEndOffset);
@@ -67,7 +79,10 @@ export class PartitionFeed implements PartitionPosition {
     this.#generation = fetched.generation;
   }
 
-  /** Follows the fetcher if that has left a position which the log no longer has. */
+  /**
+   * Checks whether the fetcher has jumped to another offset because records were deleted or truncated. If so,
+   * this method moves the client's position there too, and returns the gap to report.
+   */
   takeGap(): Required<RecordGap> | undefined {
     const { generation, position: toOffset, epoch } = this.#fetched;
     if (generation === this.#generation) return undefined;
@@ -90,7 +105,7 @@ export class PartitionFeed implements PartitionPosition {
       if (batch === undefined) return;
       if (batch.isSkipped) this.#endBatch();
       else {
-        // The fetcher has checked the CRC.
+        // Skip the CRC check, because the fetcher has already verified this batch.
         this.record = new RecordCursor({ codecs, checkCrcs: false });
         this.record.load(batch.bytes, this.offset);
         fetched.inReading = true;
@@ -128,7 +143,8 @@ export class PartitionFeed implements PartitionPosition {
     this.offset = fetched.position;
     this.leaderEpoch = fetched.takenEpoch;
     fetched.inReading = false;
-    // The fetcher handles a rejected position only after the records that arrived before.
+    // If the leader rejected the fetch position, the fetcher defers handling that error until the records
+    // fetched earlier are consumed. Wake the fetcher now that this batch is finished.
     if (fetched.rejection !== undefined) this.#fetcher.schedule();
   }
 }

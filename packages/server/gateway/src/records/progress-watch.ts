@@ -1,5 +1,6 @@
-// Notices a consumer that has records and acknowledges none. The time counts from its last acknowledgement, so
-// records that wait behind others never expel a consumer that makes progress.
+// Detects a stalled consumer, which holds records but acknowledges none of them. The timeout restarts with
+// every acknowledgement, so a consumer that makes progress is not expelled just because some records wait
+// long in its backlog.
 
 import { DeadlineTimer, TidemarkError, type Clock } from '@tidemark/core';
 import type { OpenDeliveries } from './open-deliveries.ts';
@@ -9,7 +10,10 @@ export interface ProgressWatchOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
   readonly deliveries: OpenDeliveries;
-  /** Looks for acknowledgements that went through other brokers. It never rejects. */
+  /**
+   * Reloads the committed offsets, to find records that the client acknowledged in a transaction on another
+   * broker. The promise never rejects.
+   */
   readonly refresh: () => Promise<void>;
   readonly onWarning: (error: TidemarkError) => void;
   readonly onTimeout: (error: TidemarkError) => void;
@@ -32,7 +36,7 @@ export class ProgressWatch {
     this.#timer = new DeadlineTimer(options.clock, () => void this.#check());
   }
 
-  /** Must be called after records were sent. */
+  /** Schedules the next check for a stall. Call this method after sending records. */
   update(): void {
     if (!this.#isClosed && !this.#isRefreshing) this.#timer.setAt(this.#dueMs());
   }
@@ -42,7 +46,10 @@ export class ProgressWatch {
     this.#timer.cancel();
   }
 
-  /** The intervals double while the stall lasts. */
+  /**
+   * Returns the time of the next check. While the consumer is stalled, the interval between checks doubles up
+   * to `MAX_REFRESH_MS`, and the last check happens at the timeout.
+   */
   #dueMs(): number {
     const { stalledSinceMs } = this.#options.deliveries.window;
     const intervalMs = Math.min(MAX_REFRESH_MS, Math.max(MIN_REFRESH_MS, this.#refreshedMs - stalledSinceMs));
@@ -67,8 +74,10 @@ export class ProgressWatch {
   }
 
   /**
-   * A client that waits for more records than the first window has would hang in silence until its timeout. The
-   * window cannot just grow, because a client that is slow with its first record looks the same.
+   * Warns once if the client has received its whole initial window of records and acknowledged none. A client
+   * that collects a larger batch before acknowledging would otherwise hang silently until its timeout.
+   * Growing the window is not an option, because the broker cannot tell this client from one that is slow
+   * with its first record.
    */
   #warnOfFullWindow(nowMs: number): void {
     const { deliveries, onWarning } = this.#options;

@@ -1,11 +1,14 @@
-// Charges the records that one stream has fetched to the memory of the node.
+// Charges the records that a stream has fetched, but not yet sent, to the node's memory budget.
 //
-// Contract: an idle stream reserves nothing, so records can arrive for which there is no memory. The stream then
-// discards them, waits for its turn, and fetches them again.
+// An idle stream reserves no memory, so records can arrive when the budget is exhausted. The stream then
+// discards the records, waits for memory, and fetches them again.
 
 import type { Caller, ReleaseMemory, StreamMemory } from '@tidemark/api';
 
-/** Up to this size, fetching records again would take more memory than keeping them. */
+/**
+ * Fetched records up to this size are kept even if the budget is exhausted, because fetching them again would
+ * take more memory than keeping them.
+ */
 const NEGLIGIBLE_BYTES = 2 * 1024;
 
 export class ReadAhead {
@@ -24,7 +27,7 @@ export class ReadAhead {
     return this.#bytes;
   }
 
-  /** Raises the reservation to `bytes`. Returns false if they do not fit. */
+  /** Grows the reservation to at least `bytes`. Returns false if the memory budget has no room. */
   cover(bytes: number): boolean {
     if (bytes <= Math.max(this.#bytes, NEGLIGIBLE_BYTES)) return true;
     const release = this.#memory.tryReserve(this.#caller, bytes - this.#bytes, 'read');
@@ -36,11 +39,15 @@ export class ReadAhead {
 
   resize(bytes: number): void {
     if (bytes === this.#bytes) return;
-    // Waiting streams would take the whole reservation if it were released first.
+    // Charge the new amount before releasing the old amount. In the opposite order, streams that wait for
+    // memory would take the whole reservation in between.
     this.#replace(bytes, bytes === 0 ? undefined : this.#memory.charge(this.#caller, bytes, 'read'));
   }
 
-  /** Does nothing if the stream already waits. */
+  /**
+   * Waits for a reservation of `bytes`, and then calls `onGranted`. The call is ignored if the stream is
+   * already waiting.
+   */
   wait(bytes: number, onGranted: () => void): void {
     this.#cancelWait ??= this.#memory.wait(this.#caller, bytes, 'read', (release) => {
       this.#cancelWait = undefined;

@@ -1,4 +1,5 @@
-// Checks a ReadRecordsRequest, and finds what remains to be read for it. That remainder is also its resume token.
+// Validates a ReadRecordsRequest and determines the offset ranges that remain to be read. A reader's resume
+// token is the encoded form of these ranges.
 
 import { fieldInRange, invalidTokenError, tokenCodec } from '@tidemark/api';
 import { integer, listOf, struct, uuid } from '@tidemark/codec';
@@ -12,16 +13,21 @@ import { checkStartPartitions, findStart, parseStart } from './start-position.ts
 
 interface RemainingRange extends LogPosition {
   readonly partition: number;
-  /** The number of offsets up to the end. It is 0 for a reader that follows the topic. */
+  /**
+   * The number of offsets left to read. The value is 0 for a reader with `follow`, which has no fixed end.
+   */
   readonly length: number;
 }
 
 export interface ReadProgress {
   readonly topicId: TopicId;
-  /** A checksum of the fields that must be the same when the reader resumes. */
+  /**
+   * A checksum of the request fields that must not change when the reader resumes: topic, partitions, limit
+   * and follow.
+   */
   readonly requestHash: number;
   readonly recordCount: number;
-  /** Partitions that were read to their end are left out. */
+  /** The unread range of each partition. Partitions that were read to their end are left out. */
   readonly ranges: readonly RemainingRange[];
 }
 
@@ -55,7 +61,10 @@ export const deletedTopicError = (topic: string): TidemarkError =>
     `topic ${topic} was deleted while it was read; start without resume_token to read a new topic of that name`,
   );
 
-/** Rejects with the error for the client. */
+/**
+ * Determines what to read, from the resume token or else from the start position. Rejects if the request is
+ * invalid, or if the topic is missing or not readable by the caller.
+ */
 export async function planRead(client: ReadingClient, request: ReadRecordsRequestOutput): Promise<ReadPlan> {
   const { topic, follow: follows, resumeToken } = request;
   const limit = fieldInRange('limit', request.limit, 1, Number.MAX_SAFE_INTEGER) ?? Infinity;

@@ -1,5 +1,5 @@
-// RecordService.ReadRecords: reads a topic without a group. The broker stores nothing, because each message has a
-// token with the positions after it.
+// Implements RecordService.ReadRecords, which reads a topic without a consumer group. The broker persists
+// nothing about a reader: responses carry a resume token with the offsets at which reading continues.
 
 import { definePublicStream, type MessageStream, type StreamHandler } from '@tidemark/api';
 import type { TidemarkError } from '@tidemark/core';
@@ -134,13 +134,17 @@ class TopicReader implements RecordSink {
     this.#outbox.send({ ...message, resumeToken }, resumeToken.length);
   }
 
-  /** Throws if the topic is gone. */
+  /**
+   * Applies the topic's current metadata, for example by starting to read added partitions. Throws if the
+   * topic was deleted.
+   */
   #followTopic(): void {
     const { topic, readsNewPartitions, progress } = this.#plan;
     if (this.#client.topicId(topic) !== progress.topicId) throw deletedTopicError(topic);
     if (readsNewPartitions) {
       const known = new Set([...this.#feed.partitions].map(({ partition }) => partition));
-      // All records of an added partition are newer than the start of the reader.
+      // Read an added partition from offset 0, because all its records were written after this reader
+      // started.
       for (const added of this.#client.partitions(topic))
         if (!known.has(added.partition)) this.#feed.add({ ...added, offset: 0, leaderEpoch: -1 });
     }

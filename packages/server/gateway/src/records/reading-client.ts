@@ -1,7 +1,8 @@
-// What one stream of records knows of the cluster: the client library's wiring for its caller, and the topics in
-// this broker's metadata.
+// Gives one ReadRecords or ConsumeRecords stream access to the cluster: connections with the caller's
+// identity, offset lookups and topic metadata.
 //
-// Contract: an idle stream polls nothing. The metadata image tells it of new leaders, topics and permissions.
+// An idle stream does not poll for metadata. It learns of new leaders, topics and permissions from this
+// broker's metadata image.
 
 import { topicPermission, type BrokerContext, type Caller } from '@tidemark/api';
 import { Interrupted, retryOnThrow } from '@tidemark/async';
@@ -32,15 +33,21 @@ export interface PartitionRef {
 export interface LogPosition {
   /** The next offset to read. */
   readonly offset: number;
-  /** The epoch with which a new leader checks the position (KIP-320), or -1. */
+  /**
+   * The leader epoch that belongs to this position, or -1 if unknown. After an election, the epoch reveals
+   * whether the log was truncated below the position (KIP-320).
+   */
   readonly leaderEpoch: number;
 }
 
 export type PartitionPosition = PartitionRef & LogPosition;
 
-/** Requests stay inside the cluster, so their timeouts and backoffs are short. */
+/**
+ * The consumer settings of all record streams. Timeouts and backoffs are short, because the requests stay
+ * inside the cluster.
+ */
 export const READ_SETTINGS = consumerSettings({
-  // Each consumer replaces this name with that of its group.
+  // This group ID is a placeholder. Each consumer overrides it with the name of its real group.
   'group.id': 'gateway',
   'auto.offset.reset': 'earliest',
   'isolation.level': 'read_committed',
@@ -52,7 +59,10 @@ export const READ_SETTINGS = consumerSettings({
   'reconnect.backoff.max.ms': 500,
 });
 
-/** While there is no controller, a stream starts after this time with the metadata that its broker has. */
+/**
+ * How long a new stream waits for this broker's metadata to catch up with the controller. After this time,
+ * for example during a controller election, the stream starts with the local metadata.
+ */
 const BARRIER_TIMEOUT_MS = 1_000;
 
 export const isRetriable = (thrown: unknown): thrown is TidemarkError =>
@@ -71,7 +81,10 @@ export class ReadingClient {
   #image: ReadingContext['metadata']['image'];
   #watch: { readonly topics: readonly string[]; readonly onChange: () => void } | undefined;
 
-  /** Throws THROTTLING_QUOTA_EXCEEDED. `onFailed` must end the stream. */
+  /**
+   * Throws THROTTLING_QUOTA_EXCEEDED if there is no memory for another stream. `onFailed` is called after a
+   * fatal error, and must end the stream.
+   */
   constructor(
     context: ReadingContext,
     caller: Caller,
@@ -92,7 +105,8 @@ export class ReadingClient {
     this.#release = release;
     this.#onFailed = onFailed;
     this.#image = context.metadata.image;
-    // The stream looks at an image only after the other parts of the node have applied it.
+    // Handle a new metadata image in a microtask, so that the other components of the node have applied the
+    // image first.
     this.#stopWatching = context.metadata.onImage(
       () => void this.supervise(Promise.resolve().then(() => this.#onImage())),
     );
@@ -121,7 +135,9 @@ export class ReadingClient {
     return retryOnThrow(clock, { ...policy, onRetry }, attempt);
   }
 
-  /** Returns no partitions if the topic does not exist. */
+  /**
+   * Returns the partitions of a topic from the local metadata, or an empty list if the topic does not exist.
+   */
   partitions(topic: string): PartitionRef[] {
     const image = this.context.metadata.image.topicByName(topic);
     return image?.partitions.map((_, partition) => ({ topic, topicId: image.id, partition })) ?? [];
@@ -138,7 +154,8 @@ export class ReadingClient {
       const text = `"${invalid}" is not the name of a topic; use 1 to 249 letters, digits, dots, hyphens and underscores`;
       throw new TidemarkError('INVALID_TOPIC_EXCEPTION', text);
     }
-    // The client may just have created a topic, a partition or an ACL through another broker.
+    // Catch up with the controller first, because the client may just have created a topic, a partition or an
+    // ACL through another broker.
     const barrier = await this.context.metadata.readBarrier(BARRIER_TIMEOUT_MS);
     this.signal.throwIfAborted();
     this.#authorize(topics);
@@ -157,7 +174,11 @@ export class ReadingClient {
     this.#watch = { topics, onChange };
   }
 
-  /** With `groupId`, the position of a group that is bound to the topic is that of its first binding. */
+  /**
+   * Asks the leaders for the offset that matches `spec` in each partition. If `groupId` names a group with
+   * bindings (routing rules) for the topic, the leaders return the offset at which the group's first binding
+   * took effect.
+   */
   async lookUp(
     partitions: readonly PartitionRef[],
     spec: LookupSpec,
@@ -201,7 +222,7 @@ export class ReadingClient {
     const { topics, onChange } = this.#watch;
     this.#authorize(topics);
     if (topics.every((topic) => before.topicByName(topic) === image.topicByName(topic))) return;
-    // The library repeats a refresh that fails.
+    // The error can be ignored, because the client library retries a failed metadata refresh by itself.
     metadata.refreshed(READ_SETTINGS.requestTimeoutMs).catch(() => undefined);
     onChange();
   }

@@ -17,39 +17,60 @@ import { MESSAGE_BYTES, type RecordOutbox } from './record-outbox.ts';
 
 export interface Room {
   readonly records: number;
-  /** The last record may exceed these bytes. */
+  /** The number of bytes that may be sent. The limit is soft: the last record may exceed it. */
   readonly bytes: number;
 }
 
-/** The part that differs between readers and consumers. */
+/**
+ * The callbacks through which a `RecordFeed` does flow control and reports events. ReadRecords and
+ * ConsumeRecords each have an implementation.
+ */
 export interface RecordSink {
-  /** The largest possible size of the token in a message. */
+  /** The number of bytes to leave free in each message for the resume token. */
   readonly tokenBytes: number;
-  /** Returns how much the client may get now. */
+  /** Returns how many records and bytes may be sent to the client now. */
   room(): Room;
   /** Returns the delivery ID of a record that is about to be sent, or undefined to leave the record out. */
   deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): Uint8Array | undefined;
   token?(): Uint8Array;
   onGap(gap: RecordGap, partition: PartitionFeed): void;
-  /** The feed has sent all that it can for now. */
+  /** Called when the feed has sent everything that it can send for now. */
   onIdle(): void;
-  /** The feed has closed, because it cannot get past a record or a partition's error. */
+  /**
+   * Called after the feed has closed itself because it cannot continue, for example at an oversized record or
+   * after a fatal fetch error.
+   */
   onBlocked(error: TidemarkError): void;
 }
 
 export interface FeedOptions extends MessageLimit {
-  /** Leaders send only the records that match the bindings and the filter of this group. */
+  /**
+   * The consumer's group, if any. Leaders then send only the records that match the group's bindings and
+   * filter.
+   */
   readonly groupId?: string;
   readonly stopsAtEnd: boolean;
 }
 
-/** A fast stream gets fewer and larger messages, which saves a fifth of the CPU time of a replay. */
+/**
+ * The message size for a stream with a large fetch window. Sending fewer, larger messages saves a fifth of
+ * the CPU time when a client replays a backlog.
+ */
 const LARGE_MESSAGE_BYTES = 4 * MESSAGE_BYTES;
-/** No further batch is decompressed while the open ones have this size. */
+/**
+ * Limit on the total size of a stream's decompressed batches that are not fully sent. At this limit, no
+ * further batch is decompressed.
+ */
 const MAX_OPEN_BYTES = 1024 * 1024;
-/** How long a stream may keep records that its client has no room for while others wait for it. */
+/**
+ * How often a stream that holds fetched records checks whether other streams are waiting for memory. This
+ * bounds how long a slow client can block that memory.
+ */
 const IDLE_HOLD_MS = 500;
-/** A turn must outlast a fetch on a busy node. Otherwise, streams would only fetch and discard. */
+/**
+ * How long a stream may keep memory that it had to wait for (its turn). The time must exceed the duration of
+ * a fetch on a busy node, or competing streams would keep fetching and discarding without sending anything.
+ */
 const TURN_MS = 3_000;
 
 export class RecordFeed {
@@ -62,12 +83,18 @@ export class RecordFeed {
   readonly #readAhead: ReadAhead;
   readonly #window = new FetchWindow();
   readonly #timer: DeadlineTimer;
-  /** The first partition has the next turn. */
+  /** The partitions in round-robin order. The first partition is served next, and then moves to the end. */
   readonly #partitions = new Set<PartitionFeed>();
   #openBytes = 0;
-  /** While this is above 0, fetching is paused until that much memory is reserved. */
+  /**
+   * The memory that the stream must reserve before it fetches again, after it had to discard records. The
+   * value is 0 while fetching is not paused.
+   */
   #neededBytes = 0;
-  /** Until this time, a stream that has waited for memory keeps all of it, unless it has nothing to send. */
+  /**
+   * The end of this stream's turn. After waiting for memory, the stream keeps its whole reservation until
+   * this time even if other streams are waiting, unless it has nothing to send.
+   */
   #turnEndsMs = -Infinity;
   #oversized: TidemarkError | undefined;
   #isScheduled = false;
@@ -118,7 +145,10 @@ export class RecordFeed {
     this.wake();
   }
 
-  /** Finds out where the client catches up. Repeat this after an election, which may have shortened a log. */
+  /**
+   * Looks up the end offsets at which the client counts as caught up. Call this method again after a leader
+   * election, which may have shortened a log.
+   */
   findEnds(): void {
     const client = this.#client;
     const attempt = async (): Promise<void> => {
@@ -130,7 +160,7 @@ export class RecordFeed {
     void client.supervise(client.persist(attempt, (error) => this.#outbox.warn(error)));
   }
 
-  /** Sends what can be sent, after the current task. */
+  /** Schedules a microtask that sends as many records as possible. Repeated calls are coalesced. */
   wake(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -144,7 +174,10 @@ export class RecordFeed {
     });
   }
 
-  /** The sink may have more room. Records that have not been waiting for it keep their place in the next round. */
+  /**
+   * Tells the feed that the client may be able to take more records. Records that were waiting for the client
+   * are sent at once. Newly fetched records still wait for their send round (see `SendRounds`).
+   */
   onRoom(): void {
     if (!this.#awaitsRound || this.#openBytes > 0) this.wake();
   }
@@ -163,7 +196,8 @@ export class RecordFeed {
 
   #onFetched(): void {
     if (this.#isClosed) return;
-    // Records for which there is no memory must be discarded at once.
+    // If the memory budget cannot cover the fetched records, run the feed right away so that it discards
+    // them.
     if (!this.#readAhead.cover(this.#heldBytes)) this.wake();
     const { rounds } = this.#client.context.gateway;
     if (!this.#awaitsRound) rounds.add(this.#onRound);
@@ -206,7 +240,8 @@ export class RecordFeed {
     for (const { openBytes } of this.#partitions) this.#openBytes += openBytes;
     if (!this.#readAhead.cover(this.#heldBytes)) this.#discard();
     for (const partition of this.#partitions) {
-      // The fetcher would continue in a new topic of the same name. The sink is about to remove the partition.
+      // Skip a partition whose topic was deleted, because the fetcher would otherwise continue in a new topic
+      // with the same name. The sink is about to remove the partition.
       if (this.#client.wiring.metadata.topic(partition.topic)?.id !== partition.topicId) continue;
       const gap = partition.takeGap();
       if (gap !== undefined) this.#sink.onGap(gap, partition);
@@ -246,7 +281,10 @@ export class RecordFeed {
     this.#window.onSent(encoded.byteLength, this.#client.context.clock.monotonicMs());
   }
 
-  /** Adds records until the message has the size `upTo`. Returns false if the next record does not fit into it. */
+  /**
+   * Adds records of one partition to the message until it reaches the record count or size in `upTo`. Returns
+   * false if the next record would exceed the client's maximum message size.
+   */
   #write(writer: ReceivedRecordsWriter, partition: PartitionFeed, upTo: Room): boolean {
     const { tokenBytes } = this.#sink;
     const maxBytes = this.#options.maxMessageBytes - tokenBytes;
@@ -288,7 +326,10 @@ export class RecordFeed {
     }
   }
 
-  /** Returns true if the client has got all fetched records of a partition, although its leader has more. */
+  /**
+   * Returns true if fetching is the bottleneck: all fetched records of some partition were sent, but the
+   * leader has more.
+   */
   #awaitsLeader(): boolean {
     if (this.#neededBytes > 0) return false;
     for (const { record, hasBacklog } of this.#partitions)
@@ -296,7 +337,11 @@ export class RecordFeed {
     return false;
   }
 
-  /** Records that remain here wait for the client, so they make way for streams that could send theirs. */
+  /**
+   * Adjusts the memory reservation after sending. Any records that are left are waiting for a slow client, so
+   * they are discarded if other streams need the memory. A stream that has discarded its records queues for
+   * memory again once its client can take more.
+   */
   #settleMemory(): void {
     const { clock, streamMemory } = this.#client.context;
     const nowMs = clock.monotonicMs();
@@ -319,13 +364,18 @@ export class RecordFeed {
     return records > 0 && bytes > 0 && [...this.#partitions].some(({ hasBacklog }) => hasBacklog);
   }
 
-  /** Drops all fetched records. The stream continues with the small window, or waits for memory if it had that. */
+  /**
+   * Drops all fetched records to free memory; they are fetched again later. A stream with a large fetch
+   * window falls back to the small window. A stream that already used the small window pauses until it is
+   * granted memory.
+   */
   #discard(): void {
     if (this.#window.isLarge) {
       this.#window.shrink();
       this.#fetcher.setLimits(this.#window.limits);
     } else {
-      // The records of the other leaders may not have arrived yet.
+      // Ask for more memory than the stream holds now, because the responses of other leaders may not have
+      // arrived yet.
       this.#neededBytes = Math.max(
         this.#readAhead.bytes,
         this.#heldBytes +

@@ -1,4 +1,5 @@
-// Sends the messages of a stream of records, and charges them until the transport has taken them.
+// Sends the responses of a ReadRecords or ConsumeRecords stream, and charges each response to the memory
+// budget until the transport has accepted it.
 
 import type { MessageStream, ReleaseMemory } from '@tidemark/api';
 import type { TidemarkError } from '@tidemark/core';
@@ -6,14 +7,23 @@ import type { EncodedResponse } from '@tidemark/grpc';
 import { errorDetail, type ConsumeRecordsResponse, type ReadRecordsResponse } from '@tidemark/messages';
 import type { ReadingContext } from './reading-client.ts';
 
-/** Each of the two calls sends only the kinds of its own response. */
+/**
+ * The combined response fields of ReadRecords and ConsumeRecords. Each call must set only the fields of its
+ * own response type.
+ */
 export type RecordsResponse = Omit<ReadRecordsResponse, 'kind'> &
   Omit<ConsumeRecordsResponse, 'kind'> &
   EncodedResponse;
 
-/** The usual size of a message with records. No records are sent while this much is waiting. */
+/**
+ * The target size of a message with records. While this many bytes are unsent, the outbox counts as full and
+ * the feed adds no records.
+ */
 export const MESSAGE_BYTES = 128 * 1024;
-/** Requests are not read while this much is waiting, because each one can cause a response. */
+/**
+ * When more than this many response bytes are unsent, the stream stops reading requests, because each request
+ * can cause another response.
+ */
 const MAX_UNSENT_BYTES = 1024 * 1024;
 /** The memory of a waiting message, besides its content. */
 const OVERHEAD_BYTES = 256;
@@ -56,7 +66,10 @@ export class RecordOutbox {
     });
   }
 
-  /** Reports an error that the broker retries. Repeated errors are reported only now and then. */
+  /**
+   * Sends a warning about an error that the broker is retrying. At most one warning is sent per
+   * `WARNING_INTERVAL_MS`, and none while the outbox is full.
+   */
   warn({ error, detail }: TidemarkError): void {
     const nowMs = this.#context.clock.monotonicMs();
     if (this.isFull || nowMs < this.#warnedMs + WARNING_INTERVAL_MS) return;
@@ -64,7 +77,7 @@ export class RecordOutbox {
     this.send({ warning: errorDetail(error, detail) });
   }
 
-  /** Must be called when the stream is closed. */
+  /** Releases the memory of all unsent messages. Call this method when the stream is closed. */
   close(): void {
     for (const release of this.#unsent) release();
   }

@@ -1,15 +1,19 @@
-// Sends the small messages of a broker's streams in rounds. Such a message costs the same for one record as for ten.
-// If each append became a message to each of many readers, the next appends would queue behind these messages.
+// Batches the small messages of all record streams on a broker into rounds, in which every waiting stream
+// sends once. A small message costs about the same for one record as for ten. If every append caused a
+// message to each of many readers, later appends would queue behind these messages.
 //
-// Contract: a round is followed by a pause in proportion to its duration. So a broker with few readers or with time
-// to spare sends at once, and a busy one sends fewer and larger messages.
+// Each round is followed by a pause in proportion to its duration. So a broker with few readers or with spare
+// time sends at once, and a busy broker sends fewer and larger messages.
 
 import type { Clock } from '@tidemark/core';
 
-/** The duration of a round lacks most of its cost: the socket writes, and the acknowledgements that come back. */
+/**
+ * The pause after a round, as a multiple of the round's measured duration. The factor is high because the
+ * measurement misses most of the cost: the socket writes and the acknowledgements that come back.
+ */
 const PAUSE_FACTOR = 8;
 const MAX_PAUSE_MS = 20;
-/** A pause would gain little for fewer streams. */
+/** A round with fewer streams than this is not followed by a pause, because batching would save little. */
 const MIN_STREAMS = 4;
 
 export class SendRounds {
@@ -18,7 +22,10 @@ export class SendRounds {
   readonly #waiting = new Set<() => void>();
   #isBusy = false;
 
-  /** `defer` runs work in order, after the pending I/O, and only some in each turn of the event loop. */
+  /**
+   * `defer` must run its callbacks in order and after pending I/O, and only a limited number of them in each
+   * turn of the event loop.
+   */
   constructor(clock: Pick<Clock, 'monotonicMs' | 'setTimer'>, defer: (work: () => void) => void) {
     this.#clock = clock;
     this.#defer = defer;
@@ -28,7 +35,8 @@ export class SendRounds {
     this.#waiting.add(send);
     if (this.#isBusy) return;
     this.#isBusy = true;
-    // The other readers of the same batch are added first.
+    // Start the round in a microtask, so that the other readers that received the same batch can join the
+    // round.
     queueMicrotask(() => this.#runRound());
   }
 

@@ -1,28 +1,38 @@
-// Lets the readers of this broker that wait at the same position of a partition share one fetch.
+// Lets the readers on this broker that wait at the same position of a partition share one fetch.
 //
-// Contract: one member fetches with its own identity, and the others get only its unfiltered batches. After any other
-// response, each member asks the leader itself. A member that cannot take more leaves, so it delays no other.
+// One reader fetches with its own identity, and the other readers receive its batches. Only unfiltered
+// batches are shared: after an error or a filtered response, each reader asks the leader itself. A reader
+// that cannot take more data leaves the shared fetch, so it does not delay the rest.
 
 import type { FetchPartitionResultOutput } from '@tidemark/messages';
 import { batchLastOffset } from '@tidemark/record';
 import { lastBatchIn } from '@tidemark/client/internal';
 
-/** One partition of one reader. */
+/** A participant in a shared fetch. Each reader has one member for each partition that it reads. */
 export interface FetchMember {
-  /** Members with the same source get the same response for an offset. */
+  /**
+   * A key made of the broker address, partition, leader epoch and isolation level. Members with equal keys
+   * would get the same response for an offset, so they can share a fetch.
+   */
   readonly source: string;
-  /** Returns true if the member may get the batches of others, and could fetch for them without delay. */
+  /**
+   * Returns true if this member is allowed to receive batches that another member fetched, and could itself
+   * fetch for the other members without delaying them.
+   */
   canShare(): boolean;
   startFetching(offset: number): void;
   stopFetching(): void;
-  /** `sharedRecords` is 0 for the member that has fetched the result. */
+  /**
+   * Hands a fetch result to the reader. `sharedRecords` is the number of records to count as shared traffic,
+   * and is 0 if this member fetched the result itself.
+   */
   receive(result: FetchPartitionResultOutput, sharedRecords: number): void;
 }
 
 interface Fetch {
   readonly source: string;
   offset: number;
-  /** The first member fetches. */
+  /** The members that share this fetch. The first member in the set sends the requests to the leader. */
   readonly members: Set<FetchMember>;
 }
 
@@ -31,7 +41,7 @@ const firstMember = ({ members }: Fetch): FetchMember | undefined => members.val
 
 export class SharedFetches {
   readonly #byMember = new Map<FetchMember, Fetch>();
-  /** The fetches that others can join. */
+  /** Map from position (see `positionKey`) to the fetch that further members at that position can join. */
   readonly #byPosition = new Map<string, Fetch>();
 
   add(member: FetchMember, offset: number): void {
@@ -48,20 +58,28 @@ export class SharedFetches {
     member.stopFetching();
   }
 
-  /** Must be called when `canShare` may have become false. */
+  /**
+   * Gives the member a fetch of its own if it can no longer share. Call this method whenever `canShare` may
+   * have become false.
+   */
   review(member: FetchMember): void {
     const fetch = this.#byMember.get(member);
     if (fetch !== undefined && !member.canShare()) this.#separate(member, fetch);
   }
 
-  /** The request of `member` has failed, possibly because of its identity. */
+  /**
+   * Removes a member whose request has failed. If it was fetching for other members, each of them now fetches
+   * for itself, because the error may be specific to the failed member's identity.
+   */
   onFailure(member: FetchMember): void {
     const fetch = this.#byMember.get(member);
     if (fetch !== undefined && firstMember(fetch) === member) this.#dissolve(fetch);
     this.remove(member);
   }
 
-  /** The leader has responded to `member`. */
+  /**
+   * Passes the leader's response to `member`, which requested it, and to the members that share its fetch.
+   */
   onResult(member: FetchMember, result: FetchPartitionResultOutput): void {
     const fetch = this.#byMember.get(member)!;
     const lastAt = lastBatchIn(result.batches, 0);
@@ -80,11 +98,15 @@ export class SharedFetches {
     }
     this.#unlist(fetch);
     fetch.offset = nextOffset;
-    // Before the end of the log, more batches are on their way, and a merge would discard them.
+    // Merge with another fetch only at the end of the log. Before the end, the leader is already sending more
+    // batches, which a merge would throw away.
     if (nextOffset >= result.lastStableOffset && !result.filtered) this.#merge(fetch);
   }
 
-  /** Moves the members to another fetch at the same position and returns true, or lets others find this one. */
+  /**
+   * If another fetch waits at the same position, moves the members there and returns true. Otherwise, returns
+   * false, after registering `fetch` as joinable if it can be shared.
+   */
   #merge(fetch: Fetch): boolean {
     const first = firstMember(fetch)!;
     if (!first.canShare()) return false;
@@ -125,7 +147,10 @@ export class SharedFetches {
   }
 }
 
-/** A reader is charged only for its batches, so they must not keep a message with other partitions in memory. */
+/**
+ * Copies the batches if they are a small view into a larger response buffer. A reader is charged only for its
+ * batches, so it must not keep the data of other partitions in memory.
+ */
 function withOwnBuffer(result: FetchPartitionResultOutput): FetchPartitionResultOutput {
   const { batches } = result;
   return batches.buffer.byteLength > 2 * batches.length

@@ -1,7 +1,9 @@
-// Stands in for the FetchStream of one reader to one leader, and requests only what no other reader is fetching.
+// Replaces the FetchStream between one reader and one leader. If another reader on this broker is already
+// fetching the same position, this stream reuses that reader's batches instead of asking the leader.
 //
-// Contract: the reader sees what the leader would send, so it handles elections, truncation and retention as usual.
-// It gets at most its credit from the leader, and as much again from other readers.
+// The reader sees the responses that the leader would send, so it handles elections, truncation and retention
+// as usual. It receives at most its flow-control credit from the leader, and as much again from other
+// readers.
 
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import { partitionName } from '@tidemark/core';
@@ -27,15 +29,23 @@ export class SharingFetchStream implements Stream {
   readonly #connection: Connection;
   readonly #listeners: { readonly event: StreamEvent; readonly listener: (value: never) => void }[] = [];
   readonly #stopWatching: () => void;
-  /** The keys of these maps are the names of partitions. */
+  /** Map from partition name to this reader's entry in `SharedFetches`. */
   readonly #members = new Map<string, FetchMember>();
-  /** What this reader fetches itself, with position IDs of this stream. */
+  /**
+   * Map from partition name to fetch request, for the partitions that this reader fetches from the leader
+   * itself. The requests carry position IDs that this class assigns, not the reader's IDs.
+   */
   readonly #fetching = new Map<string, FetchPartition>();
-  /** The partitions whose start or stop the leader has yet to be told. */
+  /**
+   * The partitions, by name, for which fetching has started or stopped since the last request to the leader.
+   */
   readonly #changed = new Map<string, FetchPartition>();
-  /** The limits, the isolation level and the group, from the first request. */
+  /** The fetch limits, isolation level and group ID, as given in the reader's first request. */
   #settings: FetchStreamRequest | undefined;
-  /** This stream is open only while the reader fetches a partition itself. */
+  /**
+   * The real stream to the leader, which is open only while this reader fetches at least one partition
+   * itself.
+   */
   #leader: Stream | undefined;
   #creditBytes = 0;
   #leaderCreditBytes = 0;
@@ -75,7 +85,8 @@ export class SharingFetchStream implements Stream {
     const { topic = '', topicId, partition = 0, positionId = 0, currentLeaderEpoch } = request;
     const { groupId, isolationLevel } = this.#settings!;
     const name = nameFor(request);
-    // While a partition has no leader, a replica must check the position of each reader.
+    // While a partition has no leader, a request carries `lastFetchedEpoch` so that a replica validates the
+    // reader's position. That check is specific to one reader, so the fetch cannot be shared.
     const isValidated = request.lastFetchedEpoch === undefined;
     const member: FetchMember = {
       source: [this.#connection.address, topicId, partition, currentLeaderEpoch, isolationLevel].join(),
@@ -164,7 +175,8 @@ export class SharingFetchStream implements Stream {
     this.#leaderCreditBytes -= result.batches.length;
     if (this.#fetching.get(name)?.positionId === result.positionId)
       this.#fetches.onResult(this.#members.get(name)!, result);
-    // The result belongs to an earlier position, so the leader gets its credit back.
+    // The result is for a position that the reader has since left. Drop it, and schedule a request that gives
+    // the leader back the flow-control credit that the result used.
     else this.#schedule();
   }
 

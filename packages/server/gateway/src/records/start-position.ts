@@ -8,7 +8,7 @@ import type { PartitionPosition, PartitionRef, ReadingClient } from './reading-c
 export type Start =
   | { readonly kind: 'earliest' | 'latest' }
   | { readonly kind: 'time'; readonly timestampMs: number }
-  /** The keys are names of partitions. */
+  /** Explicit start offsets, as a map from partition name (see `partitionKey`) to offset. */
   | { readonly kind: 'offsets'; readonly offsets: ReadonlyMap<string, number> };
 
 export const EARLIEST: Start = { kind: 'earliest' };
@@ -21,7 +21,10 @@ function wholeNumber(field: string, value: number): number {
   throw invalidRequest(`${field} is ${value}; use 0 to ${Number.MAX_SAFE_INTEGER}`);
 }
 
-/** Throws INVALID_REQUEST. */
+/**
+ * Parses the start position of a request, which defaults to the earliest record. Throws INVALID_REQUEST for
+ * an invalid number or a partition that is listed twice.
+ */
 export function parseStart(start: StartPositionOutput | null, topics: readonly string[]): Start {
   if (start?.kind === 'latest') return { kind: 'latest' };
   if (start?.kind === 'timestampMs')
@@ -36,7 +39,7 @@ export function parseStart(start: StartPositionOutput | null, topics: readonly s
   return { kind: 'offsets', offsets };
 }
 
-/** Throws INVALID_REQUEST if `start` has an offset for another partition. */
+/** Throws INVALID_REQUEST if `start` gives an offset for a partition that is not in `partitions`. */
 export function checkStartPartitions(start: Start, partitions: readonly PartitionRef[]): void {
   if (start.kind !== 'offsets') return;
   const names = new Set(partitions.map(partitionKey));
@@ -45,7 +48,9 @@ export function checkStartPartitions(start: Start, partitions: readonly Partitio
     throw invalidRequest(`start.offsets names ${other}, which this stream does not read; remove it`);
 }
 
-/** Returns the positions in the order of `partitions`. */
+/**
+ * Resolves `start` to an offset in each partition, and returns the positions in the order of `partitions`.
+ */
 export async function findStart(
   client: ReadingClient,
   start: Start,
@@ -58,7 +63,10 @@ export async function findStart(
     case 'latest':
       return client.lookUp(partitions, 'end', groupId);
     case 'time': {
-      // The ends come first. Otherwise, a record that is stored between the two lookups would be skipped.
+      // Look up the end offsets before the timestamp. The opposite order has a race:
+      // 1. The timestamp lookup finds no record.
+      // 2. A producer appends a matching record.
+      // 3. The end lookup returns the offset after that record, so the stream skips it.
       const ends = await client.lookUp(partitions, 'end', groupId);
       const found = await client.lookUp(partitions, { timestampMs: start.timestampMs }, groupId);
       return found.map((position, at) => (position.offset < 0 ? ends[at]! : position));

@@ -1,21 +1,25 @@
-// What a transactional ID remembers of its commits, so that any broker can recognize a retry. The coordinator
-// stores it as the metadata of each commit, in the record that decides that commit.
+// Encodes the commit history of a transactional ID: digests of its latest commits, from which any broker can
+// recognize a retry. The transaction coordinator stores the history in the same record that decides a commit,
+// so both change atomically.
 
 import { createHash } from 'node:crypto';
 import { TidemarkError } from '@tidemark/core';
 
-/** The first byte. */
+/** The values of the first byte of an encoded history, which identifies its format. */
 const FORMATS = { sequence: 1, consumed: 2 } as const;
 const DIGEST_BYTES = 12;
 const NUMBER_BYTES = 8;
 const MEMBER_BYTES = 4;
 const ENTRY_BYTES = MEMBER_BYTES + DIGEST_BYTES;
-/** Beyond the most recent commits, only the last one of each member is kept, because that one may be retried. */
+/**
+ * The history keeps this many of the latest commits. Beyond them, and up to `MAX_ENTRIES`, it keeps only each
+ * group member's last commit, because the member may still retry that commit.
+ */
 const RECENT_ENTRIES = 8;
 const MAX_ENTRIES = 16;
 
 export interface HistoryLookup {
-  /** The same transaction has been committed before. */
+  /** True if the history shows that the same transaction was committed before. */
   readonly isKnown: boolean;
   /** The history to store if the transaction is committed now. */
   readonly next: Uint8Array;
@@ -27,7 +31,10 @@ export const digest = (...parts: readonly (Uint8Array | string)[]): Buffer =>
     .digest()
     .subarray(0, DIGEST_BYTES);
 
-/** Throws OUT_OF_ORDER_SEQUENCE_NUMBER unless the transaction is the last one or follows it. */
+/**
+ * Looks up a numbered transaction in the stored history. Throws OUT_OF_ORDER_SEQUENCE_NUMBER unless the
+ * transaction is an exact retry of the last commit or has a higher number.
+ */
 export function lookUpSequence(
   stored: Uint8Array | undefined,
   number: number,
@@ -48,7 +55,10 @@ export function lookUpSequence(
   );
 }
 
-/** `content` must cover the consumed records, too. */
+/**
+ * Looks up a consumer's transaction in the stored history. `content` must be a digest of both the writes and
+ * the consumed offset ranges.
+ */
 export function lookUpConsumed(
   stored: Uint8Array | undefined,
   member: string,

@@ -20,7 +20,10 @@ import { digestWrites } from './writes-digest.ts';
 
 /** How long a call without an earlier deadline keeps trying. */
 const MAX_CALL_MS = 60_000;
-/** Estimates for the memory of a call with its requests to coordinators, and of a write or a delivery ID. */
+/**
+ * Estimated memory overhead of one call, including its requests to coordinators. `ITEM_BYTES` is added for
+ * each write and delivery ID.
+ */
 const CALL_BYTES = 16 * 1024;
 const ITEM_BYTES = 256;
 
@@ -53,7 +56,7 @@ export const commitTransaction = defineRequest({
     });
     call.onEnd(() => stopped.abort(cancelledError()));
     const committing = commit(context, call, request, { deadlineMs, signal: stopped.signal });
-    // A shutdown waits for the transaction, so that it leaves no open one behind.
+    // Register the call so that a broker shutdown waits for it and does not leave an open transaction behind.
     const running = {
       fail: (error: TidemarkError) => stopped.abort(error),
       drain: () => Promise.allSettled([committing]).then(() => undefined),
@@ -99,7 +102,10 @@ async function commit(
   return new TransactionAttempts({ context, calls, identity, writes, limits }).run();
 }
 
-/** The memory is released at the end of the call. */
+/**
+ * Waits for memory for the records of the request, and keeps it reserved until the call ends. Rejects if
+ * `signal` aborts during the wait.
+ */
 function reserveMemory(
   context: TransactionContext,
   call: ApiCall,

@@ -1,5 +1,5 @@
-// The part of a transaction that acknowledges consumed records. The coordinator of the group decides whether they
-// are the next ones, and whether the member owns them.
+// Implements the part of a transaction that acknowledges consumed records. The group coordinator accepts the
+// offsets only if the member owns the partitions and the records directly follow the committed offsets.
 
 import {
   consumerToken,
@@ -29,14 +29,20 @@ import {
 } from './routed-calls.ts';
 import type { TransactionIdentity, TransactionProducer } from './transaction-identity.ts';
 
-/** Acknowledgements of earlier records may still be on their way through the consumer's stream. */
+/**
+ * How long a transaction retries if the records before its own are not committed yet. Their acknowledgements
+ * may still be in flight on the consumer's stream.
+ */
 const EARLIER_RECORDS_WAIT_MS = 1_000;
 const NOTIFY_TIMEOUT_MS = 1_000;
 /** The timestamp for which ListOffsets returns the high watermark. */
 const LATEST_TIMESTAMP = -1;
 const NEXT_STEP = 'This call stored nothing. Drop the records that you have, and resume the stream.';
 
-/** The client gets these errors as ABORTED. */
+/**
+ * The errors that mean that the consumer cannot acknowledge these records. The client receives them with the
+ * gRPC status ABORTED.
+ */
 const ABORTING_ERRORS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'FENCED_INSTANCE_ID',
   'FENCED_MEMBER_EPOCH',
@@ -51,7 +57,10 @@ export interface Consumption {
   readonly ranges: readonly NamedRange[];
 }
 
-/** Validates and authorizes what the token and the delivery IDs name. */
+/**
+ * Decodes the consumer's resume token and delivery IDs into a group member and offset ranges. Rejects if they
+ * are invalid, or if the caller may not read the group or the topics.
+ */
 export async function resolveConsumed(
   context: TransactionContext,
   caller: Caller,
@@ -96,7 +105,8 @@ export class ConsumedIdentity implements TransactionIdentity {
     this.#calls = calls;
     this.#member = member;
     this.#ranges = ranges;
-    // A member makes one call at a time for each partition, so concurrent calls get different IDs.
+    // Derive the transactional ID from the first consumed partition. A member makes one call at a time for
+    // each partition, so concurrent calls get different IDs and do not fence each other.
     this.transactionalId = `${member.groupId}/${ranges[0]!.topic}/${ranges[0]!.first.partition}`;
     const records = ranges.map(({ first, last }) => [
       first.topicId,
@@ -111,7 +121,11 @@ export class ConsumedIdentity implements TransactionIdentity {
     return lookUpConsumed(history, this.#member.instanceId, this.#content);
   }
 
-  /** If the group accepts the offsets again, an operator has moved it back so that it repeats the records. */
+  /**
+   * Checks whether a transaction that appears in the commit history is a retry, by offering its offsets to
+   * the group again. A rejection confirms the retry. If the group accepts the offsets, an operator has
+   * rewound it, and the transaction must be committed again.
+   */
   async isDuplicate(producer: TransactionProducer, limits: CallLimits): Promise<boolean> {
     try {
       await this.#commitOffsets(producer, limits);
@@ -130,7 +144,10 @@ export class ConsumedIdentity implements TransactionIdentity {
     await Promise.all([this.#commitOffsets(producer, limits), ...checks]);
   }
 
-  /** Tells the consumer's stream. If that fails, the stream finds the offsets at the coordinator. */
+  /**
+   * Notifies the broker that serves the consumer's stream of the committed offsets. A failure is harmless,
+   * because a stalled stream also reloads the offsets from the coordinator.
+   */
   onCommitted(): void {
     const { brokerId, groupId, memberId } = this.#member;
     const request = { groupId, memberId, offsets: this.#offsets() };
@@ -181,7 +198,11 @@ export class ConsumedIdentity implements TransactionIdentity {
     );
   }
 
-  /** A client can make up a delivery ID, with which the group would skip future records. A local replica saves the request. */
+  /**
+   * Rejects a range that extends past the end of the log. A client can forge a delivery ID, and committing
+   * its offset would make the group skip future records. The leader is only asked if no local replica
+   * contains the offset.
+   */
   async #requireBeforeEnd(
     { topic, last: { topicId, partition, offset } }: NamedRange,
     limits: CallLimits,
@@ -207,7 +228,10 @@ export class ConsumedIdentity implements TransactionIdentity {
       );
   }
 
-  /** After a restore or an unclean election, the same offsets can hold other records, which must not be skipped. */
+  /**
+   * Rejects a range whose records were truncated from the log. After a restore or an unclean election, the
+   * same offsets can hold different records, which the commit would skip.
+   */
   async #requireInLog({ topic, first, last }: NamedRange, limits: CallLimits): Promise<void> {
     const { topicId, partition } = first;
     const current = this.#context.metadata.image.topicById(topicId)?.partitions[partition]?.leaderEpoch ?? -1;

@@ -10,7 +10,10 @@ export interface ConsumedRange {
 
 const FIELD = 'consumed.delivery_ids';
 
-/** The result does not depend on the order of the IDs. Throws INVALID_REQUEST. */
+/**
+ * Returns one range per partition, sorted so that the result does not depend on the order of the IDs. Throws
+ * INVALID_REQUEST if the list is empty, or if an ID is malformed, repeated or missing within a range.
+ */
 export function consumedRanges(deliveryIds: readonly Uint8Array[]): readonly ConsumedRange[] {
   if (deliveryIds.length === 0)
     throw invalid('is empty; use sequence for a transaction that consumes nothing');

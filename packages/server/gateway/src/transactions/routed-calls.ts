@@ -1,5 +1,5 @@
-// Sends the requests of one transaction to coordinators and leaders, with the permissions and quotas of its caller.
-// The metadata of this broker names these brokers, so finding them takes no round trip.
+// Sends the requests of one transaction to coordinators and leaders, with the caller's permissions and
+// quotas. The target brokers are looked up in the local metadata, which takes no round trip.
 
 import { peerAddress, type Caller, type RecordsContext } from '@tidemark/api';
 import { retryOnThrow } from '@tidemark/async';
@@ -11,7 +11,7 @@ import type { ClusterAccess, GatewayContext } from '../context.ts';
 export type TransactionContext = RecordsContext & GatewayContext;
 
 export interface CallLimits {
-  /** On the monotonic clock. */
+  /** The time, on the monotonic clock, after which requests time out and are no longer retried. */
   readonly deadlineMs: number;
   readonly signal?: AbortSignal;
 }
@@ -26,13 +26,18 @@ interface ResponseErrors {
   readonly results?: readonly { readonly error: ErrorDetailOutput | null }[];
 }
 
-/** The most common wait is for the markers of the previous transaction, which take a few milliseconds. */
+/**
+ * The backoff between retries. It starts very short, because most retries only wait a few milliseconds for
+ * the previous transaction's markers to be written.
+ */
 const BACKOFF = { firstMs: 2, maxMs: 100 };
 
 const isRetriableError = (error: unknown): error is TidemarkError =>
   error instanceof TidemarkError && error.retriable;
 
-/** For requests that only save time. Any other error is a bug. */
+/**
+ * Swallows the `TidemarkError` of a best-effort request. Any other kind of error is a bug, and is rethrown.
+ */
 export function ignoreExpected(error: unknown): void {
   if (!(error instanceof TidemarkError)) throw error;
 }
@@ -48,7 +53,10 @@ export class RoutedCalls {
     this.random = this.#access.random ?? Math.random;
   }
 
-  /** The partition of an internal topic that stores a group or a transactional ID. */
+  /**
+   * Returns the partition of the internal `topic` whose leader coordinates `key`, which is a group ID or a
+   * transactional ID.
+   */
   coordinator(topic: string, key: string): Route {
     const count = this.#context.metadata.image.topicByName(topic)?.partitions.length;
     if (count === undefined)
@@ -56,7 +64,10 @@ export class RoutedCalls {
     return { topic, partition: coordinatorPartitionFor(key, count) };
   }
 
-  /** Repeats the request until its response has no error. Throws the first final error, or the last one. */
+  /**
+   * Sends a request to the current leader of a partition, and retries after retriable errors. Rejects with
+   * the first non-retriable error, or with the latest error at the deadline.
+   */
   callLeader<Request, Response extends ResponseErrors>(
     route: Route,
     method: CallDefinition<Request, Response>,
@@ -76,7 +87,7 @@ export class RoutedCalls {
     });
   }
 
-  /** Sends the request once. */
+  /** Sends a request to the broker with this ID, without retrying. */
   async callBroker<Request, Response>(
     id: number,
     method: CallDefinition<Request, Response>,

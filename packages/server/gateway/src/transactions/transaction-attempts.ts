@@ -1,6 +1,7 @@
-// Commits one transaction, in as many attempts as it needs. The README of this package has the safety argument.
+// Commits one transaction, and starts a new attempt whenever an attempt is fenced. The package README
+// explains why the transaction is committed only once.
 //
-// Contract: an attempt keeps nothing from earlier ones, so it does not matter on which brokers those have run.
+// An attempt needs no local state from earlier attempts, so they may have run on other brokers.
 
 import type { TransactionWrites } from '@tidemark/api';
 import { retryOnThrow } from '@tidemark/async';
@@ -16,18 +17,28 @@ import {
 import type { TransactionIdentity, TransactionProducer } from './transaction-identity.ts';
 
 /**
- * An attempt has all its records from the start, so its timeout can be short. If both this broker and the client
- * die, readers and the next owner of the partitions wait no longer than this.
+ * The transaction timeout of the first attempt. It can be short, because all records are available from the
+ * start. If both this broker and the client die, the open transaction blocks readers and the partitions' next
+ * owner for no longer than this.
  */
 const FIRST_TIMEOUT_MS = 2_000;
 const TOPIC_TIMEOUT_MS = 3_000;
-/** After a slow attempt, the next one may take this many times as long. */
+/**
+ * After a failed attempt, the transaction timeout is raised to at least this multiple of the time that the
+ * attempt took.
+ */
 const TIMEOUT_FACTOR = 3;
 const ABORT_TIMEOUT_MS = 1_000;
-/** Concurrent attempts fence each other, until the backoff of one is long enough for the other to finish. */
+/**
+ * The backoff between attempts. Concurrent calls with the same transactional ID keep fencing each other until
+ * one call backs off long enough for the other call to finish.
+ */
 const BACKOFF = { firstMs: 20, maxMs: 2_000 };
 
-/** The attempt has lost its epoch to another attempt or to its timeout. */
+/**
+ * The errors that mean that an attempt's producer epoch was fenced, either by another attempt or by the
+ * transaction timeout. A new attempt can succeed.
+ */
 const SUPERSEDED: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'INVALID_PRODUCER_EPOCH',
   'INVALID_PRODUCER_ID_MAPPING',
@@ -38,7 +49,10 @@ const SUPERSEDED: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_PRODUCER_ID',
 ]);
 
-/** It is retriable for the client, too. */
+/**
+ * Signals that an attempt was fenced and should be repeated. If the call runs out of time, the client
+ * receives this error, whose code is retriable.
+ */
 class AttemptSuperseded extends TidemarkError {
   constructor(cause: TidemarkError) {
     super('CONCURRENT_TRANSACTIONS', `the transaction was interrupted (${cause.detail}); repeat the call`, {
@@ -58,7 +72,7 @@ export interface TransactionParts {
 export class TransactionAttempts {
   readonly #parts: TransactionParts;
   #timeoutMs = FIRST_TIMEOUT_MS;
-  /** A commit was sent, and no response has told its outcome yet. */
+  /** True if a commit request was sent and may have taken effect. */
   #isInDoubt = false;
 
   constructor(parts: TransactionParts) {
@@ -77,7 +91,8 @@ export class TransactionAttempts {
         () => this.#attempt(),
       );
     } catch (error) {
-      // Every status but UNAVAILABLE promises that this call has committed nothing.
+      // If the commit may have taken effect, report a timeout, which the client sees as UNAVAILABLE. Any
+      // other status would promise that nothing was committed.
       if (!this.#isInDoubt || !(error instanceof TidemarkError)) throw error;
       const text = `the transaction may be committed (${error.message}); repeat the call to find out`;
       throw new TidemarkError('REQUEST_TIMED_OUT', text, { cause: error });
@@ -119,7 +134,10 @@ export class TransactionAttempts {
     }
   }
 
-  /** Resolves when all earlier transactions of the ID have ended in all their partitions. */
+  /**
+   * Obtains a new producer epoch, which fences all earlier attempts, together with the commit history.
+   * Resolves only after all earlier transactions of the ID have ended in all their partitions.
+   */
   async #fenceEarlierAttempts() {
     const { context, calls, identity, limits } = this.#parts;
     const { transactionalId } = identity;
@@ -133,7 +151,10 @@ export class TransactionAttempts {
     return { producer: { transactionalId, producerId, producerEpoch }, commitMetadata };
   }
 
-  /** This also runs after the call was cancelled. If it fails, the timeout or a retry ends the transaction. */
+  /**
+   * Tries to abort the transaction. The request has its own deadline, so it is sent even after the call was
+   * cancelled. If it fails, the transaction timeout or the client's retry aborts the transaction.
+   */
   async #abort(producer: TransactionProducer): Promise<void> {
     const deadlineMs = this.#parts.context.clock.monotonicMs() + ABORT_TIMEOUT_MS;
     await this.#end(producer, { commit: false }, { deadlineMs }).catch(ignoreExpected);

@@ -1,11 +1,15 @@
-// What tells the retry of a transaction from a new one: a sequence number, or the records that it consumes.
+// A transaction's identity lets the broker distinguish a retry from a new transaction. The identity is either
+// a sequence number or the set of records that the transaction consumes.
 
 import { TidemarkError } from '@tidemark/core';
 import type { TransactionSequenceOutput } from '@tidemark/messages';
 import { lookUpSequence, type HistoryLookup } from './commit-history.ts';
 import type { CallLimits } from './routed-calls.ts';
 
-/** Only one attempt ever has this epoch. */
+/**
+ * The producer ID and epoch under which one attempt writes. Every attempt gets a new epoch, which fences the
+ * earlier attempts.
+ */
 export interface TransactionProducer {
   readonly transactionalId: string;
   readonly producerId: number;
@@ -13,11 +17,20 @@ export interface TransactionProducer {
 }
 
 export interface TransactionIdentity {
-  /** It is the same for all attempts, on any broker. */
+  /**
+   * The transactional ID. It is derived only from the request, so every attempt on any broker uses the same
+   * ID.
+   */
   readonly transactionalId: string;
-  /** Throws if the history rules out the transaction. */
+  /**
+   * Looks for this transaction in the commit history of its transactional ID. Throws if the history forbids
+   * the transaction, for example because its sequence number is too low.
+   */
   lookUp(history: Uint8Array | undefined): HistoryLookup;
-  /** Called for a transaction that is in the history. False means that it must be committed once more. */
+  /**
+   * Decides whether a transaction that was found in the commit history is a retry. Resolves with false if the
+   * transaction has to be committed again.
+   */
   isDuplicate(producer: TransactionProducer, limits: CallLimits): Promise<boolean>;
   /** Adds the offsets to the transaction. Rejects if the group does not accept them. */
   addOffsets(producer: TransactionProducer, limits: CallLimits): Promise<void>;
@@ -26,7 +39,10 @@ export interface TransactionIdentity {
 
 const MAX_ID_LENGTH = 255;
 
-/** `content` is the digest of the writes. Throws INVALID_REQUEST. */
+/**
+ * Creates the identity of a transaction that the client has numbered. `content` is the digest of its writes.
+ * Throws INVALID_REQUEST for an invalid transactional ID or number.
+ */
 export function sequenceIdentity(
   { transactionalId, number }: TransactionSequenceOutput,
   content: Buffer,

@@ -1,10 +1,14 @@
-// Identifies the content of a transaction, whichever library has encoded its request.
+// Hashes the writes of a transaction in a canonical encoding, so that the digest does not depend on how the
+// client's protobuf library serialized the request.
 
 import { FieldWriter, byteString, text } from '@tidemark/codec';
 import type { TopicRecordsOutput } from '@tidemark/messages';
 import { digest } from './commit-history.ts';
 
-/** Digests are stored, so a change of this encoding makes brokers refuse retries during an upgrade. */
+/**
+ * Returns the digest by which a retry of these writes is recognized. Do not change the encoding: digests are
+ * persisted, so an upgraded broker would reject retries of earlier commits.
+ */
 export function digestWrites(writes: readonly TopicRecordsOutput[]): Buffer {
   const writer = new FieldWriter();
   const writeOptional = (bytes: Uint8Array | undefined): void => {
