@@ -3,8 +3,7 @@
 //
 // Contract: each partition is retried on its own, so one without a leader delays no other. A partition must not be
 // fetched before it `isDone`, or else a running job whose lock has expired could be delivered a second time.
-import { setMaxListeners } from 'node:events';
-import { Backoff, sleep } from '@tidemark/async';
+import { retryUntilDone, Sleeper } from '@tidemark/async';
 import { partitionName, TidemarkError } from '@tidemark/core';
 import { throwFromDetail } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
@@ -39,11 +38,11 @@ const targetKey = ({ topicId, partition }: Target): string => partitionName(topi
 export class LockTakeover {
   readonly #options: LockTakeoverOptions;
   readonly #states = new Map<string, 'pending' | 'done'>();
-  readonly #closing = new AbortController();
+  readonly #sleeper: Sleeper;
 
   constructor(options: LockTakeoverOptions) {
     this.#options = options;
-    setMaxListeners(0, this.#closing.signal);
+    this.#sleeper = new Sleeper(options.clock);
   }
 
   /** Begins with the partitions of the resumed records. */
@@ -65,7 +64,7 @@ export class LockTakeover {
   }
 
   close(): void {
-    this.#closing.abort();
+    this.#sleeper.close();
   }
 
   #begin(target: Target): void {
@@ -75,14 +74,12 @@ export class LockTakeover {
   }
 
   async #run(target: Target): Promise<void> {
-    const { clock, random, settings, onPartitionDone } = this.#options;
-    const { signal } = this.#closing;
+    const { random, settings, onPartitionDone } = this.#options;
     const records = this.#options.records.filter(
       ({ topicId, partition }) => topicId === target.topicId && partition === target.partition,
     );
-    const backoff = new Backoff(settings.retryBackoff, random);
-    while (!signal.aborted && !(await this.#attempt(target, records)))
-      await sleep(clock, backoff.next(), signal).catch(() => undefined);
+    const policy = { ...settings.retryBackoff, random };
+    await retryUntilDone(this.#sleeper, policy, () => this.#attempt(target, records));
     this.#states.set(targetKey(target), 'done');
     onPartitionDone();
   }
@@ -118,7 +115,7 @@ export class LockTakeover {
       settings.requestTimeoutMs,
     );
     throwFromDetail(response.error ?? response.results[0]!.error);
-    if (this.#closing.signal.aborted) return;
+    if (this.#sleeper.isClosed) return;
     const { keptOffsets, cancelledOffsets } = response.results[0]!;
     const [kept, lockMs] = [new Set(keptOffsets), response.lockDurationMs];
     const lock = {

@@ -4,7 +4,7 @@
 // Contract: a node waits only for what it can achieve itself, so nodes never wait for each other in a cycle. Once it has caught up, lag of
 // a replica does not change the result, or an overload would take all nodes out of service. Only fencing and `reset` start the wait again.
 
-import { Sleeper } from '@tidemark/async';
+import { fixedBackoff, retryUntilDone, Sleeper } from '@tidemark/async';
 import { NO_LEADER, type MetadataImage, type PartitionImage } from '@tidemark/controller';
 import { partitionName, type BrokerId, type Clock, type TopicId } from '@tidemark/core';
 import type { MetadataNode } from '@tidemark/quorum';
@@ -94,11 +94,10 @@ export class CatchUpTracker {
 
   async #awaitMetadata(): Promise<void> {
     const { metadata, requestTimeoutMs, retryBackoffMs } = this.#options;
-    while (!this.#sleeper.isClosed) {
+    await retryUntilDone(this.#sleeper, fixedBackoff(retryBackoffMs), async () => {
       this.#isMetadataCurrent = (await metadata.readBarrier(requestTimeoutMs)).ok;
-      if (this.#isMetadataCurrent) return;
-      await this.#sleeper.sleep(retryBackoffMs);
-    }
+      return this.#isMetadataCurrent;
+    });
   }
 
   /** Forgets replicas that are in sync or gone, and returns the names of those that this node can bring in sync now. */

@@ -1,5 +1,7 @@
-// Repeats an operation with backoff: `retry` if it returns its errors, `retryOnThrow` if it throws them. Contract: the first attempt
-// starts synchronously, a running attempt is never interrupted, and the caller gets the last error when the policy gives up.
+// Repeats an operation with backoff. Use `retry` if the operation returns its errors, `retryOnThrow` if it throws them, and
+// `retryUntilDone` if it handles them itself and must never give up.
+//
+// Contract: the first attempt starts synchronously, and a running attempt is never interrupted.
 
 import { isFailure, type Clock, type Failure } from '@tidemark/core';
 import { Backoff, type BackoffRange } from './backoff.ts';
@@ -53,6 +55,26 @@ export async function retryOnThrow<T>(
       await sleep(clock, delayMs, policy.signal);
     }
   }
+}
+
+/**
+ * Repeats `attempt` for as long as it returns false, and returns its first other result. Once `sleeper` is closed, this function
+ * starts no attempt, not even the first, and returns false. Exceptions are not retried.
+ *
+ * The argument `isPersistent` is true once the backoff has reached its maximum. An attempt can use it to keep brief failures out of the log.
+ */
+export async function retryUntilDone<T>(
+  sleeper: Sleeper,
+  policy: BackoffRange & Pick<RetryPolicy, 'random'>,
+  attempt: (isPersistent: boolean) => Promise<T | false>,
+): Promise<T | false> {
+  const backoff = new Backoff(policy, policy.random);
+  while (!sleeper.isClosed) {
+    const result = await attempt(backoff.isAtMax);
+    if (result !== false) return result;
+    await sleeper.sleep(backoff.next());
+  }
+  return false;
 }
 
 /** The returned function gives the delay after each error of one operation, in ms, or undefined if the error is final. */

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { Backoff, retry, retryOnThrow, Sleeper, type RetryPolicy } from '@tidemark/async';
+import { Backoff, retry, retryOnThrow, retryUntilDone, Sleeper, type RetryPolicy } from '@tidemark/async';
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import { ManualClock, settled } from './manual-clock.ts';
 
@@ -85,3 +85,28 @@ for (const style of ['retry', 'retryOnThrow'] as const) {
     });
   });
 }
+
+describe('retryUntilDone', () => {
+  it('backs off until an attempt has a result, and tells attempts when the failure is persistent', async () => {
+    const clock = new ManualClock();
+    const attempts: string[] = [];
+    const result = retryUntilDone(new Sleeper(clock), RANGE, (isPersistent) => {
+      attempts.push(`${clock.monotonicMs()} ${isPersistent}`);
+      return Promise.resolve(attempts.length < 4 ? false : 0);
+    });
+    await settled();
+    await clock.advance(1_000);
+    expect(attempts).to.deep.equal(['0 false', '10 false', '30 true', '70 true']);
+    expect(await result).to.equal(0);
+  });
+
+  it('starts no attempt once the sleeper is closed', async () => {
+    const sleeper = new Sleeper(new ManualClock());
+    let attempts = 0;
+    const run = () => retryUntilDone(sleeper, RANGE, () => Promise.resolve(++attempts > 1));
+    const waiting = run();
+    await settled();
+    sleeper.close();
+    expect([await waiting, await run(), attempts]).to.deep.equal([false, false, 1]);
+  });
+});

@@ -1,7 +1,7 @@
 // Recognizes a cluster that has lost its disks: it is empty, and the bucket has backups with its ID. Kafka clients give up for good when such a
 // cluster rejects their login or their topic, so it must not serve them. Contract: the first restored topic ends the wait.
 
-import { settledWithin } from '@tidemark/async';
+import { fixedBackoff, retryUntilDone, settledWithin } from '@tidemark/async';
 import { checkEmpty, clusterFolderOf, HISTORY_FOLDER_PREFIX } from '@tidemark/controller';
 import { ObjectStoreError } from '@tidemark/core';
 import { listFolderNames } from '@tidemark/tiering';
@@ -33,19 +33,21 @@ export class AwaitedRestore {
 
   async #look(clusterId: string): Promise<void> {
     const { onError, scanner, sleeper } = this.#context;
-    for (let attempt = 1; this.#isEmpty; attempt++) {
+    let hasFailed = false;
+    await retryUntilDone(sleeper, fixedBackoff(RETRY_BACKOFF_MS), async () => {
+      if (!this.#isEmpty) return true;
       try {
         const names = await listFolderNames(scanner.store, `${clusterFolderOf(clusterId)}/`);
         if (names.some((name) => name.startsWith(HISTORY_FOLDER_PREFIX)))
           this.#cause = `cluster ${clusterId} has no topics, but the bucket has a backup of it. Run "tidemark restore". To start without the backup, use empty disks and another cluster.id`;
-        return;
+        return true;
       } catch (cause) {
         if (!(cause instanceof ObjectStoreError)) throw cause;
-        if (sleeper.isClosed) return;
-        if (attempt === 1) onError(cause, 'looking for a backup of this cluster');
-        await sleeper.sleep(RETRY_BACKOFF_MS);
+        if (!hasFailed && !sleeper.isClosed) onError(cause, 'looking for a backup of this cluster');
+        hasFailed = true;
+        return false;
       }
-    }
+    });
   }
 
   get #isEmpty(): boolean {

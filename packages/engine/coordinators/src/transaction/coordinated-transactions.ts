@@ -1,7 +1,7 @@
 // The transactions of one `__transaction_state` partition: what `TransactionShard` cannot do alone, because it needs producer IDs from the
 // controller or other brokers.
 
-import { deferred, settledWithin, type Deferred } from '@tidemark/async';
+import { deferred, fixedBackoff, retryUntilDone, settledWithin, type Deferred } from '@tidemark/async';
 import { isFailure, failure, invariant, type Failure, type ProducerId } from '@tidemark/core';
 import {
   isDecided,
@@ -165,11 +165,12 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
     // The waiting request continues in a later microtask, so it follows `markersWritten`.
     completing.resolve();
     if (!isWritten) return;
-    while (!this.sleeper.isClosed) {
-      const request = { type: 'markersWritten', transactionalId, producerId, producerEpoch } as const;
-      if (this.rejection() === undefined && (await this.submit(request).response).ok) return;
-      await this.sleeper.sleep(this.options.limits.retryMs);
-    }
+    const request = { type: 'markersWritten', transactionalId, producerId, producerEpoch } as const;
+    await retryUntilDone(
+      this.sleeper,
+      fixedBackoff(this.options.limits.retryMs),
+      async () => this.rejection() === undefined && (await this.submit(request).response).ok,
+    );
   }
 }
 

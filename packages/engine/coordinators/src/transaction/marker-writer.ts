@@ -3,7 +3,7 @@
 // Contract: `write` resolves with true when the marker is committed or the partition no longer exists, and retries every error until then.
 // It resolves with false when `sleeper` is closed, because another coordinator continues.
 
-import { Backoff, type Sleeper } from '@tidemark/async';
+import { retryUntilDone, type Sleeper } from '@tidemark/async';
 import { byteString, integer, struct, topicName, uuid, type FieldCodec } from '@tidemark/codec';
 import {
   type Failure,
@@ -119,12 +119,11 @@ export class MarkerWriter {
     return !written.includes(false);
   }
 
-  async write(topicPartition: TopicPartition, marker: TransactionMarker, sleeper: Sleeper): Promise<boolean> {
+  write(topicPartition: TopicPartition, marker: TransactionMarker, sleeper: Sleeper): Promise<boolean> {
     const { image, onError, readBarrier } = this.#options;
     const { partition } = topicPartition;
-    const backoff = new Backoff(RETRY);
     let isImageCurrent = false;
-    while (!sleeper.isClosed) {
+    return retryUntilDone(sleeper, RETRY, async (isPersistent) => {
       const topic = image().topicByName(topicPartition.topic);
       if (topic?.partitions[partition] === undefined) {
         // Another broker may have added the partition with newer metadata.
@@ -138,13 +137,12 @@ export class MarkerWriter {
           : call);
         // The producer has begun a later transaction there, so this marker was written before.
         if (failed === undefined || failed.error === 'INVALID_PRODUCER_EPOCH') return true;
-        if (backoff.isAtMax) {
+        if (isPersistent) {
           onError(failed, `ending a transaction in ${topicPartition.topic}-${topicPartition.partition}`);
         }
       }
-      await sleeper.sleep(backoff.next());
-    }
-    return false;
+      return false;
+    });
   }
 
   #append({ marker, ...partition }: MarkerRequest, timeoutMs: number): Promise<Failure | undefined> {

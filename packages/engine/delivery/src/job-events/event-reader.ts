@@ -2,7 +2,7 @@
 //
 // Contract: one call of `next` at a time. The events that it has returned count as read from the following call on.
 
-import { Backoff, deferred, settledWithin, type Sleeper } from '@tidemark/async';
+import { deferred, retryUntilDone, settledWithin, type Sleeper } from '@tidemark/async';
 import { decodeUtf8, isFailure } from '@tidemark/core';
 import { decodeJobEvent, type IdentifiedJobEvent } from '@tidemark/queue';
 import type { RecordCursor } from '@tidemark/record';
@@ -37,9 +37,7 @@ export async function readEvents<Role>(
   to: number,
 ): Promise<{ readonly events: readonly ReadEvent<Role>[]; readonly nextOffset: number } | undefined> {
   const { partition, clock, sleeper, onError } = source;
-  const isLed = (): boolean => !sleeper.isClosed;
-  const backoff = new Backoff(RETRY);
-  while (isLed()) {
+  const page = await retryUntilDone(sleeper, RETRY, async (isPersistent) => {
     const events: ReadEvent<Role>[] = [];
     const range = { selection: COMMITTED_RECORDS, from, to };
     const budget = { maxBytes: READ_BYTES, throttle: new CpuThrottle(clock, 0) };
@@ -62,12 +60,12 @@ export async function readEvents<Role>(
       }
       return 'continue';
     });
-    if (!isLed()) break;
+    if (sleeper.isClosed) return false;
     if (!isFailure(scanned) && scanned.nextOffset > from) return { events, nextOffset: scanned.nextOffset };
-    if (isFailure(scanned) && backoff.isAtMax) onError(scanned, `reading the events of ${partition.topic}`);
-    await sleeper.sleep(backoff.next());
-  }
-  return undefined;
+    if (isFailure(scanned) && isPersistent) onError(scanned, `reading the events of ${partition.topic}`);
+    return false;
+  });
+  return page === false ? undefined : page;
 }
 
 export class EventReader<Role> {

@@ -2,7 +2,7 @@
 // registration, and gives up only on a permanent rejection. A lost response is harmless because the controller recognizes the incarnation
 // id.
 
-import { Backoff, jitterFrom, Sleeper } from '@tidemark/async';
+import { jitterFrom, retryUntilDone, Sleeper } from '@tidemark/async';
 import type {
   ControllerCommand,
   Endpoint,
@@ -79,7 +79,6 @@ const SESSIONS_TO_WAIT = 2;
 export class BrokerRegistration {
   readonly #options: RegistrationOptions;
   readonly #command: RegisterBrokerCommand;
-  readonly #backoff: Backoff;
   readonly #stopWatching: () => void;
   #settle: (outcome: BrokerEpoch | Failure) => void = () => undefined;
   /** Resolves with the epoch once the image shows it, or with the permanent error. */
@@ -94,10 +93,6 @@ export class BrokerRegistration {
     const incarnationId = topicIdFromBytes(options.prng.bytes(16));
     this.#command = { type: 'registerBroker', incarnationId, ...options.identity };
     this.#sleeper = new Sleeper(options.clock);
-    this.#backoff = new Backoff(
-      { firstMs: options.retryBackoffMs, maxMs: MAX_RETRY_BACKOFF_MS },
-      jitterFrom(options.prng),
-    );
     this.#shown = new Promise((resolve) => {
       this.#settle = (outcome) => {
         resolve(outcome);
@@ -110,24 +105,26 @@ export class BrokerRegistration {
 
   /** Call once. Rejects with TidemarkError when the registration is rejected permanently, superseded or closed. */
   async run(): Promise<Registration> {
-    const { metadata, clock, requestTimeoutMs } = this.#options;
+    const { metadata, clock, prng, requestTimeoutMs, retryBackoffMs } = this.#options;
+    const policy = { firstMs: retryBackoffMs, maxMs: MAX_RETRY_BACKOFF_MS, random: jitterFrom(prng) };
     const firstMs = clock.monotonicMs();
     let contactMs = firstMs;
     this.#check(metadata.image);
-    while (!this.#sleeper.isClosed && this.#grantedEpoch === undefined) {
+    await retryUntilDone(this.#sleeper, policy, async () => {
       contactMs = clock.monotonicMs();
       const shown = this.#shown.then(() => undefined);
       const response = await Promise.race([metadata.submit(this.#command, requestTimeoutMs), shown]);
-      if (response === undefined) break;
+      if (response === undefined) return true;
       if (!isFailure(response)) {
         this.#grantedEpoch = response.brokerEpoch;
         this.#check(metadata.image);
       } else if (this.#isFinal(response)) this.#settle(response);
       else {
         this.#options.onRetry(response);
-        await this.#sleeper.sleep(this.#backoff.next());
+        return false;
       }
-    }
+      return true;
+    });
     const outcome = await this.#shown;
     if (isFailure(outcome)) throw TidemarkError.from(outcome);
     return { epoch: outcome, contactMs: this.#grantedEpoch === undefined ? firstMs : contactMs };
