@@ -8,6 +8,7 @@ export * from './coordinator/write-errors.ts';
 export * from './buffer-pool.ts';
 export * from './errors.ts';
 export { uuidCache } from './uuid-cache.ts';
+export * from './group-by.ts';
 export * from './header-names.ts';
 export * from './hosts.ts';
 export * from './ids.ts';

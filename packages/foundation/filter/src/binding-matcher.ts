@@ -1,6 +1,6 @@
 // Matches records against many bindings at once. A record without a routing key has the empty one.
 
-import { decodeUtf8 } from '@tidemark/core';
+import { decodeUtf8, groupBy } from '@tidemark/core';
 import { MAX_ROUTING_KEY_BYTES, ROUTING_KEY_HEADER } from '@tidemark/record';
 import type { Binding } from './binding.ts';
 import { RecordFields, type FilterableRecord } from './record-fields.ts';
@@ -62,11 +62,6 @@ function byExpression<B extends Binding>(
   bindings: readonly B[],
   type: Binding['type'],
 ): ReadonlyMap<string, readonly B[]> {
-  const grouped = new Map<string, B[]>();
-  for (const binding of bindings) {
-    if (binding.type !== type) continue;
-    if (!grouped.has(binding.expression)) grouped.set(binding.expression, []);
-    grouped.get(binding.expression)!.push(binding);
-  }
-  return grouped;
+  const ofType = bindings.filter((binding) => binding.type === type);
+  return groupBy(ofType, ({ expression }) => expression);
 }

@@ -6,8 +6,8 @@
 
 import { hostAndPort, isLoopbackHost, listenerKind } from '@tidemark/config';
 import type { Endpoint, MetadataImage } from '@tidemark/controller';
-import { hostLookup } from '@tidemark/core';
-import { grouped, listed, type HealthInputs, type HealthReason } from './health-reason.ts';
+import { groupBy, hostLookup } from '@tidemark/core';
+import { listed, type HealthInputs, type HealthReason } from './health-reason.ts';
 import type { ProbeResult } from './node-report.ts';
 
 const PROBERS = 2;
@@ -69,14 +69,14 @@ export function proberIds(
 
 export function addressFindings(inputs: HealthInputs): AddressFindings {
   const all = advertisedAddresses(inputs);
-  const byListener = grouped(all, ({ name }) => name);
+  const byListener = groupBy(all, ({ name }) => name);
   const faulty = all.flatMap((each) => {
     const siblings = byListener.get(each.name)!;
     const cause =
       misdirection(each, inputs) ?? conflict(each, all, inputs) ?? failure(each, siblings, inputs);
     return cause === undefined ? [] : [{ ...each, cause }];
   });
-  const reasons = [...grouped(faulty, ({ brokerId }) => brokerId)].map(([brokerId, found]): HealthReason => ({
+  const reasons = [...groupBy(faulty, ({ brokerId }) => brokerId)].map(([brokerId, found]): HealthReason => ({
     // The nodes still reach this broker, on open connections or at its address in controller.quorum.voters.
     severity: found.every(({ name }) => name === 'PEER') ? 'warning' : 'critical',
     what: 'unusable-addresses',
@@ -184,7 +184,7 @@ function failure(
 
 function missingListenerReasons(all: readonly Advertised[]): HealthReason[] {
   const brokerIds = [...new Set(all.map(({ brokerId }) => brokerId))];
-  return [...grouped(all, ({ name }) => name)].flatMap(([name, siblings]) => {
+  return [...groupBy(all, ({ name }) => name)].flatMap(([name, siblings]) => {
     const lacking = brokerIds.filter((id) => !siblings.some(({ brokerId }) => brokerId === id));
     if (lacking.length === 0) return [];
     return {

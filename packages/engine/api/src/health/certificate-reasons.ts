@@ -1,6 +1,7 @@
 // Finds certificates that expire soon, are not valid, or could not be replaced.
 
-import { grouped, listed, type HealthInputs, type HealthReason } from './health-reason.ts';
+import { groupBy } from '@tidemark/core';
+import { listed, type HealthInputs, type HealthReason } from './health-reason.ts';
 import type { CertificateValidity } from './node-report.ts';
 
 /** Tools usually renew a certificate 30 days before it expires, so the warning means that they have failed. */
@@ -31,7 +32,7 @@ export function certificateReasons({ reports = [] }: HealthInputs): HealthReason
       return problem === undefined ? [] : [{ nodeId, name, role: certificate.role, ...problem }];
     }),
   );
-  const expiring = [...grouped(problems, ({ role, state }) => `${role} ${state}`).values()].map(
+  const expiring = [...groupBy(problems, ({ role, state }) => `${role} ${state}`).values()].map(
     (found): HealthReason => {
       const [{ role, state, severity }] = found;
       const nodes = listed('node', [...new Set(found.map(({ nodeId }) => nodeId))]);
@@ -45,7 +46,7 @@ export function certificateReasons({ reports = [] }: HealthInputs): HealthReason
       };
     },
   );
-  const unloaded = grouped(
+  const unloaded = groupBy(
     listeners.filter(({ reloadError }) => reloadError !== ''),
     ({ nodeId }) => nodeId,
   );

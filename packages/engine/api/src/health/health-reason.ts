@@ -80,17 +80,3 @@ export function named(items: readonly (string | number)[], count = items.length)
 /** Returns "node 1" or "nodes 1, 2". */
 export const listed = (noun: string, ids: readonly number[]): string =>
   `${noun}${ids.length === 1 ? '' : 's'} ${named(ids)}`;
-
-/** Groups findings, so that each cause is reported once. */
-export function grouped<T, Key>(
-  items: readonly T[],
-  key: (item: T) => Key,
-): ReadonlyMap<Key, readonly [T, ...T[]]> {
-  const groups = new Map<Key, [T, ...T[]]>();
-  for (const item of items) {
-    const group = groups.get(key(item));
-    if (group === undefined) groups.set(key(item), [item]);
-    else group.push(item);
-  }
-  return groups;
-}

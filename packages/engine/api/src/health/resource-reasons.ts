@@ -1,7 +1,7 @@
 // Reports nodes whose disk, memory or connection limit keeps them from serving clients.
 
-import type { NodeId } from '@tidemark/core';
-import { counted, grouped, listed, named, type HealthInputs, type HealthReason } from './health-reason.ts';
+import { groupBy, type NodeId } from '@tidemark/core';
+import { counted, listed, named, type HealthInputs, type HealthReason } from './health-reason.ts';
 
 /** A write fails when it does not fit, so a full disk rarely has no free byte at all. */
 const FULL_DISK_MIB = 4;
@@ -68,7 +68,7 @@ function retentionReasons({ reports = [] }: HealthInputs): HealthReason[] {
   const logs = reports
     .flatMap(({ oversizedLogs }) => oversizedLogs)
     .sort((one, other) => other.heldBytes - one.heldBytes);
-  return [...grouped(logs, ({ holder }) => holder)].map(([holder, held]) => {
+  return [...groupBy(logs, ({ holder }) => holder)].map(([holder, held]) => {
     const sizes = held.map(({ name, heldBytes }) => `${name} (${Math.ceil(heldBytes / 2 ** 20)} MiB)`);
     return {
       severity: 'warning',

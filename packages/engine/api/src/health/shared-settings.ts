@@ -2,7 +2,8 @@
 // or after each failover.
 
 import type { BrokerConfig } from '@tidemark/config';
-import { grouped, listed, type HealthInputs, type HealthReason } from './health-reason.ts';
+import { groupBy } from '@tidemark/core';
+import { listed, type HealthInputs, type HealthReason } from './health-reason.ts';
 import type { NodeReport } from './node-report.ts';
 
 /** Paths and memory limits are left out, because they may depend on the machine. Secrets are never sent. */
@@ -58,7 +59,7 @@ export function sharedSettings(config: BrokerConfig): NodeReport['settings'] {
  * reading them needs another permission than reading the health.
  */
 export function settingReasons({ image, reports = [] }: HealthInputs): HealthReason[] {
-  const byRole = grouped(reports, ({ nodeId }) => image.broker(nodeId) !== undefined);
+  const byRole = groupBy(reports, ({ nodeId }) => image.broker(nodeId) !== undefined);
   return [...byRole.values()].flatMap((peers) => {
     const settings = peers.flatMap((report) =>
       [
@@ -71,13 +72,13 @@ export function settingReasons({ image, reports = [] }: HealthInputs): HealthRea
           })),
       ].map((setting) => ({ ...setting, nodeId: report.nodeId })),
     );
-    const differences = [...grouped(settings, ({ name }) => name)].flatMap(([name, all]) => {
-      const [usual = [], ...others] = [...grouped(all, ({ value }) => value).values()]
+    const differences = [...groupBy(settings, ({ name }) => name)].flatMap(([name, all]) => {
+      const [usual = [], ...others] = [...groupBy(all, ({ value }) => value).values()]
         .map((same) => same.map(({ nodeId }) => nodeId))
         .sort((one, other) => other.length - one.length);
       return others.length === 0 ? [] : [{ name, usual, odd: others.flat() }];
     });
-    return [...grouped(differences, ({ odd }) => odd.join()).values()].map((found): HealthReason => {
+    return [...groupBy(differences, ({ odd }) => odd.join()).values()].map((found): HealthReason => {
       const [{ usual, odd }] = found;
       return {
         severity: 'warning',

@@ -2,11 +2,11 @@
 // wait for it, so they send less, and its lag stays far below replica.lag.time.max.ms.
 
 import { Sleeper } from '@tidemark/async';
-import { partitionName } from '@tidemark/core';
+import { groupBy, partitionName } from '@tidemark/core';
 import type { ReplicaManager } from '@tidemark/replica';
 import type { NodeContext } from '../node-context.ts';
 import type { ReportRequest } from './health-calls.ts';
-import { grouped, named, type HealthInputs, type HealthReason } from './health-reason.ts';
+import { named, type HealthInputs, type HealthReason } from './health-reason.ts';
 import type { SlowFollower } from './node-report.ts';
 
 /** A follower is slow if it lags this much in all samples, so that a single slow fsync does not count. */
@@ -54,7 +54,7 @@ export function slowFollowerReasons({ reports = [] }: HealthInputs): HealthReaso
       .filter(({ brokerId }) => reached.includes(brokerId))
       .map((each) => ({ ...each, leaderId: nodeId })),
   );
-  return [...grouped(slow, ({ brokerId }) => brokerId)].map(([brokerId, found]) => {
+  return [...groupBy(slow, ({ brokerId }) => brokerId)].map(([brokerId, found]) => {
     const lags = found.map(
       ({ lagMs, leaderId, topic, partition }) =>
         `${(lagMs / 1_000).toFixed(1)} s behind broker ${leaderId} in ${partitionName(topic, partition)}`,

@@ -1,8 +1,9 @@
 // Reports the nodes that do not serve as a single problem, with the consequence of losing another one, and
 // the links that are broken between running nodes.
 
+import { groupBy } from '@tidemark/core';
 import { majorityOf } from '@tidemark/raft';
-import { counted, grouped, named, type HealthInputs, type HealthReason } from './health-reason.ts';
+import { counted, named, type HealthInputs, type HealthReason } from './health-reason.ts';
 import type { PartitionHealth } from './partition-health.ts';
 import { silentVoterIds } from './quorum-reasons.ts';
 
@@ -113,7 +114,7 @@ export function brokenLinks(inputs: HealthInputs): readonly (readonly [number, n
       .filter((id) => isReached(id, inputs))
       .map((id) => [Math.min(nodeId, id), Math.max(nodeId, id)] as const),
   );
-  return [...grouped(links, String).values()].map(([link]) => link);
+  return [...groupBy(links, String).values()].map(([link]) => link);
 }
 
 export function brokenLinkReasons(inputs: HealthInputs): HealthReason[] {

@@ -1,15 +1,14 @@
 // The objects with the records of partitions that are not tiered, below `HISTORY/logs/TOPIC_ID/PARTITION/`.
 // A chunk has unchanged batches, and an index lists the chunks of one copy. Successive backups share both.
 
-import { flag, integer, listOf, struct, text, type CodecValue } from '@tidemark/codec';
+import { flag, listOf, struct, text, type CodecValue } from '@tidemark/codec';
 import type { LogCopy } from '@tidemark/controller';
 import type { Prng } from '@tidemark/core';
 import { randomName } from '@tidemark/tiering';
+import { unsigned } from '../backup-format.ts';
 
 /** The only folder of a history that is not a backup. */
 export const LOGS_FOLDER_NAME = 'logs';
-
-const unsigned = integer<number>(Number.MAX_SAFE_INTEGER);
 
 const chunkCodec = struct({
   /** Relative to the folder of the partition. */

@@ -4,6 +4,7 @@ import { listOf } from '@tidemark/codec';
 import { historyOf, type LogCopy } from '@tidemark/controller';
 import {
   failure,
+  groupBy,
   isFailure,
   partitionName,
   TidemarkError,
@@ -84,7 +85,7 @@ export class LogCopies {
     const copied = new Set([...image.topics()].filter((topic) => scope.isCopied(topic)));
     const { backupMs, previous } = await this.#previousCopies(prefix);
     const partitions = new Map<PartitionCut, LogCopy | Failure>();
-    const byLeader = new Map<BrokerId, AwaitedCopy[]>();
+    const awaited: (AwaitedCopy & { leader: BrokerId })[] = [];
     for (const cut of cuts) {
       const topic = image.topicById(cut.topicId)!;
       const fromOffset = copied.has(topic) ? 0 : tieredFrom(cut);
@@ -93,10 +94,9 @@ export class LogCopies {
         partitions.set(cut, emptyCopy(0));
         continue;
       }
-      const leader = topic.partitions[cut.partition]!.leader as BrokerId;
-      if (!byLeader.has(leader)) byLeader.set(leader, []);
-      byLeader.get(leader)!.push({
+      awaited.push({
         ...cut,
+        leader: topic.partitions[cut.partition]!.leader as BrokerId,
         fromOffset,
         previous: previous.get(partitionName(cut.topicId, cut.partition)),
         damagedKeys: this.damaged.beginRepair(cut, prefix),
@@ -104,6 +104,7 @@ export class LogCopies {
         settle: (outcome) => partitions.set(cut, outcome),
       });
     }
+    const byLeader = groupBy(awaited, ({ leader }) => leader);
     await Promise.all([...byLeader].map(([leader, led]) => this.#await(leader, prefix, backupMs, led)));
     this.delay = undefined;
     // Otherwise, an application with temporary topics could make every backup fail.

@@ -3,7 +3,14 @@
 
 import { flag, listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
 import { restoredEndOffset, type RestoredCopy } from '@tidemark/controller';
-import { isFailure, partitionName, TidemarkError, type BrokerId, type TopicId } from '@tidemark/core';
+import {
+  groupBy,
+  isFailure,
+  partitionName,
+  TidemarkError,
+  type BrokerId,
+  type TopicId,
+} from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, leaderOf, type BrokerCalls, type LogRestorer, type Partition } from '@tidemark/replica';
 import { CONTROLLER_TIMEOUT_MS, currentImage, orThrow, toFailure } from '@tidemark/tiering';
@@ -109,7 +116,7 @@ export class LogRestores implements LogRestorer {
   async #poll(topicIds: readonly TopicId[]): Promise<readonly (PendingLog & Status)[]> {
     const image = await currentImage(this.#context);
     const logs: (PendingLog & Status)[] = [];
-    const byLeader = new Map<BrokerId, PendingLog[]>();
+    const withLeader: (PendingLog & { leader: BrokerId })[] = [];
     for (const topic of topicIds.flatMap((id) => image.topicById(id) ?? [])) {
       for (const { partition } of topic.partitions) {
         const copy = image.restoredPartition(topic.id, partition)?.copy;
@@ -117,8 +124,7 @@ export class LogRestores implements LogRestorer {
         const log = { topicId: topic.id, partition, copy, name: partitionName(topic.name, partition) };
         const leader = leaderOf(topic, partition);
         if (isFailure(leader)) logs.push({ ...log, ...unavailable(leader.message) });
-        else if (byLeader.has(leader)) byLeader.get(leader)!.push(log);
-        else byLeader.set(leader, [log]);
+        else withLeader.push({ ...log, leader });
       }
     }
     const ask = async (leader: BrokerId, led: readonly PendingLog[]): Promise<void> => {
@@ -126,6 +132,7 @@ export class LogRestores implements LogRestorer {
       for (const [at, log] of led.entries())
         logs.push({ ...log, ...(isFailure(response) ? unavailable(response.message) : response[at]!) });
     };
+    const byLeader = groupBy(withLeader, ({ leader }) => leader);
     await Promise.all([...byLeader].map(([leader, led]) => ask(leader, led)));
     return logs;
   }

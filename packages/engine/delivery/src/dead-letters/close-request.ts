@@ -5,7 +5,15 @@
 
 import type { Owner } from '@tidemark/codec';
 import type { MetadataImage } from '@tidemark/controller';
-import { failure, invariant, isFailure, isTopicId, type Failure, type TopicId } from '@tidemark/core';
+import {
+  failure,
+  groupBy,
+  invariant,
+  isFailure,
+  isTopicId,
+  type Failure,
+  type TopicId,
+} from '@tidemark/core';
 import { deadLetterSourceKey, type DeadLetterSource } from '@tidemark/queue';
 import { flowTokenOf, jobHeaders } from '@tidemark/record';
 import type { InternalProducer } from '@tidemark/replica';
@@ -136,7 +144,8 @@ export class CloseRequest {
       }
       return undefined;
     };
-    return (await Promise.all(groupBy(this.#letters, sourceKey).map(check))).find(isFailure);
+    const sources = [...groupBy(this.#letters, sourceKey).values()];
+    return (await Promise.all(sources.map(check))).find(isFailure);
   }
 
   /** Keeps the dead parents of flows open that must still wait for their children. */
@@ -166,7 +175,7 @@ export class CloseRequest {
   async #decideWithoutCopies(): Promise<Failure | undefined> {
     const { producer, cancellations } = this.#options;
     const { action } = this.#parameters;
-    for (const letters of groupBy(this.#letters, sourceKey)) {
+    for (const letters of groupBy(this.#letters, sourceKey).values()) {
       if (action.mode === 'redeliver') {
         // Otherwise, a client that may only read could have brokers write the same dead letter any number of times.
         if (producer.isThrottled(action.owner)) return THROTTLED;
@@ -208,7 +217,9 @@ export class CloseRequest {
     const unknown = name === groupId ? await this.#rejectTakenIds(topic.id, deadlineMs) : undefined;
     if (unknown !== undefined) return unknown;
     const partitionOf = (letter: OpenDeadLetter) => copyPartition(letter, topic.partitions.length);
-    const batches = groupBy(this.#letters, (letter) => `${sourceKey(letter)}:${partitionOf(letter)}`);
+    const batches: OpenDeadLetter[][] = [
+      ...groupBy(this.#letters, (letter) => `${sourceKey(letter)}:${partitionOf(letter)}`).values(),
+    ];
     for (let letters = batches.shift(); letters !== undefined; letters = batches.shift()) {
       const first = letters[0]!;
       const blocked = producer.check({ topicId: topic.id, owner, source: source.partition.topic });
@@ -299,9 +310,8 @@ export class CloseRequest {
     const { open, pending } = this.#log.scan;
     const letters = this.#letters.filter(({ origin, offset }) => open.isOpen(origin, offset));
     // A request can name two dead letters of one record.
-    this.#letters = groupBy(letters, ({ origin }) => recordKey(origin, origin.offset)).map(
-      (same) => same[0]!,
-    );
+    const byRecord = groupBy(letters, ({ origin }) => recordKey(origin, origin.offset));
+    this.#letters = [...byRecord.values()].map((same) => same[0]!);
     const redelivered = new Set(
       [...pending.values()].flatMap(({ mode, closure }) =>
         mode === 'redeliver' ? closure.recordOffsets.map((offset) => recordKey(closure.source, offset)) : [],
@@ -343,12 +353,3 @@ const sourceKey = ({ origin }: OpenDeadLetter): string => deadLetterSourceKey(or
 
 const recordKey = (source: DeadLetterSource, offset: number): string =>
   `${deadLetterSourceKey(source)}:${offset}`;
-
-function groupBy<T>(items: readonly T[], keyFor: (item: T) => string): T[][] {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const key = keyFor(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return [...groups.values()];
-}
