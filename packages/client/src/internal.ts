@@ -50,3 +50,4 @@ export { ownHeaders } from './connect/record-options.ts';
 export { EncodedJson } from './connect/job-content.ts';
 export { CommitRejected } from './connect/job-committer.ts';
 export { findDeadPredecessors } from './admin/dead-predecessors.ts';
+export { isTransactionLost } from './transaction/transaction-errors.ts';

@@ -1,21 +1,17 @@
 // Classifies the errors of a buffered transaction.
 import { TidemarkError, type ErrorName } from '@tidemark/core';
 import { PartitionsChanged } from '../producer/outdated-batches.ts';
-import { isAbortedByCoordinator, TransactionOutcomeUnknown } from '../transaction/transaction-errors.ts';
+import {
+  isAbortedByCoordinator,
+  isTransactionLost,
+  TransactionOutcomeUnknown,
+} from '../transaction/transaction-errors.ts';
 
 /** These errors are not retriable for a single request, but a later transaction with the same records can succeed. */
 const TEMPORARY: ReadonlySet<ErrorName> = new Set<ErrorName>([
   // A limit is reached, such as the storage or the transactional IDs of a namespace, or a topic is read-only.
   'POLICY_VIOLATION',
   'INVALID_TRANSACTION_TIMEOUT',
-  // The transaction or its producer has ended.
-  'INVALID_PRODUCER_EPOCH',
-  'INVALID_PRODUCER_ID_MAPPING',
-  'INVALID_TXN_STATE',
-  'OUT_OF_ORDER_SEQUENCE_NUMBER',
-  'PRODUCER_FENCED',
-  'TRANSACTION_ABORTABLE',
-  'UNKNOWN_PRODUCER_ID',
   // The error says nothing about the records.
   'BROKER_NOT_AVAILABLE',
   'FENCED_STATE_EPOCH',
@@ -29,6 +25,7 @@ export function isTemporary(error: unknown): error is TidemarkError {
   // One record has failed, and has taken the others along.
   if (error.error === 'TRANSACTION_ABORTABLE' && error.cause instanceof TidemarkError)
     return isTemporary(error.cause);
+  if (isTransactionLost(error)) return true;
   return error.retriable || TEMPORARY.has(error.error) || error instanceof PartitionsChanged;
 }
 

@@ -11,6 +11,22 @@ export const isFenced = ({ error }: TidemarkError): boolean => FENCED.has(error)
 export const isAbortedByCoordinator = ({ error }: TidemarkError): boolean =>
   FENCED.has(error) || error === 'INVALID_TXN_STATE';
 
+const TRANSACTION_LOST: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  'INVALID_PRODUCER_EPOCH',
+  'INVALID_PRODUCER_ID_MAPPING',
+  'INVALID_TXN_STATE',
+  'OUT_OF_ORDER_SEQUENCE_NUMBER',
+  'PRODUCER_FENCED',
+  'TRANSACTION_ABORTABLE',
+  'UNKNOWN_PRODUCER_ID',
+]);
+
+/**
+ * Returns whether the error means that the transaction cannot continue, for example because it has timed out or another producer has
+ * taken over its transactional ID. A new transaction with a new producer epoch may still commit the same records.
+ */
+export const isTransactionLost = ({ error }: TidemarkError): boolean => TRANSACTION_LOST.has(error);
+
 /** What a fenced producer knows about its transaction. `none`: none was open. */
 export type FencedOutcome = 'aborted' | 'none' | 'unknown';
 

@@ -5,7 +5,8 @@
 
 import type { TransactionWrites } from '@tidemark/api';
 import { retryOnThrow } from '@tidemark/async';
-import { isFailure, TidemarkError, TRANSACTIONS_TOPIC, type ErrorName } from '@tidemark/core';
+import { isTransactionLost } from '@tidemark/client/internal';
+import { isFailure, TidemarkError, TRANSACTIONS_TOPIC } from '@tidemark/core';
 import { logService, transactionService } from '@tidemark/grpc';
 import type { CommitTransactionResponse } from '@tidemark/messages';
 import {
@@ -34,20 +35,6 @@ const ABORT_TIMEOUT_MS = 1_000;
  * one call backs off long enough for the other call to finish.
  */
 const BACKOFF = { firstMs: 20, maxMs: 2_000 };
-
-/**
- * The errors that mean that an attempt's producer epoch was fenced, either by another attempt or by the
- * transaction timeout. A new attempt can succeed.
- */
-const SUPERSEDED: ReadonlySet<ErrorName> = new Set<ErrorName>([
-  'INVALID_PRODUCER_EPOCH',
-  'INVALID_PRODUCER_ID_MAPPING',
-  'INVALID_TXN_STATE',
-  'OUT_OF_ORDER_SEQUENCE_NUMBER',
-  'PRODUCER_FENCED',
-  'TRANSACTION_ABORTABLE',
-  'UNKNOWN_PRODUCER_ID',
-]);
 
 /**
  * Signals that an attempt was fenced and should be repeated. If the call runs out of time, the client
@@ -128,7 +115,7 @@ export class TransactionAttempts {
       ended.abort(error);
       const tookMs = context.clock.monotonicMs() - startedMs;
       this.#timeoutMs = Math.max(this.#timeoutMs, Math.ceil(TIMEOUT_FACTOR * tookMs));
-      if (SUPERSEDED.has(error.error)) throw new AttemptSuperseded(error);
+      if (isTransactionLost(error)) throw new AttemptSuperseded(error);
       await this.#abort(producer);
       throw error;
     }
