@@ -7,8 +7,9 @@ import {
   type DescribedMember,
   type GroupDescription,
   type GroupPartition,
+  type ResponseError,
 } from '@tidemark/messages';
-import { groupByTopic, errorCode, defineHandler } from '../../server/handler.ts';
+import { defineHandler, errorCode, groupByTopic, type KafkaCall } from '../../server/handler.ts';
 import { defineApi } from '../../wire/api.ts';
 import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../authorized-operations.ts';
 import { dedupeItems } from '../duplicate-items.ts';
@@ -125,16 +126,28 @@ export const requireGroupType =
     };
   };
 
-export const consumerGroupDescribeHandler = defineHandler(consumerGroupDescribe, {
-  async handle({ run, context, caller }, { groupIds, includeAuthorizedOperations }) {
+interface DescribeRequest {
+  readonly groupIds: readonly string[];
+  readonly includeAuthorizedOperations: boolean;
+}
+
+/** Returns the handler that ConsumerGroupDescribe and ShareGroupDescribe have in common. `toResponse` converts one group. */
+export const describeGroupsOfType = <Group>(
+  type: 'consumer' | 'share',
+  toResponse: (group: GroupDescription) => Group,
+) => ({
+  async handle(
+    { run, context, caller }: KafkaCall,
+    { groupIds, includeAuthorizedOperations }: DescribeRequest,
+  ) {
     const wanted = dedupeItems(groupIds, String);
     const { groups = [] } = await run(requests.describeGroups, { groupIds: wanted.items });
     return {
       groups: wanted
         .repeat(groups)
-        .map(requireGroupType('consumer'))
+        .map(requireGroupType(type))
         .map((group) => ({
-          ...groupResponse(group),
+          ...toResponse(group),
           authorizedOperations:
             includeAuthorizedOperations && group.error == null
               ? authorizedOperations(context, caller, 'group', group.groupId ?? '')
@@ -142,7 +155,12 @@ export const consumerGroupDescribeHandler = defineHandler(consumerGroupDescribe,
         })),
     };
   },
-  errorResponse: ({ groupIds }, error) => ({
-    groups: groupIds.map((groupId) => groupResponse({ groupId, error })),
+  errorResponse: ({ groupIds }: DescribeRequest, error: ResponseError) => ({
+    groups: groupIds.map((groupId) => toResponse({ groupId, error })),
   }),
 });
+
+export const consumerGroupDescribeHandler = defineHandler(
+  consumerGroupDescribe,
+  describeGroupsOfType('consumer', groupResponse),
+);

@@ -1,13 +1,10 @@
 // ShareGroupDescribe: share groups (KIP-932).
 
-import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import type { DescribedMember, GroupDescription } from '@tidemark/messages';
 import { errorCode, defineHandler } from '../../server/handler.ts';
 import { defineApi } from '../../wire/api.ts';
-import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../authorized-operations.ts';
-import { dedupeItems } from '../duplicate-items.ts';
-import { assignmentResponse, requireGroupType } from './consumer-group-describe.ts';
+import { assignmentResponse, describeGroupsOfType } from './consumer-group-describe.ts';
 
 const { array, boolean, int16, int32, string, struct, uuid } = kafkaTypes;
 
@@ -77,24 +74,7 @@ function groupResponse({ groupId = '', error, ...group }: GroupDescription) {
   };
 }
 
-export const shareGroupDescribeHandler = defineHandler(shareGroupDescribe, {
-  async handle({ run, context, caller }, { groupIds, includeAuthorizedOperations }) {
-    const wanted = dedupeItems(groupIds, String);
-    const { groups = [] } = await run(requests.describeGroups, { groupIds: wanted.items });
-    return {
-      groups: wanted
-        .repeat(groups)
-        .map(requireGroupType('share'))
-        .map((group) => ({
-          ...groupResponse(group),
-          authorizedOperations:
-            includeAuthorizedOperations && group.error == null
-              ? authorizedOperations(context, caller, 'group', group.groupId ?? '')
-              : AUTHORIZED_OPERATIONS_OMITTED,
-        })),
-    };
-  },
-  errorResponse: ({ groupIds }, error) => ({
-    groups: groupIds.map((groupId) => groupResponse({ groupId, error })),
-  }),
-});
+export const shareGroupDescribeHandler = defineHandler(
+  shareGroupDescribe,
+  describeGroupsOfType('share', groupResponse),
+);
