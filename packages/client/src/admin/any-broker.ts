@@ -8,6 +8,8 @@ import { errorTable, TidemarkError } from '@tidemark/core';
 import { clusterService, type CallDefinition } from '@tidemark/grpc';
 import type { ErrorDetailOutput } from '@tidemark/messages';
 import { askAnyBroker } from '../metadata/ask-any-broker.ts';
+import { brokerAddress } from '../metadata/broker-addresses.ts';
+import type { BrokerInfo } from '../metadata/cluster-info.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 
@@ -19,9 +21,17 @@ export interface BrokerResponse<Response> {
 
 type Mode = 'read' | 'change';
 
+const CALLS_THAT_LIST_BROKERS = new Set<object>([clusterService.DescribeCluster, clusterService.GetMetadata]);
+
 export class AnyBroker {
   readonly #wiring: Wiring;
   readonly #settings: AdminSettings;
+  /**
+   * The addresses of the active brokers, from the latest response that listed them. Most admin calls never load the client's metadata, so
+   * without this list they would depend on the bootstrap hosts forever. The list is only a fallback, because the advertised addresses may be
+   * unreachable from here, for example through a tunnel.
+   */
+  #fallbacks: readonly string[] = [];
 
   constructor(wiring: Wiring, settings: AdminSettings) {
     this.#wiring = wiring;
@@ -73,17 +83,18 @@ export class AnyBroker {
     request: Request,
     totalMs = this.#settings.apiTimeoutMs,
   ): Promise<BrokerResponse<Response>> {
-    const { clock, metadata, random } = this.#wiring;
+    const { clock, random } = this.#wiring;
     const startedMs = clock.monotonicMs();
     const deadlineMs = startedMs + totalMs;
     /** The controller's address according to the last response. */
     let hinted: string | undefined;
     /** The last response, even if it was an error: it is more useful to the caller than a timeout or a connection error. */
     let lastResponse: BrokerResponse<Response> | undefined;
+    const failed = new Set<string>();
     const sleeper = new Sleeper(clock);
     const backoff = new Backoff(this.#settings.retryBackoff, random);
     for (;;) {
-      let address: string = hinted ?? metadata.anyAddress();
+      let address: string = hinted ?? this.#nextAddress(failed);
       const pauseMs = backoff.next();
       const late = (): boolean => clock.monotonicMs() + pauseMs >= deadlineMs;
       let isChangeSent = false;
@@ -116,9 +127,18 @@ export class AnyBroker {
           throw error;
         }
         hinted = undefined;
+        failed.add(address);
       }
       await sleeper.sleep(pauseMs);
     }
+  }
+
+  /** Returns a fallback if the usual address has already failed in this call. Once all fallbacks have failed too, it starts over. */
+  #nextAddress(failed: Set<string>): string {
+    const usual = this.#wiring.metadata.anyAddress();
+    const untried = [usual, ...this.#fallbacks].find((address) => !failed.has(address));
+    if (untried === undefined) failed.clear();
+    return untried ?? usual;
   }
 
   /** A slow controller takes precedence over another node's NOT_CONTROLLER. */
@@ -131,7 +151,7 @@ export class AnyBroker {
     const { clock, metadata: brokers } = this.#wiring;
     const isFinal = ({ response }: BrokerResponse<Response>): boolean =>
       errorIn('read', response) === undefined;
-    return askAnyBroker({ clock, brokers, first, isFinal }, (address, signal) =>
+    return askAnyBroker({ clock, brokers, first, fallbacks: this.#fallbacks, isFinal }, (address, signal) =>
       this.#send('read', address, method, request, deadlineMs, signal),
     );
   }
@@ -147,6 +167,10 @@ export class AnyBroker {
     const leftMs = Math.max(1, deadlineMs - this.#wiring.clock.monotonicMs());
     const timeoutMs = mode === 'read' ? Math.min(this.#settings.requestTimeoutMs, leftMs) : leftMs;
     const response = await this.#wiring.connections.ask(address, method, request, { timeoutMs, signal });
+    if (CALLS_THAT_LIST_BROKERS.has(method)) {
+      const active = (response as { brokers: readonly BrokerInfo[] }).brokers.filter(({ fenced }) => !fenced);
+      if (active.length > 0) this.#fallbacks = active.map(brokerAddress);
+    }
     return { address, response };
   }
 

@@ -15,6 +15,8 @@ interface AnyBrokerRequest<T> {
   readonly brokers: BrokerChoice;
   /** Default: any address. */
   readonly first?: string;
+  /** Addresses to try when `brokers` offers an address that has already been asked. */
+  readonly fallbacks?: readonly string[];
   readonly signal?: AbortSignal | undefined;
   /** Other responses are treated like errors. Default: all responses are final. */
   readonly isFinal?: (response: T) => boolean;
@@ -22,7 +24,14 @@ interface AnyBrokerRequest<T> {
 
 /** Resolves with the first final response. A slow broker keeps its chance: errors count only when no request is pending. */
 export function askAnyBroker<T>(
-  { clock, brokers, first = brokers.anyAddress(), signal, isFinal = () => true }: AnyBrokerRequest<T>,
+  {
+    clock,
+    brokers,
+    first = brokers.anyAddress(),
+    fallbacks = [],
+    signal,
+    isFinal = () => true,
+  }: AnyBrokerRequest<T>,
   send: (address: string, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const rest = new AbortController();
@@ -36,8 +45,8 @@ export function askAnyBroker<T>(
       open += 1;
       late = clock.setTimer(SLOW_RESPONSE_MS, () => {
         brokers.avoid(address);
-        const next = brokers.anyAddress();
-        if (!requested.has(next)) ask(next);
+        const next = [brokers.anyAddress(), ...fallbacks].find((each) => !requested.has(each));
+        if (next !== undefined) ask(next);
       });
       const sent = send(address, ended);
       const settled = (isDecisive: boolean): void => {
