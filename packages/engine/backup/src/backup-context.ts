@@ -1,4 +1,4 @@
-// What backups and restores use of their broker.
+// The dependencies that a broker provides to backups and restores.
 
 import type { Sleeper } from '@tidemark/async';
 import type { BrokerConfig } from '@tidemark/config';
@@ -11,12 +11,12 @@ import type { RemoteLogManager, RestoreContext, TieredStorageSettings } from '@t
 export interface BackupOptions extends RestoreContext {
   readonly calls: CallContext;
   readonly codecs: Codecs;
-  /** Without the settings that were changed at run time. */
+  /** The settings with which the broker was started, excluding changes made at run time. */
   readonly config: BrokerConfig;
   readonly settings: TieredStorageSettings;
-  /** Undefined without `remote.backup.secret`. */
+  /** Encrypts the credentials in a backup. The field is undefined if `remote.backup.secret` is not set. */
   readonly cipher: Cipher | undefined;
-  /** The current time between two backups. */
+  /** Returns the interval between two backups, which can change at run time. */
   readonly intervalMs: () => number;
   readonly replicas: Pick<ReplicaManager, 'findPartition' | 'floors' | 'followLeaderships' | 'useRestorer'>;
   readonly remoteLogs: Pick<
@@ -25,7 +25,11 @@ export interface BackupOptions extends RestoreContext {
   >;
   readonly transactions: Pick<TransactionCoordinator, 'list'>;
   readonly scheduleForwarder: Pick<ScheduleForwarder, 'neededFrom'>;
-  /** Returns `awaitedLogs` of a cut for an event log that this broker leads. `hasUnread`: its latest flows are missing. */
+  /**
+   * Takes the topic ID of a queue's event log that this broker leads. Returns the event logs of the queues in
+   * which this queue's parent jobs have unfinished children, or undefined if that is unknown. `hasUnread` is
+   * true if the newest flows have not been read yet, so the list may be incomplete.
+   */
   readonly awaitedLogs: (
     logId: TopicId,
   ) => { readonly logIds: readonly TopicId[]; readonly hasUnread: boolean } | undefined;
@@ -35,6 +39,9 @@ export interface BackupOptions extends RestoreContext {
 }
 
 export interface BackupContext extends BackupOptions {
-  /** Closed when the broker stops. */
+  /**
+   * Provides delays for retries and polling. The sleeper is closed when the broker stops, which tells running
+   * work to end.
+   */
   readonly sleeper: Sleeper;
 }

@@ -1,4 +1,5 @@
-// Backups and restores of the whole cluster, on one broker. Every broker takes part, and the active one with the lowest ID does the work.
+// A broker's entry point for backups and restores of the whole cluster. Every broker contributes the
+// partitions that it leads, and the active broker with the lowest ID coordinates the backups.
 
 import { Semaphore, Sleeper } from '@tidemark/async';
 import { clusterFolderOf } from '@tidemark/controller';
@@ -59,10 +60,16 @@ export class BackupManager {
   readonly #schedule: BackupSchedule;
   readonly #deletion: RetriedTask;
   #timer: Timer | undefined;
-  /** No backup is deleted while one is verified. */
+  /**
+   * The number of queued or running verifications. Old backups are not deleted while it is above 0, because a
+   * verification may be reading them.
+   */
   #runningVerifications = 0;
 
-  /** Call this before the replica manager opens its partitions. */
+  /**
+   * Create the manager before the replica manager opens its partitions, because the constructor registers
+   * hooks for retention, leadership and restores.
+   */
   constructor(options: BackupOptions) {
     const context = (this.#context = { ...options, sleeper: new Sleeper(options.clock) });
     const { clock, replicas, onError, onFatal } = context;
@@ -101,7 +108,10 @@ export class BackupManager {
     });
   }
 
-  /** From now on, this broker takes backups when it is its turn. */
+  /**
+   * Starts the timer that takes due backups and deletes old ones whenever this broker is in charge of
+   * backups.
+   */
   start(): void {
     const { clock, settings } = this.#context;
     this.#timer = clock.setTimer(settings.taskIntervalMs, () => {
@@ -111,7 +121,11 @@ export class BackupManager {
     });
   }
 
-  /** Starts the restore with this ID, unless it is known. Resolves with undefined if it is still running after `waitMs`. */
+  /**
+   * Starts a restore of the cluster, or joins the restore that was already started with this request ID.
+   * Resolves with undefined if the restore is still running after `waitMs`; the caller then polls with the
+   * same ID.
+   */
   async restore(
     id: string,
     request: ClusterRestoreRequest,
@@ -123,22 +137,34 @@ export class BackupManager {
     );
   }
 
-  /** See `restoreSingleTopic`. */
+  /**
+   * Restores one topic from a backup. Resolves with undefined if no backup contains the topic or its name is
+   * taken.
+   */
   restoreTopic(request: RestoreRequest): Promise<RestoreReport | undefined> {
     return restoreSingleTopic(this.#context, this.#writers.logs, request);
   }
 
-  /** The topics of another cluster whose records are only in its latest backup. */
+  /**
+   * Lists the topics whose logs were copied into the latest backup of `sourceCluster`. Tiered topics are not
+   * listed.
+   */
   listTopics(sourceCluster: string): Promise<readonly string[] | Failure> {
     return listCopiedTopics(this.#context, sourceCluster).catch(toFailure);
   }
 
-  /** Whether this cluster was restored from a backup that is older than this topic of its source. */
+  /**
+   * Resolves with true if this cluster was restored from a backup, and the source cluster created this tiered
+   * topic only after that backup.
+   */
   isAfterBackup(generation: Generation): Promise<boolean> {
     return isAfterBackup(this.#context, generation);
   }
 
-  /** The broker that takes the backups. Only that one may call `create`, `describe`, `verify` and `prune`. */
+  /**
+   * Returns the broker that is in charge of backups. Call `create`, `describe`, `verify` and `prune` only on
+   * that broker.
+   */
   findBroker(): { readonly brokerId: BrokerId; readonly isSelf: boolean } | Failure {
     if (this.#timer === undefined) return NO_STORE;
     const { calls, metadata } = this.#context;
@@ -147,18 +173,28 @@ export class BackupManager {
     return { brokerId, isSelf: brokerId === calls.self };
   }
 
-  /** Takes a backup. The ID and `waitMs` work as in `restore`. */
+  /**
+   * Takes a backup now. Resolves with undefined if the backup is still running after `waitMs`; calling again
+   * with the same `id` waits for the same backup.
+   */
   create(id: string, waitMs: number): Promise<BackupStatus | Failure | undefined> {
     return this.#creations.run(id, waitMs, async () => (await this.#schedule.request()) ?? this.#status);
   }
 
-  /** Needs the store only if another broker has taken the latest backup. */
+  /**
+   * Returns the status of the latest backup. The object store is read only if this broker has not yet taken
+   * or loaded that backup.
+   */
   describe(): Promise<BackupStatus | Failure> {
     this.#schedule.poll();
     return this.#schedule.loadSummary().then(() => this.#status, toFailure);
   }
 
-  /** The ID and `waitMs` work as in `restore`. Verifications run one after the other, which limits their memory. */
+  /**
+   * Checks that a backup can be restored. Resolves with undefined if the check is still running after
+   * `waitMs`; call again with the same `id` to keep waiting. Verifications run one at a time to limit their
+   * memory.
+   */
   async verify(
     id: string,
     request: VerifyRequest,
@@ -174,7 +210,10 @@ export class BackupManager {
     });
   }
 
-  /** See `pruneBackups`. The ID and `waitMs` work as in `restore`. */
+  /**
+   * Deletes the backups that earlier clusters left in the bucket (see {@link pruneBackups}). Resolves with
+   * undefined if the deletion is still running after `waitMs`; call again with the same `id` to keep waiting.
+   */
   async prune(id: string, request: PruneRequest, waitMs: number): Promise<string[] | Failure | undefined> {
     const sourceCluster = request.sourceCluster || clusterFolderOf(this.#context.metadata.image.clusterId);
     if (!isClusterFolder(sourceCluster)) return BAD_SOURCE;
@@ -184,7 +223,10 @@ export class BackupManager {
     );
   }
 
-  /** Returns a test of whether the records of a topic reach the bucket, as of the current metadata. */
+  /**
+   * Returns a predicate that tells whether a topic's records are saved in the bucket, by tiered storage or by
+   * backups. The predicate uses the metadata as of this call.
+   */
   backedUpTopics(): (topicId: TopicId) => boolean {
     if (this.#timer === undefined) return () => false;
     const {
@@ -198,12 +240,17 @@ export class BackupManager {
     };
   }
 
-  /** What the running backup waits for, or why the last attempt has failed. */
+  /**
+   * A message for operators that says what the running backup is waiting for, or why the last attempt failed.
+   */
   get delay(): string | undefined {
     return this.#sources.uploads.delay ?? this.#sources.copies.delay ?? this.#schedule.error?.message;
   }
 
-  /** Only on the broker that takes the backups. The age is that of the oldest part. */
+  /**
+   * The backup metrics, or undefined unless this broker is in charge of backups. `ageMs` is the age of the
+   * oldest data in the latest backup, including data that was carried over from earlier backups.
+   */
   get metrics():
     | { readonly ageMs: number; readonly intervalMs: number; readonly unhealthyParts: number }
     | undefined {
@@ -229,7 +276,10 @@ export class BackupManager {
     }
   }
 
-  /** Does not wait for the store. The next backup deletes the objects of an unfinished one. */
+  /**
+   * Stops all work without waiting for requests to the object store. The objects of an interrupted backup are
+   * deleted after a later backup has begun.
+   */
   close(): void {
     this.#schedule.stop();
     this.#timer?.cancel();

@@ -1,4 +1,5 @@
-// Compares the latest backup with the cluster. Commands, health and metrics all use the result. `backup.proto` describes its fields.
+// Reports how well the latest backup covers each topic, each queue and the cluster's own state. The CLI, the
+// health check and the metrics all use this status. `backup.proto` documents its fields.
 
 import { topicConfigOf, type BrokerConfig } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
@@ -14,7 +15,7 @@ import { BackupScope } from '../copy/backup-scope.ts';
 import { usersOf } from '../take/take-backup.ts';
 import type { BackupSummary } from './backup-summary.ts';
 
-/** From good to bad. A queue has the worst state of its topics. */
+/** The backup states, ordered from best to worst. A queue is reported with the worst state of its topics. */
 const STATES = ['current', 'pending', 'excluded', 'overdue', 'held-back', 'missing'] as const;
 
 export interface BackupPart {
@@ -36,13 +37,13 @@ export interface BackupStatus {
 export interface StatusInputs {
   readonly config: BrokerConfig;
   readonly image: MetadataImage;
-  /** Undefined before the first backup. */
+  /** The summary of the latest backup, or undefined before the first backup. */
   readonly summary: BackupSummary | undefined;
   readonly nowMs: number;
   readonly hasSecret: boolean;
-  /** See `DamagedCopies.byTopic`. */
+  /** Map from topic ID to the key of a damaged object that a verification found in the topic's backup. */
   readonly damagedKeys?: ReadonlyMap<TopicId, string>;
-  /** Why the next backup is overdue. Undefined if it is not. */
+  /** The reason why the next backup is overdue, or undefined if backups are on schedule. */
   readonly overdueCause: string | undefined;
 }
 
@@ -58,11 +59,11 @@ const STATE_NAMES = new Map<string, string>([
 export const isUnhealthy = ({ state }: BackupPart): boolean =>
   STATES.indexOf(state) >= STATES.indexOf('overdue');
 
-/** The name of the part with the cause of its state. */
+/** Formats a status entry for a message, for example "topic orders: backup.enable is false". */
 export const partText = ({ type, name, detail }: BackupPart): string =>
   `${type === 'cluster' ? name : `${type} ${name}`}: ${detail}`;
 
-/** Sorted by type and name. */
+/** Returns the backup status of every topic, queue and kind of cluster state, sorted by type and name. */
 export function describeParts(inputs: StatusInputs): BackupPart[] {
   const { image, summary, hasSecret } = inputs;
   const parts = new Map<string, BackupPart>();
@@ -114,7 +115,10 @@ function topicCondition(inputs: StatusInputs, scope: BackupScope, topic: TopicIm
   return { state: 'held-back', ageMs: Math.max(0, nowMs - takenMs), detail: cause };
 }
 
-/** The condition of a part that nothing keeps out of the next backup. */
+/**
+ * Returns the status of data that is backed up normally: `overdue` if backups are late, `pending` if no
+ * backup contains the data yet, and otherwise `current`.
+ */
 function regular({ summary, nowMs, overdueCause }: StatusInputs, isStored: boolean): Condition {
   const ageMs = isStored && summary !== undefined ? Math.max(0, nowMs - summary.takenMs) : -1;
   if (overdueCause !== undefined) return { state: 'overdue', ageMs, detail: overdueCause };

@@ -1,4 +1,5 @@
-// What a broker remembers of the latest backup, so that health and metrics never wait for the store.
+// An in-memory summary of the latest backup, from which health checks and metrics are answered without
+// waiting for the object store.
 
 import type { MetadataImage } from '@tidemark/controller';
 import { isInternalTopic, type TopicId } from '@tidemark/core';
@@ -7,7 +8,10 @@ import type { StoredBackup } from '../restore/stored-backups.ts';
 
 interface TopicSummary {
   readonly hasRecords: boolean;
-  /** Says why and since when the oldest partition of this part is held back. */
+  /**
+   * Set if partitions of the topic were carried over from an earlier backup. For the oldest of them, the
+   * value gives the offline partition that caused this and the time of the data.
+   */
   readonly held: StoredPartition['held'];
 }
 

@@ -1,11 +1,15 @@
-// The bucket as a verification uses it. It can read for hours, so a single failed request must not end it.
+// Wraps the object store with retries for a verification. A verification can read for hours, so a single
+// failed request must not end it.
 
 import { ObjectStoreError, type ObjectStore } from '@tidemark/core';
 import type { BackupContext } from '../backup-context.ts';
 
 const BACKOFFS_MS = [100, 1_000, 5_000];
 
-/** Repeats failed reads, keeps them within the download quota, and refuses changes. `onRead` gets the size of each download. */
+/**
+ * Returns a read-only store that retries reads while the store is unavailable and respects the download
+ * quota. `onRead` is called with the size of each download.
+ */
 export function patientReader(
   { remoteLogs, scanner: { store }, sleeper }: BackupContext,
   onRead: (bytes: number) => void,

@@ -1,5 +1,8 @@
-// Proves that a backup can be restored. It runs the checks of a restore, and also downloads all records, which a restore reads only later.
-// Contract: it changes nothing, downloads one object with records at a time, and never takes an outage of the store for damage.
+// Verifies that a backup can be restored. The verifier runs the checks with which a restore begins, and also
+// downloads all records, which those checks do not read.
+//
+// A verification changes nothing in the bucket, downloads one object with records at a time, and never
+// reports an outage of the store as damage.
 
 import { imageFromEntries, type MetadataImage, type TopicImage } from '@tidemark/controller';
 import { isInternalTopic, partitionName, TidemarkError, type ObjectStore } from '@tidemark/core';
@@ -19,7 +22,7 @@ import { patientReader } from './patient-reader.ts';
 
 export type VerifyRequest = Pick<ClusterRestoreRequest, 'backup' | 'sourceCluster'>;
 
-/** `backup.proto` describes the fields. */
+/** The result of a verification. `backup.proto` documents the fields. */
 export interface BackupVerification {
   backup: string;
   sizeBytes: number;
@@ -34,7 +37,9 @@ export class BackupVerifier {
   readonly #context: BackupContext;
   readonly #damagedCopies: DamagedCopy[] = [];
   readonly #request: ClusterRestoreRequest;
-  /** Counts its downloads, and keeps them within the quota. */
+  /**
+   * A read-only view of the object store that counts the downloaded bytes and respects the download quota.
+   */
   readonly #store: ObjectStore;
   readonly #result: BackupVerification = {
     backup: '',
@@ -51,7 +56,11 @@ export class BackupVerifier {
     this.#store = patientReader(context, (bytes) => (this.#result.sizeBytes += bytes));
   }
 
-  /** Tells `damaged` about the latest backup. Rejects with ObjectStoreError, or with TidemarkError if there is no such backup. */
+  /**
+   * Runs the verification. If the verified backup is the latest one, its damaged objects are recorded in
+   * `damaged` so that the next backup replaces them. Rejects with ObjectStoreError, or with TidemarkError if
+   * the backup does not exist.
+   */
   async verify(damaged: DamagedCopies): Promise<BackupVerification> {
     const prefix = await this.#choose();
     const isLatest = prefix === this.#context.metadata.image.latestBackup?.prefix;
@@ -123,7 +132,10 @@ export class BackupVerifier {
     }
   }
 
-  /** A TidemarkError would also end a restore. */
+  /**
+   * Runs one check, and records a TidemarkError as a problem of the backup, because that error would also
+   * fail a restore. Other errors, such as an outage of the store, end the verification.
+   */
   async #check(step: () => Promise<unknown>): Promise<void> {
     try {
       await step();
@@ -134,7 +146,8 @@ export class BackupVerifier {
   }
 
   #report(problem: string): void {
-    // The plan of a restore and the download both find a missing object.
+    // Skip duplicates: a missing object is found both when planning the restore and when downloading the
+    // records.
     if (this.#result.problems.includes(problem)) return;
     if (this.#result.problemCount++ < MAX_LISTED) this.#result.problems.push(problem);
   }

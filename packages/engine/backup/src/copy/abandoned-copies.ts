@@ -1,5 +1,8 @@
-// Deletes the copies of topics that were deleted, excluded or tiered, because no leader cleans their folders.
-// The backups that use an object are consecutive. So none uses it if the first one that could lacks its topic.
+// Deletes the log copies of topics that were deleted, excluded from backups or switched to tiered storage. No
+// leader cleans up these folders any more.
+//
+// The backups that use an object are always consecutive. So if the first remaining backup that could use an
+// object does not contain its topic, no later backup uses the object either.
 
 import { historyOf } from '@tidemark/controller';
 import type { ObjectStore, TopicId } from '@tidemark/core';
@@ -9,7 +12,10 @@ import { readIntactBackup } from '../restore/stored-backups.ts';
 import { BackupScope } from './backup-scope.ts';
 import { firstBackupMs, logsFolder } from './copy-format.ts';
 
-/** Call this after old backups were deleted. Rejects with ObjectStoreError. */
+/**
+ * Deletes the unused objects of topics that backups no longer copy. Call this function after deleting old
+ * backups. Rejects with ObjectStoreError.
+ */
 export async function deleteAbandonedCopies({
   config,
   metadata: { image },
@@ -24,7 +30,8 @@ export async function deleteAbandonedCopies({
   });
   if (abandoned.length === 0) return;
   let previousMs = -1;
-  // The oldest backup stays for as long as a partition is offline, so the next one is examined, too.
+  // Examine the two oldest backups. The oldest is kept for as long as a partition is offline, so examining
+  // only that backup would stall the cleanup.
   for (const { prefix, startedMs, isComplete } of image.backups().slice(0, 2)) {
     if (!isComplete) return;
     const manifest = (await readIntactBackup(store, prefix))?.manifest;

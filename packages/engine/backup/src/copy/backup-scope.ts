@@ -1,4 +1,5 @@
-// Which topics have their records in backups, and the settings that a restore must keep for them.
+// Decides which topics have their records included in backups, and which retention settings a restore must
+// preserve for them.
 
 import {
   BACKUP_CONFIG,
@@ -11,7 +12,10 @@ import {
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import { isInternalTopic } from '@tidemark/core';
 
-/** The view of one image. `config` has the settings of this node, without those changed at run time. */
+/**
+ * Evaluates the backup settings of topics against one metadata image. `config` is the node's startup
+ * configuration; changes made at run time come from the image.
+ */
 export class BackupScope {
   readonly image: MetadataImage;
   readonly #defaults: BrokerConfig;
@@ -21,23 +25,33 @@ export class BackupScope {
     this.#defaults = brokerConfigWith(config, image.brokerConfigs(''), new Map());
   }
 
-  /** Whether the operator wants the records in backups. All topics of a queue follow that of its jobs. */
+  /**
+   * Returns true if `backup.enable` is on for a user topic. A queue's dead-letter and event topics follow the
+   * setting of its job topic.
+   */
   includes(topic: TopicImage): boolean {
     if (isInternalTopic(topic.name)) return false;
     const queue = this.image.queueOwning(topic.name)?.queue.name;
     const deciding = (queue === undefined ? undefined : this.image.topicByName(queue)) ?? topic;
-    // Resolving all settings of each topic would be too slow while commits are paused.
+    // Resolve the topic's full configuration only if it overrides this setting. Doing so for every topic
+    // would be too slow, because this code runs while a backup has frozen commits.
     return deciding.configs.has(BACKUP_CONFIG)
       ? this.#config(deciding).get(BACKUP_CONFIG)
       : this.#defaults.get('log.backup.enable');
   }
 
-  /** Whether backups copy the logs of the topic. A tiered topic uploads its records by itself. */
+  /**
+   * Returns true if backups copy the topic's logs. Tiered topics are not copied, because tiered storage
+   * already uploads their records.
+   */
   isCopied(topic: TopicImage): boolean {
     return this.image.remoteTopic(topic.id) === undefined && this.includes(topic);
   }
 
-  /** The values that decide which records the topic keeps, including inherited ones. */
+  /**
+   * Returns the topic's effective cleanup policy and retention limits, including values inherited from the
+   * broker's defaults.
+   */
   retention(topic: TopicImage): ReadonlyMap<string, string> {
     const config = this.#config(topic);
     const limitText = (limit: number): string => String(limit === NO_LIMIT ? -1 : limit);

@@ -1,7 +1,11 @@
-// Makes a list of chunks equal to a range of the leader's log, with as few uploads as possible.
+// Keeps a list of chunks (objects with record batches) in sync with a range of the leader's log, using as few
+// uploads as possible.
 //
-// Contract: all chunks of the result matched the log at one moment. Otherwise, one chunk could have a value
-// from before a compaction, and the next one lack its tombstone, so that a restore would bring back the key.
+// After an update, all chunks match the log as it was at one moment. Otherwise, a restore could bring back a
+// deleted key:
+// 1. A chunk with the key's value is uploaded.
+// 2. Compaction removes both the value and its tombstone from the log.
+// 3. The next chunk is uploaded without the tombstone.
 
 import { BufferLease, joinBytes, TidemarkError, type Offset } from '@tidemark/core';
 import { crc32cOfParts } from '@tidemark/record';
@@ -9,9 +13,15 @@ import type { Partition } from '@tidemark/replica';
 import type { Chunk } from './copy-format.ts';
 import type { Transfers } from './transfers.ts';
 
-/** A chunk is read in this many steps. Chunks that are smaller than one step are merged with later records. */
+/**
+ * A full chunk is read from the log in this many reads. A chunk that is smaller than one such read may be
+ * merged with the records that follow it.
+ */
 const READS_PER_CHUNK = 8;
-/** Below every version of a log. */
+/**
+ * Marks a chunk that still has to be compared with the log. The value is lower than every real log version,
+ * so the chunk counts as outdated.
+ */
 const NOT_COMPARED = -1;
 
 export interface ChunkListOptions {
@@ -25,7 +35,7 @@ export interface ChunkListOptions {
 export interface ChunkUpdate {
   readonly fromOffset: number;
   readonly endOffset: number;
-  /** Resolves with the name of the new object. */
+  /** Uploads the bytes of a chunk, and resolves with the name of the new object. */
   readonly upload: (parts: readonly Uint8Array[]) => Promise<string>;
   /** Throws if the update must stop. */
   readonly assertWanted: () => void;
@@ -33,7 +43,10 @@ export interface ChunkUpdate {
 
 interface Entry {
   readonly chunk: Chunk;
-  /** The chunk matched the log, unless its range was rewritten after this `PartitionLog.version`. */
+  /**
+   * The `PartitionLog.version` at which the chunk was known to match the log. The chunk must be compared
+   * again if its range was rewritten after this version.
+   */
   version: number;
 }
 
@@ -51,7 +64,10 @@ export class ChunkList {
   readonly #mayBeCleaned: () => boolean;
   #entries: Entry[];
 
-  /** Valid for one leadership. `inherited` are the chunks of an earlier leader. */
+  /**
+   * Creates a list that is valid for one leader epoch. `inherited` contains the chunks that an earlier leader
+   * uploaded, which are reused if they match this log.
+   */
   constructor({ log, transfers, chunkBytes, mayBeCleaned }: ChunkListOptions, inherited: readonly Chunk[]) {
     this.#mayBeCleaned = mayBeCleaned;
     this.#log = log;
@@ -71,16 +87,24 @@ export class ChunkList {
     return this.#entries.map(({ chunk }) => chunk);
   }
 
-  /** The next update uploads the records of the other chunks again. */
+  /**
+   * Drops the chunks for which `isKept` returns false. The next update uploads their records again if they
+   * are still needed.
+   */
   retain(isKept: (chunk: Chunk) => boolean): void {
     this.#entries = this.#entries.filter(({ chunk }) => isKept(chunk));
   }
 
-  /** Resolves with the offset from which the chunks equal the log. After a rejection, uploaded chunks stay. */
+  /**
+   * Uploads chunks until the list matches the requested range of the log, and resolves with the start offset
+   * of the copy. If the update fails, the chunks uploaded so far stay in the list for the next attempt.
+   */
   async update(update: ChunkUpdate): Promise<number> {
-    // A chunk that the log start has entered is replaced, so that deleted records leave the bucket.
+    // Drop the chunks that reach outside the range. A chunk that begins below the log start offset is
+    // uploaded again without its deleted records, so that those records also disappear from the bucket.
     this.retain((chunk) => chunk.baseOffset >= this.#start(update) && chunk.endOffset <= update.endOffset);
-    // This ends, because the caller lets compaction work only on the records below a fixed offset.
+    // Repeat if compaction rewrote part of the range during the uploads. The loop terminates because the
+    // caller restricts compaction to the records below a fixed offset.
     do {
       await this.#dropChanged(update);
       await this.#fillGaps(update);
@@ -98,12 +122,16 @@ export class ChunkList {
     return version < this.#log.lastRewrite(chunk.baseOffset, chunk.endOffset);
   }
 
-  /** Compaction rewrites whole segments, but often leaves most of their chunks as they were. */
+  /**
+   * Compares the chunks of rewritten segments with the log, and drops the chunks that differ. Comparing saves
+   * uploads, because compaction rewrites whole segments but often leaves most of their content unchanged.
+   */
   async #dropChanged(update: ChunkUpdate): Promise<void> {
     const changed = new Set<Chunk>();
     for (const entry of this.#entries.filter((each) => this.#isOutdated(each))) {
       const [{ chunk }, { version }] = [entry, this.#log];
-      // The additional byte finds a log that has further batches in the range.
+      // Read one byte more than the chunk's size, to detect a log that contains additional batches in this
+      // range.
       const isEqual = await this.#read(
         update,
         chunk.baseOffset,
@@ -124,17 +152,22 @@ export class ChunkList {
       if (from < upTo && (await this.#read(update, from, upTo, 1, ({ sizeBytes }) => sizeBytes > 0))) {
         at = await this.#addChunk(update, at, from, upTo);
       } else if (from >= this.#start(update)) at++;
-      // Otherwise, retention has passed `from` during the read, and the rest of the gap may have records.
+      // If neither branch ran, retention moved the log start past `from` during the read. Examine the same
+      // gap again, because its remainder may still contain records.
     }
   }
 
-  /** Uploads the first records of the gap before entry `at`. Resolves with the new position of that entry. */
+  /**
+   * Uploads one chunk with the first records of the gap before the entry at index `at`. Resolves with that
+   * entry's new index.
+   */
   async #addChunk(update: ChunkUpdate, at: number, from: number, upTo: number): Promise<number> {
     const log = this.#log;
     let [first, baseOffset] = [at, from];
     let expectedBytes = Math.max(0, log.sizeFrom(from).estimatedBytes - log.sizeFrom(upTo).estimatedBytes);
-    // Each backup of a quiet partition adds a small chunk. Merging those of similar size keeps their number
-    // logarithmic, and also the number of times that a record is uploaded.
+    // Merge small preceding chunks into the new chunk, because every backup of a quiet partition would
+    // otherwise add another tiny object. Merging only chunks of similar size keeps both the number of chunks
+    // and the number of uploads per record logarithmic.
     for (let mergedBytes = 0; first > 0; first--) {
       const { chunk } = this.#entries[first - 1]!;
       mergedBytes += chunk.sizeBytes;
@@ -162,8 +195,9 @@ export class ChunkList {
   }
 
   /**
-   * Passes the first batches of a range to `use`, and releases their memory afterwards. They exceed `limitBytes`
-   * by less than one batch. They end early if the log start overtakes the read.
+   * Reads batches from the start of an offset range, passes them to `use`, and then releases their memory.
+   * The read exceeds `limitBytes` by less than one batch. It stops early if retention deletes the records
+   * that are being read.
    */
   #read<T>(
     { assertWanted }: ChunkUpdate,
@@ -184,7 +218,8 @@ export class ChunkList {
           if (batches.endOffset < this.#log.logStartOffset) break;
           if (!read.ok) throw TidemarkError.from(read);
           if (read.sizeBytes === 0) break;
-          // The tail cache returns a part for each append, and each part would be a write to the socket.
+          // Join the buffers. The log's in-memory tail cache returns one buffer per append, and the upload
+          // would make a separate socket write for each.
           batches.parts.push(joinBytes(read.parts, read.sizeBytes));
           batches.sizeBytes += read.sizeBytes;
           batches.endOffset = read.nextOffset;

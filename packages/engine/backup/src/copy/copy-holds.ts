@@ -1,15 +1,24 @@
-// Keeps a leader from removing records because of events after a cut, until it has copied its log.
+// A hold keeps a leader from removing records between the moment of a backup (the cut) and the end of the
+// log's copy. It prevents races like this:
+// 1. A job is unfinished at the cut.
+// 2. The job finishes, and retention removes its record.
+// 3. The log is copied. The backup now lists the job as unfinished, but lacks its record.
 //
-// For example, a job is unfinished at the cut, then finishes, and retention removes it. The backup would have
-// the job as unfinished, but lack its record. Records that only expire by age or size are not held.
+// Records that simply expire by age or size are not protected.
 
 import { sleep } from '@tidemark/async';
 import type { Clock, Offset, OffsetSet } from '@tidemark/core';
 import type { Partition, RecordRemovalKind, RetentionFloors, RetentionHolder } from '@tidemark/replica';
 
-/** A hold ends if the broker that takes the backup does not ask for the copy for this time. */
+/**
+ * A hold on a log's records expires if the coordinating broker does not poll for the copy for this long, so
+ * that a failed backup does not block retention forever.
+ */
 const LEASE_MS = 60_000;
-/** A client waits for DeleteRecords, so a slow store may delay it only briefly. */
+/**
+ * The longest time that a running copy may delay a DeleteRecords request. The time is short because a client
+ * is waiting for the response.
+ */
 const MAX_DELETE_DELAY_MS = 15_000;
 const POLL_MS = 50;
 
@@ -18,9 +27,12 @@ export interface CopyHold {
   readonly highWatermark: number;
   readonly compactionFloor: number;
   readonly retentionFloor: number;
-  /** The offsets from `retentionFloor` on that were needed at the cut. Undefined if there is no floor. */
+  /**
+   * The offsets, from `retentionFloor` on, that retention had to keep at the moment of the backup, such as
+   * unfinished jobs. The field is undefined if nothing restricted retention.
+   */
   readonly needed: OffsetSet | undefined;
-  /** Monotonic. */
+  /** The time, on the monotonic clock, at which the hold expires unless it is renewed. */
   expiryMs: number;
 }
 
@@ -35,7 +47,10 @@ export class CopyHolds implements RetentionHolder {
     this.#floors = floors;
   }
 
-  /** Call this at the moment of a cut. It replaces the hold of an earlier cut. */
+  /**
+   * Pins the partition's current limits for compaction and retention, replacing the hold of any earlier
+   * backup. Call this method while commits are frozen for the backup.
+   */
   hold(partition: Partition): void {
     const { leaderEpoch, highWatermark, lastStableOffset } = partition;
     this.#holds.delete(partition);
@@ -43,7 +58,8 @@ export class CopyHolds implements RetentionHolder {
     this.#holds.set(partition, {
       leaderEpoch,
       highWatermark,
-      // A restore rolls back open transactions, so their records must not replace earlier ones either.
+      // Stop compaction at the last stable offset. A restore rolls back the transactions that are open now,
+      // so their records must not replace earlier values even if they commit later.
       compactionFloor: Math.min(lastStableOffset, this.#floors.removableEnd(partition, 'compaction')),
       retentionFloor: floor?.offset ?? Infinity,
       needed: floor && this.#floors.needed(partition, 'retention'),
@@ -67,9 +83,13 @@ export class CopyHolds implements RetentionHolder {
   }
 
   /**
-   * An application commits an offset after the cut, and deletes the records below it. A restore brings back the
-   * earlier offset, so the copy needs these records. If it is too slow, it fails, and a new cut follows.
-   * That cut is after the request, and so has the new offset. Its hold is therefore not awaited.
+   * Delays a DeleteRecords request until the running copy has finished. The delay prevents this race:
+   * 1. A backup records a group's offset.
+   * 2. The application commits a higher offset, and deletes the records below it.
+   * 3. The log is copied without these records, although the restored group would need them.
+   *
+   * If the copy takes too long, its hold is released, so the copy fails and the backup starts over. The new
+   * attempt includes the higher offset, so the request does not wait for that attempt.
    */
   giveWay(partition: Partition, maxWaitMs: number): Promise<void> | undefined {
     const hold = this.current(partition);

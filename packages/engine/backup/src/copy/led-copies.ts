@@ -1,5 +1,6 @@
-// Copies the logs that this broker leads, on request of the broker that takes a backup.
-// Contract: a request can be repeated, and then reports on the copies that the first one has started.
+// Copies the logs that this broker leads to the object store, at the request of the broker that coordinates a
+// backup. Requests are idempotent: a repeated request reports the status of the copies that the first request
+// started.
 
 import { settledWithin } from '@tidemark/async';
 import { listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
@@ -15,7 +16,10 @@ import { CopyHolds } from './copy-holds.ts';
 import { PartitionCopier, type CopyOrder } from './partition-copier.ts';
 import type { Transfers } from './transfers.ts';
 
-/** A backup has thousands of requests, so one that fails must not fail it. */
+/**
+ * How often a partition's copy is attempted while the store is unavailable. A backup makes thousands of store
+ * requests, so a single failed request must not fail the backup.
+ */
 const MAX_ATTEMPTS = 3;
 const RETRY_BACKOFF_MS = 200;
 
@@ -35,14 +39,20 @@ export const copyRequestCodec = struct({
 });
 export type CopyRequest = CodecValue<typeof copyRequestCodec>;
 
-/** The status has neither field while the copy is running. */
+/**
+ * Encodes the status of a partition's copy: `copy` after success, `error` after failure, and neither field
+ * while it is running.
+ */
 export const copyStatusCodec = struct({ copy: optional(logCopyCodec), error: optional(text) });
 export type CopyStatus = CodecValue<typeof copyStatusCodec>;
 
 interface CopyTask {
   readonly backupMs: number;
   readonly copier: PartitionCopier;
-  /** It has copied only the open transactions of a tiered partition. */
+  /**
+   * True if the partition is tiered, in which case the task copies only the records that open transactions
+   * keep from being uploaded.
+   */
   readonly isTiered: boolean;
   status: CopyStatus;
   /** Resolves when the status is final, and unused objects are deleted. */
@@ -63,7 +73,10 @@ export class LedCopies {
     context.replicas.floors.add(this.#holds);
   }
 
-  /** Call this at the moment of a cut. */
+  /**
+   * Protects the records of a partition from removal until they are copied, if backups copy its topic. Call
+   * this method while commits are frozen for the backup.
+   */
   hold(partition: Partition): void {
     const { config, metadata } = this.#context;
     if (this.#scope?.image !== metadata.image) this.#scope = new BackupScope(config, metadata.image);
@@ -71,14 +84,18 @@ export class LedCopies {
     if (topic === undefined || partition.highWatermark === 0) return;
     const [{ leading }, isCopied] = [partition, this.#scope.isCopied(topic)];
     if (isCopied) this.#holds.hold(partition);
-    // The chunks of a topic that is no longer copied will be deleted, so a later copy must not rely on them.
+    // Forget the copier if the topic is no longer copied in the same way. Its chunks are going to be deleted
+    // from the bucket, so a later copy must not reuse them.
     const continues =
       leading &&
       (this.#tasks.get(leading)?.isTiered === true ? partition.log.remote !== undefined : isCopied);
     if (continues === false) this.#tasks.delete(leading!);
   }
 
-  /** Resolves when all copies have ended, or after `waitMs`. */
+  /**
+   * Starts the requested copies unless they are already running. Resolves with their statuses when all have
+   * ended, or after `waitMs`.
+   */
   async serve(request: CopyRequest, waitMs: number): Promise<readonly CopyStatus[]> {
     const tasks = request.partitions.map((each) => this.#task(request, each));
     await settledWithin(
@@ -130,7 +147,8 @@ export class LedCopies {
       if (sleeper.isClosed || partition.leading !== leading)
         throw new TidemarkError('NOT_LEADER_OR_FOLLOWER', 'it has a new leader');
       const isHeld = hold?.highWatermark === highWatermark && this.#holds.current(partition) === hold;
-      // A tiered log is not compacted, and keeps its records until they are uploaded.
+      // A tiered log needs no protection from record removal, because it is never compacted and keeps its
+      // records until they are uploaded.
       if (isHeld || partition.log.remote !== undefined) return;
       const message =
         'its leader has not kept the records for this backup. Either DeleteRecords could not wait for the store, or log.backup.enable differs between brokers';

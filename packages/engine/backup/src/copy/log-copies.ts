@@ -1,4 +1,5 @@
-// Asks the leaders to copy their logs up to a cut, and collects the results for the manifest.
+// Asks the partition leaders to copy their logs to the object store up to the backup's offsets (the cut), and
+// collects the results for the manifest.
 
 import { listOf } from '@tidemark/codec';
 import { historyOf, type LogCopy } from '@tidemark/controller';
@@ -32,13 +33,19 @@ import {
 import type { Transfers } from './transfers.ts';
 
 const TIMEOUT_MS = 10_000;
-/** How long a leader waits for its copies before it responds. */
+/**
+ * How long a leader waits for its copies to finish before it responds that they are still running. The
+ * coordinating broker then polls again.
+ */
 const POLL_MS = 1_000;
 const RETRY_BACKOFF_MS = 200;
 
 export interface CopiedLogs {
   readonly topics: BackupManifest['copiedTopics'];
-  /** Each partition that needs a copy has an entry, unless its topic was deleted during the copy. */
+  /**
+   * Map from each partition that needs a copy to the finished copy or its failure. A partition whose copy
+   * failed and whose topic was deleted meanwhile is left out.
+   */
   readonly partitions: ReadonlyMap<PartitionCut, LogCopy | Failure>;
 }
 
@@ -48,7 +55,7 @@ interface AwaitedCopy extends RequestedCopy {
 }
 
 export class LogCopies {
-  /** What the running backup waits for. */
+  /** A message for operators that names a partition whose copy the running backup is waiting for. */
   delay: string | undefined;
   readonly damaged = new DamagedCopies();
   readonly #context: BackupContext;
@@ -67,14 +74,18 @@ export class LogCopies {
     });
   }
 
-  /** Call this for each led partition at the moment of a cut. */
+  /**
+   * Protects a partition's records from removal until they are copied. Call this method for each partition
+   * that this broker leads, while commits are frozen for the backup.
+   */
   hold(partition: Partition): void {
     this.#led.hold(partition);
   }
 
   /**
-   * Call this right after the backup with this prefix has begun. `tieredFrom` can name an offset from which a
-   * tiered partition is copied, too. Rejects with ObjectStoreError or TidemarkError.
+   * Copies the logs of all backed-up topics that are not tiered. Call this method right after the controller
+   * has registered the backup `prefix`. If `tieredFrom` returns an offset for a tiered partition, that
+   * partition is copied too, from that offset on. Rejects with ObjectStoreError or TidemarkError.
    */
   async copy(
     { image, partitions: cuts }: Pick<ClusterCut, 'image' | 'partitions'>,
@@ -107,7 +118,8 @@ export class LogCopies {
     const byLeader = groupBy(awaited, ({ leader }) => leader);
     await Promise.all([...byLeader].map(([leader, led]) => this.#await(leader, prefix, backupMs, led)));
     this.delay = undefined;
-    // Otherwise, an application with temporary topics could make every backup fail.
+    // Ignore the failed copies of topics that were deleted in the meantime. Otherwise, an application that
+    // keeps creating and deleting topics could make every backup fail.
     for (const [cut, outcome] of partitions) {
       if (!isFailure(outcome) || this.#context.metadata.image.topicById(cut.topicId) !== undefined) continue;
       partitions.delete(cut);
@@ -119,7 +131,11 @@ export class LogCopies {
     };
   }
 
-  /** No earlier backup can become complete after this one has begun, so the result stays the latest. */
+  /**
+   * Returns the start time of the running backup, and the log copies of the latest complete backup, which the
+   * new copies extend. The result cannot become stale, because no earlier backup can complete once this
+   * backup has begun.
+   */
   async #previousCopies(
     prefix: string,
   ): Promise<{ readonly backupMs: number; readonly previous: ReadonlyMap<string, LogCopy | undefined> }> {
@@ -127,7 +143,7 @@ export class LogCopies {
     const [begun, latest] = [image.backups().at(-1), image.latestBackup];
     if (begun?.prefix !== prefix)
       throw new TidemarkError('INVALID_UPDATE_VERSION', 'Another broker has begun a later backup.');
-    // A damaged backup must not prevent the next one.
+    // Treat a damaged manifest as absent, so that a damaged backup does not prevent the next backup.
     const backup = latest && (await readIntactBackup(this.#context.scanner.store, latest.prefix));
     const stored = backup?.manifest.partitions ?? [];
     const previous = new Map(stored.map((each) => [partitionName(each.topicId, each.partition), each.copy]));

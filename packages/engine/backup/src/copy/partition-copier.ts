@@ -1,5 +1,6 @@
-// Maintains the folder of one partition during one leadership: it stores a copy for each backup, and deletes
-// unused objects. Contract: calls do not overlap, and reject with ObjectStoreError or TidemarkError.
+// Maintains a partition's folder in the object store during one leader epoch: stores a copy of the log for
+// each backup, and deletes unused objects. Calls must not overlap. They reject with ObjectStoreError or
+// TidemarkError.
 
 import type { LogCopy } from '@tidemark/controller';
 import { isFailure, totalByteLength } from '@tidemark/core';
@@ -13,13 +14,16 @@ import { MAX_CHUNK_BYTES, type Transfers } from './transfers.ts';
 import { UnusedObjects } from './unused-objects.ts';
 
 export interface CopyOrder {
-  /** The start of the backup. */
+  /** The start time of the backup, which identifies it and becomes part of the names of new objects. */
   readonly backupMs: number;
   readonly fromOffset: number;
   readonly endOffset: number;
-  /** The copy in the latest complete backup. */
+  /** The partition's copy in the latest complete backup, whose objects are reused where possible. */
   readonly previous: LogCopy | undefined;
-  /** These objects count as missing. */
+  /**
+   * The keys of objects that a verification found damaged. They are treated as missing, so their records are
+   * uploaded again.
+   */
   readonly damagedKeys: readonly string[];
   /** Throws if the copy must stop. */
   readonly assertWanted: () => void;
@@ -48,7 +52,10 @@ export class PartitionCopier {
     this.#partition = partition;
   }
 
-  /** A log that has not changed costs one listing, which finds objects that have disappeared from the bucket. */
+  /**
+   * Brings the copy of the log up to date and returns its description. An unchanged log costs only one
+   * listing of the folder, which detects objects that have disappeared from the bucket.
+   */
   async copy(order: CopyOrder): Promise<LogCopy> {
     const { clock, scanner } = this.#context;
     const sizes = new Map(await this.#request(order, () => listSizes(scanner.store, this.folder)));
@@ -67,7 +74,8 @@ export class PartitionCopier {
       const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.sizeBytes, 0);
       return { indexKey, indexBytes, startOffset, endOffset: order.endOffset, sizeBytes };
     } finally {
-      // The backup keeps the previous copy if it cannot use the new one.
+      // Count the previous copy's objects as used too, because a backup falls back to the previous copy if it
+      // cannot use the new copy.
       const chunkKeys = [...previous.chunks, ...list.chunks].map(({ name }) => this.folder + name);
       const used = new Set([previous.indexKey, this.#index.indexKey, ...chunkKeys]);
       const unused = [...sizes.keys()].filter((key) => !used.has(key));
@@ -87,14 +95,18 @@ export class PartitionCopier {
   #newList(inherited: readonly Chunk[]): ChunkList {
     const { replicas, settings } = this.#context;
     const log = this.#partition.localLog;
-    // Retention can remove expired records behind one that is held, such as an unfinished job.
+    // Even a log without compaction can have holes: if a record must be kept, such as an unfinished job,
+    // retention can remove expired records that follow it.
     const mayBeCleaned = () =>
       log.mayBeCleaned || replicas.floors.of(this.#partition, 'retention') !== undefined;
     const chunkBytes = Math.min(MAX_CHUNK_BYTES, settings.objectBytes);
     return new ChunkList({ log, transfers: this.#transfers, chunkBytes, mayBeCleaned }, inherited);
   }
 
-  /** A missing or damaged index counts as empty, so that the log is copied again. */
+  /**
+   * Loads the chunk index of the previous backup's copy. A missing or damaged index is treated as empty, so
+   * that the log is copied again.
+   */
   async #previousIndex(order: CopyOrder, sizes: ReadonlyMap<string, number>): Promise<Index> {
     const { previous } = order;
     if (previous?.indexKey === this.#index.indexKey) return this.#index;

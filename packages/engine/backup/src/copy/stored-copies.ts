@@ -8,15 +8,26 @@ import { crc32cOfParts } from '@tidemark/record';
 import { decodeObject, isNotFound, listSizes } from '@tidemark/tiering';
 import { copyIndexCodec, parentFolder, type Chunk } from './copy-format.ts';
 
-/** Above the size of any index, and of a chunk that ends with the largest batch. */
+/**
+ * A sanity limit for downloads. It is larger than any valid index or chunk, even a chunk that ends with the
+ * largest possible batch.
+ */
 const MAX_OBJECT_BYTES = 256 * 1024 * 1024;
-/** An intact object can be damaged on its way, and a restore must not give it up for that. */
+/**
+ * How often an object that fails its checks is downloaded before it counts as damaged. The corruption may
+ * have happened in transit, and a restore must not give up intact data for that.
+ */
 const MAX_DOWNLOADS = 3;
 
 export interface CopyInspection {
-  /** Names the last missing or damaged object. Empty if there is none. */
+  /**
+   * A message about the missing or damaged object with the highest offsets, or empty if the copy is intact.
+   */
   readonly damage: string;
-  /** The records from here on are intact. Earlier ones may lack the tombstones or markers that end them. */
+  /**
+   * The offset from which the copy can be restored. Records before a damaged object are unusable too, because
+   * that object may have contained their tombstones or transaction markers.
+   */
   readonly intactOffset: number;
 }
 
@@ -30,7 +41,10 @@ export async function readCopyIndex(
   return download(store, indexKey, indexBytes, (bytes) => decodeObject(copyIndexCodec, bytes));
 }
 
-/** Resolves with whole batches. Those of the first chunk can be below the start of the copy. */
+/**
+ * Downloads a chunk and checks its CRC. The result consists of whole batches, so the first chunk can include
+ * records below the copy's start offset.
+ */
 export function readChunk(
   store: ObjectStore,
   { indexKey }: LogCopy,
@@ -42,13 +56,18 @@ export function readChunk(
   });
 }
 
-/** Checks that all objects exist with their sizes. */
+/**
+ * Checks that all objects of a log copy exist and have the expected sizes, without downloading the records.
+ */
 export async function inspectCopy(store: ObjectStore, copy: LogCopy): Promise<CopyInspection> {
   const last = await findCopyDamage(store, copy, { readsRecords: false }).next();
   return last.done === true ? { damage: '', intactOffset: copy.startOffset } : last.value;
 }
 
-/** Yields the last object first. With `readsRecords`, it also downloads the chunks, one at a time. */
+/**
+ * Yields each missing or damaged object of a log copy, from the highest offsets to the lowest. With
+ * `readsRecords`, the function also downloads the chunks, one at a time, to check their CRCs.
+ */
 export async function* findCopyDamage(
   store: ObjectStore,
   copy: LogCopy,
@@ -76,7 +95,10 @@ export async function* findCopyDamage(
   }
 }
 
-/** `decode` throws MalformedRecord. */
+/**
+ * Downloads and decodes an object. If `decode` throws MalformedRecord, the download is repeated a few times
+ * before the object is reported as damaged.
+ */
 async function download<T>(
   store: ObjectStore,
   key: string,

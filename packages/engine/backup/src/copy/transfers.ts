@@ -1,16 +1,22 @@
-// Limits the requests and the memory with which one broker copies logs to the store and back.
-// Contract: transfers start in the order of their calls, so a large partition does not starve the others.
+// Limits the concurrency and memory of a broker's uploads and downloads of log copies. Transfers start in
+// FIFO order, so a large partition does not starve other partitions.
 
 import { ByteBudget, Semaphore } from '@tidemark/async';
 
 export const MAX_CHUNK_BYTES = 8 * 1024 * 1024;
-/** Even with tiny objects, all slots can be used. */
+/**
+ * The lower bound of the memory budget, so that transfers can still run concurrently if the configured object
+ * size is tiny.
+ */
 const MIN_MEMORY_BYTES = 1024 * 1024;
 const MAX_TRANSFERS = 16;
 
 export class Transfers {
   readonly #slots = new Semaphore(MAX_TRANSFERS);
-  /** Each slot can wait here, so the budget never refuses. */
+  /**
+   * The memory budget of the transfers. It allows as many waiters as there are transfer slots, so `acquire`
+   * may wait but is never rejected.
+   */
   readonly #memory: ByteBudget;
 
   constructor(memoryBytes: number) {

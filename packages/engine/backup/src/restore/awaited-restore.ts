@@ -1,5 +1,6 @@
-// Recognizes a cluster that has lost its disks: it is empty, and the bucket has backups with its ID. Kafka clients give up for good when such a
-// cluster rejects their login or their topic, so it must not serve them. Contract: the first restored topic ends the wait.
+// Detects a cluster that has lost its disks and is waiting to be restored: the cluster is empty, but the
+// bucket contains backups with its ID. The cluster must not serve Kafka clients in this state, because they
+// give up permanently when their login or topic is rejected. The wait ends when the first topic is restored.
 
 import { fixedBackoff, retryUntilDone, settledWithin } from '@tidemark/async';
 import { checkEmpty, clusterFolderOf, HISTORY_FOLDER_PREFIX } from '@tidemark/controller';
@@ -7,7 +8,10 @@ import { ObjectStoreError } from '@tidemark/core';
 import { listFolderNames } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 
-/** A store that is down must not keep a new cluster from starting. */
+/**
+ * How long startup waits for the search for backups. The limit lets a new cluster start while the object
+ * store is down.
+ */
 const MAX_WAIT_MS = 2_000;
 const RETRY_BACKOFF_MS = 1_000;
 
@@ -19,13 +23,19 @@ export class AwaitedRestore {
     this.#context = context;
   }
 
-  /** Undefined unless the cluster waits for its restore. */
+  /**
+   * A message that tells the operator to restore the cluster, or undefined if the cluster is not waiting for
+   * a restore.
+   */
   get cause(): string | undefined {
     if (this.#cause !== undefined && !this.#isEmpty) this.#cause = undefined;
     return this.#cause;
   }
 
-  /** Call this once, before clients are served. If the store is slow or down, the search continues in the background while the cluster is empty. */
+  /**
+   * Searches the bucket for backups with this cluster's ID. Call this method once, before serving clients. If
+   * the store is slow or down, the search continues in the background for as long as the cluster is empty.
+   */
   async detect(clusterId: string): Promise<void> {
     const { clock, onFatal } = this.#context;
     await settledWithin(clock, [this.#look(clusterId).catch(onFatal)], MAX_WAIT_MS);

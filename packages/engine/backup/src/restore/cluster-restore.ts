@@ -1,5 +1,8 @@
-// One restore of a whole cluster: check the backup, restore the metadata in one step, fill the logs, and start the coordinators.
-// Contract: nothing is changed before all checks have passed. After that, the same request continues an interrupted restore.
+// Restores a whole cluster: checks the backup, restores the metadata in one step, fills the logs, and starts
+// the coordinators.
+//
+// Nothing is changed until all checks have passed. After that point, repeating the request continues an
+// interrupted restore.
 
 import { MalformedRecord } from '@tidemark/codec';
 import {
@@ -36,7 +39,10 @@ export interface RestoreWriters {
   readonly logs: LogRestores;
 }
 
-/** Rejects with ObjectStoreError or TidemarkError. */
+/**
+ * Restores a backup into this empty cluster, or continues an interrupted restore of the same backup. Rejects
+ * with ObjectStoreError or TidemarkError.
+ */
 export async function restoreCluster(
   context: BackupContext,
   writers: RestoreWriters,
@@ -76,7 +82,8 @@ export async function restoreCluster(
 
   const backup = await chooseBackup(store, image, request.sourceCluster, request.backup).catch(
     (cause: unknown) => {
-      // A cluster with topics cannot use any backup, so advice on choosing one would mislead.
+      // If the cluster is not empty, report that error instead. No backup can be restored then, so advice on
+      // choosing a backup would mislead.
       orThrow(checkEmpty(image));
       throw cause;
     },
@@ -124,13 +131,18 @@ export async function restoreCluster(
   return { ...report, result: 'restored', warnings: [...report.warnings, ...losses] };
 }
 
-/** False in case of doubt, because the transactions of such a topic are rolled back. Rejects with ObjectStoreError or TidemarkError. */
+/**
+ * Resolves with true if the source cluster created this tiered topic after the backup from which this cluster
+ * was restored. In case of doubt the result is false, because true causes all transactions in the topic to be
+ * rolled back. Rejects with ObjectStoreError or TidemarkError.
+ */
 export async function isAfterBackup(
   { metadata, scanner }: BackupContext,
   { prefix, topic, writtenMs }: Generation,
 ): Promise<boolean> {
   const restored = metadata.image.clusterRestore?.prefix;
-  // A topic that the source has itself restored has older records.
+  // A topic with several prefixes was itself restored in the source cluster, so its records can be older than
+  // the backup even if the topic is newer.
   const isOriginal = topic.prefixes.length + topic.borrowedPrefixes.length === 1;
   if (!isOriginal || restored?.startsWith(`${prefix.split('/')[0]}/`) !== true) return false;
   const manifest = (await readBackup(scanner.store, restored))?.manifest;
@@ -142,7 +154,11 @@ export async function isAfterBackup(
 const isRequested = (prefix: string, { sourceCluster, backup }: ClusterRestoreRequest): boolean =>
   prefix.startsWith(`${sourceCluster}/`) && (backup === '' || backup === backupId(prefix));
 
-/** A name that was used again after the deletion has another prefix, too. */
+/**
+ * Returns the names of the tiered topics that were deleted before the backup but still have objects in the
+ * bucket. A name that was reused after the deletion is left out, because it also has a prefix that is not
+ * retired.
+ */
 export async function deletedTopics(
   { scanner }: BackupContext,
   { sourceCluster }: Pick<ClusterRestoreRequest, 'sourceCluster'>,
@@ -169,7 +185,10 @@ async function planTopics(planner: TopicPlanner, source: MetadataImage): Promise
   return plans;
 }
 
-/** Resolves with warnings about records that were given up. */
+/**
+ * Writes the internal topics, waits for the log downloads, and marks the restore as finished. Resolves with
+ * warnings about damaged records that were skipped.
+ */
 async function restoreRecords(
   context: BackupContext,
   writers: RestoreWriters,
@@ -190,11 +209,15 @@ async function restoreRecords(
 
 async function submit({ metadata }: BackupContext, command: ControllerCommand): Promise<void> {
   orThrow(await metadata.submit(command, CONTROLLER_TIMEOUT_MS));
-  // The change is committed, even if the metadata of this broker is late.
+  // Wait for the local metadata to show the change. A timeout is ignored, because the change is committed
+  // either way.
   await metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
 }
 
-/** Rejects with TidemarkError. */
+/**
+ * Decrypts the users' credentials in a backup. If the secret is missing or wrong, the function rejects with
+ * INVALID_CONFIG, or returns no credentials with `allowIncomplete`. Malformed content causes CORRUPT_MESSAGE.
+ */
 export async function decryptCredentials(
   { cipher }: BackupContext,
   { credentials }: BackupManifest,

@@ -1,5 +1,8 @@
-// Appends the copy in a backup to the log of a replica that is about to lead. Followers then replicate it.
-// Contract: it continues at the end of the log, so it can be repeated after any failure, also on another replica.
+// Downloads a log copy from a backup into the replica that is about to become leader. The followers then
+// replicate the records as usual.
+//
+// A download continues from the current end of the log, so it can be retried after any failure, even on
+// another replica.
 
 import type { RestoredCopy } from '@tidemark/controller';
 import {
@@ -20,7 +23,7 @@ import { MAX_CHUNK_BYTES, type Transfers } from '../copy/transfers.ts';
 import { closingBatches, restoredBatch } from './restored-batches.ts';
 import { movedBatches } from './unstable-records.ts';
 
-/** Small, so that other requests are served in between. */
+/** The size of each append. It is small so that the broker can serve other requests between appends. */
 const APPEND_BYTES = 512 * 1024;
 
 export class LogDownload {
@@ -37,7 +40,10 @@ export class LogDownload {
     this.#isWanted = isWanted;
   }
 
-  /** Resolves with the damage that has stopped it, if any. Rejects with ObjectStoreError or TidemarkError. */
+  /**
+   * Downloads the rest of the copy. Resolves with undefined on success, or with a description of the damaged
+   * object that stopped the download. Rejects with ObjectStoreError or TidemarkError.
+   */
   async run(transfers: Transfers): Promise<CopyInspection | undefined> {
     const [copy, log] = [this.#copy, this.#log];
     if (log.nextOffset < copy.startOffset) await this.#restartAt(copy.startOffset, copy.startOffset);
@@ -54,7 +60,10 @@ export class LogDownload {
     return undefined;
   }
 
-  /** Resolves with a message if the chunk is damaged. */
+  /**
+   * Downloads a chunk and appends the batches that the log still lacks. Resolves with an error message if the
+   * chunk is damaged.
+   */
   async #appendChunk(chunk: Chunk): Promise<string | undefined> {
     const { codecs, remoteLogs, scanner } = this.#context;
     this.#assertWanted();
@@ -83,7 +92,8 @@ export class LogDownload {
 
   async #append(batches: readonly Uint8Array[]): Promise<void> {
     if (batches.length === 0) return;
-    // DeleteRecords can leave the start of a log inside its first batch.
+    // After DeleteRecords, the log start offset can lie in the middle of the first batch. Reset the log so
+    // that it accepts a batch that begins below its start.
     const baseOffset = batchBaseOffset(batches[0]!, 0);
     if (baseOffset < this.#log.nextOffset) await this.#restartAt(this.#log.nextOffset, baseOffset);
     const bytes = joinBytes(batches, totalByteLength(batches));
@@ -92,7 +102,8 @@ export class LogDownload {
       headers.push({ at, ...readBatchHeader(bytes, at) });
     this.#assertWanted();
     const leaderEpoch = this.#copy.leaderEpoch as LeaderEpoch;
-    // Like those of a follower, the batches keep their offsets. `Transfers` limits their memory.
+    // Append as a follower would, so that the batches keep their original offsets. The append need not be
+    // throttled, because `Transfers` already limits its memory.
     const options = { leaderEpoch, origin: 'follower', skipCache: true, isUrgent: true } as const;
     await orThrow(this.#log.append(bytes, headers, options)).written;
   }

@@ -1,5 +1,6 @@
-// Brings the copies of logs back onto the disks. Leaders download them as soon as the metadata names a copy.
-// The broker that runs the restore waits until the records are committed, and then removes that reference.
+// Restores log copies from the bucket to the brokers' disks. A leader starts downloading as soon as the
+// metadata refers to a copy for its partition. The broker that runs the restore waits until the records are
+// committed, and then removes that reference from the metadata.
 
 import { flag, listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
 import { restoredEndOffset, type RestoredCopy } from '@tidemark/controller';
@@ -22,17 +23,26 @@ import { LogDownload } from './log-download.ts';
 const POLL_MS = 100;
 const RETRY_BACKOFF_MS = 1_000;
 const TIMEOUT_MS = 10_000;
-/** The command fails if no log grows for this time. The leaders keep trying. */
+/**
+ * The restore command fails if no log makes progress for this long. The leaders keep trying in the
+ * background, so the command can be run again.
+ */
 const MAX_STALL_MS = 120_000;
 
 const addressCodec = struct(partitionId);
 type Address = CodecValue<typeof addressCodec>;
 
-/** `intactOffset` is set if an object is missing or damaged. It is the offset after that object. */
+/**
+ * Encodes the reason why a download failed. If an object is missing or damaged, `intactOffset` is the first
+ * offset after that object.
+ */
 const problemCodec = struct({ message: text, intactOffset: optional(unsigned) });
 type Problem = CodecValue<typeof problemCodec>;
 
-/** `progress` rises while the log is downloaded or replicated. */
+/**
+ * Encodes a leader's report on a log that is being restored. `progress` is the sum of the replicas' log end
+ * offsets, and serves only to detect a stall.
+ */
 const statusCodec = struct({ isCommitted: flag, progress: unsigned, problem: optional(problemCodec) });
 type Status = CodecValue<typeof statusCodec>;
 type PendingLog = Address & { readonly name: string; readonly copy: RestoredCopy };
@@ -76,7 +86,11 @@ export class LogRestores implements LogRestorer {
     attempt().catch(onFatal);
   }
 
-  /** Resolves with warnings when these topics no longer need the bucket. Rejects with TidemarkError. */
+  /**
+   * Waits until the logs of these topics are downloaded and committed. With `allowIncomplete`, damaged
+   * records are skipped, and the result contains a warning for each loss. Rejects with TidemarkError after
+   * other damage or a stall.
+   */
   async finish(topicIds: readonly TopicId[], allowIncomplete: boolean): Promise<readonly string[]> {
     const { clock, metadata, sleeper } = this.#context;
     const warnings: string[] = [];
@@ -112,7 +126,7 @@ export class LogRestores implements LogRestorer {
     }
   }
 
-  /** Asks the leaders of the partitions for which the metadata still names a copy. */
+  /** Asks the leaders for the status of each partition whose restore is still pending in the metadata. */
   async #poll(topicIds: readonly TopicId[]): Promise<readonly (PendingLog & Status)[]> {
     const image = await currentImage(this.#context);
     const logs: (PendingLog & Status)[] = [];

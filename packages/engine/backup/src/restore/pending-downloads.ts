@@ -2,7 +2,7 @@
 
 import type { MetadataImage } from '@tidemark/controller';
 
-/** The keys of their indexes. */
+/** Yields the key of the index object of each log copy that is still being restored. */
 export function* pendingDownloads(image: MetadataImage): Iterable<string> {
   for (const { id, partitions } of image.topics()) {
     for (const { partition } of partitions) {

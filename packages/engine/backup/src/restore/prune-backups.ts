@@ -1,6 +1,9 @@
-// Deletes the backups that earlier clusters have left in the bucket, after a restore or a start from older volumes.
-// Contract: nothing is deleted before this cluster has taken a whole backup, or while an earlier backup has anything
-// that this one lacks and the operator has not given up. The same request continues an interrupted deletion.
+// Deletes the backups that earlier clusters left in the bucket, after a restore or a start from older
+// volumes.
+//
+// Nothing is deleted until this cluster has taken a backup of its own with no partition offline. If an
+// earlier backup contains data that the new backup lacks, the operator must also accept that loss. Repeating
+// the request continues an interrupted deletion.
 
 import { imageFromEntries } from '@tidemark/controller';
 import { partitionName, TidemarkError, type ObjectStore } from '@tidemark/core';
@@ -19,7 +22,7 @@ import {
   type StoredBackup,
 } from './stored-backups.ts';
 
-/** `backup.proto` describes the fields. */
+/** A request to delete the backups of earlier clusters. `backup.proto` documents the fields. */
 export interface PruneRequest {
   readonly sourceCluster: string;
   readonly acceptedLosses: readonly string[];
@@ -30,14 +33,18 @@ interface History {
   readonly latest: StoredBackup | undefined;
 }
 
-/** Resolves with the deleted folders. Rejects with ObjectStoreError or TidemarkError. */
+/**
+ * Takes a new backup, deletes the backups of earlier clusters, and resolves with the deleted folders. Rejects
+ * with ObjectStoreError or TidemarkError.
+ */
 export async function pruneBackups(
   context: BackupContext,
   request: PruneRequest,
   takeBackup: () => Promise<unknown>,
 ): Promise<string[]> {
   const { store } = context.scanner;
-  // An existing backup is not enough, because only a new one has just found all its objects.
+  // Take a fresh backup first. Objects of an existing backup may have disappeared, whereas a new backup has
+  // just checked that all its objects exist.
   await takeBackup();
   const image = await currentImage(context);
   const own =
@@ -60,7 +67,8 @@ export async function pruneBackups(
   }
   const losses: string[] = [];
   for (const { folder, latest } of histories) {
-    // The ID changes with each backup, so consent that was given for a running cluster soon expires.
+    // The operator accepts a loss by naming the latest backup in the folder. If that folder's cluster is
+    // still running, its next backup changes the ID, which invalidates the consent.
     const id = backupId(latest?.prefix ?? folder);
     if (request.acceptedLosses.includes(id)) continue;
     const loss =
@@ -71,7 +79,8 @@ export async function pruneBackups(
   }
   if (losses.length > 0) throw backupsKeptError(losses.join('\n'));
 
-  // Without the history between them, a restore could not tell that this cluster has replaced an older one.
+  // Delete the oldest ancestors first. Each backup names only its direct parent, so if an interrupted
+  // deletion left a gap in the chain, a restore could not tell that this cluster supersedes the older ones.
   const age = ({ latest }: History): number => ancestors.findIndex((each) => each === latest?.prefix);
   for (const history of histories.toSorted((one, other) => age(other) - age(one)))
     await deleteHistory(store, history);
@@ -81,7 +90,11 @@ export async function pruneBackups(
 const backupsKeptError = (why: string): TidemarkError =>
   new TidemarkError('POLICY_VIOLATION', `Earlier backups are kept: ${why}`);
 
-/** Describes what only the restored backup has. For example, its records may have expired during the outage. */
+/**
+ * Describes the data that exists in the backup from which this cluster was restored, but not in the cluster's
+ * own backup, such as records that expired during the outage. Resolves with undefined if nothing would be
+ * lost.
+ */
 async function findLoss(
   context: BackupContext,
   request: PruneRequest,
@@ -119,7 +132,10 @@ async function findLoss(
 const usersWithPasswords = ({ credentials, users }: BackupManifest): readonly string[] =>
   credentials === undefined ? [] : users;
 
-/** The latest manifest goes last, so that a repeated request comes to the same decision. */
+/**
+ * Deletes all backups in a folder. The latest manifest is deleted last, so that a retry after an interruption
+ * can still read it and reaches the same decision.
+ */
 async function deleteHistory(store: ObjectStore, { folder, latest }: History): Promise<void> {
   const lastKey = latest && latest.prefix + MANIFEST_NAME;
   const deleteOthers = (keys: readonly string[]) =>
@@ -132,7 +148,7 @@ async function deleteHistory(store: ObjectStore, { folder, latest }: History): P
   if (lastKey !== undefined) await store.delete(lastKey);
 }
 
-/** Yields the keys of each folder that has any. */
+/** Walks `folder` recursively, and yields the object keys of each non-empty folder. */
 async function* keysBelow(store: ObjectStore, folder: string): AsyncGenerator<readonly string[]> {
   const sizes = await listSizes(store, folder);
   if (sizes.size > 0) yield [...sizes.keys()];

@@ -1,4 +1,4 @@
-// Decides how a partition is restored whose log a backup has copied.
+// Plans the restore of a partition from the copy of its log in a backup.
 
 import type { RestoredCopy } from '@tidemark/controller';
 import type { ObjectStore } from '@tidemark/core';
@@ -8,12 +8,15 @@ import { emptyCopy } from '../copy/copy-format.ts';
 import { inspectCopy } from '../copy/stored-copies.ts';
 
 export interface CopyPlan {
-  /** Undefined if the partition never had a record. */
+  /** The copy that the partition's leader must download, or undefined if the partition never had a record. */
   readonly copy: RestoredCopy | undefined;
   readonly report: PartitionReport;
 }
 
-/** A damaged copy is restored from behind its last missing object. Rejects with ObjectStoreError. */
+/**
+ * Checks the objects of a partition's copy, and decides the outcome of its open transactions. Of a damaged
+ * copy, only the records after the last damaged object are restored. Rejects with ObjectStoreError.
+ */
 export async function planCopy(
   store: ObjectStore,
   manifest: BackupManifest,
@@ -32,7 +35,8 @@ export async function planCopy(
   const { damage, intactOffset: startOffset } = await inspectCopy(store, copy);
   const { endOffset, sizeBytes } = copy;
   const committed = open.filter(({ outcome }) => outcome === 'committing');
-  // A single topic has no coordinator that could end a prepared transaction.
+  // When only one topic is restored, prepared transactions are rolled back too. Their coordinator state is
+  // not restored, so nothing could ever end them.
   const undecided = open.filter(
     ({ outcome }) => outcome === 'undecided' || (outcome === 'prepared' && isSingleTopic),
   );

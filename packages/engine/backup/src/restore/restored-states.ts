@@ -1,4 +1,5 @@
-// The records that a restore writes to the internal topics. Contract: the same backup gives batches with the same offsets, so an interrupted restore can continue.
+// Builds the batches that a restore writes to the internal topics. The same backup always yields batches with
+// the same offsets, so an interrupted restore can continue where it stopped.
 
 import type { MetadataImage } from '@tidemark/controller';
 import {
@@ -24,14 +25,20 @@ import { stateChunks, type StoredBackup } from './stored-backups.ts';
 export interface StateBatch {
   readonly topicId: TopicId;
   readonly partition: PartitionIndex;
-  /** The number of records before it. */
+  /**
+   * The offset at which the batch must be appended, which equals the number of earlier records in its
+   * partition.
+   */
   readonly baseOffset: number;
   readonly bytes: Uint8Array;
 }
 
 type NewProducerId = () => Promise<ProducerId | Failure>;
 
-/** Small, because the delivery of a scheduled record reads its whole batch. A larger record is alone in its batch. */
+/**
+ * The maximum size of a batch, unless a single record is larger. Batches are small because delivering one
+ * scheduled record reads its whole batch.
+ */
 const BATCH_BYTES = 64 * 1024;
 
 export class RestoredStates {
@@ -40,14 +47,18 @@ export class RestoredStates {
   readonly #source: MetadataImage;
   readonly #nowMs: number;
 
-  /** `source` is the image of the backup. */
+  /** `source` is the metadata image that is stored in the backup. */
   constructor(backup: StoredBackup, source: MetadataImage, nowMs: number) {
     this.#backup = backup;
     this.#source = source;
     this.#nowMs = Math.floor(nowMs);
   }
 
-  /** Reads and decodes all objects, and rejects like `batches`. In a large state, records that later ones replace are counted, too. */
+  /**
+   * Checks that all state objects can be read and decoded, and counts their contents. The counts can be too
+   * high for a large state, which may contain several versions of a key. Rejects with ObjectStoreError or
+   * TidemarkError.
+   */
   async verify(
     store: ObjectStore,
   ): Promise<Pick<BackupContents, 'groupOffsets' | 'recurringRecords' | 'scheduledRecords'>> {
@@ -56,7 +67,10 @@ export class RestoredStates {
     return this.#counts;
   }
 
-  /** Rejects with ObjectStoreError or TidemarkError. */
+  /**
+   * Yields the batches for all partitions of the internal topics, in the order in which they must be
+   * appended. Rejects with ObjectStoreError or TidemarkError.
+   */
   async *batches(store: ObjectStore, newProducerId: NewProducerId): AsyncGenerator<StateBatch> {
     let current: PartitionBatches | undefined;
     for await (const chunk of stateChunks(store, this.#backup)) {
@@ -88,7 +102,11 @@ export class RestoredStates {
     });
   }
 
-  /** Only the event log of its queue can release the parent of a flow. */
+  /**
+   * Returns true if the event log of the queue with this job topic is restored with its records. Without the
+   * event log, a parent job that waits for its children would never be released, so the caller drops that
+   * job.
+   */
   #hasEventLog(topicId: TopicId): boolean {
     const jobs = this.#source.topicById(topicId);
     const events = jobs && this.#source.topicByName(jobEventsTopicName(jobs.name));
@@ -102,8 +120,10 @@ export class RestoredStates {
 }
 
 /**
- * The producer of a prepared transaction continues with a new ID. The lost cluster may have issued later epochs
- * of the old one, and a client that still has one must stay fenced. All fields of the token stay as they are.
+ * Rewrites the state of prepared transactions so that each producer continues with a new producer ID. The
+ * lost cluster may have issued later epochs of the old ID after the backup, and a client that still holds
+ * such an epoch must stay fenced. The fields by which the application identifies the prepared transaction
+ * stay unchanged.
  */
 async function preparedRecords(
   { records }: StateChunk,

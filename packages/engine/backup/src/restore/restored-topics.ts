@@ -1,5 +1,8 @@
-// Decides how each topic of a backup is restored. Contract: no partition ends below its cut. One whose records up to there are not in the bucket
-// starts empty at the cut, as if retention had deleted them.
+// Plans how each topic of a backup is restored.
+//
+// No restored partition of a user topic ends below the offset that it had at the backup (its cut). If the
+// bucket lacks the records up to that offset, the partition starts empty at that offset, as if retention had
+// deleted them.
 
 import {
   brokerConfigWith,
@@ -42,7 +45,10 @@ export interface TopicPlan {
   readonly topic: RestoredTopic;
   readonly report: BackedUpTopicReport;
   readonly warnings: readonly string[];
-  /** Whether the bucket has commits of transactions from after the backup. */
+  /**
+   * True if tiered storage contains transactions of this topic that were committed after the backup. The
+   * restore rolls them back.
+   */
   readonly hasLaterCommits: boolean;
 }
 
@@ -51,17 +57,20 @@ type Retention = ReadonlyMap<string, string>;
 type Cut = Omit<StoredPartition, 'partition' | 'topicId'>;
 
 export class TopicPlanner {
-  /** The number of hosts that can have replicas. */
+  /**
+   * The number of distinct hosts with an active broker, which caps the default replication factor of restored
+   * topics.
+   */
   readonly hosts: number;
   readonly #context: BackupContext;
   readonly #request: ClusterRestoreRequest;
   readonly #manifest: BackupManifest;
   readonly #source: MetadataImage;
   readonly #cuts: ReadonlyMap<string, Cut>;
-  /** The retention settings of each copied topic. */
+  /** Map from the ID of each topic whose log the backup copied to its retention settings at that time. */
   readonly #copied: ReadonlyMap<TopicId, Retention>;
 
-  /** `source` is the image of the backup. */
+  /** `source` is the metadata image that is stored in the backup. */
   constructor(
     context: BackupContext,
     request: ClusterRestoreRequest,
@@ -80,12 +89,16 @@ export class TopicPlanner {
     );
   }
 
-  /** Rejects with ObjectStoreError or TidemarkError. */
+  /**
+   * Plans the restore of one topic: from tiered storage, from the backup's copy, or without records if
+   * neither exists. Rejects with ObjectStoreError or TidemarkError.
+   */
   async plan(topic: TopicImage): Promise<TopicPlan> {
     const remote = this.#source.remoteTopic(topic.id);
     if (remote !== undefined) return this.#planTiered(topic, remote);
     if (this.#copied.has(topic.id)) return this.#planCopied(topic);
-    // The records of an internal topic are written again, from offset 0 on.
+    // An internal topic starts at offset 0, because the restore writes its records anew. An excluded topic
+    // starts empty at its former end offset.
     const cuts = topic.partitions.map(({ partition }) =>
       isInternalTopic(topic.name) ? EMPTY_CUT : this.#cutOf(topic, partition),
     );
@@ -175,7 +188,11 @@ export class TopicPlanner {
     };
   }
 
-  /** The generation of the topic, which is undefined if it has no valid manifest, and the others with its name. */
+  /**
+   * Looks up a tiered topic in the bucket, where each incarnation of a topic name is a generation. Returns
+   * the generation that the backup refers to (undefined if it has no valid manifest), and all other
+   * generations of that name.
+   */
   async #generations({ prefix }: RemoteTopic): Promise<{
     readonly generation: Generation | undefined;
     readonly others: readonly Generation[];
@@ -258,7 +275,8 @@ export class TopicPlanner {
   }
 
   #tailOf({ name }: TopicImage, cut: Cut, endOffset: number, scheduledEndOffset: number): RestoredTail {
-    // A prepared transaction stays in its place unless it was uploaded (`unstable-records.ts`).
+    // Roll back the undecided transactions, and also the prepared transactions whose records were already
+    // uploaded. `unstable-records.ts` appends the latter again at the end of the log.
     const undecided = cut.open.filter(
       ({ outcome, firstOffset }) =>
         outcome === 'undecided' || (outcome === 'prepared' && firstOffset < endOffset),
@@ -274,7 +292,10 @@ export class TopicPlanner {
     };
   }
 
-  /** The defaults of this cluster must not delete what the source would have kept. */
+  /**
+   * Returns the settings of a restored topic. Where this cluster's defaults would delete records that the
+   * source cluster kept, the source's retention settings become overrides of the topic.
+   */
   #settings(
     topic: TopicImage,
     retention: Retention | undefined,
@@ -292,7 +313,8 @@ export class TopicPlanner {
       if (former !== undefined && inherited.get(name) < (former === '-1' ? NO_LIMIT : Number(former)))
         configs.set(name, former);
     }
-    // The retention of dead letters and events follows from their queue.
+    // The settings in the request do not apply to the topics of a queue, because the queue determines the
+    // retention of its dead letters and events.
     if (this.#source.queueOwning(topic.name) === undefined)
       for (const [name, value] of Object.entries(this.#request.configs)) configs.set(name, value);
     const problems = checkTopicOverrides(configs);

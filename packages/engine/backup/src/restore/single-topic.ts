@@ -1,5 +1,6 @@
-// Restores one topic from its copy in a backup, also into a cluster that has other topics.
-// Contract: nothing is changed before all checks have passed. The same request continues an interrupted restore.
+// Restores one topic from its copy in a backup. The cluster does not have to be empty.
+//
+// Nothing is changed until all checks have passed. Repeating the request continues an interrupted restore.
 
 import { clusterFolderOf, imageFromEntries, originalReplicas, type TopicImage } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
@@ -33,7 +34,10 @@ interface CopiedTopic {
   readonly retention: ReadonlyMap<string, string>;
 }
 
-/** The topic does not need the objects afterwards, so there is nothing to take over. */
+/**
+ * Builds a restore report with defaults. `ownsObjects` is always true: the records are downloaded to disk, so
+ * unlike with a tiered topic, the operator has no bucket objects to take over afterwards.
+ */
 const report = (fields: Partial<RestoreReport>): RestoreReport => ({
   result: 'restored',
   prefix: '',
@@ -44,7 +48,10 @@ const report = (fields: Partial<RestoreReport>): RestoreReport => ({
   ...fields,
 });
 
-/** Undefined if no backup has the topic, or its name is taken. Rejects with ObjectStoreError or TidemarkError. */
+/**
+ * Restores a topic, or continues its interrupted restore. Resolves with undefined if no backup contains the
+ * topic or another topic already has the name. Rejects with ObjectStoreError or TidemarkError.
+ */
 export async function restoreSingleTopic(
   context: BackupContext,
   logs: LogRestores,
@@ -69,14 +76,16 @@ export async function restoreSingleTopic(
     return finish(
       report({ warnings: ['An earlier command had begun this restore, and its options apply.'] }),
     );
-  // In a restored cluster, the topic can be an older one than that which the operator wants.
+  // Do not report "already restored" if the whole cluster was restored. The existing topic then came from
+  // that restore, and may be older than the topic of the same name that the operator wants.
   const isRepeated = name === storedTopic && request.generation === '' && image.clusterRestore === undefined;
   return isRepeated && restored[0] !== undefined ? report({ result: 'already-restored' }) : undefined;
 }
 
 /**
- * The names of the copied topics in the latest backup. If that is damaged or ambiguous, the result has those of the
- * alternatives. Their restore then asks the operator to choose, instead of leaving them out.
+ * Returns the names of the topics whose logs are in the latest backup of `sourceCluster`. If that backup is
+ * damaged or there are several candidates, the topics of the alternative backups are returned. Restoring
+ * these topics then asks the operator to choose a backup, which is better than silently leaving them out.
  */
 export async function listCopiedTopics(
   { metadata, scanner }: BackupContext,
@@ -106,7 +115,10 @@ function copiedTopics(backup: StoredBackup | undefined): readonly CopiedTopic[] 
   }));
 }
 
-/** The earlier backups of this cluster count, too, because they have a topic that was deleted by mistake. */
+/**
+ * Finds the backup from which to restore a topic. This cluster's own backups are searched too, newest first,
+ * so that a topic that was deleted by mistake can be recovered.
+ */
 async function findTopic(
   { metadata: { image }, scanner: { store } }: BackupContext,
   { sourceCluster, storedTopic, generation: id }: RestoreRequest,
@@ -120,7 +132,8 @@ async function findTopic(
     if (found !== undefined) return found;
   }
   const backup = await chooseBackup(store, image, sourceCluster, id).catch((cause: unknown) => {
-    // The ID can also be that of a generation of a tiered topic.
+    // An unknown backup ID is not an error here, because the same request field can instead name a generation
+    // (a stored incarnation) of a tiered topic.
     if (cause instanceof TidemarkError && cause.error === 'RESOURCE_NOT_FOUND') return undefined;
     throw cause;
   });

@@ -1,5 +1,7 @@
-// Appends the restored batches to the internal topics, on their leaders. Contract: nothing else writes there during a restore, so the end of a log
-// shows which batches it has. Each is appended once, however often it is sent.
+// Appends restored batches to the internal topics, through the partitions' leaders.
+//
+// Writes are idempotent. Nothing else writes to these topics during a restore, so a leader can tell from its
+// log end offset whether it has already appended a batch.
 
 import { retry, withTimeout } from '@tidemark/async';
 import { byteString, struct } from '@tidemark/codec';
@@ -13,7 +15,10 @@ import { partitionId, unsigned } from '../backup-format.ts';
 import type { StateBatch } from './restored-states.ts';
 
 const TIMEOUT_MS = 10_000;
-/** The partitions are new, so their leaders may still be opening them. */
+/**
+ * The retry policy for writes. Failures are expected at first, because the partitions were just created and
+ * their leaders may still be opening them.
+ */
 const RETRY = { firstMs: 20, maxMs: 1_000, timeoutMs: 120_000 };
 const NOT_COMMITTED = failure('REQUEST_TIMED_OUT', 'the restored records are not committed yet');
 
@@ -67,7 +72,7 @@ export class StateWriter {
         'OFFSET_OUT_OF_RANGE',
         `${name} ends at offset ${nextOffset} instead of ${baseOffset}, or is in use`,
       );
-    // A copy, because the log keeps the bytes.
+    // Copy the bytes of the request, because the log keeps a reference to the buffer that it is given.
     const appended = partition.append(new Uint8Array(bytes), [{ at: 0, ...header }], {
       mayExceedSegment: true,
     });

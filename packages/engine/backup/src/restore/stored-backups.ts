@@ -1,4 +1,5 @@
-// Finds and reads the backups of other histories in the bucket. Functions reject with ObjectStoreError or TidemarkError.
+// Finds and reads backups in the bucket. A history is the folder that holds the successive backups of one
+// incarnation of a cluster. All functions reject with ObjectStoreError or TidemarkError.
 
 import { MalformedRecord, type FieldCodec } from '@tidemark/codec';
 import { HISTORY_FOLDER_PREFIX, historyOf, type MetadataImage } from '@tidemark/controller';
@@ -18,17 +19,20 @@ export interface StoredBackup {
   readonly manifest: BackupManifest;
 }
 
-/** Above the size of any object of a backup. */
+/** A sanity limit for downloads, which is larger than any valid manifest or state object. */
 const MAX_OBJECT_BYTES = 128 * 1024 * 1024;
 
-/** The last folder of the prefix, by which operators select a backup. */
+/** Returns the ID by which operators select a backup, which is the last folder name in its prefix. */
 export const backupId = (prefix: string): string => prefix.split('/').at(-2)!;
 
-/** The backups of a history, complete or not, oldest first. */
+/** Lists the IDs of the backups in a history folder, oldest first, including incomplete backups. */
 export const listBackupIds = async (store: ObjectStore, history: string): Promise<readonly string[]> =>
   (await listFolderNames(store, history)).filter((name) => name !== LOGS_FOLDER_NAME);
 
-/** The backup with this ID, or without one the only latest backup of `cluster`. Undefined if the bucket has none. */
+/**
+ * Returns the backup of `cluster` with this ID, or the latest backup if `id` is empty (undefined if there is
+ * none). Rejects if the ID is unknown, or if several histories compete for the latest backup.
+ */
 export async function chooseBackup(
   store: ObjectStore,
   image: MetadataImage,
@@ -67,11 +71,18 @@ export async function otherHistories(
     .filter((history) => !own.includes(history));
 }
 
-/** Takes the latest backup of each history. A restored cluster continues that of its parent, unless that has gone on, too. */
+/**
+ * Given the latest backup of each history, drops every backup from which another of these clusters was
+ * restored, because the restored cluster supersedes it. If the original cluster took further backups after
+ * that, both candidates remain.
+ */
 export const withoutParents = (latest: readonly StoredBackup[]): readonly StoredBackup[] =>
   latest.filter(({ prefix }) => !latest.some(({ manifest }) => manifest.parent === prefix));
 
-/** An empty `id` matches all. By default, a damaged backup is an error, because an older one loses more. */
+/**
+ * Returns the newest complete backup in a history, or the backup `id` unless `id` is empty. With the default
+ * `read`, a damaged manifest is an error, because silently using an older backup would lose more data.
+ */
 export async function latestBackup(
   store: ObjectStore,
   history: string,
@@ -86,7 +97,10 @@ export async function latestBackup(
   return undefined;
 }
 
-/** Undefined if the backup has no manifest. */
+/**
+ * Reads the manifest of a backup. Resolves with undefined if the manifest does not exist, and rejects if it
+ * is damaged.
+ */
 export async function readBackup(store: ObjectStore, prefix: string): Promise<StoredBackup | undefined> {
   const sizeBytes = (await listSizes(store, prefix)).get(prefix + MANIFEST_NAME);
   if (sizeBytes === undefined) return undefined;
@@ -96,19 +110,20 @@ export async function readBackup(store: ObjectStore, prefix: string): Promise<St
   };
 }
 
-/** Also undefined if the manifest is damaged. */
+/** Reads the manifest of a backup, and resolves with undefined if the manifest is missing or damaged. */
 export const readIntactBackup = (store: ObjectStore, prefix: string): Promise<StoredBackup | undefined> =>
   readBackup(store, prefix).catch((cause: unknown) => {
     if (cause instanceof TidemarkError) return undefined;
     throw cause;
   });
 
-/** Keeps one object in memory. */
+/** Yields the stored records of the internal topics, keeping only one state object in memory at a time. */
 export async function* stateChunks(
   store: ObjectStore,
   { prefix, manifest }: StoredBackup,
 ): AsyncGenerator<StateChunk> {
-  // The store reports a read beyond the end of a truncated object as an outage, whereas its CRC shows the damage.
+  // Read each object with its actual size, not the size in the manifest. The store would report a read past
+  // the end of a truncated object as an outage, whereas a failed CRC correctly reports damage.
   const sizes = await listSizes(store, prefix);
   for (const { name, sizeBytes } of manifest.states)
     yield* await readObject(store, stateObjectCodec, prefix, {
@@ -126,7 +141,8 @@ async function readObject<T>(
   try {
     if (sizeBytes === 0 || sizeBytes > MAX_OBJECT_BYTES) throw new MalformedRecord(`has ${sizeBytes} bytes`);
     const { buffer, byteOffset } = await store.get(prefix + name, 0, sizeBytes);
-    // A plain array, whose slices are copies.
+    // Decode from a plain Uint8Array, because its `slice` copies the bytes, whereas `slice` of a Buffer
+    // returns a view.
     return decodeObject(codec, new Uint8Array(buffer, byteOffset, sizeBytes));
   } catch (cause) {
     if (!(cause instanceof MalformedRecord) && !isNotFound(cause)) throw cause;

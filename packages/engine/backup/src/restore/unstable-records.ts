@@ -1,7 +1,13 @@
-// A tiered partition uploads nothing from its oldest open transaction on, so a backup copies these records. This file joins both in a restore.
+// Tiered storage uploads a partition only up to its oldest open transaction, so a backup copies the remaining
+// (unstable) records itself. This file joins the uploads and that copy during a restore.
 //
-// The uploads can have passed a prepared transaction after the backup. Uploaded records cannot be open again, so they are rolled back in their
-// place, and appended once more at the end of the log.
+// A prepared transaction needs special handling:
+// 1. The transaction is prepared, and so still open, when the backup is taken.
+// 2. The transaction ends, and tiered storage uploads its records.
+// 3. The restore must reopen the transaction, but uploaded records cannot belong to an open transaction.
+//
+// The restore therefore "moves" the records: it rolls them back at their original offsets, and appends them
+// again at the end of the log.
 
 import type { RemoteLogState, RestoredCopy } from '@tidemark/controller';
 import { isFailure, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
@@ -13,12 +19,15 @@ import { readChunk, readCopyIndex } from '../copy/stored-copies.ts';
 import { planCopy } from './restored-copies.ts';
 
 export interface UnstablePlan {
-  /** What the leader appends after the uploaded records. */
+  /** The part of the backup's copy that the leader appends after the records in tiered storage. */
   readonly copy?: RestoredCopy;
   readonly damage?: string;
 }
 
-/** `uploaded` describes the newest manifest of the partition. Rejects with ObjectStoreError. */
+/**
+ * Plans which copied records a restored tiered partition needs in addition to its uploads. `uploaded` is the
+ * partition's newest state in tiered storage. Rejects with ObjectStoreError.
+ */
 export async function planUnstableRecords(
   context: BackupContext,
   manifest: BackupManifest,
@@ -50,7 +59,11 @@ export async function planUnstableRecords(
   });
 }
 
-/** Yields the batches of the moved transactions with their new offsets. A failure is the last value. Rejects with ObjectStoreError. */
+/**
+ * Yields the batches of the prepared transactions that the restore appends again at the end of the log, with
+ * their new offsets. After a damaged object, the generator yields the failure and stops. Rejects with
+ * ObjectStoreError.
+ */
 export async function* movedBatches(
   { codecs, scanner: { store } }: BackupContext,
   copy: RestoredCopy,

@@ -1,5 +1,6 @@
-// Decides for each part of a cluster whether a backup takes it from its cut or from the previous backup.
-// Contract: while every partition has a leader, nothing is taken over and nothing is read here.
+// Decides which partitions and groups a backup takes at the current moment (the cut), and which it holds
+// back, meaning that it carries them over from the previous backup. If no partition is offline, nothing is
+// held back and planning reads nothing.
 
 import { imageFromEntries, type MetadataImage } from '@tidemark/controller';
 import {
@@ -30,20 +31,33 @@ import { ProducerLinks } from './producer-links.ts';
 import type { StateReader } from './state-reader.ts';
 
 export interface BackupPlan {
-  /** Without the partitions that are held back. */
+  /**
+   * The current positions of the partitions, excluding partitions that are carried over from the previous
+   * backup.
+   */
   readonly cut: ClusterCut;
   readonly held: HeldParts;
   readonly heldPartitions: readonly StoredPartition[];
   readonly heldProducers: readonly ProducerLink[];
-  /** Whether anything is held back, apart from excluded topics. */
+  /**
+   * True if the backup carries over older data because a partition is offline. Offline partitions of topics
+   * that are excluded from backups do not count.
+   */
   readonly isPartial: boolean;
-  /** The source of the parts that are held back. Without one, they are empty. */
+  /**
+   * The backup from which data that depends on an offline partition is carried over. If there is no such
+   * backup, that data is stored as empty.
+   */
   readonly previous?: StoredBackup | undefined;
-  /** The keys of its share states. */
+  /** The keys of the share-partition states that the previous backup contains. */
   readonly previousShareKeys?: ReadonlySet<string>;
 }
 
-/** `isShared`: a copy of the cluster owns the earlier backups now. Rejects with ObjectStoreError or TidemarkError. */
+/**
+ * Plans a backup for this cut. `isShared` is true if a clone of this cluster has written to the same backup
+ * folder; the earlier backups then belong to the clone, and nothing can be carried over from them. Rejects
+ * with ObjectStoreError or TidemarkError.
+ */
 export async function planBackup(
   context: BackupContext,
   reader: StateReader,
@@ -63,7 +77,8 @@ export async function planBackup(
   const latest = image.latestBackup;
   const previous =
     latest === undefined || isShared ? undefined : await readIntactBackup(store, latest.prefix);
-  // A backup with an empty partition must not replace one that has its records.
+  // Fail if an offline partition cannot be carried over although an older backup exists. The new backup would
+  // store the partition as empty, and supersede a backup that contains its records.
   const hasOlderBackup = latest !== undefined || image.clusterRestore !== undefined;
   if (missing !== undefined && previous === undefined && hasOlderBackup)
     throw cannotHold(

@@ -1,14 +1,24 @@
-// Keeps the jobs, events and dead letters in the bucket that were still needed at the moment of the latest backup. A restore rolls back what
-// became of them, so it must find them again. Contract: a broker that has not seen that moment keeps everything until the next backup.
+// Keeps the retention of tiered storage from deleting jobs, job events and dead letters that were still
+// needed when the latest backup was taken. A restore returns the jobs to their state at that moment, so it
+// needs their records even if they have finished since.
+//
+// A broker that did not lead the partition at that moment does not know which records were needed, and keeps
+// all of them until the next backup.
 
 import { OffsetSet, type Offset } from '@tidemark/core';
 import type { Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/replica';
 import type { BackupContext } from '../backup-context.ts';
 
 interface Floors {
-  /** For the latest backup in which nothing is held back. */
+  /**
+   * The offsets needed by the latest whole backup (one taken with no partition offline) as of this entry's
+   * creation.
+   */
   readonly current: OffsetSet;
-  /** For the first backup that begins after `previousMs`. */
+  /**
+   * The offsets needed by the backup that was being taken when this entry was created. They replace `current`
+   * once a whole backup that started after `previousMs` is complete.
+   */
   readonly next: OffsetSet;
   readonly previousMs: number;
 }
@@ -23,7 +33,10 @@ export class BackupRetention implements RetentionHolder {
     this.#context = context;
   }
 
-  /** Call this at the moment of a cut. */
+  /**
+   * Records which offsets of the partition are needed right now. Call this method while commits are frozen
+   * for a backup. `previousMs` is the start time of the previous backup.
+   */
   hold(partition: Partition, previousMs: number): void {
     if (!this.#appliesTo(partition)) return;
     this.#isAskingOthers = true;

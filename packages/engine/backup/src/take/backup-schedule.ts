@@ -1,5 +1,8 @@
-// Decides when this broker takes a backup: after each interval, for an operator, and when offline partitions are back.
-// Contract: a cluster takes its first backup one interval after it has got a topic, so an empty cluster that is about to be restored writes nothing.
+// Decides when this broker takes a backup: after each interval, at an operator's request, and when offline
+// partitions come back.
+//
+// The first backup is due one interval after the cluster's first topic is created, so an empty cluster that
+// is about to be restored writes nothing to the bucket.
 
 import { Semaphore } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
@@ -9,12 +12,21 @@ import type { BackupContext } from '../backup-context.ts';
 import { summarizeBackup, type BackupSummary } from '../check/backup-summary.ts';
 import { readBackup, type StoredBackup } from '../restore/stored-backups.ts';
 
-/** A backup that is due gets another interval, within these limits. Elections and new topics fail some attempts. */
+/**
+ * Bounds of the grace period before a due backup is reported as overdue. The grace period is one more backup
+ * interval, and allows for attempts that fail because of elections or new topics.
+ */
 const MIN_GRACE_MS = 10_000;
 const MAX_GRACE_MS = 60_000;
-/** The shortest time between backups that only catch up with parts that were held back. */
+/**
+ * The minimum time between a backup that had offline partitions and the extra backup that is taken when they
+ * come back.
+ */
 const CATCH_UP_MS = 30_000;
-/** An operator learns of an error after this many attempts. A cut needs up to four to find an offline partition. */
+/**
+ * A backup that an operator requested reports an error after this many failed attempts. Up to four attempts
+ * are needed just to conclude that a partition is offline.
+ */
 const REQUESTED_ATTEMPTS = 6;
 
 const REPLACED = failure('BROKER_NOT_AVAILABLE', 'another broker is taking over the backups');
@@ -33,7 +45,10 @@ export class BackupSchedule {
   readonly #backup: RetriedTask;
   readonly #loading: RetriedTask;
   readonly #requests = new Set<Request>();
-  /** When the current interval has begun, by the monotonic clock. Undefined while this broker takes no backups. */
+  /**
+   * The monotonic time at which the current backup interval began, or undefined while this broker is not in
+   * charge of backups.
+   */
   #sinceMs: number | undefined;
   /** When this broker first saw that the cluster has something to back up, by the monotonic clock. */
   #contentsSinceMs: number | undefined;
@@ -60,7 +75,8 @@ export class BackupSchedule {
       slots: new Semaphore(1),
       isDue: () => this.isInCharge && this.#unknownPrefix !== undefined,
       run: () => this.loadSummary(),
-      // `lostCause` reports it.
+      // The error is not logged here, because `lostCause` reports it in the health check and the backup
+      // status.
       onError: () => undefined,
       onFatal,
     });
@@ -70,7 +86,10 @@ export class BackupSchedule {
     return this.#sinceMs !== undefined;
   }
 
-  /** The time since the latest backup began. Before the first one, the time for which this broker has waited for it. */
+  /**
+   * The time since the latest backup began or, if there is no backup yet, the time that this broker has been
+   * waiting for the first backup.
+   */
   get ageMs(): number {
     return this.#sinceMs === undefined ? 0 : this.#context.clock.monotonicMs() - this.#sinceMs;
   }
@@ -89,7 +108,10 @@ export class BackupSchedule {
     return this.#backup.error;
   }
 
-  /** Why the latest backup, which another broker has taken, cannot be read. */
+  /**
+   * The reason why the manifest of the latest backup cannot be loaded from the bucket, or undefined if there
+   * is no such problem.
+   */
   get lostCause(): string | undefined {
     return this.#unknownPrefix && this.#loading.persistentError?.message;
   }
@@ -99,7 +121,10 @@ export class BackupSchedule {
     return this.#summary;
   }
 
-  /** Reads the latest backup, unless it is known. Rejects with ObjectStoreError or TidemarkError. */
+  /**
+   * Loads the summary of the latest backup from the bucket, unless it is already in memory. Rejects with
+   * ObjectStoreError or TidemarkError.
+   */
   async loadSummary(): Promise<void> {
     const { metadata, scanner } = this.#context;
     const prefix = this.#unknownPrefix;
@@ -113,7 +138,10 @@ export class BackupSchedule {
     if (prefix === this.#unknownPrefix) this.#summary = summarizeBackup(backup, metadata.image);
   }
 
-  /** Call this regularly. */
+  /**
+   * Checks whether this broker is in charge of backups, and starts a backup if one is due. Call this method
+   * periodically.
+   */
   poll(): void {
     const {
       calls,
@@ -131,7 +159,10 @@ export class BackupSchedule {
     this.#loading.poll();
   }
 
-  /** Resolves when a backup that began after the call is complete. */
+  /**
+   * Requests a backup now. Resolves with undefined when a backup that began after this call is complete, or
+   * with the failure that prevented it.
+   */
   request(): Promise<Failure | undefined> {
     if (!hasContents(this.#context.metadata.image)) {
       const message = 'A cluster takes no backups before it has a topic, or while it is being restored.';
@@ -167,7 +198,11 @@ export class BackupSchedule {
     );
   }
 
-  /** The age of the backup of another broker. A restored cluster needs its own at once, because only that has the new prefixes of its topics. */
+  /**
+   * The age with which the schedule starts when this broker takes charge, normally the age of the latest
+   * backup. A restored cluster without its own backup starts a full interval old, so that it takes a backup
+   * at once: only a new backup records the new bucket prefixes of its topics.
+   */
   get #inheritedAgeMs(): number {
     const {
       clock,
@@ -178,7 +213,8 @@ export class BackupSchedule {
     const waitedMs = clock.monotonicMs() - this.#contentsSinceMs!;
     if (latest === undefined) return waitedMs + (image.clusterRestore === undefined ? 0 : intervalMs());
     const ageMs = clock.wallMs() - latest.startedMs;
-    // A clock that was once wrong leaves a start in the future.
+    // The age is negative if a wrong clock recorded a start time in the future. Use the size of that error,
+    // up to one interval, so that the next backup is not postponed.
     return ageMs >= 0 ? ageMs : Math.min(intervalMs(), -ageMs);
   }
 

@@ -1,6 +1,11 @@
-// Finds the high watermarks that all partitions had at one moment. No clock is involved: every broker stops committing, and reports where it stood
-// when all others have stopped, too. Nothing above the cut was acknowledged or readable then, so the cut has the cause of each of its records.
-// Contract: a broker commits nothing for about three round trips, and at most for `MAX_FREEZE_MS`.
+// Takes a cut: the high watermarks that all partitions had at one moment. The protocol needs no synchronized
+// clocks:
+// 1. Every leader freezes its high watermarks, so that it commits nothing.
+// 2. When all leaders are frozen, the coordinating broker reads the metadata.
+// 3. Every leader reports its high watermarks and resumes.
+//
+// At step 2, no record above the cut was acknowledged or readable. So if the cut contains a record, it also
+// contains every record that led to it. A freeze lasts about three round trips, and at most `MAX_FREEZE_MS`.
 
 import { byteString, flag, listOf, nullable, optional, struct, text, type CodecValue } from '@tidemark/codec';
 import { openTransactionCodec, type InternalBatch, type MetadataImage } from '@tidemark/controller';
@@ -42,29 +47,41 @@ import {
 export type { PartitionCut };
 
 const MAX_FREEZE_MS = 500;
-/** Elections and new topics leave partitions unreported for a moment. After this many attempts in a row, such partitions count as offline. */
+/**
+ * How many attempts in a row may fail because a leader did not report a partition, which happens briefly
+ * during elections and topic creation. After that, the unreported partitions are treated as offline.
+ */
 const PATIENT_ATTEMPTS = 3;
 
 const reportedPartitionCodec = struct({
   ...partitionCutFields,
   open: listOf(openTransactionCodec),
-  /** The partition has had scheduled records. */
+  /** True if the partition has contained scheduled records, which makes it depend on `__schedules`. */
   hasSchedules: flag,
-  /** `awaitedLogs` lacks the flows that were just added. */
+  /**
+   * True if the leader has not yet read the newest flows in this event log, so `awaitedLogs` may be
+   * incomplete.
+   */
   hasUnreadFlows: flag,
-  /** It has jobs that were recently added in a transaction, as those of a flow are. */
+  /**
+   * True if jobs were recently added to this partition in a transaction. Flows are added in transactions, so
+   * these jobs may be children of a new flow.
+   */
   mayHaveNewChildren: flag,
-  /** The producers that have ended a transaction here. Only reported with `mayLackPartitions`. */
+  /**
+   * The producers that have ended a transaction in this partition. The list is filled only if the request
+   * sets `mayLackPartitions`, because it is only needed when partitions are offline.
+   */
   transactionalProducerIds: listOf(unsigned),
 });
 type ReportedPartition = CodecValue<typeof reportedPartitionCodec>;
 
 const unfinishedTransactionCodec = struct({
-  /** Of `__transaction_state`. */
+  /** The partition of `__transaction_state` that stores the transaction. */
   partition: unsigned,
   producerId: unsigned,
   outcome: outcomeCodec,
-  /** The record of a prepared transaction in that partition. */
+  /** The transaction's record in `__transaction_state`. The field is set only for a prepared transaction. */
   prepared: optional(struct({ key: byteString, value: nullable(byteString) })),
 });
 type UnfinishedTransaction = CodecValue<typeof unfinishedTransactionCodec>;
@@ -76,24 +93,31 @@ const brokerCutCodec = struct({
 type BrokerCut = CodecValue<typeof brokerCutCodec>;
 
 export interface ClusterCut {
-  /** The metadata of the same moment. */
+  /** The cluster's metadata, read while all high watermarks were frozen. */
   readonly image: MetadataImage;
   readonly takenMs: number;
   readonly partitions: readonly (Omit<ReportedPartition, 'open'> & PartitionCut)[];
   /** The partitions of the image that have no leader, or whose leader cannot report them. */
   readonly offline: readonly TopicIdPartition[];
-  /** Without those whose coordinator is offline. */
+  /** The unfinished transactions, except for transactions whose coordinator is offline. */
   readonly transactions: readonly UnfinishedTransaction[];
   readonly outcome: (producerId: number) => TransactionOutcome;
 }
 
-/** An empty ID only checks that the broker responds. `previousMs` is the start of the previous backup, or 0. */
+/**
+ * Encodes a request to begin or end the freeze `id`. A request with an empty ID freezes nothing and only
+ * checks that the broker responds. `previousMs` is the start time of the previous backup, or 0.
+ */
 const requestCodec = struct({ id: text, previousMs: unsigned, mayLackPartitions: flag });
 type CutRequest = CodecValue<typeof requestCodec>;
 
 interface FrozenLeader {
   readonly leading: LeadingReplica;
-  /** From the start of the freeze. Later, a broker that has resumed could accept scheduled records that its cut lacks. */
+  /**
+   * The first offset whose scheduled record may not be in `__schedules` yet, captured when the freeze begins.
+   * A later value could be too high: the leader of `__schedules` may resume first, and accept records that
+   * are not part of the backup.
+   */
   readonly unscheduledOffset: number;
 }
 
@@ -138,7 +162,8 @@ export class ClusterCuts implements LeadershipListener {
 
   began(partition: Partition, leading: LeadingReplica): void {
     this.#led.set(partition, leading);
-    // The new partition is not frozen, and could decide transactions.
+    // Abort any running freeze, which fails that backup attempt. The newly led partition is not frozen, so it
+    // could decide transactions in the middle of the snapshot.
     this.#thaw();
   }
 
@@ -146,7 +171,10 @@ export class ClusterCuts implements LeadershipListener {
     this.#led.delete(partition);
   }
 
-  /** The `skipped` parts count as offline. Rejects with TidemarkError, for example during an election. */
+  /**
+   * Briefly freezes all leaders and returns their high watermarks. The partitions in `skipped` are treated as
+   * offline. Rejects with TidemarkError, for example during an election.
+   */
   async take(skipped: ReadonlySet<string>): Promise<ClusterCut> {
     const { clock, metadata, prng } = this.#context;
     const appointed = allLeaders(metadata.image);
@@ -160,7 +188,8 @@ export class ClusterCuts implements LeadershipListener {
           calls.call(leader, { id, previousMs, mayLackPartitions }).then((result) => from(leader, result)),
         ),
       );
-    // A broker or quorum that does not respond must not stop the others.
+    // Probe the controller and all leaders before freezing any. Otherwise, one unresponsive node would keep
+    // the healthy brokers frozen until the timeout.
     orThrow(await metadata.readBarrier(MAX_FREEZE_MS));
     const probes = await callAll(this.#freezes, '');
     if (isPatient && probes.some(isFailure)) {
@@ -226,7 +255,10 @@ export class ClusterCuts implements LeadershipListener {
     for (const { leading } of freeze?.leaders.values() ?? []) leading.setFrozen(false);
   }
 
-  /** Leaves out the partitions whose state at the high watermark is not known yet. */
+  /**
+   * Describes the frozen partitions and the unfinished transactions of this broker. A partition is left out
+   * if its state at the high watermark is not known yet.
+   */
   #describe(leaders: Freeze['leaders'], mayLackPartitions: boolean): BrokerCut {
     const { awaitedLogs, metadata, transactions } = this.#context;
     const listed = transactions.list();
@@ -294,11 +326,15 @@ const lastInternalBatches = ({ log }: Partition, highWatermark: number): readonl
 const from = <R>(broker: BrokerId, result: R | Failure): R | Failure =>
   isFailure(result) ? failure(result.error, `broker ${broker} is not ready: ${result.message}`) : result;
 
-/** Has -1 if a partition has no leader. */
+/** Returns the IDs of all partition leaders. The set includes -1 if any partition is leaderless. */
 const allLeaders = (image: MetadataImage): ReadonlySet<BrokerId | -1> =>
   new Set([...image.topics()].flatMap(({ partitions }) => partitions.map(({ leader }) => leader)));
 
-/** A partition counts only if its leader in `image` reports it, and no earlier one. A replaced coordinator would report transactions that have ended. */
+/**
+ * Merges the brokers' reports. A partition counts as online only if the leader named in `image` reported it
+ * and no deposed leader reported it too. Transactions are taken only from online coordinators, because a
+ * deposed coordinator would report transactions that have since ended.
+ */
 function joinCuts(
   image: MetadataImage,
   cuts: readonly BrokerCut[],

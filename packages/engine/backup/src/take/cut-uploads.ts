@@ -1,5 +1,8 @@
-// Has the leaders upload the records below a cut, and waits until the controller has committed them.
-// Contract: it waits only briefly for an open transaction, whose records cannot be uploaded. The caller copies those.
+// Makes the leaders of tiered partitions upload all records below a backup's offsets (the cut), and waits
+// until the controller has committed the uploads.
+//
+// Tiered storage cannot upload the records of an open transaction. If a transaction does not end soon, the
+// caller is told to copy those records into the backup instead.
 
 import { flag, listOf, optional, struct, type CodecValue } from '@tidemark/codec';
 import { topicConfigOf } from '@tidemark/config';
@@ -12,15 +15,27 @@ import { partitionId, unsigned } from '../backup-format.ts';
 import type { ClusterCut, PartitionCut } from './cluster-cut.ts';
 import type { FailingCopies } from './failing-copies.ts';
 
-/** After this time, a new cut is more useful than this one. */
+/**
+ * How long a backup waits for uploads. After this time the attempt fails, because starting over from a more
+ * recent moment is more useful.
+ */
 const MAX_WAIT_MS = 3_600_000;
-/** In task intervals. Longer than the backoff of uploads, which report their error until the next attempt. */
+/**
+ * How many task intervals uploads may keep failing before the backup attempt gives up. The time must exceed
+ * the uploads' retry backoff, because an upload reports its last error until its next attempt.
+ */
 const MAX_FAILING_INTERVALS = 30;
-/** Most transactions end within this time, which saves the copy of their records. */
+/**
+ * How long a backup waits for open transactions to end. Most end within this time, so their records can be
+ * uploaded normally and need no separate copy.
+ */
 const TRANSACTION_WAIT_MS = 2_000;
 
 const requestCodec = listOf(struct({ ...partitionId, endOffset: unsigned }));
-/** Undefined if the broker is not the leader, or does not know its high watermark yet. */
+/**
+ * Encodes a leader's upload status for each requested partition. An entry is undefined if the broker is not
+ * the leader or does not know its high watermark yet.
+ */
 const responseCodec = listOf(
   optional(struct({ lastStableOffset: unsigned, highWatermark: unsigned, isFailing: flag })),
 );
@@ -32,16 +47,24 @@ interface AwaitedUpload {
   readonly name: string;
   readonly prefix: string;
   endOffset: number;
-  /** `endOffset` is still to be moved behind the markers of the transactions that were being committed. */
+  /**
+   * True while `endOffset` still has to be raised to include the commit markers of the transactions that were
+   * committing at the moment of the backup.
+   */
   lacksMarkers: boolean;
-  /** Set if the uploads stop at an open transaction. */
+  /**
+   * The offset from which the backup must copy the records itself. The field is set if an open transaction
+   * blocks the uploads.
+   */
   copyFrom?: number;
-  /** Since when its leader has reported failing uploads, by the monotonic clock. */
+  /**
+   * The time, on the monotonic clock, since which the partition's leader has been reporting failed uploads.
+   */
   failingSinceMs?: number | undefined;
 }
 
 export class CutUploads {
-  /** What the running backup waits for. */
+  /** A message for operators that names a partition whose upload the running backup is waiting for. */
   delay: string | undefined;
   readonly #context: BackupContext;
   readonly #failing: FailingCopies;
@@ -59,7 +82,11 @@ export class CutUploads {
     });
   }
 
-  /** Resolves with the uploaded partitions, each with the offset from which it needs a copy, if any. Skips partitions that are not tiered or stop uploading. Rejects with TidemarkError. */
+  /**
+   * Waits for the uploads of all tiered partitions. Resolves with a map from each uploaded partition to the
+   * offset from which the backup must still copy it, or to undefined if the uploads are sufficient.
+   * Partitions whose tiering is switched off meanwhile are left out. Rejects with TidemarkError.
+   */
   async upload({ image, partitions }: ClusterCut): Promise<ReadonlyMap<PartitionCut, number | undefined>> {
     const { clock, metadata, settings, sleeper } = this.#context;
     const startMs = clock.monotonicMs();
@@ -101,13 +128,17 @@ export class CutUploads {
     return !topicConfigOf(config, topic.configs).get('remote.log.copy.disable');
   }
 
-  /** A leader that does not respond is asked again in the next round. */
+  /**
+   * Asks the leaders to upload, and updates `awaited` from their responses. A leader that does not respond is
+   * asked again in the next round.
+   */
   async #request(awaited: readonly AwaitedUpload[], isPatient: boolean): Promise<void> {
     const { image } = this.#context.metadata;
     const byLeader = new Map<BrokerId, AwaitedUpload[]>();
     for (const each of awaited) {
       const leader = leaderOf(image.topicById(each.cut.topicId), each.cut.partition);
-      // The next cut holds the partition back, and does not wait for it.
+      // Fail this attempt rather than wait for a leader. The next attempt treats the partition as offline,
+      // and carries it over from the previous backup.
       if (isFailure(leader))
         throw new TidemarkError('LEADER_NOT_AVAILABLE', `${each.name} has lost its leader`);
       if (!byLeader.has(leader)) byLeader.set(leader, []);
@@ -153,7 +184,10 @@ export class CutUploads {
 export const hasPrepared = ({ open }: PartitionCut): boolean =>
   open.some(({ outcome }) => outcome === 'prepared');
 
-/** Where the open transactions begin. Their scheduled records can be in front of their first batch. */
+/**
+ * Returns the offset from which a copy covers all open transactions of a partition. `unscheduledOffset` is
+ * included because a transaction's scheduled records can precede its first batch.
+ */
 export const unstableOffset = ({ open, unscheduledOffset }: PartitionCut): number =>
   Math.min(unscheduledOffset, ...open.map(({ firstOffset }) => firstOffset));
 
@@ -164,7 +198,11 @@ function stopAtOpenTransactions(upload: AwaitedUpload): void {
   upload.copyFrom = unstableOffset(upload.cut);
 }
 
-/** A restored partition uses the manifest of its source at first, which a later restore would not find. */
+/**
+ * Returns true if the partition is uploaded up to `endOffset` under its own prefix. The prefix matters
+ * because a restored partition initially points to the source cluster's manifest, which a later restore would
+ * not find.
+ */
 function isUploaded(image: MetadataImage, { cut, prefix, endOffset, lacksMarkers }: AwaitedUpload): boolean {
   const state = image.remoteLog(cut.topicId, cut.partition);
   return !lacksMarkers && state?.manifest?.key.startsWith(prefix) === true && state.endOffset >= endOffset;

@@ -1,5 +1,6 @@
-// Finds the partitions whose records do not reach the bucket, for example because of a damaged batch. One attempt
-// then treats them as offline, so that they do not stop all others. Contract: the attempt after it tries them again.
+// Tracks partitions that repeatedly cannot be copied or uploaded, for example because of a damaged batch. The
+// next backup attempt treats these partitions as offline, so that the rest of the cluster is still backed up.
+// The attempt after that tries them again.
 
 import { isFailure } from '@tidemark/core';
 import { partitionPart, type PartitionCut } from '../backup-format.ts';
@@ -7,19 +8,22 @@ import { partitionPart, type PartitionCut } from '../backup-format.ts';
 const TOLERATED_FAILURES = 2;
 
 export class FailingCopies {
-  /** The parts that the running attempt leaves out. */
+  /** The keys of the partitions that the running backup attempt treats as offline. */
   #skipped: ReadonlySet<string> = new Set();
   #skippedNext = new Set<string>();
-  /** The number of failures in a row. */
+  /** Map from partition key to the number of consecutive failures of the partition's copy. */
   #counts = new Map<string, number>();
 
-  /** Returns the parts that this attempt leaves out. */
+  /** Starts a backup attempt, and returns the keys of the partitions that it must treat as offline. */
   beginAttempt(): ReadonlySet<string> {
     [this.#skipped, this.#skippedNext] = [this.#skippedNext, new Set()];
     return this.#skipped;
   }
 
-  /** Call this with the outcomes of the copies. One that has used up its time does not get it again at once. */
+  /**
+   * Records the outcomes of an attempt's copies. The next attempt skips a partition that has failed too often
+   * in a row, or that has timed out even once, because another timeout would delay the backup as long again.
+   */
   observe(outcomes: ReadonlyMap<PartitionCut, object>): void {
     const earlier = this.#counts;
     this.#counts = new Map([...earlier].filter(([part]) => this.#skipped.has(part)));
@@ -33,7 +37,10 @@ export class FailingCopies {
     this.skip(failing.map(({ cut }) => cut));
   }
 
-  /** The running attempt fails. The next one leaves out these partitions, in addition to the ones already left out. */
+  /**
+   * Makes the next backup attempt skip these partitions, in addition to the partitions that are skipped
+   * already. Call this method when the running attempt is about to fail.
+   */
   skip(cuts: readonly PartitionCut[]): void {
     this.#skippedNext = new Set([...this.#skippedNext, ...this.#skipped, ...cuts.map(partitionPart)]);
   }

@@ -1,5 +1,8 @@
-// Decides which parts of a cluster keep their state from the previous backup, because they depend on a partition that is offline.
-// Contract: if the previous backup was consistent, it stays so when all other parts advance to the new cut.
+// Decides which parts of a cluster (partitions, groups and producers) are held back: they keep their state
+// from the previous backup because they depend, directly or indirectly, on an offline partition.
+//
+// If the previous backup was consistent, then so is the combination of these old parts with the current state
+// of all other parts.
 
 import type { MetadataImage } from '@tidemark/controller';
 import { scheduleKey } from '@tidemark/coordinators';
@@ -15,11 +18,14 @@ import { shareStateKey, type SharePartitionId } from '@tidemark/queue';
 import { groupPart, partitionPart, type PartitionCut, type ProducerLink } from '../backup-format.ts';
 
 export interface DependencyFacts {
-  /** The metadata of the new cut. */
+  /** The cluster's metadata at the moment of the new backup. */
   readonly image: MetadataImage;
   readonly isIncluded: (topicId: TopicId) => boolean;
   readonly offline: readonly TopicIdPartition[];
-  /** The transactions that the previous backup lacks. */
+  /**
+   * For each producer with transactions that the previous backup lacks, the partitions and groups that these
+   * transactions touch.
+   */
   readonly producers: readonly ProducerLink[];
   /** The partitions that have had scheduled records. */
   readonly scheduling: readonly TopicIdPartition[];
@@ -27,18 +33,28 @@ export interface DependencyFacts {
   readonly previousShareStates: readonly SharePartitionId[];
 }
 
-/** For each part that is held back, an offline partition on which it depends. */
+/**
+ * Map from each partition, group or producer that is carried over from the previous backup to an offline
+ * partition on which it depends.
+ */
 export type HeldParts = ReadonlyMap<string, TopicIdPartition>;
 
-/** If `cause` is held back, so is `dependent`. */
+/**
+ * An edge of the dependency graph: if `cause` is carried over from the previous backup, `dependent` must be
+ * carried over too.
+ */
 type Dependency = readonly [cause: string, dependent: string];
 
 export const producerPart = (producerId: number): string => `producer ${producerId}`;
-/** Stands for all queues, so that a dependency on all of them takes one entry. */
+/**
+ * A node of the dependency graph on which every queue depends, so that a single edge to this node can hold
+ * back all queues.
+ */
 const ALL_QUEUES = 'queues';
 
 export function findHeldParts(facts: DependencyFacts): HeldParts {
-  // The records of an excluded topic do not come back, so nothing can be inconsistent with them.
+  // Ignore dependencies on and of topics that are excluded from backups. Their records are not restored, so
+  // nothing can be inconsistent with them.
   const excluded = new Set(
     [...facts.image.topics()].flatMap(({ id }) => (facts.isIncluded(id) ? [] : topicParts(facts.image, id))),
   );
@@ -50,14 +66,18 @@ export function findHeldParts(facts: DependencyFacts): HeldParts {
     }
   }
   const held = new Map(facts.offline.map((each) => [partitionPart(each), each]));
-  // The iteration also visits the entries that it adds.
+  // This loop computes the transitive closure, because iterating over a Map also visits the entries that are
+  // added meanwhile.
   for (const [part, offline] of held)
     for (const dependent of dependents.get(part) ?? [])
       if (!held.has(dependent)) held.set(dependent, offline);
   return held;
 }
 
-/** A transaction is in a backup with all its records and offsets, or not at all. */
+/**
+ * Ties together everything that a producer's transactions touched, because a backup must contain either all
+ * records and offsets of a transaction or none.
+ */
 function* transactions({ producers }: DependencyFacts): Iterable<Dependency> {
   for (const { producerId, written, needed } of producers) {
     yield* together(producerPart(producerId), written);
@@ -65,7 +85,10 @@ function* transactions({ producers }: DependencyFacts): Iterable<Dependency> {
   }
 }
 
-/** A job moves between the topics of its queue, so they all keep the same moment as its group. */
+/**
+ * Ties together the topics and the share group of each queue. Jobs move between these topics, so all of them
+ * must be backed up at the same moment.
+ */
 function* queues({ image }: DependencyFacts): Iterable<Dependency> {
   for (const { id: topicId, name, partitions } of image.topics()) {
     const groupId = image.queueOwning(name)?.queue.name;
@@ -74,21 +97,29 @@ function* queues({ image }: DependencyFacts): Iterable<Dependency> {
     yield [ALL_QUEUES, groupPart(groupId)];
     if (name !== groupId) continue;
     yield* storedIn(image, OFFSETS_TOPIC, groupId, groupPart(groupId));
-    // The state with the empty group ID has the cancelled jobs.
+    // The queue also depends on the share state with the empty group ID, which stores its cancelled jobs.
     for (const { partition } of partitions)
       for (const key of [groupId, ''].map((each) => shareStateKey({ groupId: each, topicId, partition })))
         yield* storedIn(image, SHARE_STATE_TOPIC, key, groupPart(groupId));
   }
 }
 
-/** A restored parent would wait for ever for a child that has already reported its outcome. */
+/**
+ * If a queue with waiting parent jobs is carried over from the previous backup, so are the queues of their
+ * children. Otherwise, a restored parent would wait forever for a child that has already reported its
+ * outcome.
+ */
 function* flows({ image, previousCuts }: DependencyFacts): Iterable<Dependency> {
   for (const cut of previousCuts)
     for (const child of cut.awaitedLogs?.flatMap((id) => topicParts(image, id)) ?? [ALL_QUEUES])
       yield [partitionPart(cut), child];
 }
 
-/** A record must not count as finished without its dead letter, nor a dead letter as resent without its record. */
+/**
+ * Ties a share group to its dead-letter topic and to the partitions that it reads. Otherwise, a restored
+ * record could count as finished while its dead letter is missing, or a dead letter as resent while the new
+ * record is missing.
+ */
 function* shareStates({ image, previousShareStates }: DependencyFacts): Iterable<Dependency> {
   for (const groupId of image.configuredGroups())
     yield* together(groupPart(groupId), topicParts(image, image.deadLetterOwner(groupId)?.topicId));
@@ -100,7 +131,11 @@ function* shareStates({ image, previousShareStates }: DependencyFacts): Iterable
   }
 }
 
-/** Scheduled and unroutable records move from a partition through `__schedules` to their destination. */
+/**
+ * Yields the dependencies of scheduled and unroutable records, which travel from their partition through
+ * `__schedules` to a destination. If a later stop is carried over from the previous backup, the origin must
+ * be too, or records in transit would be lost.
+ */
 function* schedules({ image, scheduling }: DependencyFacts): Iterable<Dependency> {
   for (const each of scheduling)
     yield* storedIn(image, SCHEDULES_TOPIC, scheduleKey(each), partitionPart(each));
@@ -129,7 +164,10 @@ function* storedIn(image: MetadataImage, topic: string, key: string, part: strin
   for (const cause of coordinatorParts(image, topic, key)) yield [cause, part];
 }
 
-/** The partition of an internal topic that stores `key`. Empty if the topic does not exist. */
+/**
+ * Returns a list with the one partition of the internal `topic` that stores `key`, or an empty list if the
+ * topic does not exist.
+ */
 export function coordinatorParts(image: MetadataImage, topic: string, key: string): readonly string[] {
   const internal = image.topicByName(topic);
   if (internal === undefined) return [];

@@ -14,18 +14,22 @@ export class LatestRecords {
   readonly #records = new Map<string, StateRecord>();
   #isFirst: boolean;
 
-  /** `isFirst`: no record comes before these, so their tombstones are not needed. */
+  /**
+   * Set `isFirst` if the records begin at the start of the log. Tombstones can then be dropped, because there
+   * are no earlier records for them to delete.
+   */
   constructor(isFirst: boolean) {
     this.#isFirst = isFirst;
   }
 
-  /** Copies the record. */
+  /** Stores a copy of the record, replacing any earlier record with the same key. */
   add({ key, value }: StateRecord): void {
     let name = '';
     for (const byte of key) name += String.fromCharCode(byte);
     const replaced = this.#records.get(name);
     if (replaced !== undefined) this.sizeBytes -= memoryOf(replaced);
-    // Otherwise, the record would stay at the place of the earlier one.
+    // Delete the key before setting it, because a Map would otherwise keep the new record at the old record's
+    // position, out of log order.
     this.#records.delete(name);
     if (value === null && this.#isFirst) return;
     const record = { key: replaced?.key ?? new Uint8Array(key), value: value && new Uint8Array(value) };
@@ -33,7 +37,7 @@ export class LatestRecords {
     this.sizeBytes += memoryOf(record);
   }
 
-  /** Returns the last record of each key, in order, and starts again. */
+  /** Returns the last record of each key in log order, and empties the buffer. */
   take(): readonly StateRecord[] {
     const records = [...this.#records.values()];
     this.#records.clear();

@@ -1,5 +1,8 @@
-// Deletes the backups that later ones have replaced. Contract: only prefixes in the metadata of this cluster are deleted, and only while the bucket has
-// its latest backup. A backup stays for `remote.log.cleanup.delay.ms` after it was replaced, so that a drill can finish and late writes arrive.
+// Deletes backups that later backups have superseded. Only backups in this cluster's metadata are deleted,
+// and complete backups only while the latest backup still exists in the bucket.
+//
+// A superseded backup stays for `remote.log.cleanup.delay.ms`, so that a trial restore that reads it can
+// finish, and delayed writes arrive before the deletion.
 
 import { historyOf, type Backup } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
@@ -10,12 +13,18 @@ import { deleteAbandonedCopies } from '../copy/abandoned-copies.ts';
 import { firstBackupMs } from '../copy/copy-format.ts';
 import { pendingDownloads } from '../restore/pending-downloads.ts';
 
-/** The one before the latest helps if that is damaged. */
+/**
+ * The number of complete backups that are always kept. The second newest is the fallback if the newest is
+ * damaged.
+ */
 const KEPT_BACKUPS = 2;
 
 export class ObsoleteBackups {
   readonly #context: BackupContext;
-  /** When this broker first saw each prefix, by the monotonic clock. A wall clock that was once wrong leaves starts in the future. */
+  /**
+   * Map from backup prefix to the monotonic time at which this broker first saw the backup. Ages are measured
+   * from this time, because a recorded start time can lie in the future if a wall clock was wrong.
+   */
   #seenMs = new Map<string, number>();
 
   constructor(context: BackupContext) {
@@ -27,7 +36,8 @@ export class ObsoleteBackups {
     const [all, nowMs] = [metadata.image.backups(), clock.monotonicMs()];
     this.#seenMs = new Map(all.map(({ prefix }) => [prefix, this.#seenMs.get(prefix) ?? nowMs]));
     const complete = all.filter(({ isComplete }) => isComplete);
-    // An operator can prefer one moment of the whole cluster to later backups with parts that are held back.
+    // Always keep the latest backup that was taken with no partition offline. An operator may prefer this
+    // snapshot of a single moment to newer backups that mix in older data.
     const whole = metadata.image.latestWholeBackup;
     const isOld = (backup: Backup | undefined): boolean =>
       backup !== undefined && nowMs - this.#seenMs.get(backup.prefix)! >= settings.cleanupDelayMs;
@@ -38,7 +48,8 @@ export class ObsoleteBackups {
       ...all.filter(({ isComplete }, at) => !isComplete && isOld(all[at + 1])),
     ];
     if (replaced.length === 0) return replaced;
-    // A deleted topic can be restored from these backups. The oldest one that can use its copy keeps the objects.
+    // A deleted topic may currently be being restored from one of these backups. For each running download,
+    // keep the oldest backup that can refer to its copy, which protects the copy's objects from deletion.
     const restoring = [...pendingDownloads(metadata.image)].map((key) =>
       complete.find(
         ({ prefix, startedMs }) => key.startsWith(historyOf(prefix)) && startedMs >= firstBackupMs(key),
@@ -47,7 +58,10 @@ export class ObsoleteBackups {
     return replaced.filter((each) => !restoring.includes(each));
   }
 
-  /** Rejects with ObjectStoreError or TidemarkError. */
+  /**
+   * Deletes the obsolete backups from the bucket and from the metadata. Rejects with ObjectStoreError or
+   * TidemarkError.
+   */
   async delete(): Promise<void> {
     const {
       metadata,
@@ -58,9 +72,10 @@ export class ObsoleteBackups {
       (await listSizes(store, prefix)).has(prefix + MANIFEST_NAME);
     const isLatestLost = latest !== undefined && !(await hasManifest(latest.prefix));
     for (const { prefix, isComplete } of obsolete) {
-      // Failed attempts are deleted in any case, because too many of them prevent the next backup.
+      // If the latest backup has vanished, keep every older backup that may be usable. Failed attempts are
+      // still deleted, because too many of them prevent the next backup.
       if (isLatestLost && (isComplete || (await hasManifest(prefix)))) continue;
-      // The manifest goes first, so that a restore does not find one without its states.
+      // Delete the manifest first, so that a restore never finds a manifest whose state objects are gone.
       await store.delete(prefix + MANIFEST_NAME);
       await deleteObjects(store, [...(await listSizes(store, prefix)).keys()]);
       orThrow(await metadata.submit({ type: 'forgetBackup', prefix }, CONTROLLER_TIMEOUT_MS));

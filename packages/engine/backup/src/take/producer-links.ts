@@ -1,5 +1,9 @@
-// Finds the parts that transactions have tied together since the previous backup. All transactions of a producer count as one, which keeps their order.
-// Contract: in case of doubt there is a link. One too many makes a part of the backup older, but one too few splits a transaction.
+// Finds the partitions and groups that each producer's transactions have touched since the previous backup.
+// This "link" forces them to be backed up at the same moment. All transactions of a producer are treated as
+// one, which preserves their order.
+//
+// If the transaction log is unavailable, links are guessed generously. An unnecessary link only makes some
+// data in the backup older, whereas a missing link would split a transaction.
 
 import { isInternalTopic, OFFSETS_TOPIC, TRANSACTIONS_TOPIC, type TopicIdPartition } from '@tidemark/core';
 import { decodeGroupRecord } from '@tidemark/group';
@@ -17,7 +21,7 @@ import type { StateReader } from './state-reader.ts';
 
 /** What the previous backup knows about transactions. */
 export interface PreviousTransactions {
-  /** By `partitionPart`. */
+  /** Map from partition key (see `partitionPart`) to the partition's offsets in the previous backup. */
   readonly cuts: ReadonlyMap<string, PartitionCut>;
   readonly heldProducers: readonly ProducerLink[];
   readonly prepared: readonly StateRecord[];
@@ -32,16 +36,22 @@ export class ProducerLinks {
   readonly #previous: PreviousTransactions;
   readonly #links = new LinkTable(false);
   readonly #guesses = new LinkTable(true);
-  /** The producers whose commits since the previous backup are all known. */
+  /**
+   * The producers for which every commit since the previous backup was read from `__transaction_state`, so
+   * nothing needs to be guessed.
+   */
   readonly #known = new Set<number>();
-  /** The producers that were found in a partition of `__transaction_state` that has a leader. */
+  /** The producers whose transaction coordinator is known to be online. */
   readonly #coordinated = new Set<number>();
   readonly #offlineCoordinators: readonly string[];
-  /** The offline partitions to which an unknown transaction may have written. */
+  /** The offline partitions to which a transaction may have written, if its history cannot be read. */
   readonly #offlineTargets: readonly string[];
-  /** The producers for which an earlier backup has stored a guess. */
+  /** The producers for which an earlier backup had to guess which partitions their transactions touched. */
   readonly #guessedBefore = new Set<number>();
-  /** Compaction has removed records of `__transaction_state` since the previous backup. */
+  /**
+   * True if compaction has removed records that were written to `__transaction_state` since the previous
+   * backup, so the history of transactions is incomplete.
+   */
   #isCompacted = false;
 
   constructor(reader: StateReader, cut: ClusterCut, previous: PreviousTransactions) {
@@ -55,7 +65,10 @@ export class ProducerLinks {
     ].map(partitionPart);
   }
 
-  /** Rejects with TidemarkError. */
+  /**
+   * Returns the known and the guessed dependencies of all producers whose transactions the previous backup
+   * lacks. Rejects with TidemarkError.
+   */
   async find(): Promise<readonly ProducerLink[]> {
     const { partitions, transactions } = this.#cut;
     for (const { producerId, written, needed, isGuessed } of this.#previous.heldProducers) {
@@ -70,7 +83,11 @@ export class ProducerLinks {
     return [...this.#links.list(), ...this.#guesses.list()];
   }
 
-  /** Whether the next backup needs this link. It reads the transactions of a coordinator that is back, or else makes the same guesses again. */
+  /**
+   * Returns true if the link must be stored in the manifest for the next backup. A guess that is only due to
+   * an offline coordinator need not be stored: the next backup either reads the real transactions or makes
+   * the same guess again.
+   */
   isLasting({ producerId, isGuessed }: ProducerLink): boolean {
     return !isGuessed || this.#isCompacted || this.#guessedBefore.has(producerId);
   }
@@ -94,7 +111,10 @@ export class ProducerLinks {
     }
   }
 
-  /** A transaction that is prepared in only one of the two backups needs its state and its records from the same one. */
+  /**
+   * Links each transaction that is prepared either in the previous backup or now, but not in both. Its
+   * coordinator state and its records must come from the same backup.
+   */
   #addPrepared(): void {
     const byEpoch = (records: readonly StateRecord[]) =>
       new Map(
@@ -118,7 +138,11 @@ export class ProducerLinks {
     for (const producerId of cut.transactionalProducerIds) this.#addIfUnknown(producerId, [part], false);
   }
 
-  /** The key of an offset in a transaction names its producer, and stays as a tombstone after the transaction. */
+  /**
+   * Adds to each producer's link the groups and partitions whose offsets it committed in transactions. The
+   * key of such an offset record contains the producer ID, and remains as a tombstone after the transaction
+   * ends.
+   */
   async #addOffsets(cut: PartitionCut): Promise<void> {
     for await (const records of this.#reader.read(this.#cut, cut, 'keys')) {
       for (const { key, value } of records) {
@@ -134,15 +158,21 @@ export class ProducerLinks {
 
   #addTransaction({ producerId, partitions }: Transaction): void {
     for (const each of listPartitions(partitions)) {
-      // A partition of `__consumer_offsets` also has groups that the transaction has not changed.
+      // For `__consumer_offsets`, the dependency goes only one way: the transaction needs the partition, but
+      // must not hold it back, because the partition also stores unrelated groups.
       if (isInternalTopic(each.topic)) this.#links.add(producerId, [], this.#parts(each));
       else this.#links.add(producerId, this.#parts(each), []);
     }
   }
 
-  /** An unknown producer may have written to any offline partition, and only its coordinator knows the outcome of its open transaction. */
+  /**
+   * Guesses the dependencies of a producer whose transaction history cannot be read. The producer may have
+   * written to any offline partition. If its transaction is open, the outcome may also be known only to an
+   * offline coordinator.
+   */
   #addIfUnknown(producerId: number, written: readonly string[], isOpen: boolean): void {
-    // A partition that was offline at the earlier guess names its producers only now.
+    // Extend the guess of an earlier backup. A partition that was offline then can only now report that this
+    // producer wrote to it.
     if (this.#guessedBefore.has(producerId)) this.#guesses.add(producerId, written, []);
     const lacksHistory = this.#isCompacted || this.#offlineCoordinators.length > 0;
     if (!lacksHistory || this.#known.has(producerId)) return;
@@ -151,7 +181,7 @@ export class ProducerLinks {
       this.#guesses.add(producerId, [], this.#offlineCoordinators);
   }
 
-  /** Empty if the topic was deleted. */
+  /** Returns a list with the key of this partition, or an empty list if its topic was deleted. */
   #parts({ topic, partition }: { readonly topic: string; readonly partition: number }): readonly string[] {
     const topicId = this.#cut.image.topicByName(topic)?.id;
     return topicId === undefined ? [] : [partitionPart({ topicId, partition })];

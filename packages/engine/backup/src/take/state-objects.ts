@@ -1,5 +1,8 @@
-// Writes the state objects of a backup. Contract: a state has the same moment as the partition, group or producer that it describes. If that is
-// held back, the state comes from the previous backup. So no offset points beyond the records that the backup has.
+// Writes the state objects of a backup, which contain the records of the internal topics.
+//
+// Each record is taken from the same moment as the partition, group or producer that it describes. For
+// example, if a partition is carried over from the previous backup, so are its committed offsets. So no
+// offset points beyond the records in the backup.
 
 import type { MetadataImage } from '@tidemark/controller';
 import {
@@ -39,7 +42,10 @@ const MAX_STATE_BYTES = 8 * 1024 * 1024;
 const maxStateBytes = ({ settings }: BackupContext): number =>
   Math.min(MAX_STATE_BYTES, settings.objectBytes);
 
-/** Rejects with ObjectStoreError or TidemarkError. */
+/**
+ * Writes the records of the internal topics as a series of objects, and resolves with their names and sizes
+ * for the manifest. Rejects with ObjectStoreError or TidemarkError.
+ */
 export async function storeStates(
   context: BackupContext,
   reader: StateReader,
@@ -63,7 +69,11 @@ export async function storeStates(
   return stored;
 }
 
-/** Every backup has its chunks in the same order, so one pass over the previous one is enough. */
+/**
+ * Yields the records of each internal partition, combining current records with the records that are carried
+ * over from the previous backup. All backups store partitions in the same order, so one pass over the
+ * previous backup is enough.
+ */
 async function* mergedChunks(
   context: BackupContext,
   reader: StateReader,
@@ -119,7 +129,11 @@ async function* currentRecords(
   yield [...latest.take().filter(isKept), ...offsets.finish().map(encodeGroupRecord)];
 }
 
-/** A share state that is held back can be newer than the previous backup. Its group must then create it again, at the start of the partition. */
+/**
+ * Corrects a share group's list of initialized partitions. If a partition's delivery state has to be carried
+ * over from the previous backup but did not exist then, the new backup lacks that state. Marking the
+ * partition as initializing makes the restored group create the state again, at the start of the partition.
+ */
 function withoutLostShares({ cut, held, previousShareKeys }: BackupPlan, stored: StateRecord): StateRecord {
   const { record } = orThrow(decodeGroupRecord(stored.key, stored.value));
   if (record.type !== 'sharedPartitions' || record.value === undefined) return stored;
@@ -138,13 +152,17 @@ function withoutLostShares({ cut, held, previousShareKeys }: BackupPlan, stored:
   return encodeGroupRecord({ ...record, value: { ...value, initializing, initialized: select(false) } });
 }
 
-/** The parts of the cluster that a record of an internal topic is about. */
+/**
+ * Returns the keys of the partitions, groups and producers that a record of an internal topic describes. If
+ * any of them is carried over from the previous backup, the record is too.
+ */
 function describedParts(image: MetadataImage, topic: string, { key, value }: StateRecord): readonly string[] {
   if (topic === SHARE_STATE_TOPIC) {
     const { record } = orThrow(decodeShareStateRecord(key, value));
     if (!('id' in record)) return [groupPart(record.groupId)];
     const { groupId } = record.id;
-    // A group must know of each state that it has. The states of job IDs belong to no group.
+    // A share state must come from the same backup as its group's own records, because the group has to know
+    // of every state that it owns. States with an empty group ID track job IDs and belong to no group.
     const group =
       groupId === '' ? [] : [groupPart(groupId), ...coordinatorParts(image, OFFSETS_TOPIC, groupId)];
     return [...group, partitionPart(record.id)];

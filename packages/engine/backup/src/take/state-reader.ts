@@ -1,5 +1,7 @@
-// Reads the internal topics up to a cut, on their leaders. Contract: compaction stops at the cut until a partition has been read. It could
-// otherwise remove a record in favor of a later one, which the backup does not have.
+// Reads the internal topics from their leaders, up to a backup's offsets (the cut).
+//
+// Compaction must not pass the cut until a partition has been read. Otherwise, it could remove a record in
+// favor of a newer record above the cut, and the backup would contain neither.
 
 import { struct, text, type CodecValue, type FieldCodec } from '@tidemark/codec';
 import {
@@ -32,17 +34,24 @@ import {
 import type { ClusterCut, PartitionCut } from './cluster-cut.ts';
 import { AllRecords, LatestRecords } from './latest-records.ts';
 
-/** Small, so that other requests are served in between. */
+/**
+ * The size of each read from the log. It is small so that the broker can serve other requests between reads.
+ */
 const READ_BYTES = 128 * 1024;
 const READS_PER_CALL = 128;
 const RESPONSE_BYTES = 2 * 1024 * 1024;
-/** Ends the hold of a backup that has failed. */
+/**
+ * How long a backup may block compaction. The limit lets compaction continue if the backup fails before it
+ * has read the partition.
+ */
 const MAX_HOLD_MS = 600_000;
 
 /**
- * - `state`: the last record of each key. Compaction cannot interfere, but the partition can be read only once.
- * - `keys`: the same with all tombstones, as far as compaction has left them.
- * - `history`: all records that compaction has left.
+ * Selects the records that a read returns:
+ * - `state`: the last record of each key. Compaction is blocked until this read ends, so it works only once
+ *   per backup.
+ * - `keys`: the last record of each key, including all tombstones that compaction has not removed yet.
+ * - `history`: every record that compaction has not removed yet.
  */
 type ReadMode = 'history' | 'keys' | 'state';
 
@@ -60,7 +69,7 @@ type StateResponse = CodecValue<typeof responseCodec>;
 interface Hold {
   readonly leaderEpoch: number;
   readonly offset: number;
-  /** Monotonic. */
+  /** The time, on the monotonic clock, at which this hold on compaction expires. */
   readonly untilMs: number;
 }
 
@@ -81,7 +90,10 @@ export class StateReader implements RetentionHolder {
     });
   }
 
-  /** Call this at the moment of a cut. */
+  /**
+   * Keeps the compaction of an internal partition below its current high watermark until the backup has read
+   * it. Call this method while commits are frozen for the backup.
+   */
   hold(partition: Partition): void {
     const { topic, leaderEpoch, highWatermark: offset, log } = partition;
     if (!STATE_TOPICS.includes(topic) || topic === TRANSACTIONS_TOPIC || offset === log.logStartOffset)
@@ -97,7 +109,10 @@ export class StateReader implements RetentionHolder {
     return removal === 'compaction' ? (this.#heldOffset(partition) ?? Infinity) : Infinity;
   }
 
-  /** Yields the records of a partition below its cut. Rejects with TidemarkError. */
+  /**
+   * Yields the records of an internal partition up to its high watermark at the moment of the backup. Rejects
+   * with TidemarkError.
+   */
   async *read(
     { image }: ClusterCut,
     cut: PartitionCut,
@@ -150,7 +165,7 @@ export class StateReader implements RetentionHolder {
           latest.add({ key: cursor.key()!, value: cursor.value() });
         if (cursor.failure !== undefined) return cursor.failure;
       }
-      // Compaction has removed the remaining records.
+      // An empty read means that compaction has removed all remaining records, so skip to the end.
       offset = read.sizeBytes === 0 ? (highWatermark as Offset) : read.nextOffset;
       await sleeper.sleep(0);
     }

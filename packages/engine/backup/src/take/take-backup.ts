@@ -1,5 +1,8 @@
-// Takes one backup: a cut, the internal topics below it, the records of the other topics, and then the manifest.
-// Contract: a backup that has its manifest is complete. The controller knows the prefix before it has an object.
+// Takes one backup: determines the offsets of all partitions at one moment (the cut), stores the internal
+// topics and the other topics' records up to these offsets, and writes the manifest.
+//
+// The manifest is written last, so a backup with a manifest is complete. The backup's prefix is registered
+// with the controller before any object is written, so the leftovers of a failed attempt can be found.
 
 import { backedUpImage, historyOf, imageEntriesCodec, type LogCopy } from '@tidemark/controller';
 import { TidemarkError, type Failure } from '@tidemark/core';
@@ -28,17 +31,24 @@ export interface BackupSources {
   readonly uploads: CutUploads;
 }
 
-/** A restore writes the metadata as one batch, which must fit into a message between nodes. */
+/**
+ * The maximum size of the metadata in a backup. A restore writes the metadata as one batch, which must fit
+ * into a message between nodes.
+ */
 const MAX_METADATA_BYTES = 48 * 1024 * 1024;
 
-/** Rejects with ObjectStoreError or TidemarkError. */
+/**
+ * Makes one attempt to take a backup, and resolves with its prefix and manifest. Rejects with
+ * ObjectStoreError or TidemarkError.
+ */
 export async function takeBackup(
   context: BackupContext,
   { copies, cuts, failing, states, uploads }: BackupSources,
 ): Promise<StoredBackup> {
   const { metadata } = context;
   const skipped = failing.beginAttempt();
-  // This comes first, so that no traffic is paused during an outage of the store.
+  // Contact the object store before freezing commits, so that an attempt during an outage of the store fails
+  // without pausing any traffic.
   const newest = await newestFolder(context);
   const whole = await cuts.take(skipped);
   const definitions = await definitionsOf(context, whole);
@@ -51,7 +61,8 @@ export async function takeBackup(
   );
   const [stored, copied] = await Promise.all([
     storeStates(context, states, plan, (name, bytes) => put(context, prefix + name, bytes)),
-    // This cannot wait for the uploads, because the records of a prepared transaction may leave the disk once it has ended.
+    // Copy the prepared transactions of tiered partitions now, rather than after the uploads. Once such a
+    // transaction ends, its records may be removed from the local disk.
     copies.copy(cut, prefix, (each) =>
       hasPrepared(each) && cut.image.remoteTopic(each.topicId) !== undefined
         ? unstableOffset(each)
@@ -88,7 +99,8 @@ export async function takeBackup(
     heldProducers,
     states: stored,
   };
-  // The folder of a backup that another broker has replaced may be deleted already.
+  // Do not write the manifest if another broker has begun a later backup, because this backup's objects may
+  // already have been deleted as leftovers.
   orThrow(await metadata.readBarrier(CONTROLLER_TIMEOUT_MS));
   if (metadata.image.backups().at(-1)?.prefix !== prefix)
     throw new TidemarkError('INVALID_UPDATE_VERSION', 'Another broker has begun a later backup.');
@@ -99,7 +111,11 @@ export async function takeBackup(
   return { prefix, manifest };
 }
 
-/** A restore can keep a prepared transaction open only if the copy has all its records. */
+/**
+ * Returns a partition's copy, or throws if copying failed. For a tiered partition, the function also throws
+ * if the copy lacks records of a prepared transaction, because a restore could not keep that transaction
+ * open.
+ */
 function checkedCopy(
   { open, startOffset }: PartitionCut,
   isTiered: boolean,
@@ -119,7 +135,10 @@ function checkedCopy(
   return copy;
 }
 
-/** The prefix of the last backup that the bucket has in the history of this cluster. */
+/**
+ * Returns the prefix of the newest backup, complete or not, that the bucket contains in this cluster's backup
+ * folder. Before the first backup, the function only checks that the store responds.
+ */
 async function newestFolder({ metadata, scanner: { store } }: BackupContext): Promise<string | undefined> {
   const last = metadata.image.backups().at(-1);
   if (last === undefined) {
