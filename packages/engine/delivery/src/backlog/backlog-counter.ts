@@ -12,7 +12,10 @@ export interface BacklogRange {
   readonly selection: JobSelection;
   readonly from: number;
   readonly to: number;
-  /** From this monotonic time on, offsets that were not read count as jobs. The next call continues there. */
+  /**
+   * Monotonic time at which reading stops. Each unread offset then counts as one job, and the next call
+   * continues the read.
+   */
   readonly deadlineMs: number;
 }
 
@@ -29,12 +32,12 @@ interface Chunk {
   sizeBytes: number;
 }
 
-/** Takes 4 MB, and is enough for 32 GB. */
+/** Maximum number of cached counts. They take 4 MB of memory, and cover 32 GB of log. */
 const MAX_CHUNKS = 65_536;
 
 export class BacklogCounter {
   readonly #source: ScanSource;
-  /** Consecutive chunks, without gaps between them. */
+  /** Cached job counts for consecutive offset ranges, without gaps between the ranges. */
   #chunks: Chunk[] = [];
   #selection: JobSelection | undefined;
   #thinningPasses = 0;
@@ -87,11 +90,12 @@ export class BacklogCounter {
       at = scanned.nextOffset;
     }
     if (at < to) return { ok: true, count: count + to - at, isUpperBound: true };
-    // Compaction may have removed records since they were counted.
+    // In a compacted topic the count is only an upper bound, because compaction may have removed records
+    // since they were counted.
     return { ok: true, count, isUpperBound: count > 0 && partition.settings.requiresKeys };
   }
 
-  /** Reads a part of a chunk again. */
+  /** Counts a range by reading the log. This is needed if the range covers only a part of a cached chunk. */
   async #countPart(range: ScanRange): Promise<number | Failure> {
     let count = 0;
     const scanned = await scanRecords(this.#source, range, {}, (records) => {

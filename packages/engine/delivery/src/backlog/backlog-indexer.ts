@@ -1,6 +1,8 @@
-// Fills the `BacklogIndex` of one loaded share partition: with new records in the turn of their append, and with earlier ones from the log.
+// Fills the `BacklogIndex` of one loaded share partition, which tracks the sizes of waiting records. New
+// records are added synchronously when they are appended, and earlier records are read from the log.
 //
-// Contract: an instance is valid for one state and one set of rules. The log is read once, unless the index reaches its memory limit.
+// Contract: an instance is valid for one loaded state and one set of inspection rules. The log is read once,
+// unless the index reaches its memory limit.
 
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import { EMPTY_BACKLOG, type BacklogSize } from '@tidemark/queue';
@@ -11,7 +13,10 @@ import { batchBytes, checkedBatchCursor } from '../scan/scanned-records.ts';
 import type { ObservedRecords } from '../share-partition/share-leader-types.ts';
 import { UndecidedBatches } from './undecided-batches.ts';
 
-/** What the current record counts towards `share.backlog.max.bytes`. */
+/**
+ * Returns the size that the cursor's record counts towards `share.backlog.max.bytes`: its key and value,
+ * without headers.
+ */
 export const backlogBytes = ({ keyLength, valueLength }: RecordCursor): number =>
   Math.max(0, keyLength) + Math.max(0, valueLength);
 
@@ -19,7 +24,7 @@ export interface BacklogIndexerOptions extends ScanSource {
   readonly records: ObservedRecords['records'];
   /** Whether the index needs the age of records. */
   readonly hasTimestamps: boolean;
-  /** Which of the records that are in the log now the group gets. */
+  /** Returns the selection that decides which of the stored records are jobs for the group. */
   readonly selection: () => JobSelection;
 }
 
@@ -27,7 +32,10 @@ export class BacklogIndexer {
   readonly records: ObservedRecords['records'];
   readonly undecided: UndecidedBatches;
   readonly #options: BacklogIndexerOptions;
-  /** The offsets that have to be read from the log, and when the last of them was there. */
+  /**
+   * The offset range that still has to be read from the log. `atMs` is a wall-clock time at which the whole
+   * range existed, and caps the timestamps of its records.
+   */
   #unread: { from: number; to: number; atMs: number };
   /** The highest timestamp that was read from the log. */
   #readMs = 0;
@@ -46,7 +54,10 @@ export class BacklogIndexer {
     return this.#readFrom >= this.#unread.to;
   }
 
-  /** Earlier records cannot be read from the object store, but new ones are counted. */
+  /**
+   * True while older records cannot be read because the object store is failing, but new appends are still
+   * being indexed.
+   */
   get awaitsStore(): boolean {
     return this.#hasRemoteReadFailed && this.#usedMemory < 1 / 2;
   }
@@ -56,10 +67,14 @@ export class BacklogIndexer {
     return Math.max(0, this.#unread.to - this.#readFrom);
   }
 
-  /** Returns what the batch adds to the backlog. */
+  /**
+   * Indexes a batch that was just appended, and returns how much it adds to the backlog. If memory is short,
+   * the batch is read from the log later.
+   */
   appended(batch: Uint8Array): BacklogSize {
     const atMs = this.#options.clock.wallMs();
-    // Half of the memory is left for earlier records, which leave the backlog first.
+    // While earlier records are still unread, new records may use only half of the memory. The rest is
+    // reserved for the earlier records, which leave the backlog first.
     if (this.#usedMemory < (this.isComplete ? 1 : 1 / 2)) {
       const isUndecided = this.#options.selection().isCommitted && batchIsTransactional(batch);
       return this.#add(batch, isUndecided, () => atMs);
@@ -109,7 +124,7 @@ export class BacklogIndexer {
       (this.#readMs = Math.max(this.#readMs, Math.min(record.timestampMs, this.#unread.atMs)));
     const nextNeeded = (offset: number): number => this.records.jobs.next(undefined, offset);
     const range = { selection: selection(), from, to: this.#unread.to, nextNeeded };
-    // One read at a time, because each takes memory.
+    // Stop after one read, so that the memory limit is checked again before more records are indexed.
     const scanned = await scanRecords(this.#options, range, {}, ({ batches, undecided }) => {
       for (const batch of this.#isClosed ? [] : batches)
         this.#add(batchBytes(batch), undecided.has(batch), timestampMs);
@@ -122,7 +137,10 @@ export class BacklogIndexer {
     return undefined;
   }
 
-  /** Records in open transactions count, too, because they need space if they are committed. */
+  /**
+   * Adds the batch's matching records to the index. Records of open transactions count too, because they need
+   * space in the backlog if they commit.
+   */
   #add(batch: Uint8Array, isUndecided: boolean, timestampMs: (record: RecordCursor) => number): BacklogSize {
     const { codecs, hasTimestamps } = this.#options;
     const [cursor, selection] = [checkedBatchCursor(codecs), this.#options.selection()];

@@ -39,7 +39,10 @@ export interface BacklogLimitsOptions
 }
 
 const EXCHANGE_TIMEOUT_MS = 500;
-/** A new binding precedes its entry in `share.retention.groups`, which is no problem to log. */
+/**
+ * Delay before a configuration problem is logged. A new binding is created shortly before its entry in
+ * `share.retention.groups`, and that temporary mismatch should not be logged.
+ */
 const LOG_DELAY_MS = 5_000;
 
 export class BacklogLimits implements BacklogAdmission, LeadershipListener {
@@ -48,12 +51,14 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
   readonly #deadlocks: QueueDeadlocks;
   readonly #unfollow: () => void;
   readonly #led = new Map<Partition, LeadingReplica>();
-  /** All groups with a limit, by ID and by topic. */
+  /**
+   * All groups with a backlog limit, keyed by group ID. `#groupsOfTopics` indexes the same groups by topic.
+   */
   #limited: ReadonlyMap<string, LimitedGroup> = new Map();
   readonly #groupsOfTopics = new Map<TopicId, string[]>();
-  /** The groups with a limit that have partitions here. */
+  /** Map from group ID to its backlog, for the limited groups that consume a partition led by this broker. */
   readonly #backlogs = new Map<string, GroupBacklog>();
-  /** The groups with a new problem. */
+  /** The IDs of groups with a configuration problem that has not been logged yet. */
   readonly #unlogged = new Set<string>();
   readonly #logTimer: DeadlineTimer;
   #sequence = 0;
@@ -77,7 +82,7 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
     this.#unfollow = options.replicas.followLeaderships(this);
   }
 
-  /** By group, for metrics. */
+  /** Map from group ID to its backlog figures, for metrics. */
   get backlogs(): ReadonlyMap<string, Pick<GroupBacklog, 'limit' | 'localSize' | 'overflowCount'>> {
     return this.#backlogs;
   }
@@ -91,7 +96,8 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
   ): BacklogRejection | undefined {
     const groupIds = this.#groupsOfTopics.get(partition.topicId);
     if (groupIds === undefined) return undefined;
-    // An error would tell the producer that a stored batch is not stored.
+    // Never reject the retry of batches that are already in the log, because the producer would conclude that
+    // they were not stored.
     if (sent.batches.every((batch) => partition.log.producers.isDuplicate(batch))) return undefined;
     const { isTransactional, producerId } = sent.batches[0]!;
     for (const groupId of groupIds) {

@@ -5,20 +5,26 @@ import type { TopicId } from '@tidemark/core';
 import type { BacklogSample, BacklogSize } from '@tidemark/queue';
 
 export interface PartitionReport extends BacklogSize {
-  /** See `backlogKey`. */
+  /** Identifies the partition, in the format of `backlogKey`. */
   readonly key: string;
   readonly leaderEpoch: number;
   /** False while the size is only a lower bound. */
   readonly isCounted: boolean;
-  /** The producers whose open transactions hold the group back. */
+  /** The producers with an open transaction in this partition, beyond which the group cannot consume. */
   readonly producerIds: readonly number[];
-  /** Only with `share.backlog.overflow=dead-letter`. */
+  /**
+   * Samples of the waiting records' ages and sizes, from which leaders find the group's oldest records. Empty
+   * unless `share.backlog.overflow` is `dead-letter`.
+   */
   readonly samples: readonly BacklogSample[];
 }
 
 export interface BacklogReport {
   readonly groupId: string;
-  /** Increases with each report of a broker. A request can overtake a response. */
+  /**
+   * Increases with each report of a broker, so that receivers can ignore stale reports. Reports travel in
+   * both requests and responses, which can overtake each other.
+   */
   readonly sequence: number;
   readonly partitions: readonly PartitionReport[];
 }

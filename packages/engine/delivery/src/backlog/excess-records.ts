@@ -14,14 +14,21 @@ interface CountingOptions {
   readonly selection: JobSelection;
 }
 
-/** Decides from the batch headers, so that most requests need not be decoded. */
+/**
+ * Returns true if the batch headers alone prove that the request fits, so that most requests need not be
+ * decoded. False is inconclusive.
+ */
 export function certainlyFits({ bytes, batches }: PartitionBatches, allowance: BacklogSize): boolean {
   const records = batches.reduce((sum, { recordCount }) => sum + recordCount, 0);
   const maxBytes = batches.every(({ compression }) => compression === 'none') ? bytes.length : Infinity;
   return records <= allowance.records && maxBytes <= allowance.bytes;
 }
 
-/** Undefined if all records fit. A record fits if any space is left, so that one above the limit in bytes does not wait forever. */
+/**
+ * Returns the first index and the number of the records that exceed the allowance, or undefined if all fit. A
+ * record fits if any space is left, because a record larger than the byte limit could otherwise never be
+ * added.
+ */
 export function findExcess(
   sent: PartitionBatches,
   allowance: BacklogSize,

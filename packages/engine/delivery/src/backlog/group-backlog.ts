@@ -27,16 +27,25 @@ export interface GroupBacklogOptions {
   readonly groupId: string;
   readonly nextSequence: () => number;
   readonly exchange: (to: BrokerId, report: BacklogReport) => Promise<BacklogReport | Failure>;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
-/** How often a leader reports a backlog that changes, and one that does not. */
+/**
+ * Interval between a leader's reports while its backlog changes. `IDLE_REPORT_MS` applies while it is
+ * unchanged.
+ */
 const REPORT_MS = 100;
 const IDLE_REPORT_MS = 1_000;
-/** A broker that begins to lead partitions of the group waits this long for the sizes of the others. */
+/**
+ * When a broker begins to lead partitions of the group, it accepts no records until the sizes of all
+ * partitions are known, but waits at most this long for other partitions.
+ */
 const FIRST_REPORTS_MS = 5_000;
-/** A leader reports at once when it has used about a quarter of its part of the free space, so that it rarely runs out of it. */
+/**
+ * A leader reports early when it has used about a quarter of its share of the free backlog space. Each
+ * exchange of reports renews that share, so the leader rarely exhausts it.
+ */
 const EARLY_REPORT_FACTOR = 4;
 const UNLIMITED: BacklogSize = { records: Infinity, bytes: Infinity };
 const SETTINGS = { records: BACKLOG_MAX_RECORDS_CONFIG, bytes: BACKLOG_MAX_BYTES_CONFIG };
@@ -46,9 +55,15 @@ export class GroupBacklog {
   readonly #timer: DeadlineTimer;
   readonly #createdAtMs: number;
   readonly #led = new Map<Partition, PartitionBacklog>();
-  /** By key, for all partitions of the group. Undefined until the first report. */
+  /**
+   * The latest report for each partition of the group, keyed by `backlogKey`. A value is undefined until the
+   * first report arrives.
+   */
   #reports = new Map<string, (PartitionReport & { readonly sequence: number }) | undefined>();
-  /** The sum of the reports for partitions that this broker does not lead. Undefined after a change. */
+  /**
+   * Cached sum of the reports for partitions that other brokers lead. It is reset to undefined whenever an
+   * input changes.
+   */
   #remote: { readonly size: BacklogSize; readonly isKnown: boolean } | undefined;
   #peers: readonly BrokerId[] = [];
   #limit: BacklogLimit;
@@ -56,7 +71,10 @@ export class GroupBacklog {
   #reported = { size: EMPTY_BACKLOG, atMs: -Infinity };
   #isExchanging = false;
   #isClosed = false;
-  /** Number of records that were rejected, with each retry, or that became dead letters. */
+  /**
+   * Number of records that the limit has rejected or turned into dead letters. A rejected record counts again
+   * with each retry.
+   */
   overflowCount = 0;
 
   constructor(options: GroupBacklogOptions, limit: BacklogLimit) {
@@ -76,7 +94,7 @@ export class GroupBacklog {
     return this.#led;
   }
 
-  /** Of the partitions that this broker leads. */
+  /** The total backlog of the group's partitions that this broker leads. */
   get localSize(): BacklogSize {
     let size = EMPTY_BACKLOG;
     for (const backlog of this.#led.values()) {
@@ -110,15 +128,20 @@ export class GroupBacklog {
     this.#remote = undefined;
   }
 
-  /** How much the partition may append for the group now. `producerId`: set for a transaction. */
+  /**
+   * Returns how many records and bytes the partition may append for the group now. Pass `producerId` for a
+   * transactional append.
+   */
   allowance(partition: Partition, producerId: number | undefined): BacklogSize {
-    // Reports leave out an assumed size if the group has dead letters, because it would displace other records.
+    // Add the estimate for records that cannot be read from the object store. Under the `dead-letter` policy,
+    // reported sizes omit it, because a mere estimate must not push other records out of the queue.
     const unlisted =
       this.#limit.overflow === 'reject' ? EMPTY_BACKLOG : this.#led.get(partition)!.assumedSize;
     const allowance = this.#isCounted(partition)
       ? leaderAllowance(addSizes(this.#size, unlisted), this.#unreported, this.#peers.length + 1, this.#limit)
       : EMPTY_BACKLOG;
-    // Members get no records behind an open transaction, so they could not make space for the rest of it.
+    // A transaction that has already written records may exceed the limit. Members cannot consume past an
+    // open transaction, so they could never free space for its remaining records.
     return producerId !== undefined && isExhausted(allowance) && this.#hasOpenTransaction(producerId)
       ? UNLIMITED
       : allowance;
@@ -154,7 +177,8 @@ export class GroupBacklog {
     const excess = this.#excess;
     const partitions = [...this.#led.values()].map((backlog) => backlog.report(excess));
     const report = { groupId, sequence: nextSequence(), partitions };
-    // For the time after a partition has moved, or while it is counted again.
+    // Remember this broker's own report, too. It is the fallback size after a partition has moved to another
+    // leader, or while it is being recounted.
     this.receive(report);
     return report;
   }
@@ -253,7 +277,10 @@ export class GroupBacklog {
     return this.#limit.overflow === 'dead-letter' && records + bytes > 0;
   }
 
-  /** Resolves with the reports of the leaders that have responded. */
+  /**
+   * Sends this broker's report to the other leaders, and resolves with the reports of the leaders that have
+   * responded.
+   */
   async #exchange(): Promise<readonly PartitionReport[]> {
     const { clock, exchange } = this.#options;
     const [report, included] = [this.report(), this.#unreported];
@@ -261,7 +288,8 @@ export class GroupBacklog {
     const responses = await Promise.all(
       this.#peers.map(async (peer) => {
         const response = await exchange(peer, report);
-        // An unreachable leader must not stop the partitions of the others.
+        // Ignore an unreachable leader, so that it does not block writes to other partitions. Its last report
+        // stays in use.
         if (isFailure(response)) return [];
         this.receive(response);
         return response.partitions;
@@ -271,10 +299,14 @@ export class GroupBacklog {
     return responses.flat();
   }
 
-  /** Uses only fresh reports, because members may have received the records in older ones. Resolves with the number of new dead letters. */
+  /**
+   * Turns the oldest records above the limit into dead letters, and resolves with their number. It uses only
+   * fresh reports, because the records in older reports may have been delivered since.
+   */
   async #overflow(fresh: readonly PartitionReport[]): Promise<number> {
     if (!this.#isOverflowing) return 0;
-    // While a partition moves, two brokers can report it.
+    // Deduplicate by partition, because both the old and the new leader can report a partition during a
+    // leader change.
     const reports = new Map([...fresh, ...this.report().partitions].map((report) => [report.key, report]));
     const position = overflowPosition(
       [...reports.values()].filter(({ key }) => this.#reports.has(key)),

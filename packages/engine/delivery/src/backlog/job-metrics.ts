@@ -17,7 +17,7 @@ export interface JobMetricsOptions {
   readonly sharePartitions: Pick<SharePartitions, 'served'>;
   readonly queries: JobQueries;
   readonly deadLetters: DeadLetterIndexes;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
@@ -42,7 +42,7 @@ const WAIT_MS = 1_000;
 /** How long one scrape reads the log of a partition. */
 const READ_MS = 200;
 const PARALLEL = 8;
-/** Further groups have no metrics. */
+/** Maximum number of groups with job metrics. Further groups are omitted. */
 const MAX_GROUPS = 1_000;
 
 export class JobMetrics {
@@ -107,7 +107,10 @@ export class JobMetrics {
     this.#latest = groups;
   }
 
-  /** A queue is included before its first worker. */
+  /**
+   * Yields the led partitions of all queues, even if no worker has started yet, and all other share
+   * partitions that are loaded.
+   */
   *queuePartitions(): Generator<GroupPartition> {
     const image = this.#options.image();
     for (const { name } of image.queues()) yield* this.#led(name, image.topicByName(name)!);

@@ -1,4 +1,5 @@
-// Reads the records of a partition that have a state in a share group, up to limits in records, bytes and time.
+// Reads one page of a share group's jobs in a given state from a partition, within limits on count, size and
+// time.
 
 import { isFailure, type Failure } from '@tidemark/core';
 import type { JobDescription, JobState, JobStates } from '@tidemark/queue';
@@ -14,7 +15,7 @@ export interface JobView extends ScanSource {
 }
 
 export interface JobRange {
-  /** Undefined: all unfinished records. */
+  /** The state of the jobs to list. If undefined, all unfinished jobs are listed. */
   readonly state: JobState | undefined;
   readonly fromOffset: number;
   readonly endOffset: number;
@@ -28,12 +29,12 @@ export interface ListedJob extends JobDescription {
 export interface JobPage {
   readonly ok: true;
   readonly jobs: readonly ListedJob[];
-  /** Where to continue. Undefined at the end of the range. */
+  /** The offset at which the next page starts, or undefined if this is the last page. */
   readonly nextOffset: number | undefined;
   readonly sizeBytes: number;
 }
 
-/** Exceeded by less than a record. */
+/** Size limit of a page. The page's last record can exceed it. */
 const MAX_PAGE_BYTES = 1024 * 1024;
 const PAGE_MS = 500;
 
@@ -43,7 +44,8 @@ export async function readJobPage(
 ): Promise<JobPage | Failure> {
   const { partition, clock, jobs: states, selection } = view;
   const range = {
-    // A record that a worker has had remains a job after a change of the filter.
+    // Scan without the filter, which is applied below to waiting jobs only. A record that was already
+    // delivered remains a job even if the filter has changed since.
     selection: { ...selection, filter: undefined },
     from: fromOffset,
     to: Math.min(endOffset, partition.highWatermark),

@@ -1,8 +1,9 @@
 // Counts and lists the jobs of share groups in the partitions that this broker leads.
 //
-// Contract: all counts of a partition are from the same moment, so a job is in exactly one of them. A partition that the group has never read counts
-// as a queue would read it: from its beginning or the first binding, and only committed records. Metrics count all the time, so a count does
-// not read the backlog in the object store: each of its offsets counts as a job.
+// Contract: all counts of a partition are from the same moment, so each job is counted in exactly one state.
+// If the group has never read a partition, its committed records are counted from the start of the log or
+// from the first binding, as a queue would read them. Because metrics request counts constantly, a count
+// never reads the backlog in the object store, but takes each offset there as one job.
 
 import type { ScheduleCallResponse, ScheduleClient } from '@tidemark/coordinators';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
@@ -31,12 +32,18 @@ export interface PartitionJobCounts {
   readonly waitingChildren: number;
   readonly active: number;
   readonly postponed: number;
-  /** This many of the active jobs have succeeded, but a limit holds their results back. */
+  /**
+   * Number of active jobs whose handlers have succeeded, but whose results cannot be committed yet because of
+   * a limit, such as a full target queue.
+   */
   readonly blocked: number;
   readonly retrying: number;
-  /** Jobs that failed for good while dead-letter writes are paused. Other jobs are active until their dead letter is stored. */
+  /**
+   * Number of permanently failed jobs whose dead letters cannot be written at present. If dead-letter writes
+   * are working, a failed job counts as active until its dead letter is stored.
+   */
   readonly dead: number;
-  /** `waiting` may be too high. */
+  /** True if `waiting` is only an upper bound, for example because a part of the log was not read. */
   readonly isUpperBound: boolean;
   /** The timestamp of the first waiting job, or of a later record if that job is only in the object store. */
   readonly oldestWaitingMs: number | undefined;
@@ -45,11 +52,11 @@ export interface PartitionJobCounts {
 interface View extends JobView {
   readonly isInspected: boolean;
   readonly hasPausedDeadLetters: boolean;
-  /** Exists as long as the counts of the backlog are needed. */
+  /** WeakMap key of the cached `BacklogCounter`. The cache is garbage collected together with this object. */
   readonly owner: object;
 }
 
-/** How much `countRecords` reads. */
+/** Maximum number of bytes that one call of `countRecords` reads, in total and per partition. */
 const COUNT_BYTES = { total: 4 * 1024 * 1024, perPartition: 256 * 1024 };
 const LIST_MS = 2_000;
 const SCHEDULES_TIMEOUT_MS = 5_000;
@@ -62,7 +69,10 @@ export class JobQueries {
     this.#options = options;
   }
 
-  /** At `deadlineMs` of the monotonic clock, it stops reading the log and returns an upper bound. */
+  /**
+   * Counts the group's jobs in one partition by state. At the monotonic time `deadlineMs`, it stops reading
+   * the log and returns an upper bound.
+   */
   async count(
     groupId: string,
     address: PartitionAddress,
@@ -73,7 +83,8 @@ export class JobQueries {
     const { partition, jobs, selection } = view;
     const scheduled = await this.#scheduled(partition);
     if (isFailure(scheduled)) return scheduled;
-    // The moment of the counts. The log does not change below the high watermark, so it can be read afterwards.
+    // Take all counts and the high watermark without an await in between, so that they are consistent. The
+    // log below the high watermark does not change, so it can be read afterwards.
     const { waiting, active, postponed, retrying, dead } = jobs.count();
     const { cancelledCount } = jobs;
     const waitingChildren = scheduled?.heldCount ?? 0;
@@ -87,7 +98,8 @@ export class JobQueries {
     const range = { selection, from, to: partition.highWatermark, deadlineMs };
     const backlog = await this.#counterOf(view).count(range);
     if (isFailure(backlog)) return backlog;
-    // A cancelled job may also be filtered out.
+    // With a filter, cancelled jobs are not subtracted, because the filter may already have excluded them
+    // from the count.
     const subtracted = selection.filter === undefined ? cancelledCount : 0;
     const waitingCount = waiting + remoteCount + backlog.count - subtracted;
     const oldest = {
@@ -116,7 +128,10 @@ export class JobQueries {
     };
   }
 
-  /** For consumer groups, whose positions only the caller knows. */
+  /**
+   * Counts the committed records from each given offset to the end of its partition. This gives the lag of a
+   * consumer group, whose offsets only the caller knows.
+   */
   async countRecords(
     ranges: readonly { readonly address: PartitionAddress; readonly fromOffset: number }[],
   ): Promise<{ readonly counts: (RecordCount | Failure)[]; readonly workedMs: number }> {
@@ -144,20 +159,25 @@ export class JobQueries {
     const view = await this.view(groupId, address, this.#options.clock.monotonicMs() + LIST_MS);
     if (isFailure(view)) return view;
     const { topicId, log } = view.partition;
-    // Finished records would be listed as waiting.
+    // Until the leader has inspected the records, it cannot tell all finished jobs from waiting ones, and
+    // would list some as waiting.
     if (!view.isInspected && (range.state ?? 'waiting') === 'waiting') {
       return failure(
         'OFFSET_NOT_AVAILABLE',
         `the leader is still loading the jobs of ${log.name}: try again`,
       );
     }
-    // Dead letters that are just being written are listed in their topic soon.
+    // Dead jobs are listed here only while dead-letter writes are paused. Otherwise they are about to appear
+    // in the dead-letter topic, and are listed from there.
     const isEmpty = range.state === 'dead' && !view.hasPausedDeadLetters;
     const page = await readJobPage(view, isEmpty ? { ...range, endOffset: 0 } : range);
     return isFailure(page) ? page : { ...page, topicId };
   }
 
-  /** The states of a group's records at this moment. Until `deadlineMs`, it inspects those whose state is not certain. */
+  /**
+   * Returns a view of the states of a group's records. First, until `deadlineMs`, it inspects the records
+   * whose state depends on their content.
+   */
   async view(groupId: string, address: PartitionAddress, deadlineMs: number): Promise<View | Failure> {
     const { clock, codecs, replicas, sharePartitions } = this.#options;
     const partition = replicas.findPartition(address);
@@ -208,7 +228,11 @@ export class JobQueries {
   }
 }
 
-/** The coordinator learns of a delivery only after the log has it. The sequence of its producer shows how many of the counted records these are. */
+/**
+ * Returns how many scheduled records are not in the log yet. The coordinator's count can include records that
+ * it has just appended, because it learns of their commit later. Its producer's last sequence number in the
+ * log shows how many to subtract.
+ */
 function undelivered({ log, highWatermark }: Partition, scheduled: ScheduleCallResponse<'count'>): number {
   const { count, producerId, producerEpoch, sequence } = scheduled;
   const last = log.producers

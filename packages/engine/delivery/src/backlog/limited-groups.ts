@@ -14,14 +14,17 @@ import type { ShareGroupSettings } from '../share-partition/share-settings.ts';
 export interface LimitedGroup {
   readonly settings: ShareGroupSettings;
   readonly topics: readonly TopicImage[];
-  /** Why the limit does not hold for some topic. */
+  /** Describes a misconfiguration because of which the limit is not enforced for one of the topics. */
   readonly problem?: string | undefined;
 }
 
 const retainedBy = ({ configs }: TopicImage): readonly string[] =>
   retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG));
 
-/** False if `findLimitedGroups` has the same result for both images. `isLimited`: in either of them. */
+/**
+ * Returns false if `findLimitedGroups` certainly has the same result for both images. `isLimited` must report
+ * whether a group has a limit in either image.
+ */
 export function mayAffectLimits(
   image: MetadataImage,
   previous: MetadataImage,
@@ -35,7 +38,7 @@ export function mayAffectLimits(
     .some((topic) => [...retainedBy(topic), ...(image.bindings(topic.id)?.keys() ?? [])].some(isLimited));
 }
 
-/** By group ID. */
+/** Returns a map from group ID to the settings and covered topics of each group that has a backlog limit. */
 export function findLimitedGroups(
   image: MetadataImage,
   settingsOf: (groupId: string) => ShareGroupSettings,
@@ -76,7 +79,8 @@ function checkRejectingTopics(
   const unlimited = accepting.find(({ id }) => activeBindings(image.bindings(id)?.get(groupId)).length > 0);
   return {
     settings,
-    // Counting would have no effect but to create a share group, although a consumer group may have inherited the limit from its namespace.
+    // If no topic would reject records, count nothing. Counting creates a share group with this ID, but the
+    // ID may belong to a consumer group that merely inherited the limit from its namespace.
     topics: accepting.length === topics.length ? [] : topics,
     problem:
       unlimited &&
@@ -84,7 +88,11 @@ function checkRejectingTopics(
   };
 }
 
-/** In a cycle of full queues, each dead letter would cause the next one until the disks are full. `targets`: where each topic overflows to. */
+/**
+ * Exempts topics from the limit if their overflow would return to them. In a cycle of full queues, each dead
+ * letter would cause another until the disks are full. `targets` maps each topic to the dead-letter topics
+ * that receive its overflow.
+ */
 function withoutOverflowCycles(
   { settings, topics }: LimitedGroup,
   targets: ReadonlyMap<string, ReadonlySet<string>>,

@@ -1,5 +1,6 @@
-// Keeps the backlog of one share group counted in one partition while this broker leads it, with or without members. It counts again when the state
-// of the group is replaced, or when the group gets other records than before.
+// Tracks the backlog size of one share group in one partition while this broker leads it, even if the group
+// has no members. It recounts when the group's state is replaced, or when the rules that select its records
+// change.
 
 import { Backoff, Sleeper } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
@@ -30,23 +31,28 @@ export interface PartitionBacklogOptions {
   readonly subscribe: Subscribe;
   readonly groupId: string;
   readonly partition: Partition;
-  /** Only the limit may change during the life of an instance. See `countingRules`. */
+  /**
+   * The group's settings at creation. If their `countingRules` change, the owner must create a new instance.
+   */
   readonly settings: ShareGroupSettings;
   readonly limit: () => BacklogSize;
-  /** Called in the turn of the append. */
+  /** Called synchronously during each append, with the amount that a batch adds to the backlog. */
   readonly onAppended: (added: BacklogSize) => void;
   readonly onError: (cause: unknown, doing: string) => void;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
 const UPDATE_MS = 100;
 /** How often to check that no operator has replaced or deleted the state. */
 const STATE_CHECK_MS = 1_000;
-/** A deleted group loses its topics only after its states. It must not be created again in between. */
+/**
+ * How long a share state must be missing before it is recreated. Deleting a group removes its states before
+ * its links to topics, and the group must not be resurrected in between.
+ */
 const DELETION_MS = 5_000;
 const RETRY = { firstMs: 10, maxMs: 1_000 };
-/** An error is logged each time it has lasted this long. */
+/** A persistent error is first logged after this time, and then again at this interval. */
 const LOG_INTERVAL_MS = 60_000;
 /** A download that takes longer counts as an outage of the object store. */
 const STALL_MS = 2_000;
@@ -54,7 +60,10 @@ const MAX_REPORTED_PRODUCERS = 1_000;
 const NO_STATE = failure('RESOURCE_NOT_FOUND', 'the state of the group is being created');
 const WRITE_FAILED = failure('KAFKA_STORAGE_ERROR', 'a write has failed');
 
-/** Identifies the settings on which a count depends. */
+/**
+ * Returns a fingerprint of the settings on which a backlog count depends. If it changes, the backlog must be
+ * recounted.
+ */
 export const countingRules = ({ rules, isolationLevel, backlogLimit }: ShareGroupSettings): string =>
   [rules?.inspection, isolationLevel, backlogLimit?.overflow].join('\n');
 
@@ -65,7 +74,10 @@ export class PartitionBacklog {
   #loaded: { readonly leader: SharePartitionLeader; readonly indexer: BacklogIndexer } | undefined;
   #checkedAtMs = -Infinity;
   #error: Failure | undefined;
-  /** The first and the last attempt to overflow that have ended at this offset in the object store. */
+  /**
+   * Set while dead-lettering the overflow is stuck at an offset that must be downloaded from the object
+   * store. It has the monotonic times of the first and the latest attempt that stopped there.
+   */
   #stall: { readonly offset: number; readonly firstMs: number; readonly lastMs: number } | undefined;
 
   constructor(options: PartitionBacklogOptions) {
@@ -77,13 +89,16 @@ export class PartitionBacklog {
     this.#run().catch(onFatal);
   }
 
-  /** False while `size` is only a lower bound. An outage of the object store must not stop writes, so an estimate counts then. */
+  /**
+   * False while `size` is only a lower bound. During an outage of the object store, an estimate is accepted
+   * as the count, so that the outage does not stop writes.
+   */
   get isCounted(): boolean {
     const indexer = this.#indexer;
     return indexer !== undefined && (indexer.isComplete || indexer.awaitsStore);
   }
 
-  /** Why the count makes no progress. */
+  /** The error of the last counting step, or undefined if that step succeeded. */
   get error(): Failure | undefined {
     return this.#error;
   }
@@ -92,21 +107,29 @@ export class PartitionBacklog {
     const indexer = this.#indexer;
     if (indexer === undefined) return EMPTY_BACKLOG;
     const { size } = indexer.records.backlog;
-    // Records that may be aborted need space, but must not displace others.
+    // Under the `dead-letter` policy, records of open transactions are excluded: they may still be aborted,
+    // so they must not push other records out. Under `reject`, they take up space.
     return this.#hasDeadLetters
       ? subtractSizes(size, indexer.undecided.size)
       : addSizes(size, this.assumedSize);
   }
 
-  /** What cannot be read from the object store. It counts as waiting when records are appended, so that the limit holds. */
+  /**
+   * Worst-case size of the records that cannot be read while the object store is failing. Appends treat them
+   * as waiting, so that the limit still holds.
+   */
   get assumedSize(): BacklogSize {
     const records = this.#indexer?.awaitsStore === true ? this.#indexer.unreadCount : 0;
-    // Compressed records can have any size.
+    // Unread records may be compressed, so their size has no known bound. Assume that they fill the whole
+    // byte limit.
     const { bytes } = this.#options.limit();
     return { records, bytes: records === 0 || bytes === Infinity ? 0 : bytes };
   }
 
-  /** Whether records above the limit are rejected. A dead letter is a copy, so records that cannot be downloaded cannot make space. */
+  /**
+   * Whether records above the limit are rejected. The `dead-letter` policy also falls back to rejecting while
+   * old records cannot be downloaded, because it must copy them to free space.
+   */
   get rejectsExcess(): boolean {
     if (!this.#hasDeadLetters || this.assumedSize.records > 0) return true;
     if (this.#stall === undefined) return false;
@@ -114,12 +137,15 @@ export class PartitionBacklog {
     return lastMs - firstMs >= STALL_MS && this.#options.clock.monotonicMs() - lastMs < STALL_MS;
   }
 
-  /** The producers whose open transactions hold the group back. */
+  /** The producers with an open transaction in this partition, beyond which the group cannot consume. */
   get producerIds(): readonly number[] {
     return this.#indexer?.undecided.producerIds ?? [];
   }
 
-  /** `excess`: by how much the group exceeds its limit. */
+  /**
+   * Builds this partition's report for the other leaders. `excess` is the amount by which the whole group
+   * exceeds its limit.
+   */
   report(excess: BacklogSize): PartitionReport {
     const { key, size, isCounted } = this;
     const samples = this.#hasDeadLetters ? this.#indexer?.records.backlog.samples(size, excess) : undefined;
@@ -128,7 +154,7 @@ export class PartitionBacklog {
     return { key, leaderEpoch, isCounted, ...size, producerIds, samples: samples ?? [] };
   }
 
-  /** Which records the group would get if they were appended now. */
+  /** Returns the selection for records that are appended now, based on the group's current bindings. */
   selection(): JobSelection {
     const { replicas, partition, groupId, settings } = this.#options;
     return jobSelection(settings, replicas.routes.current(partition.topicId, groupId));
@@ -157,7 +183,7 @@ export class PartitionBacklog {
     return this.#options.settings.backlogLimit?.overflow === 'dead-letter';
   }
 
-  /** Undefined while the index may contain finished records. */
+  /** The indexer, or undefined while it is not loaded or could still count finished records as waiting. */
   get #indexer(): BacklogIndexer | undefined {
     if (this.#loaded === undefined) return undefined;
     const { leader, indexer } = this.#loaded;
@@ -169,7 +195,7 @@ export class PartitionBacklog {
     const indexer = this.#loaded?.indexer;
     if (indexer === undefined) return;
     for (const { at, sizeBytes } of batches) onAppended(indexer.appended(bytes.subarray(at, at + sizeBytes)));
-    // The log has dropped the batches, and other records will get their offsets.
+    // If the write fails, the log drops the batches and reuses their offsets, so the index must be rebuilt.
     written.catch(() => this.#unload());
   };
 
@@ -182,7 +208,8 @@ export class PartitionBacklog {
     const { clock, groupId, partition, onError } = this.#options;
     const backoff = new Backoff(RETRY);
     let quietSinceMs = clock.monotonicMs();
-    // The partition is still changing its role.
+    // Yield first, because this object can be created while the partition is still in the middle of becoming
+    // the leader.
     await this.#sleeper.sleep(0);
     while (!this.#sleeper.isClosed) {
       const error = (await this.#load()) ?? (await (this.#loaded?.indexer.update() ?? WRITE_FAILED));
@@ -198,7 +225,10 @@ export class PartitionBacklog {
     }
   }
 
-  /** Loads the state, or checks it from time to time. */
+  /**
+   * Loads the group's share state, creating it if necessary. Once it is loaded, checks every `STATE_CHECK_MS`
+   * that it was not replaced.
+   */
   async #load(): Promise<Failure | undefined> {
     const { clock, groupId, partition, replicas, settings, sharePartitions, states, subscribe } =
       this.#options;
@@ -216,7 +246,8 @@ export class PartitionBacklog {
       return (isMissing ? await subscribe({ groupId, topicId }) : undefined) ?? NO_STATE;
     }
     this.#checkedAtMs = clock.monotonicMs();
-    // Keeps the state in memory, and frees the space of expired records.
+    // Activation keeps the share state from being evicted as idle, and expires old records, which frees their
+    // space in the backlog.
     leader.background.activate().catch(this.#options.onFatal);
     if (this.#loaded?.indexer.records === observed.records) return undefined;
     this.#unload();

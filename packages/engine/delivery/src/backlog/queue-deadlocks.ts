@@ -1,5 +1,6 @@
-// Finds full queues whose workers wait for each other. The queues of a cycle can have different leaders, so a leader
-// tells all brokers about the waits that it causes. A lost message only delays the detection until the next one.
+// Detects deadlocks between full queues, as when the workers of A wait to add jobs to B, and the workers of B
+// wait to add jobs to A. The queues can have different leaders, so each leader broadcasts the waits that it
+// causes. A lost message only delays the detection until the next broadcast.
 
 import { struct, text } from '@tidemark/codec';
 import { WaitGraph, type QueueWait } from '@tidemark/queue';
@@ -27,11 +28,14 @@ export class QueueDeadlocks {
     });
   }
 
-  /** Call this when the commit of a job meets a full queue. Returns false if its wait might never end. */
+  /**
+   * Call this when a worker of the queue `wait.source` tries to add jobs to the full queue `wait.target`.
+   * Returns false if making it wait could cause a deadlock.
+   */
   mayWait(wait: QueueWait): boolean {
     const { clock, image } = this.#context;
     const nowMs = clock.monotonicMs();
-    // Only the workers of a queue wait, so another share group cannot be part of a cycle.
+    // An ordinary share group cannot be part of a cycle, because only the workers of queues wait in this way.
     if (image().queue(wait.target) === undefined) return true;
     if (nowMs - this.#graph.reportedAtMs(wait) >= REPORT_INTERVAL_MS)
       for (const { id, fenced } of image().brokers()) if (!fenced) void this.#calls.call(id, wait);

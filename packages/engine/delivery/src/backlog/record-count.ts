@@ -13,7 +13,7 @@ export interface RecordCount {
   readonly first: { readonly offset: number; readonly timestampMs: number } | undefined;
   readonly lastStableOffset: number;
   readonly highWatermark: number;
-  /** Can exceed `maxBytes` by one batch. */
+  /** Number of bytes read from the log, which can exceed the budget's `maxBytes` by one batch. */
   readonly readBytes: number;
 }
 

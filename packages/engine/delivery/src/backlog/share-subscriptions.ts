@@ -19,7 +19,10 @@ interface Subscription {
   readonly topicId: TopicId;
 }
 
-/** Creates the group if necessary. Its coordinator creates the missing states soon afterwards. */
+/**
+ * Subscribes a share group to a topic, and creates the group if necessary. The coordinator creates the
+ * missing partition states asynchronously.
+ */
 export type Subscribe = (subscription: Subscription) => Promise<Failure | undefined>;
 
 const TIMEOUT_MS = 5_000;
@@ -43,7 +46,8 @@ async function subscribeHere(
 ): Promise<Failure | undefined> {
   const topic = image().topicById(topicId);
   if (topic === undefined) return failure('UNKNOWN_TOPIC_ID');
-  // The default, `latest`, would skip the backlog that the caller asks about.
+  // Start at the beginning of the topic unless the group configures a start. The default, `latest`, would
+  // skip the existing backlog.
   const hasStart = image().groupConfigs(groupId).has('share.auto.offset.reset');
   const response = await groups.send({
     type: 'changeShares',

@@ -26,7 +26,7 @@ export class UndecidedBatches {
     return this.#size;
   }
 
-  /** About the memory in use. */
+  /** Estimated memory that this object uses. */
   get sizeBytes(): number {
     return this.#count * BATCH_BYTES;
   }

@@ -16,19 +16,27 @@ export interface WaitingJobsOptions {
 
 const MAX_COUNTED = 32;
 const PARALLEL = 8;
-/** After this time, a call takes the rest of each log for waiting jobs. Later calls continue to read it. */
+/**
+ * Time limit for reading logs in one call. After it, each unread offset counts as a waiting job, and later
+ * calls continue the read.
+ */
 const READ_MS = 200;
 
 export class WaitingJobs {
   readonly #options: WaitingJobsOptions;
-  /** The oldest count comes first. */
+  /**
+   * The last count of waiting jobs for each group and partition, ordered from least to most recently counted.
+   */
   readonly #counts = new Map<string, number>();
 
   constructor(options: WaitingJobsOptions) {
     this.#options = options;
   }
 
-  /** Undefined until each partition has been counted. Calls must not overlap. */
+  /**
+   * Returns the total number of waiting jobs, or undefined until every partition has been counted. Calls must
+   * not overlap.
+   */
   async count(): Promise<number | undefined> {
     const { clock, queries } = this.#options;
     const [counts, partitions] = [this.#counts, this.#partitionsWithRecords()];
@@ -41,7 +49,8 @@ export class WaitingJobs {
         const { groupId, address } = partitions.get(key)!;
         const jobs = await queries.count(groupId, address, deadlineMs);
         counts.delete(key);
-        // The sum is unknown now, and each further count could wait for the same timeout.
+        // Stop after an error. The total is unknown now anyway, and each further partition could run into the
+        // same timeout.
         if (isFailure(jobs)) return;
         counts.set(key, jobs.waiting);
       }

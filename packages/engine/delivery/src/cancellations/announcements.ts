@@ -1,7 +1,9 @@
-// The announced cancellations in one led event log, which get their `cancelled` event here.
+// Writes the `cancelled` events of one event log, on its leader. Before a broker persists a cancellation, it
+// announces the attempt with a `cancelling` event, and afterwards it reports the outcome.
 //
-// Contract: an announcement is open until that event is committed, or until it is known that the job was not cancelled. If its sender does not
-// say which, this class finds out. A job gets the event once, also if several brokers cancel it.
+// Contract: an announcement stays open until the `cancelled` event is committed, or until it is known that
+// the job was not cancelled. If the broker never reports, this class looks the outcome up. A job gets one
+// `cancelled` event, even if several brokers cancel it.
 
 import { Backoff, Semaphore } from '@tidemark/async';
 import { failure, isFailure, type Failure } from '@tidemark/core';
@@ -10,11 +12,17 @@ import { copyFlowHeaders, type JobPosition, type RecordCursor, type RecordHeader
 import { appendEvents } from '../job-events/append-events.ts';
 import type { EventLogSource, EventReader } from '../job-events/event-reader.ts';
 
-/** `not-stored`: the job is still there. `void`: it has moved, or has ended in another way. */
+/**
+ * The result of checking an announced cancellation:
+ * - `has-event`: the `cancelled` event is already in the log.
+ * - `needs-event`: the job was cancelled, but the event is missing.
+ * - `not-stored`: the cancellation is not persisted, at least not yet.
+ * - `void`: the job has moved, or has ended in another way.
+ */
 export type CheckOutcome = 'has-event' | 'needs-event' | 'not-stored' | 'void' | Failure;
 
 export interface AnnouncementsOptions extends EventLogSource {
-  /** See `CancellationChecks`. */
+  /** Looks up whether an announced cancellation was persisted. See `CancellationChecks`. */
   readonly check: (log: EventLogSource, announcement: Announcement, offset: number) => Promise<CheckOutcome>;
   readonly onFatal: (cause: unknown) => void;
 }
@@ -22,30 +30,38 @@ export interface AnnouncementsOptions extends EventLogSource {
 export interface Announcement {
   readonly id: string;
   readonly event: JobEvent<'cancelling'>;
-  /** Those of a job in a flow. */
+  /** The job's flow headers, which its final event must carry. Empty if the job is not part of a flow. */
   readonly headers: readonly RecordHeader[];
 }
 
 interface OpenAnnouncement {
   latest: Announcement;
-  /** That of the first one in the log. */
+  /** The event log offset of the job's first open announcement. */
   readonly offset: number;
-  /** How many have not been withdrawn. */
+  /** Number of announcements for this job that their senders have not withdrawn. */
   count: number;
-  /** Monotonic. */
+  /** Monotonic time after which the announcement is dropped if the cancellation is still not persisted. */
   expiresAtMs: number;
   writing?: Promise<Failure | undefined> | undefined;
-  /** After a failed write: the log may have the event before this offset. */
+  /**
+   * Set after an append of the `cancelled` event has failed with an unknown outcome. If the event was stored
+   * anyway, it lies before this offset.
+   */
   uncertainTo?: number;
 }
 
-/** If a cancellation is not stored after this time, it has failed. */
+/** An announced cancellation that is still not persisted after this time is considered failed. */
 export const ANNOUNCEMENT_MS = 600_000;
-/** The sender usually reports the outcome long before the first check. */
+/**
+ * Backoff between checks of open announcements. The cancelling broker usually reports the outcome long before
+ * the first check.
+ */
 const CHECK = { firstMs: 3_000, maxMs: 30_000 };
 const CATCH_UP_MS = 2_000;
 const MAX_CHECKS = 64;
-/** An open announcement takes less than 3 KiB, and usually about 500 bytes. */
+/**
+ * Maximum number of open announcements. Each takes less than 3 KiB of memory, and usually about 500 bytes.
+ */
 const MAX_OPEN = 20_000;
 const MAX_RECENT = 10_000;
 const FULL = failure(
@@ -57,7 +73,10 @@ const BEHIND = failure('OFFSET_NOT_AVAILABLE', 'the event log is being read');
 export const announcementKey = ({ topicId, partition, offset }: JobPosition): string =>
   `${topicId}:${partition}:${offset}`;
 
-/** After an unclean election, another job can have the same position. */
+/**
+ * Identifies a job by position, creation time and ID. The position alone is not unique, because another job
+ * can reuse it after an unclean election.
+ */
 const jobKey = ({ id, event }: IdentifiedJobEvent): string =>
   `${announcementKey(event)} ${event.addedMs} ${id}`;
 
@@ -72,14 +91,20 @@ export function announcementRole(record: RecordCursor): Announcement['headers'] 
 export class Announcements {
   readonly #options: AnnouncementsOptions;
   readonly #reader: EventReader<Announcement['headers']>;
-  /** By `announcementKey`. */
+  /** The announcements whose outcome is not settled yet, keyed by `announcementKey`. */
   readonly #open = new Map<string, OpenAnnouncement>();
-  /** The jobs that have got their event last, by `jobKey`. */
+  /**
+   * The `jobKey` of each job that recently got its `cancelled` event, so that a late announcement causes no
+   * second event.
+   */
   readonly #recent = new Set<string>();
   readonly #checks = new Semaphore(MAX_CHECKS);
   #isChecking = false;
 
-  /** `reader` has `announcementRole`, and needs to read only the events of earlier leaders. */
+  /**
+   * `reader` must have been created with `announcementRole`. It only has to replay the events of earlier
+   * leaders, because this class writes all new announcements itself.
+   */
   constructor(options: AnnouncementsOptions, reader: EventReader<Announcement['headers']>) {
     this.#options = options;
     this.#reader = reader;
@@ -91,18 +116,19 @@ export class Announcements {
     return first;
   }
 
-  /** Resolves at the end of the leadership. */
+  /** Restores the open announcements of earlier leaders from the log. Resolves when the leadership ends. */
   async run(): Promise<void> {
     for (let events = await this.#reader.next(); events !== undefined; events = await this.#reader.next()) {
       for (const { id, event, offset, role: headers } of events) {
         if (event.type === 'cancelling') this.#announced({ id, event, headers }, offset);
-        // The events of a drain have a leader epoch. An operator can seek back to their jobs.
+        // Ignore the `cancelled` events of a drain, which have a leader epoch. They are not final, because an
+        // operator can seek back to their jobs.
         else if (event.leaderEpoch < 0) this.#ended({ id, event });
       }
     }
   }
 
-  /** Resolves when they are committed. Errors are transient. */
+  /** Appends the `cancelling` events, and resolves when they are committed. Errors are transient. */
   add(announcements: readonly Announcement[]): Promise<Failure | undefined> {
     if (this.#open.size >= MAX_OPEN) return Promise.resolve(FULL);
     const { partition } = this.#options;
@@ -114,7 +140,10 @@ export class Announcements {
     return appended;
   }
 
-  /** Resolves when the events of the stored cancellations are committed. Errors are transient. */
+  /**
+   * Applies reported outcomes: writes a `cancelled` event for each persisted cancellation, and withdraws the
+   * other announcements. Resolves when the events are committed. Errors are transient.
+   */
   async settle(
     outcomes: readonly { readonly key: string; readonly isStored: boolean }[],
   ): Promise<Failure | undefined> {

@@ -1,4 +1,5 @@
-// Finds out what has become of an announced cancellation whose sender has not said so.
+// Determines the outcome of a cancellation that a broker has announced in the event log but never confirmed,
+// for example because it crashed.
 
 import { flag, integer, oneOf, struct, text, type CodecValue } from '@tidemark/codec';
 import type { ScheduleClient, ShareStateClient } from '@tidemark/coordinators';
@@ -29,7 +30,10 @@ export interface CancellationChecksOptions extends CallContext {
   readonly results: Pick<JobResults, 'close' | 'open'>;
 }
 
-/** `finished`: the job has ended, but it is not known any more how. */
+/**
+ * What the stored state says about a cancellation. `finished` means that the job has ended, but the state no
+ * longer shows whether it was cancelled. See `CheckOutcome` for `not-stored` and `void`.
+ */
 const storedCodec = oneOf(['cancelled', 'finished', 'not-stored', 'void'] as const);
 type Stored = CodecValue<typeof storedCodec> | Failure;
 
@@ -74,11 +78,15 @@ export class CancellationChecks {
     });
   }
 
-  /** `offset` is that of the announcement in the led event log. Errors are transient. */
+  /**
+   * Determines whether the announced job was cancelled and still needs its event. `offset` is the
+   * announcement's offset in the event log. Errors are transient.
+   */
   async check(log: EventLogSource, announcement: Announcement, offset: number): Promise<CheckOutcome> {
     const stored = await this.#stored(log, announcement.event);
     if (stored !== 'cancelled' && stored !== 'finished') return stored;
-    // A job that has ended in another way has its final event in the log by now, and that is rarely before the announcement.
+    // If the job ended in another way, its final event is in the log by now. Search after the announcement
+    // first, where that event usually is, and only then the whole log.
     const types: JobEventType[] = stored === 'cancelled' ? ['cancelled'] : ['cancelled', 'completed', 'dead'];
     const found =
       (await this.#findEvent(log, announcement, types, offset)) ??
@@ -124,7 +132,8 @@ export class CancellationChecks {
       )
     )
       return 'cancelled';
-    // The job IDs forget a cancellation when the group has passed it.
+    // A missing entry proves nothing yet, because the job ID state drops a cancellation once the group has
+    // passed the job. So check the group's state, too.
     const group = await read(queue);
     if (isFailure(group)) return group;
     if (group.startOffset > offset) return 'finished';
@@ -134,7 +143,10 @@ export class CancellationChecks {
       : 'not-stored';
   }
 
-  /** The summaries of the states lack their pages, and do not show each finished job behind an old one. */
+  /**
+   * Looks the cancellation up on the leader of the job's partition. The coordinator's state summaries are not
+   * enough: they omit the paged-out ranges, and do not show every finished job after an old unfinished one.
+   */
   async #storedByLeader({ queue, partition: index, offset }: QueuedJob): Promise<Stored> {
     const { replicas, sharePartitions } = this.#options;
     const partition = replicas.partition(queue, index);
@@ -163,7 +175,7 @@ export class CancellationChecks {
         const pages = (await session.next(() => undefined))!;
         if (isFailure(pages)) return pages;
         const { events, nextOffset, isAtEnd } = pages[0]!;
-        // Other jobs can have had the same ID.
+        // Compare positions too, because other jobs may have used the same ID.
         const own = events.find((each) => announcementKey(each.event) === announcementKey(event));
         if (own !== undefined || isAtEnd) return own?.event;
         fromOffset = nextOffset;

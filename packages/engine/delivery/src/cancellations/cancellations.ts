@@ -1,7 +1,9 @@
-// Gives a cancelled job its final event. A cancellation is stored elsewhere: with the job IDs, in `__schedules`, or in a dead-letter topic.
+// Makes sure that a cancelled job gets its `cancelled` event, although the cancellation itself is persisted
+// elsewhere: in the job ID state, in `__schedules`, or in a dead-letter topic.
 //
-// Contract: it is announced in the event log first, and confirmed afterwards. The leader of that log writes the event, also if the confirmation
-// never comes: see `Announcements`. Only a drain needs none of this, because the share state follows its events.
+// Contract: a cancellation is announced in the event log before it is persisted, and confirmed afterwards.
+// The leader of that log writes the event even if the confirmation never arrives (see `Announcements`). A
+// drain does not need this protocol, because its events are committed no later than its state change.
 
 import { retry, Sleeper } from '@tidemark/async';
 import { byteString, flag, listOf, optional, struct, text, uuid, type CodecValue } from '@tidemark/codec';
@@ -49,7 +51,7 @@ type OutcomeMessage = CodecValue<typeof outcomeCodec>;
 
 const TIMEOUT_MS = 5_000;
 const RETRY = { ...EVENT_LOG_RETRY, timeoutMs: 2_000, isRetriable: (): boolean => true };
-/** After other errors, a cancellation may still be stored. */
+/** Errors that prove that a cancellation was not persisted. After any other error, the outcome is unknown. */
 const REJECTIONS: readonly ErrorName[] = ['CONCURRENT_TRANSACTIONS', 'TOPIC_AUTHORIZATION_FAILED'];
 
 export class Cancellations {
@@ -76,8 +78,11 @@ export class Cancellations {
   }
 
   /**
-   * Resolves with the result of `store`, usually after the events are committed. Fails with a retriable error, and without calling `store`, if the
-   * event log is not available. For a group that is no queue, it only calls `store`.
+   * Announces the cancellations, calls `store` to persist them, and reports the outcome. Resolves with the
+   * result of `store`, usually after the `cancelled` events are committed.
+   *
+   * If the event log is unavailable, it fails with a retriable error without calling `store`. For a group
+   * that is not a queue, it only calls `store`.
    */
   async run<T>(
     queue: string,
@@ -98,7 +103,8 @@ export class Cancellations {
     if (isFailure(result) && !REJECTIONS.includes(result.error)) return result;
     const keys = cancellations.map(({ position }) => announcementKey(position));
     if (isFailure(result) || !isStored(result)) {
-      // A repeated withdrawal could end the announcement of another caller.
+      // Withdraw the announcements without retries. They are reference-counted per job, so a duplicate
+      // withdrawal could remove another caller's announcement.
       for (const key of keys) void this.#call(this.#outcomes, { logId, key, isStored: false });
       return result;
     }
@@ -110,7 +116,10 @@ export class Cancellations {
     return result;
   }
 
-  /** For a job that an earlier call has cancelled: writes its event now if that call has not got so far. */
+  /**
+   * Confirms a cancellation that an earlier call has persisted, so that its `cancelled` event is written now
+   * if that call failed to confirm it.
+   */
   async confirm(queue: string, position: JobPosition): Promise<void> {
     const logId = this.#options.eventLogs.logOf(queue);
     if (logId !== undefined)
@@ -130,7 +139,10 @@ export class Cancellations {
     );
   }
 
-  /** A deleted queue needs no events. */
+  /**
+   * Sends a message to the leader of the event log. If the queue was deleted, the call succeeds without
+   * sending, because no event is needed.
+   */
   async #call<Message extends { readonly logId: TopicId }>(
     calls: BrokerCalls<Message, undefined>,
     message: Message,
@@ -139,7 +151,10 @@ export class Cancellations {
     return log && calls.callLeader(log, 0, message);
   }
 
-  /** The messages for one log share an append. */
+  /**
+   * Calls `handle` once per event log with all messages for that log, so that they share one append. Returns
+   * one result per message.
+   */
   #forEachLog<Message extends { readonly logId: TopicId }>(
     messages: readonly Message[],
     handle: (log: LedLog, own: readonly Message[]) => Promise<Failure | undefined>,

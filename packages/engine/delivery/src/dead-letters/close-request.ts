@@ -1,7 +1,9 @@
-// The steps of one request to resend or discard dead letters. Validation, ACLs and the quota apply here, before a decision is appended.
+// The steps of one request to close dead letters, which means to resend or discard them. Validation, ACLs and
+// the quota apply here, before the decision is appended to the dead-letter topic.
 //
-// Contract: `select` and `decide` need the log for themselves, and read it first. The checks run between them and must not hold up other
-// requests, because they wait for other brokers. A dead letter that is rejected stays open, and does not keep the others from being closed.
+// Contract: `select` and `decide` need exclusive access to the log, and first read it to its end. The `check`
+// methods run between the two without that lock, because they wait for other brokers. A rejected dead letter
+// stays open, and does not keep the rest of the request from succeeding.
 
 import type { Owner } from '@tidemark/codec';
 import type { MetadataImage } from '@tidemark/controller';
@@ -36,10 +38,16 @@ import { THROTTLED, type PendingResends } from './pending-resends.ts';
 import type { ResendProducers } from './resend-producers.ts';
 import { readDeadLetterOrigin, readStoredDeadLetters, type OpenDeadLetter } from './stored-dead-letters.ts';
 
-/** `owner` is the client whose `producer_byte_rate` is charged. */
+/**
+ * What to do with the dead letters. `owner` is the client whose `producer_byte_rate` quota is charged for a
+ * resend.
+ */
 export type DeadLetterAction =
   | { readonly mode: 'discard' }
-  /** The topic with the name of the group takes the dead letters of all topics. Any other topic takes only its own. */
+  /**
+   * Appends copies to `topic`. If that is the topic named after the group, it receives dead letters of any
+   * origin. Any other topic receives only the dead letters that came from it.
+   */
   | { readonly mode: 'copy'; readonly owner: Owner; readonly topic: string }
   | {
       readonly mode: 'redeliver';
@@ -51,7 +59,7 @@ type CopyAction = Extract<DeadLetterAction, { mode: 'copy' }>;
 
 export interface CloseParameters {
   readonly action: DeadLetterAction;
-  /** Of dead letters, in ascending order. */
+  /** The offsets of the dead letters in the dead-letter topic, in ascending order. */
   readonly offsets: readonly number[];
   /** If this is set, the request applies only to dead letters that were appended in this leader epoch. */
   readonly leaderEpoch?: number | undefined;
@@ -68,7 +76,10 @@ export interface CloseRequestOptions {
   readonly cancellations: Pick<Cancellations, 'run'>;
 }
 
-/** The size of the dead letters that one request reads. */
+/**
+ * Maximum total size of the dead letters that one request reads. The client needs another request for the
+ * rest.
+ */
 const CLOSE_BYTES = 256 * 1024;
 const MISSING = failure('INVALID_RECORD', 'its record was deleted before it was copied');
 const OPEN_CHILDREN = failure(
@@ -77,15 +88,18 @@ const OPEN_CHILDREN = failure(
 );
 
 export class CloseRequest {
-  /** The latest reason why a dead letter stays open. */
+  /** The latest reason why a requested dead letter was neither resent nor discarded. */
   rejection: Failure | undefined;
-  /** The first of the requested offsets that another request has to name. */
+  /**
+   * The first requested offset that did not fit into this request's size limit. The client must continue
+   * there with another request.
+   */
   nextOffset: number | undefined;
   readonly #log: DeadLetterLog;
   readonly #resends: PendingResends;
   readonly #options: CloseRequestOptions;
   readonly #parameters: CloseParameters;
-  /** The dead letters that can still be closed. */
+  /** The requested dead letters that have passed all checks so far. */
   #letters: readonly OpenDeadLetter[] = [];
 
   constructor(
@@ -100,7 +114,7 @@ export class CloseRequest {
     this.#parameters = parameters;
   }
 
-  /** Reads those of the requested dead letters that are open. */
+  /** Reads the requested dead letters, and keeps the open ones (neither resent nor discarded yet). */
   async select(deadlineMs: number): Promise<Failure | undefined> {
     const { source, groupId } = this.#log;
     const { action, offsets, leaderEpoch } = this.#parameters;
@@ -125,7 +139,10 @@ export class CloseRequest {
     return undefined;
   }
 
-  /** Makes sure that no broker writes these dead letters again, after which they would be open again. */
+  /**
+   * Asks the leaders of the original records to confirm that they will not write these dead letters again. A
+   * duplicate that arrived after the resend or discard would show up as open again.
+   */
   async checkOrigins(): Promise<Failure | undefined> {
     const { origins } = this.#options;
     const { groupId } = this.#log;
@@ -148,7 +165,7 @@ export class CloseRequest {
     return (await Promise.all(sources.map(check))).find(isFailure);
   }
 
-  /** Keeps the dead parents of flows open that must still wait for their children. */
+  /** Rejects the resend of dead flow parents that must still wait for their children. */
   async checkParents(): Promise<Failure | undefined> {
     const tokens = this.#letters.flatMap(({ headers }) => flowTokenOf(headers) ?? []);
     if (tokens.length === 0 || this.#parameters.action.mode === 'discard') return undefined;
@@ -159,7 +176,10 @@ export class CloseRequest {
     return undefined;
   }
 
-  /** Appends the closures, or the decisions to redeliver. */
+  /**
+   * Appends the control records that make the decision to discard, copy or redeliver the dead letters
+   * durable.
+   */
   async decide(deadlineMs: number): Promise<Failure | undefined> {
     const { action } = this.#parameters;
     const error = (await this.#log.readAll(deadlineMs)) ?? this.#keepOpen();
@@ -167,7 +187,8 @@ export class CloseRequest {
     const failed = await (action.mode === 'copy'
       ? this.#decideCopies(action, deadlineMs)
       : this.#decideWithoutCopies());
-    // Also after an error, so that the resends that were decided begin.
+    // Reading the log starts the resends that were just appended. Do this even after an error, because some
+    // appends may have succeeded.
     const unread = await this.#log.readAll(deadlineMs);
     return failed ?? unread;
   }
@@ -177,7 +198,8 @@ export class CloseRequest {
     const { action } = this.#parameters;
     for (const letters of groupBy(this.#letters, sourceKey).values()) {
       if (action.mode === 'redeliver') {
-        // Otherwise, a client that may only read could have brokers write the same dead letter any number of times.
+        // Charge the produce quota for a redelivery. Otherwise a client with only read access could redeliver
+        // and reject a record in a loop, and make brokers write unlimited dead letters.
         if (producer.isThrottled(action.owner)) return THROTTLED;
         producer.charge(
           action.owner,
@@ -197,7 +219,7 @@ export class CloseRequest {
   }
 
   #discardOf({ origin, headers, offset }: OpenDeadLetter): readonly Cancellation[] {
-    // Any user who may write to the topic can write a dead letter.
+    // Validate the origin headers, because any user with write access to the topic can forge a dead letter.
     if (!isTopicId(origin.topicId)) return [];
     const discard = {
       partition: this.#log.source.partition.index,
@@ -250,7 +272,10 @@ export class CloseRequest {
     return undefined;
   }
 
-  /** Of two unfinished jobs with one ID, only one could be found or cancelled. A corrected job must also keep its ID. */
+  /**
+   * Rejects dead jobs whose ID now belongs to an unfinished job, because only one of two such jobs could be
+   * found or cancelled. Also rejects jobs that a later revision has superseded, which must keep the ID.
+   */
   async #rejectTakenIds(topicId: TopicId, deadlineMs: number): Promise<Failure | undefined> {
     const ids = this.#letters.flatMap(({ headers }) => jobHeaders(headers)?.id ?? []);
     if (ids.length === 0) return undefined;
@@ -275,7 +300,10 @@ export class CloseRequest {
     return undefined;
   }
 
-  /** `letters` have the same source. */
+  /**
+   * Appends one control record with the decision for `letters`, which must all come from the same source
+   * partition and leader epoch.
+   */
   async #append(
     letters: readonly OpenDeadLetter[],
     target: DeadLetterClosure['target'],
@@ -305,11 +333,15 @@ export class CloseRequest {
     return error;
   }
 
-  /** Drops the dead letters that are not open. Returns a retriable error while a redelivery has yet to close one of the others. */
+  /**
+   * Removes dead letters that were already resent or discarded from the request. Returns a retriable error if
+   * a redelivery of a remaining one is still in progress.
+   */
   #keepOpen(): Failure | undefined {
     const { open, pending } = this.#log.scan;
     const letters = this.#letters.filter(({ origin, offset }) => open.isOpen(origin, offset));
-    // A request can name two dead letters of one record.
+    // A record's dead letter can have been written twice, and the request can name both copies. Keep only the
+    // first.
     const byRecord = groupBy(letters, ({ origin }) => recordKey(origin, origin.offset));
     this.#letters = [...byRecord.values()].map((same) => same[0]!);
     const redelivered = new Set(
@@ -325,7 +357,8 @@ export class CloseRequest {
   }
 
   #noteRejection({ origin, headers, offset }: OpenDeadLetter, cause: Failure): void {
-    // A client that resends all jobs ignores the error of a corrected one, so it must not hide another error.
+    // DUPLICATE_RESOURCE means that a later revision has superseded the job. A client that resends all jobs
+    // ignores this error, so it must not overwrite a different one.
     if (cause.error === 'DUPLICATE_RESOURCE' && this.rejection !== undefined) return;
     const { action } = this.#parameters;
     const isJob = action.mode === 'copy' && action.topic === this.#log.groupId && isTopicId(origin.topicId);

@@ -1,6 +1,6 @@
-// Copies records that a share group has archived into batches for its dead-letter topic. The headers that identify their origin are those of
-// Kafka 4.4 (KIP-1191), whose copies lose the headers of the record itself. Kafka has no `reason`, `topic.id`,
-// `leader.epoch` and `missing`.
+// Builds dead letters: copies of the records that a share group has given up on. The headers that describe
+// the origin follow Kafka 4.4 (KIP-1191). Unlike Kafka, Tidemark keeps the record's own headers, and adds
+// `reason`, `topic.id`, `leader.epoch` and `missing`.
 
 import { encodeUtf8, EXPIRATION_HEADER, partitionName, type TimestampMs } from '@tidemark/core';
 import type { DeadLetter, DeadLetterReason } from '@tidemark/queue';
@@ -28,7 +28,7 @@ export interface DeadLetterCopy {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly headers: readonly RecordHeader[];
-  /** About the size of the headers that identify the origin. */
+  /** Approximate size of the added headers that describe the origin. */
   readonly addedBytes: number;
 }
 
@@ -50,8 +50,11 @@ const MESSAGES: Readonly<Record<DeadLetterReason, (deliveryCount: number) => str
 };
 
 /**
- * Copies at least one record of `letters`, which are in offset order, from `firstOffset` on, up to about `maxBytes`. `cursor` contains the batch with the first one, or is undefined
- * if it was deleted. The copies are views of its memory.
+ * Builds dead letters for the records in the ascending ranges `letters`, starting at `firstOffset`. Returns
+ * at least one, and stops at about `maxBytes`.
+ *
+ * `cursor` must be loaded with the batch of the first record, or be undefined if that batch was deleted. The
+ * results point into the cursor's buffer.
  */
 export function copyToDeadLetters(
   letters: readonly DeadLetter[],
@@ -68,7 +71,7 @@ export function copyToDeadLetters(
     if (letter === undefined) break;
     offset = Math.max(offset, letter.firstOffset);
     while (hasRecord && cursor!.offset < offset) hasRecord = cursor!.next();
-    // The rest is in a later batch.
+    // This batch is exhausted. The remaining records are in later batches, which later calls handle.
     if (!hasRecord && offset > firstOffset) break;
     const record = hasRecord && cursor!.offset === offset ? cursor : undefined;
     const added = originHeaders(letter, offset, record?.leaderEpoch ?? -1, origin);
@@ -90,7 +93,10 @@ export function buildDeadLetterBatch(
   return builder.build(options);
 }
 
-/** A record that was a dead letter before loses the headers of that time, so that they do not accumulate. */
+/**
+ * Returns the record's own headers for its dead letter. Dead-letter headers from an earlier failure are
+ * removed, so that they do not accumulate.
+ */
 const ownHeaders = (headers: readonly RecordHeader[]): readonly RecordHeader[] =>
   headers
     .filter(({ key }) => !key.startsWith(PREFIX))
@@ -98,7 +104,7 @@ const ownHeaders = (headers: readonly RecordHeader[]): readonly RecordHeader[] =
       RENAMED_HEADERS.has(header.key) ? { key: PREFIX + header.key, value: header.value } : header,
     );
 
-/** Each header has two lengths, which usually take up to 4 bytes. */
+/** Estimates the encoded size of headers, with 4 bytes per header for the lengths of its key and value. */
 const sizeOf = (headers: readonly RecordHeader[]): number =>
   headers.reduce((sum, { key, value }) => sum + 4 + key.length + (value?.length ?? 0), 0);
 

@@ -1,8 +1,10 @@
-// The control records with which the leader of a dead-letter topic stores that dead letters were resent or discarded. Consumers
-// skip them. They follow their dead letters in the same partition, so retention never deletes them earlier.
+// The control records with which the leader of a dead-letter topic persists that dead letters were resent or
+// discarded. Such a record is called a resolution. Consumers skip control records. A resolution follows its
+// dead letters in the same partition, so retention never deletes it before them.
 //
-// Their batches have a producer ID and no sequence, which distinguishes them from scheduled records. Copies are written with the ID and the epoch
-// of their closure.
+// The batches have a producer ID but no sequence number, which distinguishes them from scheduled records.
+// Resent copies are written with the producer ID and epoch of their resolution, so that the target log can
+// deduplicate them.
 
 import {
   FieldReader,
@@ -28,7 +30,7 @@ const whole = integer<number>(Number.MAX_SAFE_INTEGER);
 
 const closureCodec = struct({
   groupId: text,
-  /** Chosen by the client, so that a repeated request has the same result. */
+  /** Idempotency key chosen by the client, so that a retried request returns the same result. */
   requestId: text,
   source: struct({
     topic: text,
@@ -36,26 +38,40 @@ const closureCodec = struct({
     partition: whole,
     leaderEpoch: integer<number>(2 ** 31 - 1, -1),
   }),
-  /** The offsets of the dead letters, and those of their records. */
+  /**
+   * The offsets of the dead letters. The parallel list `recordOffsets` has the offsets of the original
+   * records in `source`.
+   */
   offsets: listOf(whole),
   recordOffsets: listOf(whole),
-  /** Dead letters of the same records from this offset on stay open. */
+  /**
+   * The resolution applies only below this offset of the dead-letter topic. Later dead letters of the same
+   * original records stay open.
+   */
   endOffset: whole,
-  /** Where copies go. They are written until a completion follows. */
+  /**
+   * The partition to which copies are resent, if any. Leaders keep retrying that write until a `completion`
+   * record follows.
+   */
   target: optional(struct({ topicId: uuid<TopicId>(), partition: integer<PartitionIndex>(2 ** 31 - 1) })),
 });
-/** `offset`: that of the closure with a target, or of the redelivery. */
+/**
+ * A completion marks a resend as done. `offset` is the offset of the control record that started the resend.
+ */
 const completionCodec = struct({ offset: whole });
 
 export type DeadLetterClosure = CodecValue<typeof closureCodec>;
 
 export type DeadLetterClosureRecord =
   | { readonly type: 'closure'; readonly closure: DeadLetterClosure }
-  /** The decision to deliver the original records again. Its closure follows if that succeeds. */
+  /**
+   * The decision to deliver the original records to the group again. If that succeeds, a `resolution` record
+   * follows and closes the dead letters.
+   */
   | { readonly type: 'redelivery'; readonly closure: DeadLetterClosure }
   | { readonly type: 'completion'; readonly offset: number };
 
-/** The version and the type of the control record. */
+/** The keys of the control records: a 16-bit version followed by a 16-bit type. */
 const KEYS = {
   closure: [0, 0, 0x54, 0x51],
   completion: [0, 0, 0x54, 0x52],
@@ -74,7 +90,10 @@ export function deadLetterClosureBatch(
   return builder.build({ ...producer, isControl: true });
 }
 
-/** The current control record of the cursor. Undefined for other types. */
+/**
+ * Decodes the cursor's current control record. Returns undefined if it is not one of the three types in this
+ * file.
+ */
 export function readDeadLetterClosure(cursor: RecordCursor): DeadLetterClosureRecord | undefined {
   const [key, value] = [cursor.key()?.join(), cursor.value()];
   if (value === null) return undefined;

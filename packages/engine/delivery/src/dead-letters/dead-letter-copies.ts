@@ -1,4 +1,4 @@
-// The copies with which dead letters are appended to a topic again.
+// Builds the records that are appended to a topic when dead letters are resent as copies.
 
 import type { MetadataImage } from '@tidemark/controller';
 import { encodeUtf8, type PartitionIndex, type TimestampMs } from '@tidemark/core';
@@ -17,11 +17,17 @@ import {
 import type { DeadLetterClosure } from './dead-letter-closures.ts';
 import type { OpenDeadLetter, StoredDeadLetter } from './stored-dead-letters.ts';
 
-/** A copy goes where a producer sends its key now, so that it is ordered with the other jobs of that key. */
+/**
+ * Returns the partition for a resent copy. A keyed record goes to the key's current partition, so that it is
+ * ordered with other jobs of that key.
+ */
 export const copyPartition = ({ key, origin }: OpenDeadLetter, partitionCount: number): PartitionIndex =>
   (key === null ? origin.partition % partitionCount : partitionForKey(key, partitionCount)) as PartitionIndex;
 
-/** The topic of the originals, if the copies go to another one. It depends only on the closure, so every leader writes the same copies. */
+/**
+ * Returns the original topic's name if the copies go to a different topic. The result depends only on the
+ * stored resolution, so every leader builds the same copies.
+ */
 export const movedFrom = ({
   groupId,
   source,
@@ -29,7 +35,10 @@ export const movedFrom = ({
 }: Pick<DeadLetterClosure, 'groupId' | 'source' | 'target'>): string | undefined =>
   source.topic === groupId || source.topicId === target?.topicId ? undefined : source.topic;
 
-/** The ID of the target, if that is the topic of the queue `groupId`. */
+/**
+ * Returns the target's topic ID if the group is a queue and the target is its own topic, and otherwise
+ * undefined.
+ */
 export function queueTopicIdOf(
   image: MetadataImage,
   { groupId, target }: Pick<DeadLetterClosure, 'groupId' | 'target'>,
@@ -38,10 +47,16 @@ export function queueTopicIdOf(
   return isOwn ? target?.topicId : undefined;
 }
 
-/** The largest header with which a job keeps its derived ID. */
+/**
+ * Maximum size of the header that preserves a resent job's derived ID (the ID generated from its original
+ * position).
+ */
 const DERIVED_ID_BYTES = DERIVED_JOB_ID_HEADER.length + 59;
 
-/** Headers that brokers add do not count against `max.message.bytes`. The lengths of each take up to 5 bytes. */
+/**
+ * Returns the size of the headers that brokers add to a copy, which do not count against `max.message.bytes`.
+ * The length fields of a header take up to 5 bytes.
+ */
 export function addedHeaderBytes({ headers }: StoredDeadLetter, from: string | undefined): number {
   const sizeOf = (key: string, value: string | undefined): number =>
     value === undefined ? 0 : 5 + encodeUtf8(key + value).length;
@@ -51,8 +66,11 @@ export function addedHeaderBytes({ headers }: StoredDeadLetter, from: string | u
 }
 
 /**
- * The records as they were before they died, but without a delay and a time of expiry, whose headers have the prefix, too.
- * `from` is their topic, if they go to another one. `queueTopicId` is set if they go to the topic of their queue, where they keep their job IDs.
+ * Builds a batch that restores the original records from their dead letters. All headers with the dead-letter
+ * prefix are removed, including the original delay and expiration.
+ *
+ * @param from The original topic, if the copies go to a different topic.
+ * @param queueTopicId Set if the copies go to their queue's own topic, where they keep their job IDs.
  */
 export function buildCopyBatch(
   letters: readonly StoredDeadLetter[],
@@ -69,7 +87,8 @@ export function buildCopyBatch(
       queueTopicId === undefined ? own : withSameJobId(own, readDeadLetterHeaders(headers), queueTopicId);
     builder.append(nowMs, key, value, copied);
   }
-  // A record may fit into its topic only with compression.
+  // Compress the copies if any dead letter was compressed, because a record may exceed the topic's size limit
+  // otherwise.
   const compression = letters.find((letter) => letter.compression !== 'none')?.compression;
   return builder.build({ ...options, compression, baseSequence: 0 });
 }

@@ -1,7 +1,9 @@
-// Lists, resends and discards the open dead letters of one group in one partition of its dead-letter topic, during one leadership.
+// Lists, resends and discards the dead letters of one group in one partition of its dead-letter topic, during
+// one leadership. A dead letter is open until it is resent or discarded, which closes it.
 //
-// Contract: a dead letter is closed once. Requests take turns, and each reads all earlier decisions before it appends its own. A resend that is
-// decided is carried out also if its client and this broker fail.
+// Contract: a dead letter is closed only once, because requests are serialized, and each reads all earlier
+// decisions before it appends its own. Once the decision to resend is committed, the resend happens even if
+// the client and this broker fail.
 
 import { Mutex, retry } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure, type OffsetSet } from '@tidemark/core';
@@ -23,7 +25,7 @@ export type DeadLetterIndexOptions = CloseRequestOptions &
 
 export interface DeadLetterQuery {
   readonly fromOffset: number;
-  /** 0 to only count them. */
+  /** Maximum number of dead letters to list. Use 0 to get only their count. */
   readonly maxCount: number;
   readonly withContent: boolean;
   /** Original records whose dead letters are wanted. */
@@ -46,7 +48,7 @@ export interface DeadLetterPage {
   readonly offsets: readonly number[];
   /** For each of `origins`: the offset of its open dead letter, or -1. */
   readonly originOffsets: readonly number[];
-  /** The first of `offsets`, up to about 1 MiB. */
+  /** The dead letters at `offsets`, if `withContent` was set. The list is cut off at about 1 MiB. */
   readonly records: readonly FoundRecord[];
   readonly sizeBytes: number;
 }
@@ -54,16 +56,19 @@ export interface DeadLetterPage {
 export interface ClosedDeadLetters {
   readonly ok: true;
   readonly closed: readonly number[];
-  /** Why some dead letters stay open. */
+  /** The reason why some requested dead letters were neither resent nor discarded, if any. */
   readonly rejection: Failure | undefined;
-  /** The first of the requested offsets that another request has to name. */
+  /**
+   * The first requested offset that did not fit into this request's size limit. The client must continue
+   * there with another request.
+   */
   readonly nextOffset: number | undefined;
 }
 
 const PAGE_BYTES = 1024 * 1024;
 /** The timeout of each step of a request. */
 const TIMEOUT_MS = 5_000;
-/** How long `resume` reads the log before requests have their turn. */
+/** How long a background read of the log may hold the mutex before client requests get a turn. */
 const RESUME_MS = 200;
 
 export class DeadLetterIndex {
@@ -83,22 +88,28 @@ export class DeadLetterIndex {
     return this.#log.source.partition.topicId;
   }
 
-  /** See `DeadLetterScan.neededFrom`. */
+  /** The first offset that retention must keep. See `DeadLetterScan.neededFrom`. */
   get neededFrom(): number {
     return this.#log.scan.neededFrom;
   }
 
-  /** See `DeadLetterScan.needed`. */
+  /** Returns all offsets that retention must keep. See `DeadLetterScan.needed`. */
   needed(): OffsetSet {
     return this.#log.scan.needed();
   }
 
-  /** Reads what was appended, for a limited time. After an error, `neededFrom` only stays lower. */
+  /**
+   * Reads newly appended records for a limited time. Errors are ignored, because they only make retention
+   * keep more.
+   */
   async catchUp(): Promise<void> {
     await this.#mutex.run(() => this.#log.catchUp(this.#options.clock.monotonicMs() + RESUME_MS));
   }
 
-  /** Only a count can be an upper bound. Other queries fail with the retriable OFFSET_NOT_AVAILABLE until the log is read. */
+  /**
+   * Lists or counts the open dead letters. While the log is still being read, a count returns an upper bound,
+   * and other queries fail with the retriable OFFSET_NOT_AVAILABLE.
+   */
   async list(query: DeadLetterQuery): Promise<DeadLetterPage | Failure> {
     const page = await this.#mutex.run(() => this.#list(query));
     if (isFailure(page) || !query.withContent) return page;
@@ -106,7 +117,10 @@ export class DeadLetterIndex {
     return isFailure(read) ? read : { ...page, records: read.letters, sizeBytes: read.sizeBytes };
   }
 
-  /** Ignores dead letters that are not open. After a retriable error, the same request also returns what it has closed before. */
+  /**
+   * Resends or discards dead letters, ignoring any that are already closed. A retry with the same `requestId`
+   * also reports the dead letters that earlier attempts closed.
+   */
   async close(parameters: CloseParameters): Promise<ClosedDeadLetters | Failure> {
     const { requestId } = parameters;
     const log = this.#log;
@@ -129,13 +143,19 @@ export class DeadLetterIndex {
     return { ok: true, closed: log.scan.closedBy(requestId), rejection, nextOffset: request.nextOffset };
   }
 
-  /** The dead letters that one of the latest requests has closed. Errors are retriable. */
+  /**
+   * Returns the offsets of the dead letters that this request has resent or discarded. Only recent requests
+   * are remembered. Errors are retriable.
+   */
   async closedBy(requestId: string): Promise<readonly number[] | Failure> {
     const deadlineMs = this.#options.clock.monotonicMs() + TIMEOUT_MS;
     return (await this.#mutex.run(() => this.#log.readAll(deadlineMs))) ?? this.#log.scan.closedBy(requestId);
   }
 
-  /** Continues the resends of former leaders. Their clients may be gone, so this cannot wait for a request. */
+  /**
+   * Reads the log, which continues the resends that former leaders left unfinished. This runs when the
+   * leadership begins, because the clients that requested them may never retry.
+   */
   async resume(): Promise<void> {
     const { clock } = this.#options;
     await retry(this.#log.sleeper, RETRY, () =>

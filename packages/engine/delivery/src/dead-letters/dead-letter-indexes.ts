@@ -17,9 +17,12 @@ export interface DeadLetterIndexesOptions
 
 export class DeadLetterIndexes implements LeadershipListener {
   readonly #options: DeadLetterIndexesOptions & DeadLetterIndexOptions;
-  /** By partition, and then by group. */
+  /** Map from each led partition of a dead-letter topic to a map from group ID to the group's index. */
   readonly #indexes = new Map<Partition, Map<string, DeadLetterIndex>>();
-  /** By dead-letter topic. Many leaderships begin with the same metadata. */
+  /**
+   * Cache of the map from dead-letter topic to group IDs. It is kept per metadata image, because many
+   * leaderships begin with the same image.
+   */
   readonly #groups = new WeakMap<MetadataImage, Map<string, string[]>>();
   #isClosed = false;
 
@@ -43,7 +46,10 @@ export class DeadLetterIndexes implements LeadershipListener {
     this.#indexes.delete(partition);
   }
 
-  /** INVALID_REQUEST if the partition is not in the dead-letter topic of the group. */
+  /**
+   * Returns the group's index for a partition that this broker leads. Fails with INVALID_REQUEST if the
+   * partition is not in the group's dead-letter topic.
+   */
   find(groupId: string, address: PartitionAddress): DeadLetterIndex | Failure {
     if (this.#isClosed) return failure('NOT_LEADER_OR_FOLLOWER', 'this broker is shutting down');
     const partition = this.#options.replicas.findPartition(address);

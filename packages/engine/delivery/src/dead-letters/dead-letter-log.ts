@@ -21,7 +21,7 @@ export class DeadLetterLog {
   readonly source: ScanSource;
   readonly groupId: string;
   readonly scan: DeadLetterScan;
-  /** Closed by `end`. */
+  /** Used for all waits and retries. `end` closes it, which interrupts them. */
   readonly sleeper: Sleeper;
   readonly #onCaughtUp: () => void;
 
@@ -56,11 +56,14 @@ export class DeadLetterLog {
       : appended;
   }
 
-  /** Also waits for closures that are not committed yet, such as those of requests that have timed out. */
+  /**
+   * Reads the log to its current end. It first waits for uncommitted records, because these can be decisions
+   * of earlier requests that have timed out.
+   */
   async readAll(deadlineMs: number): Promise<Failure | undefined> {
     const { partition } = this.source;
     const endOffset = partition.log.nextOffset;
-    // After a failed write, the log ends earlier.
+    // A failed write moves the end of the log back, so `endOffset` itself may never be committed.
     const isCommitted = (): boolean =>
       partition.highWatermark >= Math.min(endOffset, partition.log.nextOffset);
     const error = await this.until(isCommitted, deadlineMs, `${this.name} still has uncommitted records`);
@@ -81,7 +84,10 @@ export class DeadLetterLog {
     return 0;
   }
 
-  /** Fails with REQUEST_TIMED_OUT and the message `problem` at the deadline. */
+  /**
+   * Polls until `isTrue` returns true. At the deadline, fails with REQUEST_TIMED_OUT and the message
+   * `problem`.
+   */
   async until(isTrue: () => boolean, deadlineMs: number, problem: string): Promise<Failure | undefined> {
     while (!isTrue()) {
       if (this.#ended !== undefined) return this.#ended;

@@ -39,7 +39,10 @@ export class DeadLetterRetention implements RetentionHolder {
     return updates.length === 0 ? undefined : Promise.all(updates).then(() => undefined);
   }
 
-  /** One for each group that writes to the dead-letter topic of a queue. They are undefined on a follower. */
+  /**
+   * Returns one index per group that writes to this partition, if it belongs to a queue's dead-letter topic.
+   * On a follower, the entries are undefined.
+   */
   #indexesOf(
     { topic, topicId, index, log }: Partition,
     removal: RecordRemovalKind,

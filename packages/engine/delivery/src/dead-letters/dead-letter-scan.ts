@@ -1,4 +1,5 @@
-// What the log of a dead-letter topic says about the dead letters of one group. Each call reads only what was appended since the last one.
+// Replays a dead-letter partition to find one group's open dead letters and unfinished resends. Each call
+// reads only the records appended since the previous call.
 
 import { isFailure, OffsetSet, type Failure, type OffsetInterval } from '@tidemark/core';
 import { OpenDeadLetters } from '@tidemark/queue';
@@ -12,26 +13,35 @@ import {
 } from './dead-letter-closures.ts';
 import { readDeadLetterOrigin } from './stored-dead-letters.ts';
 
-/** A resend that has no completion yet. */
+/** A resend whose decision is in the log, but which no `completion` record has marked as done yet. */
 export interface DecidedResend {
   readonly mode: 'copy' | 'redeliver';
   readonly closure: DeadLetterClosure;
   readonly producer: ResendProducer;
 }
 
-/** Takes up to 15 MB. */
+/**
+ * Maximum number of open dead letters in one index, which then takes up to 15 MB. Further dead letters are
+ * only counted.
+ */
 export const MAX_OPEN_DEAD_LETTERS = 250_000;
-/** The number of closed dead letters whose request is remembered. */
+/**
+ * Maximum number of closed dead letters for which the request ID is remembered, so that a retried request can
+ * report them.
+ */
 const MAX_REMEMBERED = 50_000;
 const REQUEST_SIZE = 16;
 
 export class DeadLetterScan {
   readonly open = new OpenDeadLetters(MAX_OPEN_DEAD_LETTERS);
-  /** By the offsets of their decisions. */
+  /** The unfinished resends, keyed by the offset of the control record that started each. */
   readonly pending = new Map<number, DecidedResend>();
   readonly #source: ScanSource;
   readonly #groupId: string;
-  /** The dead letters that the latest requests have closed. */
+  /**
+   * Map from the ID of each recent request to the offsets of the dead letters that it has resent or
+   * discarded.
+   */
   readonly #requests = new Map<string, ReadonlySet<number>>();
   #remembered = 0;
   #endOffset = 0;
@@ -46,7 +56,10 @@ export class DeadLetterScan {
     return this.#endOffset;
   }
 
-  /** All earlier dead letters are closed, and their resends are complete. */
+  /**
+   * The first offset that retention must keep. All dead letters before it were discarded or completely
+   * resent.
+   */
   get neededFrom(): number {
     let first = Math.min(this.#endOffset, this.open.firstOffset);
     for (const { closure } of this.pending.values())
@@ -54,11 +67,15 @@ export class DeadLetterScan {
     return first;
   }
 
-  /** The open dead letters, the incomplete resends with their dead letters, and all that was not read. */
+  /**
+   * Returns the offsets that retention must keep: open dead letters, unfinished resends with their dead
+   * letters, and the unread rest of the log.
+   */
   needed(): OffsetSet {
     const ranges: OffsetInterval[] = [[this.#endOffset, Infinity]];
     for (const [decidedAt, { mode, closure }] of this.pending) {
-      // The decision to copy is the closure itself. The closure of a redelivery is somewhere after its decision.
+      // For a copy, one control record both starts the resend and closes the dead letters. A redelivery
+      // closes them with a second record at an unknown later offset, so everything after its start is kept.
       ranges.push([decidedAt, mode === 'copy' ? decidedAt + 1 : Infinity]);
       for (const offset of closure.offsets) ranges.push([offset, offset + 1]);
     }
@@ -72,8 +89,11 @@ export class DeadLetterScan {
   /** Reads up to `endOffset`, which must be committed, unless `deadlineMs` comes first. Calls must not overlap. */
   readTo(endOffset: number, deadlineMs: number): Promise<Failure | undefined> {
     const read = (): Promise<Failure | undefined> => this.#readTo(endOffset, deadlineMs);
-    // A pass that began before this scan does not respect `needed`. The scan could read a closed dead letter, the
-    // pass could then remove its closure, and the dead letter would stay open.
+    // The first read pauses thinning, because a thinning pass that is already running does not know what this
+    // scan needs:
+    // 1. The scan reads a dead letter that was resent or discarded.
+    // 2. The pass removes the later control record that says so.
+    // 3. The scan never sees that record, and reports the dead letter as open.
     return this.#endOffset === 0 ? this.#source.partition.localLog.thinning.pausedDuring(read) : read();
   }
 
@@ -84,7 +104,7 @@ export class DeadLetterScan {
       const budget = { deadlineMs, waitsForStore: 'until-deadline' } as const;
       this.open.logStartMoved(log.logStartOffset);
       const scanned = await scanRecords(this.#source, range, budget, (records) => {
-        // Brokers do not write dead letters in transactions.
+        // Skip transactional batches, because brokers never write dead letters in transactions.
         const batches = records.storedBatches().filter((batch) => !batchIsTransactional(batch));
         for (const record of records.records(batches)) this.#apply(record);
         return 'continue';
@@ -94,7 +114,8 @@ export class DeadLetterScan {
       if (isFailure(scanned)) return scanned;
       this.#endOffset = Math.max(this.#endOffset, scanned.nextOffset);
       if (this.#endOffset < endOffset) return undefined;
-      // Closures may have made space for dead letters that were only counted.
+      // While the index is full, further dead letters are only counted. If resends or discards have freed
+      // space since, go back and index those dead letters.
       this.#endOffset = Math.min(this.#endOffset, this.open.rewind());
       if (this.#endOffset >= endOffset) return undefined;
     }

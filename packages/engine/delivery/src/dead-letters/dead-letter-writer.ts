@@ -1,6 +1,8 @@
-// Writes the dead letters of share groups to their topics, for the owner of the setting.
+// Writes the dead letters of share groups to their topics, on behalf of the user who configured the group's
+// dead-letter topic.
 //
-// Contract: a dead letter contains the whole record or is not written. Nothing is retried here. After a timeout or a crash, some can be written twice.
+// Contract: a dead letter contains the whole record or is not written. This class does not retry. After a
+// timeout or a crash, a dead letter can be written twice.
 
 import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
 import {
@@ -34,7 +36,10 @@ export interface DeadLetterWriterOptions extends CallContext {
   readonly producer: Pick<InternalProducer, 'check' | 'write'>;
 }
 
-/** What became of the dead letters after those of the previous result, up to `lastOffset`. */
+/**
+ * The outcome for a run of dead letters. The run starts after the previous result in the list, and ends with
+ * the original record at `lastOffset`.
+ */
 export interface DeadLetterResult {
   readonly lastOffset: number;
   readonly outcome: WriteOutcome;
@@ -49,10 +54,13 @@ interface Source {
   readonly sizeBytes: number;
 }
 
-/** Larger records have a batch of their own. */
+/** Target size of a batch of dead letters. The last record of a batch can exceed it. */
 const BATCH_BYTES = 256 * 1024;
 
-/** These errors of a read concern the record, not its partition. */
+/**
+ * Read errors that are specific to one record. That record is set aside, so that the partition's other dead
+ * letters can continue.
+ */
 const UNREADABLE: ReadonlySet<ErrorName> = new Set([
   'CORRUPT_MESSAGE',
   'INVALID_RECORD',
@@ -68,8 +76,11 @@ export class DeadLetterWriter {
   }
 
   /**
-   * Makes one attempt for the first records of `letters`, which are in offset order, from `firstOffset` in the first one on. Returns at least one result. A batch is rejected only for a single
-   * record. An outcome that concerns the other records, too, is the last one.
+   * Makes one attempt to write dead letters for a prefix of the ascending ranges `letters`, starting at
+   * `firstOffset`. Returns at least one result.
+   *
+   * A rejection with the scope `batch` always concerns a single record. Any other failure also affects the
+   * remaining records, and is the last result.
    */
   async write(
     letters: readonly DeadLetter[],
@@ -101,7 +112,7 @@ export class DeadLetterWriter {
       const message = `the dead-letter topic ${name} was created again, but not by ${chosen.owner.principal}: set ${DEAD_LETTER_TOPIC_CONFIG} again to use it`;
       return failure('INCONSISTENT_TOPIC_ID', message);
     }
-    // The partition is chosen as in Kafka.
+    // As in Kafka, the dead-letter partition is the source partition modulo the partition count.
     const index = (partition.index % topic.partitions.length) as PartitionIndex;
     return { topicId: topic.id, partition: index, owner: chosen?.owner, source: partition.topic };
   }
@@ -129,7 +140,8 @@ export class DeadLetterWriter {
       const copies = copyToDeadLetters(letters, firstOffset, undefined, origin, BATCH_BYTES);
       return { copies, compression: 'none', sizeBytes: 0 };
     }
-    // Checks the CRC even if the log does not, because the copy gets a new one and the record is then given up.
+    // Always verify the CRC here. The dead letter gets a new CRC and the original record is then given up, so
+    // corruption would otherwise go unnoticed for good.
     const cursor = new RecordCursor({ codecs });
     cursor.load(batch, firstOffset);
     const copies = copyToDeadLetters(letters, firstOffset, cursor, origin, BATCH_BYTES);
@@ -145,7 +157,8 @@ export class DeadLetterWriter {
   ): Promise<readonly DeadLetterResult[]> {
     const { clock, codecs, producer } = this.#options;
     const bytes = buildDeadLetterBatch(copies, clock.wallMs(), { compression: source.compression, codecs });
-    // A record that fits into the topic as it was produced also fits as a dead letter, despite more headers and a weaker compression.
+    // Exempt a single record's growth from the size limit. If it fit as it was produced, it must also fit as
+    // a dead letter, despite more headers and weaker compression.
     const addedBytes =
       copies.length > 1 ? 0 : Math.max(copies[0]!.addedBytes, bytes.length - source.sizeBytes);
     const outcome = await producer.write({ ...destination, addedBytes, batch: () => Promise.resolve(bytes) });

@@ -1,7 +1,8 @@
-// Calls from the leader of a dead-letter topic to the leaders of the partitions that have the original records.
+// Calls from the leader of a dead-letter topic to the leaders of the partitions that contain the original
+// records.
 //
-// Contract: a call returns the records that were rejected, each with a reason that lasts until an operator changes something. Its errors are
-// retriable.
+// Contract: a successful call returns the rejected records, whose errors persist until an operator changes
+// something. If the call as a whole fails, it can be retried.
 
 import { integer, listOf, struct, text, uuid, type CodecValue } from '@tidemark/codec';
 import type { TopicImage } from '@tidemark/controller';
@@ -24,10 +25,10 @@ export interface OriginCallsOptions extends CallContext {
   readonly readBarrier: () => Promise<unknown>;
 }
 
-/** By the offsets of the records. */
+/** Map from the offset of an original record to the reason why it was rejected. */
 export type RejectedRecords = ReadonlyMap<number, Failure>;
 
-/** The methods of `SharePartitions`, by their codes. */
+/** The methods of `SharePartitions` that can be called. A request's `type` is an index into this list. */
 const TYPES = ['confirmArchived', 'undeliverable', 'redeliver'] as const;
 const offsetCodec = integer<number>(Number.MAX_SAFE_INTEGER);
 const requestCodec = struct({
@@ -47,7 +48,7 @@ const LOST = failure(
   'OFFSET_OUT_OF_RANGE',
   'its record was lost in an unclean election or a restore: resend a copy instead',
 );
-/** Another attempt would end with the same error. */
+/** Errors that are not worth retrying, because another attempt would fail in the same way. */
 const PERMANENT: ReadonlySet<ErrorName> = new Set([
   'CORRUPT_MESSAGE',
   'INVALID_RECORD_STATE',
@@ -72,7 +73,10 @@ export class OriginCalls {
     });
   }
 
-  /** See `ShareControls.confirmArchived`. A topic or a group that was deleted writes no more dead letters. */
+  /**
+   * Asks the leader to confirm that it will not write the dead letters of these records again. A permanent
+   * error counts as confirmation, because a deleted topic or group writes no more dead letters.
+   */
   async confirmArchived(
     groupId: string,
     source: DeadLetterSource,
@@ -106,7 +110,8 @@ export class OriginCalls {
     source: DeadLetterSource,
     offsets: readonly number[],
   ): Promise<RejectedRecords | Failure> {
-    // The dead letter may come from a broker with newer metadata.
+    // If the source topic is unknown, wait for current metadata before treating it as deleted. The broker
+    // that wrote the dead letter may have had newer metadata.
     const barrier = this.#topic(source) === undefined ? await this.#options.readBarrier() : undefined;
     if (isFailure(barrier)) return unavailable(source, barrier);
     const topic = this.#topic(source);
@@ -127,7 +132,10 @@ export class OriginCalls {
     );
   }
 
-  /** Any producer can write a dead letter, and permissions were checked for its name. So the ID alone must not select the topic. */
+  /**
+   * Returns the source topic only if both its name and its ID match. Permissions were checked for the name,
+   * so a forged dead letter must not be able to select another topic by ID.
+   */
   #topic({ topic: name, topicId, partition }: DeadLetterSource): TopicImage | undefined {
     const topic = this.#options.image().topicByName(name);
     return topic?.id === topicId && partition < topic.partitions.length ? topic : undefined;
@@ -168,7 +176,10 @@ const rejectAllIfPermanent = (
     ? new Map(offsets.map((offset) => [offset, result]))
     : result;
 
-/** Clients do not expect the errors of coordinators and of other partitions. */
+/**
+ * Converts an error to the retriable LEADER_NOT_AVAILABLE, because clients do not expect errors from
+ * coordinators or other partitions.
+ */
 const unavailable = ({ topic, partition }: DeadLetterSource, { message }: Failure): Failure =>
   failure(
     'LEADER_NOT_AVAILABLE',

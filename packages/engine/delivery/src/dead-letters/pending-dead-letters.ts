@@ -1,7 +1,8 @@
-// The dead letters of one share partition that are not stored yet.
+// Writes the pending dead letters of one share partition, with retries.
 //
-// Contract: a record is finished when its dead letter is stored. A dead letter that its topic rejects is set aside and retried later, so that the
-// others do not wait for it. While the topic takes none at all, all of them wait.
+// Contract: a record is finished only when its dead letter is stored. If the dead-letter topic rejects an
+// individual record, that record is set aside and retried later, so that it does not block the rest. If the
+// topic accepts no writes at all, all dead letters wait.
 
 import { Backoff, type Sleeper } from '@tidemark/async';
 import { failure, invariant, type Clock, type ErrorName, type Failure, type TopicName } from '@tidemark/core';
@@ -21,9 +22,9 @@ export interface PendingDeadLettersOptions {
   readonly stored: () => Promise<Failure | undefined>;
   /** Closed when this broker does not serve the share partition any more. */
   readonly sleeper: Sleeper;
-  /** Called when dead letters are paused, for the process log. */
+  /** Logs the error when dead letters cannot be written. */
   readonly onError: (cause: unknown, doing: string) => void;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
@@ -34,11 +35,17 @@ export interface PausedDeadLetters {
   readonly error: Failure;
 }
 
-/** Dead letters of the same batch of the log are written together, up to this number. */
+/**
+ * Maximum number of dead-letter ranges per write attempt. Records from the same batch of the log are written
+ * together.
+ */
 const MAX_LETTERS = 500;
 const RETRY = { firstMs: 50, maxMs: 2_000 };
 const RETRY_REJECTED = { firstMs: 1_000, maxMs: 5_000 };
-/** Many or large rejected dead letters wait longer: this many times as long as their attempts took, up to `MAX_REJECTED_WAIT_MS`. */
+/**
+ * Before rejected dead letters are retried, the leader also waits this multiple of the time that their last
+ * attempts took, up to `MAX_REJECTED_WAIT_MS`. This bounds the cost of many or large rejected records.
+ */
 const REJECTED_WAIT_FACTOR = 20;
 const MAX_REJECTED_WAIT_MS = 600_000;
 /** An error is logged again after this time, in ms. */
@@ -51,16 +58,19 @@ const THROTTLED = failure(
 export class PendingDeadLetters {
   readonly #options: PendingDeadLettersOptions;
   #isRunning = false;
-  /** Why no dead letter can be written. */
+  /** The error that currently blocks all dead letters of the partition, if any. */
   #blocked: Failure | undefined;
   /** Dead letters that were rejected and wait for their next attempt. */
   #rejected: DeadLetter[] = [];
   /** Rejected dead letters whose next attempt is due, in reverse order. */
   #due: DeadLetter[] = [];
   #rejection: Failure | undefined;
-  /** Number of times that rejected dead letters were retried, since there were none. */
+  /**
+   * Backoff between the rounds that retry rejected dead letters. It is reset when no rejected dead letter is
+   * left.
+   */
   readonly #roundBackoff = new Backoff(RETRY_REJECTED);
-  /** The time spent on attempts with a rejection since the last round was scheduled, in ms. */
+  /** Time spent on write attempts that had a rejection, since the last retry round began. */
   #rejectingMs = 0;
   #isRoundScheduled = false;
   readonly #loggedAtMs = new Map<ErrorName, number>();
@@ -75,7 +85,10 @@ export class PendingDeadLetters {
     return count === 0 || error === undefined ? undefined : { count, error };
   }
 
-  /** Called after every change of the records. */
+  /**
+   * Starts the write loop if dead letters are pending and it is not running. Call this after every change of
+   * the record states.
+   */
   start(): void {
     const { records, onFatal } = this.#options;
     if (this.#isRunning || (records.status.dead === 0 && this.#due.length === 0)) return;
@@ -84,8 +97,9 @@ export class PendingDeadLetters {
   }
 
   /**
-   * Resolves when no later leader will write the dead letters of these records again. Returns those whose dead letters are paused. Fails with the
-   * retriable OFFSET_NOT_AVAILABLE while one is being written.
+   * Resolves when it is persisted that the dead letters of these records were written, so that no later
+   * leader writes them again. The result maps records whose dead-letter writes are paused to an error. Fails
+   * with the retriable OFFSET_NOT_AVAILABLE while one of the dead letters is being written.
    */
   async confirmArchived(offsets: readonly number[]): Promise<ReadonlyMap<number, Failure> | Failure> {
     const { records, stored } = this.#options;
@@ -104,7 +118,8 @@ export class PendingDeadLetters {
       const added = records.takeDeadLetters();
       const letters = added.length > 0 ? added : this.#due.splice(-1);
       if (letters.length === 0) break;
-      // Another leader must not deliver these records again.
+      // Persist that the records are dead before writing their dead letters. Otherwise the next leader could
+      // deliver a record that already has a dead letter.
       if (added.length > 0) while (!this.#isClosed() && (await stored()) !== undefined);
       await this.#write([...letters].sort((one, other) => one.firstOffset - other.firstOffset));
       void stored();
@@ -116,7 +131,10 @@ export class PendingDeadLetters {
     this.#isRunning = false;
   }
 
-  /** `letters` are in offset order. The records between them may be dead, too, but are not written. */
+  /**
+   * Writes the dead letters for the ranges in `letters`, which must be in offset order. Dead records between
+   * these ranges are not written.
+   */
   async #write(letters: readonly DeadLetter[]): Promise<void> {
     const { records, origin, writer, sleeper, clock } = this.#options;
     const backoff = new Backoff(RETRY);
@@ -157,7 +175,7 @@ export class PendingDeadLetters {
       }
       if (hasRejection) this.#rejectingMs += clock.monotonicMs() - startedMs;
       if (unwritten !== undefined) await this.#wait(unwritten, backoff);
-      // A rejection needs no I/O, so a series of them would block the event loop.
+      // Yield to the event loop. A rejection needs no I/O, so a long series of rejections would block it.
       else if (hasRejection) await sleeper.sleep(0);
     }
     this.#blocked = undefined;
@@ -208,12 +226,14 @@ export class PendingDeadLetters {
     onError(error, `writing ${formatDeadLetterOrigin(origin)}: ${consequence}`);
   }
 
-  /** A method, so that the flag is read again after every await. */
+  /**
+   * This is a method because TypeScript would otherwise assume that the flag keeps its value across an await.
+   */
   #isClosed(): boolean {
     return this.#options.sleeper.isClosed;
   }
 }
 
-/** The dead letters with records from `first` to `last`. */
+/** Returns the ranges that overlap the offsets from `first` to `last`, inclusive. */
 const within = (letters: readonly DeadLetter[], first: number, last: number): readonly DeadLetter[] =>
   letters.filter(({ firstOffset, lastOffset }) => firstOffset <= last && first <= lastOffset);

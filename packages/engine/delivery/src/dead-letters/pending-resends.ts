@@ -1,8 +1,12 @@
-// Carries out the resends that the log of a dead-letter topic has decided, also those of former leaders.
+// Carries out the resends whose decisions are in the log of a dead-letter topic, including those of former
+// leaders.
 //
-// Contract: a resend is retried until it has an outcome, and then gets a completion. Copies are stored exactly once, and those for one partition in
-// the order of their closures. A redelivery closes its dead letters only after the group has stored it. If a broker fails in between, it is
-// repeated, because the group cannot tell it from a new one.
+// Contract: a resend is retried until it has an outcome, and is then marked as done by a `completion` record.
+// - Copies are stored exactly once. Copies for the same partition are written in the order of their
+//   decisions.
+// - A redelivery closes its dead letters only after the group has persisted it. If a broker fails between
+//   these two steps, the redelivery happens again, because the group cannot distinguish a retry from a new
+//   request.
 
 import { retry } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
@@ -20,15 +24,15 @@ export interface PendingResendsOptions {
   readonly producer: Pick<InternalProducer, 'write'>;
   readonly producers: ResendProducers;
   readonly origins: OriginCalls;
-  /** Called when an error is retried, for the process log. */
+  /** Logs an error that persists over several retries. */
   readonly onError: (cause: unknown, doing: string) => void;
   readonly image: () => MetadataImage;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
 export interface RunningResend extends DecidedResend {
-  /** The copies are stored, or the redelivery has its completion. */
+  /** True once the copies are stored or, for a redelivery, once its `completion` record is committed. */
   isDone: boolean;
   /** Why the records were not delivered again. Their dead letters stay open. */
   rejection: Failure | undefined;
@@ -39,7 +43,10 @@ export const THROTTLED = failure(
   'THROTTLING_QUOTA_EXCEEDED',
   'producer_byte_rate is used up: try again later',
 );
-/** The log has the batch already, or its topic was deleted with all its jobs. */
+/**
+ * Errors that count as a successful write of copies: either an earlier attempt has already stored the batch,
+ * or the target topic was deleted with all its jobs.
+ */
 const WRITTEN: ReadonlySet<ErrorName> = new Set([
   'DUPLICATE_SEQUENCE_NUMBER',
   'INVALID_PRODUCER_EPOCH',
@@ -56,11 +63,17 @@ const BATCH_ERRORS: ReadonlySet<ErrorName> = new Set([
 export class PendingResends {
   readonly #log: DeadLetterLog;
   readonly #options: PendingResendsOptions;
-  /** By the offsets of their decisions. */
+  /** The resends in progress, keyed by the offset of the control record that started each. */
   readonly #running = new Map<number, RunningResend>();
-  /** The latest write of copies to each partition, while it lasts. */
+  /**
+   * The latest write in flight for each target partition. The next write waits for it, which keeps copies in
+   * order.
+   */
   readonly #lastWrites = new Map<string, Promise<unknown>>();
-  /** The producers of copies that this broker has acquired, by their IDs. */
+  /**
+   * The producers that this broker has taken from its pool for running resends, keyed by producer ID.
+   * Producers inherited from former leaders are not included.
+   */
   readonly #acquired = new Map<number, ResendProducer>();
 
   constructor(log: DeadLetterLog, options: PendingResendsOptions) {
@@ -68,17 +81,20 @@ export class PendingResends {
     this.#options = options;
   }
 
-  /** The resends that had no completion when the log was last read. */
+  /** The resends that were not yet marked as done when the log was last read. */
   get running(): readonly RunningResend[] {
     return [...this.#running.values()];
   }
 
-  /** The producer is released when its copies are stored. */
+  /** Takes ownership of a pooled producer, and returns it to the pool when its copies are stored. */
   adopt(producer: ResendProducer): void {
     this.#acquired.set(producer.producerId, producer);
   }
 
-  /** Call this when the log has been read to its end. */
+  /**
+   * Starts the resends that the scan has found, and forgets completed ones. Call this only when the log has
+   * been read to its end.
+   */
   update(): void {
     const { pending } = this.#log.scan;
     for (const offset of this.#running.keys()) if (!pending.has(offset)) this.#running.delete(offset);
@@ -105,7 +121,8 @@ export class PendingResends {
     this.#lastWrites.set(key, write);
     const isStored = await write;
     if (this.#lastWrites.get(key) === write) this.#lastWrites.delete(key);
-    // A batch that the partition rejects waits for an operator, and must not hold up later ones.
+    // If the target rejects the batch itself, an operator has to step in. Keep retrying outside the ordered
+    // chain of writes, so that later resends are not blocked.
     if (!isStored && !(await this.#retry(attempt))) return false;
     resend.isDone = true;
     if (this.#acquired.get(producer.producerId)?.producerEpoch === producer.producerEpoch) {
@@ -119,7 +136,7 @@ export class PendingResends {
     const { source } = this.#log;
     const read = await readStoredDeadLetters(source, closure.offsets, Infinity);
     if (isFailure(read)) return read;
-    // Retention has deleted them.
+    // If the dead letters were deleted from their topic, nothing is left to copy.
     if (read.letters.length === 0) return undefined;
     const options = { ...producer, codecs: source.codecs };
     const queueTopicId = queueTopicIdOf(this.#options.image(), closure);
@@ -142,7 +159,8 @@ export class PendingResends {
   async #redeliver(resend: RunningResend): Promise<boolean> {
     const { closure, producer } = resend;
     const { groupId, source, offsets, recordOffsets } = closure;
-    // A former leader may have closed the dead letters, or a record may have been delivered and have died again.
+    // Redeliver only the dead letters that are still open. A former leader may already have closed them, or a
+    // record may have been redelivered and have failed again.
     const isOpen = recordOffsets.map((offset, at) =>
       this.#log.scan.open.isOpen({ ...source, offset }, offsets[at]!, closure.endOffset),
     );
@@ -163,7 +181,10 @@ export class PendingResends {
     return this.#retry(() => this.#log.append({ type: 'closure', closure: open }, producer));
   }
 
-  /** Resolves with false if the leadership ends first, or after an error that is not retriable. */
+  /**
+   * Retries `attempt` until it succeeds. Resolves with false if the leadership ends first, or after an error
+   * that is not retriable.
+   */
   async #retry(
     attempt: () => Promise<Failure | undefined>,
     isRetriable: (error: Failure) => boolean = () => true,

@@ -1,5 +1,6 @@
-// The producer IDs and epochs of resends. Each batch has an epoch of its own and the sequence 0, so the log of the queue recognizes a repetition, also
-// one by another broker. IDs are used again, because each takes memory in the logs that it writes to.
+// A pool of producer IDs for resending dead letters. Each resent batch gets its own producer epoch and
+// sequence number 0, so the target log recognizes a retry, even by another broker. IDs are reused, because
+// each ID takes memory in every log that it writes to.
 
 import { invariant, isFailure, type Failure, type ProducerId } from '@tidemark/core';
 import type { ResendProducer } from './dead-letter-closures.ts';
@@ -22,7 +23,10 @@ export class ResendProducers {
     return isFailure(producerId) ? producerId : { producerId, producerEpoch: 0 };
   }
 
-  /** Only for the broker that has acquired it, and only when its batch is stored: the next epoch fences the batch. */
+  /**
+   * Returns a producer to the pool with its next epoch. Only the broker that acquired it may do so, and only
+   * after its batch is stored, because the next epoch would fence that batch.
+   */
   release({ producerId, producerEpoch }: ResendProducer): void {
     invariant(
       this.#idle.every((idle) => idle.producerId !== producerId),

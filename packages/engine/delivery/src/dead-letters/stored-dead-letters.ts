@@ -30,7 +30,10 @@ export interface StoredDeadLetters {
 
 const TOPIC_ID_LENGTH = 22;
 
-/** Undefined unless these are the headers of a dead letter of the group. */
+/**
+ * Parses the headers that describe a dead letter's origin. Returns undefined if they are invalid or name
+ * another group.
+ */
 export function readDeadLetterOrigin(
   headers: readonly RecordHeader[],
   groupId: string,
@@ -41,7 +44,10 @@ export function readDeadLetterOrigin(
   return origin.groupId === groupId && isValid ? origin : undefined;
 }
 
-/** `offsets` are in ascending order. Those without a record are left out. `maxBytes` is exceeded by less than a record. */
+/**
+ * Reads the dead letters at `offsets`, which must be ascending. Offsets without a record are skipped. The
+ * last record can exceed `maxBytes`.
+ */
 export async function readStoredDeadLetters(
   source: ScanSource,
   offsets: readonly number[],

@@ -1,7 +1,7 @@
-// Passes the final events of children on to the event logs of their parents.
+// Relays the final events of a flow's child jobs to the event log of their parent's queue.
 //
-// Contract: each one is sent until that log has it, or does not want it. A new leader may send it again. A log that is not available
-// delays only its own parents.
+// Contract: each event is retried until the parent's event log has stored or dropped it, and a new leader may
+// send it again. An unavailable event log delays only the parents in its own queue.
 
 import { retry, settledWithin } from '@tidemark/async';
 import { listOf, struct, text, uuid, type CodecValue } from '@tidemark/codec';
@@ -25,19 +25,25 @@ export const endedChildrenCodec = struct({
 export type EndedChildren = CodecValue<typeof endedChildrenCodec>;
 
 export interface ChildRelayOptions extends EventLogSource {
-  /** Makes one attempt. */
+  /** Sends child outcomes to the leader of the parents' event log once, without retries. */
   readonly sendChildren: (ended: EndedChildren) => Promise<Failure | undefined>;
   readonly onFatal: (cause: unknown) => void;
 }
 
 export const FLOW_RETRY = { firstMs: 5, maxMs: 1_000, isRetriable: (): boolean => true };
 const NO_RESULT = new Uint8Array(0);
-/** A lane has the events of a read in memory, which is up to about 2 MiB. */
+/**
+ * Maximum number of parent queues to which events are relayed concurrently. Each such lane keeps one read of
+ * events in memory, up to about 2 MiB.
+ */
 const MAX_LANES = 64;
-/** The other queues wait this long for one that does not respond, once. */
+/**
+ * How long the main loop waits for newly started sends before it reads on. An unresponsive parent queue
+ * delays the other queues only once, by this time.
+ */
 const PATIENCE_MS = 100;
 
-/** The children of one parents' queue that are not reported yet are in this range of the log. */
+/** The offset range of this event log that contains the child events not yet relayed to one parent queue. */
 interface Lane {
   from: number;
   to: number;
@@ -49,10 +55,10 @@ export const childRole = (record: RecordCursor): ParentLink | undefined =>
 export class ChildRelay {
   readonly #options: ChildRelayOptions;
   readonly #reader: EventReader<ParentLink>;
-  /** By the topic of the parents' queue. */
+  /** The relays in progress, keyed by the topic ID of the parent queue. */
   readonly #lanes = new Map<string, Lane>();
 
-  /** `reader` has `childRole`. */
+  /** `reader` must have been created with `childRole`, so that it returns only the events of child jobs. */
   constructor(options: ChildRelayOptions, reader: EventReader<ParentLink>) {
     this.#options = options;
     this.#reader = reader;
@@ -62,7 +68,7 @@ export class ChildRelay {
     return Math.min(...[...this.#lanes.values()].map(({ from }) => from));
   }
 
-  /** Resolves at the end of the leadership. */
+  /** Relays child events until the leadership ends. */
   async run(): Promise<void> {
     const { clock, sleeper, onFatal } = this.#options;
     for (let events = await this.#reader.next(); events !== undefined; events = await this.#reader.next()) {
@@ -81,7 +87,10 @@ export class ChildRelay {
     }
   }
 
-  /** Sends these events, and then reads those of the same queue that `run` has passed in the meantime. */
+  /**
+   * Sends the events in `first` to one parent queue. Then it reads and sends the later events for that queue,
+   * which `run` skips while this relay is busy.
+   */
   async #relay(topicId: string, first: readonly ReadEvent<ParentLink>[]): Promise<void> {
     const lane = { from: first[0]!.offset, to: first.at(-1)!.offset + 1 };
     this.#lanes.set(topicId, lane);
@@ -90,7 +99,8 @@ export class ChildRelay {
       return link?.topicId === topicId ? link : undefined;
     };
     let read: Awaited<ReturnType<typeof readEvents<ParentLink>>> = { events: first, nextOffset: lane.to };
-    // The checkpoint of a leadership that has ended must not pass the lane, so the lane stays then.
+    // If the leadership ends, the lane deliberately stays in `#lanes`, so that a last checkpoint cannot skip
+    // its unsent events.
     while (read !== undefined && (await this.#send(topicId, read.events))) {
       lane.from = read.nextOffset;
       if (lane.from >= lane.to) return void this.#lanes.delete(topicId);
@@ -98,7 +108,10 @@ export class ChildRelay {
     }
   }
 
-  /** Resolves with false at the end of the leadership. */
+  /**
+   * Sends the children's outcomes, and retries until that succeeds. Resolves with false if the leadership
+   * ends first.
+   */
   async #send(topicId: string, events: readonly ReadEvent<ParentLink>[]): Promise<boolean> {
     const { partition, sleeper, onError, sendChildren } = this.#options;
     const children = events.flatMap((each) => {

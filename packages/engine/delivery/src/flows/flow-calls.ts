@@ -41,7 +41,10 @@ const parentsCodec = struct({
   isFromWorker: flag,
 });
 type ParentsMessage = CodecValue<typeof parentsCodec>;
-/** An error of the call is transient, unlike this one. */
+/**
+ * The response carries a rejection of the parents as data, to distinguish it from a failure of the call
+ * itself, which is always transient.
+ */
 const parentsResponseCodec = struct({ error: optional(struct({ error: text, message: text })) });
 type ParentsResponse = CodecValue<typeof parentsResponseCodec>;
 
@@ -84,8 +87,9 @@ export class FlowCalls {
   }
 
   /**
-   * Adds parents to an event log, in the transaction that adds their jobs. Makes one attempt. It can be repeated, because only the first event
-   * with a token counts. Errors: those of the transaction, the log and `ParentTracker.checkRoom`.
+   * Appends `parent` events to an event log, in the transaction that adds the flow's jobs. It does not retry,
+   * but the caller safely can, because only the first event with a parent's token counts. Fails with the
+   * errors of the transaction, the log and `ParentTracker.checkRoom`.
    */
   async addParents(
     logId: TopicId,
@@ -105,7 +109,10 @@ export class FlowCalls {
     return response.error && failure(response.error.error as ErrorName, response.error.message);
   }
 
-  /** Makes one attempt. Children whose parents' queue was deleted are not reported. */
+  /**
+   * Sends child outcomes to the event log of their parents once, without retries. If the parents' queue was
+   * deleted, the outcomes are dropped.
+   */
   async sendChildren(ended: EndedChildren): Promise<Failure | undefined> {
     if (!isTopicId(ended.topicId)) return undefined;
     const barrier = this.#logOf(ended.topicId) === undefined ? await this.#options.readBarrier() : undefined;
@@ -114,7 +121,10 @@ export class FlowCalls {
     return log && this.#children.callLeader(log, 0, ended);
   }
 
-  /** Makes one attempt. See `ParentTracker.blockedResends`. */
+  /**
+   * Asks the leader of the queue's event log which of these dead parents must not be resent yet. It does not
+   * retry.
+   */
   async blockedResends(queue: string, tokens: readonly string[]): Promise<readonly string[] | Failure> {
     const { image, eventLogs } = this.#options;
     const logId = eventLogs.logOf(queue);
@@ -131,7 +141,8 @@ export class FlowCalls {
     const { eventLogs, ledLog } = this.#options;
     const log = ledLog(logId);
     if (isFailure(log)) return log;
-    // Only the workers of the queue can make room, so they would wait for themselves.
+    // The queue's own workers are exempt from the limit. Only they can free space by finishing parents, so
+    // blocking them would deadlock the queue.
     const error = isFromWorker ? undefined : log.parents.checkRoom();
     if (error !== undefined) return { error };
     const response = await eventLogs.call(logId, 'append', { batches: [batch] });

@@ -1,7 +1,9 @@
-// Keeps DeleteRecords from removing a job of a flow that has not ended. It would get no final event, so its parent would wait for ever, and as a
-// parent it would keep the results of its children. Retention never removes unfinished or dead jobs anyway.
+// Keeps DeleteRecords from removing unfinished or dead jobs that belong to a flow. A deleted job gets no
+// final event, so its parent would wait forever, and a deleted parent would keep its children's results
+// forever. Ordinary retention never removes such jobs anyway.
 //
-// Contract: it holds nothing that it cannot read, because DeleteRecords is the remedy for damaged records.
+// Contract: records that cannot be read are not protected, because DeleteRecords is the remedy for corrupt
+// records.
 
 import type { MetadataImage } from '@tidemark/controller';
 import type { ScheduleClient } from '@tidemark/coordinators';
@@ -23,14 +25,17 @@ export interface FlowJobRetentionOptions {
   readonly deadLetters: Pick<DeadLetterIndexes, 'find'>;
 }
 
-/** A request reads for this long, and its repetition continues. */
+/** How long one DeleteRecords request searches for flow jobs. A retry continues where the search stopped. */
 const SEARCH_MS = 3_000;
 const PAGE_LETTERS = 1_000;
 
 export class FlowJobRetention implements RetentionHolder {
   readonly name = 'jobs that may belong to unfinished flows (drain, cancel or discard those first)';
   readonly #options: FlowJobRetentionOptions;
-  /** By leadership: no such job is before this offset. */
+  /**
+   * Map from each leadership to the offset below which the partition is known to contain no unfinished flow
+   * job.
+   */
   readonly #freeTo = new WeakMap<object, number>();
 
   constructor(options: FlowJobRetentionOptions) {
@@ -57,7 +62,7 @@ export class FlowJobRetention implements RetentionHolder {
 
   #ownerOf({ topic }: Partition, removal: RecordRemovalKind) {
     const { image, schedules } = this.#options;
-    // Every flow has a parent in `__schedules`.
+    // Every flow stores a parent in `__schedules`. If that topic was never used, no flow exists.
     const owner = removal === 'deleteRecords' && schedules.isUsed ? image().queueOwning(topic) : undefined;
     return owner?.role === 'job-events' ? undefined : owner;
   }
@@ -70,7 +75,7 @@ export class FlowJobRetention implements RetentionHolder {
     let found = Infinity;
     const range = { selection: COMMITTED_RECORDS, from: jobs.next(undefined, from), to };
     const scanned = await scanRecords({ ...this.#options, partition }, range, { deadlineMs }, (records) => {
-      // An open transaction may be adding a flow.
+      // Stop at an open transaction, because its records may turn out to be jobs of a flow.
       for (const { firstOffset } of records.undecided) found = Math.min(found, firstOffset);
       for (const record of records.jobs()) {
         const isInFlow = record.headerCount > 0 && copyFlowHeaders(record.headers()) !== undefined;

@@ -29,14 +29,20 @@ export class ParentRenewal {
   readonly #parents: FlowParents;
   #isRunning = false;
 
-  /** The events of `reader` are applied to `parents`. */
+  /**
+   * The owner must apply the events of `reader` to `parents`, so that `parents` is current whenever `reader`
+   * has caught up.
+   */
   constructor(source: EventLogSource, reader: EventReader<string>, parents: FlowParents) {
     this.#source = source;
     this.#reader = reader;
     this.#parents = parents;
   }
 
-  /** Renews the parents in the expired part of the log, unless they are more than half of it. After an error, the next call continues. */
+  /**
+   * Copies the events of unfinished parents from expired segments to the end of the log, unless they make up
+   * more than half of those segments. After an error, the next call continues.
+   */
   async run(): Promise<void> {
     const { partition, clock } = this.#source;
     if (this.#isRunning || !this.#reader.isCurrent || this.#parents.sizeBytes === 0) return;
@@ -57,7 +63,10 @@ export class ParentRenewal {
     }
   }
 
-  /** Renews those before the offset that it returns. Undefined after an error. */
+  /**
+   * Copies the events of as many of these parents as one read covers. Returns the offset below which parents
+   * were handled, or undefined after an error.
+   */
   async #renew(parents: readonly FlowParent[]): Promise<number | undefined> {
     const { log } = this.#source.partition;
     const read = await this.#read(parents.map(({ eventOffsets }) => eventOffsets[0]!));
@@ -81,7 +90,10 @@ export class ParentRenewal {
     return read!.nextOffset;
   }
 
-  /** A copy after the final event of a parent would make it unfinished again, for good. */
+  /**
+   * Appends the copies of `parent` events, except for parents that have ended meanwhile. A copy after a
+   * parent's final event would make it look unfinished forever.
+   */
   async #appendUnlessEnded(copies: readonly Copy[]) {
     const { partition, codecs } = this.#source;
     const cursor = checkedBatchCursor(codecs);
@@ -102,7 +114,7 @@ export class ParentRenewal {
     return isAppended ? { firstOffset, tokens: open.map(({ token }) => token) } : undefined;
   }
 
-  /** Reads the first events at these ascending offsets. Undefined after an error. */
+  /** Reads events at these ascending offsets, up to `READ_BYTES`. Returns undefined after an error. */
   async #read(offsets: readonly number[]) {
     const wanted = new Set(offsets);
     const copies: Copy[] = [];

@@ -1,6 +1,8 @@
-// Keeps the outcomes of children in the event log of their parents' queue, and releases each parent when that log says so.
+// Records the outcomes of a flow's children in the event log of their parent's queue. When these outcomes
+// decide the parent's fate, the tracker releases the parent from `__schedules` into its queue.
 //
-// Contract: a release is repeated until `__schedules` has confirmed it, and again by each new leader. Only the first one has an effect.
+// Contract: a release is retried until `__schedules` confirms it, and is sent again by each new leader.
+// Releases are idempotent.
 
 import { retry, Semaphore } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
@@ -41,14 +43,20 @@ export class ParentTracker {
   readonly #releases = new Semaphore(MAX_RELEASES);
   #isWatchingQueues = false;
 
-  /** The role of an event is the token of its job. */
+  /**
+   * `reader` must set the `role` of each event to the token that identifies its parent job, as `parentRole`
+   * does.
+   */
   constructor(options: ParentTrackerOptions, reader: EventReader<string>) {
     this.#options = options;
     this.#reader = reader;
     this.renewal = new ParentRenewal(options, reader, this.#parents);
   }
 
-  /** The events of an unfinished parent stay, because they have the results of its children. */
+  /**
+   * The offset of the oldest event of an unfinished parent. Retention must keep these events, because they
+   * contain the results of the children.
+   */
   get neededFrom(): number {
     return this.#parents.firstOffset;
   }
@@ -63,7 +71,10 @@ export class ParentTracker {
       : { logIds: this.#parents.awaitedLogs, hasUnread };
   }
 
-  /** POLICY_VIOLATION if the queue must take no further parents. Its existing parents still get the results of their children. */
+  /**
+   * Returns POLICY_VIOLATION if the events of unfinished parents have reached the log's `retention.bytes`, so
+   * that no parent may be added. Existing parents still receive the results of their children.
+   */
   checkRoom(): Failure | undefined {
     const { image, partition } = this.#options;
     const maxBytes = Number(image().topicConfigs(partition.topic).get('retention.bytes'));
@@ -74,26 +85,32 @@ export class ParentTracker {
     return failure('POLICY_VIOLATION', message);
   }
 
-  /** Resolves at the end of the leadership. */
+  /** Applies flow events and releases parents until the leadership ends. */
   async run(): Promise<void> {
     const { onFatal } = this.#options;
     const reader = this.#reader;
     for (let events = await reader.next(); events !== undefined; events = await reader.next()) {
       for (const each of events) this.#parents.apply(each.role, each);
-      // Most parents of earlier leaders have ended since.
+      // Release nothing until the events of earlier leaders are replayed completely, because later events
+      // show that most of those parents have already ended.
       if (!reader.isCurrent) continue;
       for (const parent of this.#parents.takeDecided()) this.#release(parent).catch(onFatal);
       if (!this.#isWatchingQueues) this.#watchQueues().catch(onFatal);
     }
   }
 
-  /** Resolves when the outcomes that a parent expects are committed. Others are dropped. Errors are transient. */
+  /**
+   * Appends the outcomes of children, and resolves when they are committed. Outcomes that no parent expects
+   * are dropped. Errors are transient.
+   */
   async add({ logId, children }: EndedChildren): Promise<Failure | undefined> {
     const parents = this.#parents;
-    // A child can end before the marker of its flow has reached this log.
+    // If a parent is unknown, catch up first. A child can finish before the commit marker of the transaction
+    // that added its flow has reached this log.
     const areKnown = (): boolean => children.every(({ token }) => parents.get(token) !== undefined);
     if (!areKnown() && !(await this.#reader.catchUp(CATCH_UP_MS))) return BEHIND;
-    // The next leader may have a parent that this one has never seen.
+    // Confirm the leadership before dropping outcomes for unknown parents. If this broker was deposed, the
+    // parent may exist on the new leader.
     if (!areKnown() && !(await this.#isStillLeader())) return BEHIND;
     const byParent = new Map<FlowParent, ChildOutcome[]>();
     for (const { token, outcome } of children) {
@@ -113,7 +130,8 @@ export class ParentTracker {
     const isUnknown = tokens.some((token) => this.#parents.get(token) === undefined);
     if (isUnknown && !(await this.#isStillLeader())) return BEHIND;
     const blocked = () => tokens.filter((token) => !this.#parents.mayResend(token));
-    // The caller may have seen the last child complete, while that outcome is still on its way to this log.
+    // Wait briefly before refusing. The client may already have seen the last child complete, while that
+    // outcome is still being relayed to this log.
     const deadlineMs = clock.monotonicMs() + RESEND_WAIT.timeoutMs;
     while (blocked().length > 0 && !sleeper.isClosed && clock.monotonicMs() < deadlineMs)
       await sleeper.sleep(RESEND_WAIT.stepMs);
@@ -156,18 +174,23 @@ export class ParentTracker {
     const { image, schedules, subscribe } = this.#options;
     const { topicId } = request.destination;
     const groupId = request.rejection === undefined ? undefined : image().topicById(topicId)?.name;
-    // The group of the queue makes a rejected job dead, but it begins only with the first worker.
+    // A parent that is released with a rejection is dead-lettered by the queue's share group. Subscribe that
+    // group now, because it would otherwise not start before the first worker does.
     const failed = groupId === undefined ? undefined : await subscribe({ groupId, topicId });
     return failed ?? schedules.send('release', request);
   }
 
-  /** A deleted queue cannot report its jobs. */
+  /**
+   * Polls for deleted child queues, and records their children as lost. A deleted queue cannot report
+   * outcomes, so the parents would otherwise wait forever.
+   */
   async #watchQueues(): Promise<void> {
     const { image, readBarrier, sleeper } = this.#options;
     const missing = () => this.#parents.awaitedLogs.filter((logId) => image().topicById(logId) === undefined);
     this.#isWatchingQueues = true;
     while (this.#parents.awaitedLogs.length > 0 && !sleeper.isClosed) {
-      // A queue can also be newer than the metadata of this broker.
+      // A missing queue may just be newer than this broker's metadata. It counts as deleted only if it is
+      // missing both before and after the read barrier.
       const before = missing();
       if (before.length > 0 && !isFailure(await readBarrier())) {
         for (const logId of missing().filter((each) => before.includes(each))) {

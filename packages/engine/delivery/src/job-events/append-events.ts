@@ -9,7 +9,10 @@ import type { EventLogSource } from './event-reader.ts';
 const TIMEOUT_MS = 5_000;
 export const NOT_LEADER = failure('NOT_LEADER_OR_FOLLOWER', 'this broker does not lead the event log');
 
-/** Appends in this turn, at the log's `nextOffset`, and resolves after the commit. Errors are transient, and the events may still be committed. */
+/**
+ * Appends the events synchronously at the log's `nextOffset`, and resolves when they are committed. All
+ * errors are transient, and the events may be committed despite an error.
+ */
 export function appendEvents(
   { partition, clock, sleeper }: EventLogSource,
   events: readonly EncodedEvent[],

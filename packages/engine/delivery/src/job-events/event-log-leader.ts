@@ -1,8 +1,10 @@
-// Serves the writers of the event logs that this broker leads.
+// Handles `open`, `append` and `read` calls for the event logs that this broker leads. The callers (writers)
+// are the leaders of the partitions that contain the jobs.
 //
-// Contract: a partition with jobs has one session at a time. `open` ends the earlier one, so a delayed append cannot arrive after its writer has
-// read the log. Sessions are only in memory, and end with the leadership. The metadata fences deposed writers: `open` needs an image with the
-// writer's leader epoch, and every later leader of the event log has at least that image.
+// Contract: each job partition has one session at a time. `open` ends the previous session, so a delayed
+// append cannot land after its writer has read the log. Sessions are only in memory, and end with the
+// leadership. Deposed writers are fenced through the metadata: `open` requires an image with the writer's
+// leader epoch, and every later leader of the event log has that image or a newer one.
 
 import { withTimeout } from '@tidemark/async';
 import {
@@ -56,7 +58,10 @@ const sourceKey = ({ topicId, partition }: EventSource): string => `${topicId}:$
 
 export class EventLogLeader {
   readonly #options: EventLogLeaderOptions;
-  /** By leadership, and then by `sourceKey`. */
+  /**
+   * For each leadership of an event log, a map from job partition (`sourceKey`) to its current session
+   * number.
+   */
   readonly #sessions = new WeakMap<object, Map<string, number>>();
   #lastSession = 0;
 
@@ -112,7 +117,8 @@ export class EventLogLeader {
         transactionalId === undefined
           ? undefined
           : replicas.joinTransaction(log, header, transactionalId, transactions);
-      // Nothing may wait after the join, because a marker that arrives in the meantime would go unnoticed.
+      // There must be no await between joining the transaction and appending, because a transaction marker
+      // that arrived in between would go unnoticed.
       const rejection = joining instanceof Promise ? (await joining)() : joining;
       const fenced = check();
       if (fenced !== undefined) return fenced;
@@ -139,7 +145,7 @@ export class EventLogLeader {
     const error = checkLeaderCaughtUp(log);
     if (error !== undefined) return error;
     const { leading } = log;
-    // After an unclean election, the log can end earlier.
+    // After an unclean election, the log can end before the requested offset `to`.
     const endOffset = Math.min(to, log.highWatermark);
     const found: Found = { events: [], changes: [] };
     const range = { selection: COMMITTED_RECORDS, from, to: endOffset };
@@ -179,7 +185,10 @@ export class EventLogLeader {
     return withTimeout(this.#options.clock, timeoutMs, commit, () => TOO_LATE);
   }
 
-  /** Returns the offset after the record at `offset` if the marker of its transaction is committed, otherwise 0. */
+  /**
+   * Waits briefly for the end of the transaction that wrote the record at `offset`. Returns `offset + 1` if
+   * its commit or abort marker is below the high watermark, and otherwise 0.
+   */
   async #awaitMarker(log: Partition, producerId: ProducerId, offset: number): Promise<number> {
     await this.#transactionEnded(log, producerId, offset);
     if (log.lastStableOffset > offset) return offset + 1;
@@ -212,8 +221,9 @@ interface Found {
 }
 
 /**
- * Adds the records that the sessions of `source` have written. All records of such a batch are from the same
- * session. From `decidedTo` on, transactions count as open.
+ * Collects the events and state changes that the job partition `source` has written. A batch has a single
+ * writer, so it is skipped at the first record of another writer. Transactions at or after the offset
+ * `decidedTo` are reported as open.
  */
 function collect(
   records: ScannedRecords,

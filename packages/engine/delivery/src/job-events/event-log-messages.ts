@@ -20,7 +20,7 @@ import { BatchBuilder, writeUtf8, type RecordHeader } from '@tidemark/record';
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
 const epoch = integer<LeaderEpoch>(2 ** 31 - 1);
 
-/** The event log, and the leader epoch of it that the caller knows. */
+/** Identifies the event log by its topic ID and by its leader epoch as known to the caller. */
 const log = struct({ topicId: uuid<TopicId>(), leaderEpoch: epoch });
 /** A partition with jobs, and the leader epoch in which the caller leads it. */
 const source = struct({
@@ -32,22 +32,31 @@ export type EventSource = CodecValue<typeof source>;
 
 const replayed = struct({
   eventOffset: count,
-  /** Without its result, stack and other contents that the state does not need. */
+  /** The event without its result, stack trace and other payloads, which replay does not need. */
   event: jobEventCodec,
-  /** Set for an event of a transaction. Those of aborted ones are left out. */
+  /** Set if the event was written in a transaction. Events of aborted transactions are never returned. */
   transaction: optional(struct({ producerId: count, producerEpoch: count, isOpen: flag })),
 });
 export type ReplayedEvent = CodecValue<typeof replayed>;
 
 const calls = {
-  /** Ends the earlier session of the source. All of its events that can ever be committed are then committed, and before `endOffset`. */
+  /**
+   * Starts a session for the job partition `source`, and fences its previous session. After the response,
+   * every earlier event of that partition is either committed before `endOffset` or will never be committed.
+   */
   open: { request: struct({ log, source }), response: struct({ session: count, endOffset: count }) },
-  /** With `waitsFor`, the response waits a moment for the end of that producer's open transaction. */
+  /**
+   * Reads the events and state changes of `source` in an offset range. If `waitsFor` is a producer ID, the
+   * call first waits briefly for that producer's open transaction to end.
+   */
   read: {
     request: struct({ log, source, from: count, to: count, waitsFor: optional(count) }),
     response: struct({ events: listOf(replayed), changes: listOf(loggedChangeCodec), nextOffset: count }),
   },
-  /** Responds when the batches are committed. Only a transactional batch can have an `error`. Without a session, nothing is fenced. */
+  /**
+   * Appends batches, and responds when they are committed. Only a transactional batch can fail individually,
+   * with `error`. A request without `writer` skips the session check.
+   */
   append: {
     request: struct({
       log,
@@ -56,7 +65,7 @@ const calls = {
     }),
     response: struct({
       results: listOf(struct({ offset: count, error: optional(struct({ error: text, message: text })) })),
-      /** The offset after the last batch, or 0. */
+      /** The offset after the last appended batch, or 0 if no batch was appended. */
       endOffset: count,
       /** A client has an open stream for the results or events of the queue. */
       hasReaders: flag,
@@ -88,7 +97,7 @@ export const eventLogMessageCodec: FieldCodec<EventLogMessage> = {
 export const eventLogResponseCodec = ({ call }: EventLogMessage): FieldCodec<object> =>
   calls[call].response as FieldCodec<object>;
 
-/** An event as the record of the log. */
+/** A job event or a state change, encoded as a record of the event log. */
 export interface EncodedEvent {
   /** The ID of the job, which is the key of the record. A state record has none. */
   readonly id: string | undefined;
@@ -97,14 +106,20 @@ export interface EncodedEvent {
   readonly headers?: readonly RecordHeader[] | undefined;
 }
 
-/** Without the ID, whose size in bytes is not known yet, a record has up to 16 bytes beside its value. */
+/**
+ * Estimates an upper bound of the record's size: 16 bytes of framing, 3 UTF-8 bytes per character of the ID,
+ * the value and the headers.
+ */
 export const encodedEventBytes = ({ id, value, headers }: EncodedEvent): number =>
   16 +
   3 * (id?.length ?? 0) +
   value.length +
   (headers?.reduce((sum, header) => sum + 32 + header.value!.length, 0) ?? 0);
 
-/** The log changes the bytes of a batch, so each attempt needs its own. */
+/**
+ * Encodes events as a record batch. Build a new batch for each attempt, because the log modifies the bytes
+ * when it appends them.
+ */
 export function buildEventBatch(
   events: readonly EncodedEvent[],
   nowMs: TimestampMs,

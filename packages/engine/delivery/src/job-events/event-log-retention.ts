@@ -17,7 +17,10 @@ const CHECKPOINT_EVENTS = 50_000;
 export class EventLogRetention implements RetentionHolder {
   readonly name = 'events that a leader of jobs has not applied';
   readonly #options: EventLogRetentionOptions;
-  /** By leadership. */
+  /**
+   * Map from each leadership of an event log to the offset below which no job partition needs to replay
+   * events.
+   */
   readonly #applied = new WeakMap<object, number>();
 
   constructor(options: EventLogRetentionOptions) {
@@ -56,7 +59,8 @@ export class EventLogRetention implements RetentionHolder {
       ),
     );
     const results: readonly (number | Failure)[] = await Promise.all(calls);
-    // A damaged record keeps a leader from loading its state, and DeleteRecords is the remedy for that.
+    // A failed checkpoint normally blocks deletion, but DeleteRecords ignores timeouts. A corrupt event keeps
+    // a job partition from loading its state, and deleting that event is the operator's remedy.
     const failedAt = ({ error }: Failure): number =>
       removal === 'deleteRecords' && error === 'REQUEST_TIMED_OUT' ? offset : applied;
     this.#applied.set(

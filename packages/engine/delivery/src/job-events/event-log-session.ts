@@ -1,7 +1,8 @@
 // The connection of one share partition to the event log of its queue.
 //
-// Contract: each event is appended at most once. After an error, the session is opened again, which fences the failed attempt, and the log shows
-// whether that has succeeded. Calls retry until the sleeper is closed or the queue is deleted. Only `isCommitted` may run beside another call.
+// Contract: each event is appended at most once. After an error, the session is reopened, which fences the
+// failed append, and the log is read to find out whether that append has landed. Calls retry until the
+// sleeper is closed or the queue is deleted. Only `isCommitted` may run concurrently with another call.
 
 import { Backoff, retry, type Sleeper } from '@tidemark/async';
 import { failure, isFailure, type Clock, type ErrorName, type Failure, type TopicId } from '@tidemark/core';
@@ -24,7 +25,9 @@ export interface EventLogSessionOptions {
 
 export interface EventBatch {
   readonly events: readonly EncodedEvent[];
-  /** Set for the completion of the job at `offset`, which is then the only event. */
+  /**
+   * Set if the batch completes the job at `offset` in a transaction. The batch then contains only that event.
+   */
   readonly completion?: { readonly offset: number; readonly transaction: JobTransaction } | undefined;
 }
 
@@ -35,7 +38,10 @@ export const SESSION_CLOSED = failure(
 );
 
 export class EventLogSession {
-  /** All events of the source are before this offset, except those of a running `append`. */
+  /**
+   * Event log offset below which all events of this share partition lie, except those of an `append` in
+   * flight.
+   */
   endOffset = 0;
   /** Whether a client was reading results or events at the last append. */
   hasReaders = true;
@@ -46,7 +52,10 @@ export class EventLogSession {
     this.#options = options;
   }
 
-  /** Fences all earlier writers of the source, and visits its records from `from` on. */
+  /**
+   * Fences all earlier sessions of this share partition, and passes the records that they wrote from offset
+   * `from` on to `visit`.
+   */
   async open(from: number, visit: (page: EventLogResponse<'read'>) => void): Promise<Failure | undefined> {
     const { logs, topicId, source, sleeper } = this.#options;
     const opened = await retry(sleeper, RETRY, () => logs.call(topicId, 'open', { source }));
@@ -63,7 +72,10 @@ export class EventLogSession {
     return sleeper.isClosed ? SESSION_CLOSED : undefined;
   }
 
-  /** At most one of the batches is not a completion. Returns for each completion its offset in the log, or why its transaction has rejected it. */
+  /**
+   * Appends the batches, of which at most one may be non-transactional. The returned map gives each
+   * transactional batch its offset in the event log, or the error with which it was rejected.
+   */
   async append(batches: readonly EventBatch[]): Promise<ReadonlyMap<EventBatch, number | Failure> | Failure> {
     const { logs, topicId, source, clock, sleeper } = this.#options;
     const results = new Map<EventBatch, number | Failure>();
@@ -93,7 +105,8 @@ export class EventLogSession {
         const stored = sent.find(({ completion }) => completion?.offset === jobOffset);
         if (stored !== undefined) results.set(stored, eventOffset);
       };
-      // A batch with only state records is simply appended again, which has no further effect.
+      // Find out from the events which batches have landed. A batch with only state records is not detected
+      // and is appended again, which is harmless because state records are idempotent.
       const failed = await this.open(this.endOffset, ({ events }) => {
         for (const { eventOffset, event, transaction } of events)
           found(transaction && event.offset, eventOffset);
@@ -103,7 +116,10 @@ export class EventLogSession {
     return results;
   }
 
-  /** Waits for the end of the transaction that has written the event at this offset. */
+  /**
+   * Waits for the end of the transaction that wrote the event at `eventOffset`. Returns true if it committed,
+   * and false if it aborted.
+   */
   async isCommitted(eventOffset: number, producerId: number): Promise<boolean | Failure> {
     const { logs, topicId, source, sleeper } = this.#options;
     const request = { source, from: eventOffset, to: eventOffset + 1, waitsFor: producerId };

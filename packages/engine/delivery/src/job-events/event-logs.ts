@@ -33,13 +33,16 @@ export class EventLogs {
     });
   }
 
-  /** The ID of the topic. Undefined if the group is not a queue. */
+  /** Returns the topic ID of the queue's event log, or undefined if the group is not a queue. */
   logOf(groupId: string): TopicId | undefined {
     const image = this.#options.image();
     return image.queue(groupId) && image.topicByName(jobEventsTopicName(groupId))?.id;
   }
 
-  /** Makes one attempt. Fails with `EVENT_LOG_DELETED`; all other errors are transient. */
+  /**
+   * Calls the leader of the event log once, without retries. `EVENT_LOG_DELETED` is permanent, and all other
+   * errors are transient.
+   */
   call<Call extends EventLogCall>(
     topicId: TopicId,
     call: Call,

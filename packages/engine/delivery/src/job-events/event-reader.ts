@@ -1,6 +1,8 @@
-// Follows some events of a led event log: those of earlier leaders, and of the later ones only the ranges that its owner names.
+// Tails an event log on its leader. The reader scans the events that earlier leaders wrote, and after that
+// only reads when its owner announces offsets through `appended`.
 //
-// Contract: one call of `next` at a time. The events that it has returned count as read from the following call on.
+// Contract: only one call of `next` may run at a time. Returned events count as processed when `next` is
+// called again.
 
 import { deferred, retryUntilDone, settledWithin, type Sleeper } from '@tidemark/async';
 import { decodeUtf8, isFailure } from '@tidemark/core';
@@ -10,7 +12,10 @@ import { CpuThrottle } from '@tidemark/replica';
 import { COMMITTED_RECORDS } from '../scan/job-selection.ts';
 import { READ_BYTES, scanRecords, type ScanSource } from '../scan/scan-records.ts';
 
-/** The results in the outcomes of a `children` event must not be used. */
+/**
+ * An event with its position in the log. Do not use the child results inside a `children` event, because they
+ * are not copied out of the log's buffer.
+ */
 export interface ReadEvent<Role> extends IdentifiedJobEvent {
   readonly offset: number;
   readonly sizeBytes: number;
@@ -23,13 +28,19 @@ export interface EventLogSource extends ScanSource {
   readonly onError: (cause: unknown, doing: string) => void;
 }
 
-/** What the reader needs of a record besides its event. Undefined for an event that it passes over. */
+/**
+ * Selects the records that a reader wants. Returns extra data to attach to the event as its `role`, or
+ * undefined to skip the record.
+ */
 export type RoleOf<Role> = (record: RecordCursor) => Role | undefined;
 
 const NOTHING = new Uint8Array(0);
 const RETRY = { firstMs: 10, maxMs: 5_000 };
 
-/** Reads the first part of a range before the last stable offset, and retries errors. Undefined at the end of the leadership. */
+/**
+ * Reads one chunk of events from the start of the range, which must lie below the last stable offset. Retries
+ * after errors, and returns undefined when the leadership has ended.
+ */
 export async function readEvents<Role>(
   source: EventLogSource,
   roleOf: RoleOf<Role>,
@@ -48,7 +59,7 @@ export async function readEvents<Role>(
         const value = record.value() ?? NOTHING;
         const event = decodeJobEvent(value);
         if (isFailure(event)) return event;
-        // The record is a view of the log's memory.
+        // Copy the result, because the decoded event points into the log's read buffer.
         const own = event.type === 'completed' ? { ...event, result: new Uint8Array(event.result) } : event;
         events.push({
           id: decodeUtf8(record.key()!),
@@ -73,13 +84,16 @@ export class EventReader<Role> {
   readonly #roleOf: RoleOf<Role>;
   /** The end of the log when the leadership began. */
   readonly #inheritedEnd: number;
-  /** No later record is wanted. */
+  /** The offset after the last record that this reader has to read. */
   #endOffset: number;
   #readTo: number;
   #returnedTo = 0;
   #changed = deferred();
 
-  /** Create it in the turn in which the leadership begins. */
+  /**
+   * Create the reader synchronously when the leadership begins, because it takes the current end of the log
+   * as the end of the earlier leaders' events.
+   */
   constructor(source: EventLogSource, roleOf: RoleOf<Role>) {
     this.#roleOf = roleOf;
     const { logStartOffset, nextOffset } = source.partition.log;
@@ -88,7 +102,10 @@ export class EventReader<Role> {
     this.#inheritedEnd = this.#endOffset = nextOffset;
   }
 
-  /** The first event that is not read yet. */
+  /**
+   * The offset of the first unprocessed event, which retention must keep. Infinity if the reader has caught
+   * up.
+   */
   get neededFrom(): number {
     return this.#readTo < this.#endOffset ? this.#readTo : Infinity;
   }
@@ -98,25 +115,34 @@ export class EventReader<Role> {
     return Math.max(this.#readTo, this.#returnedTo) >= this.#inheritedEnd;
   }
 
-  /** Earlier leaders have dealt with the events before this offset. Call it before `next`. */
+  /**
+   * Skips the events before `offset`, which earlier leaders have processed. Call this before the first
+   * `next`.
+   */
   skipTo(offset: number): void {
     this.#readTo = Math.max(this.#readTo, Math.min(offset, this.#inheritedEnd));
   }
 
-  /** These offsets were just appended, and may have wanted events. */
+  /** Tells the reader that this range was just appended and may contain events that it wants. */
   appended(firstOffset: number, endOffset: number): void {
     if (this.#readTo >= this.#endOffset) this.#readTo = firstOffset;
     this.#endOffset = endOffset;
     this.wake();
   }
 
-  /** Also call it after the sleeper is closed. */
+  /**
+   * Wakes waiting calls of `next` and `catchUp`. The owner must call this after closing the sleeper, so that
+   * they return.
+   */
   readonly wake = (): void => {
     this.#changed.resolve();
     this.#changed = deferred();
   };
 
-  /** Resolves with whether all events that the log has now were read in time. Those of an open transaction are read after its end. */
+  /**
+   * Waits until all wanted events that are in the log now have been processed, and returns false on a
+   * timeout. Events of an open transaction are read only after it ends.
+   */
   async catchUp(timeoutMs: number): Promise<boolean> {
     const { clock, sleeper } = this.#source;
     const [endOffset, deadlineMs] = [this.#endOffset, clock.monotonicMs() + timeoutMs];
@@ -125,7 +151,10 @@ export class EventReader<Role> {
     return this.#readTo >= endOffset;
   }
 
-  /** The next committed events, which may be none. Undefined at the end of the leadership. */
+  /**
+   * Waits for the next committed events, and returns the wanted ones, which may be none. Returns undefined
+   * when the leadership has ended.
+   */
   async next(): Promise<readonly ReadEvent<Role>[] | undefined> {
     this.#readTo = Math.max(this.#readTo, this.#returnedTo);
     this.wake();

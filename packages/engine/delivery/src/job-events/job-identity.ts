@@ -1,4 +1,4 @@
-// What the events of a job repeat from its record.
+// The fields that a job's events copy from the job's record: ID, name, timestamp and flow headers.
 
 import { copyFlowHeaders, jobIdOf, jobNameOf, type JobOrigin, type RecordHeader } from '@tidemark/record';
 import { ALL_RECORDS } from '../scan/job-selection.ts';
@@ -7,9 +7,9 @@ import { rangeOfOffsets, scanRecords, type ScanSource } from '../scan/scan-recor
 export interface JobIdentity {
   readonly id: string;
   readonly name: string;
-  /** 0 if it is unknown. */
+  /** When the job was added, in ms since the Unix epoch, or 0 if unknown. */
   readonly addedMs: number;
-  /** Only in a flow: the headers of its final events. */
+  /** The flow headers to put on the job's final events. Undefined if the job is not part of a flow. */
   readonly flow?: readonly RecordHeader[] | undefined;
 }
 
@@ -26,7 +26,10 @@ export const identifyJob = (
 
 const READ_MS = 5_000;
 
-/** If its record cannot be read, a job lacks its name and its time, and its events do not reach a parent. */
+/**
+ * Reads the identity of the job at `offset` from the log. If the record cannot be read, the result contains
+ * only `id`, so the job's events lack its name and time and are not relayed to a flow parent.
+ */
 export async function readJobIdentity(source: ScanSource, offset: number, id: string): Promise<JobIdentity> {
   const { partition, clock } = source;
   const position = { topicId: partition.topicId, partition: partition.index, offset };

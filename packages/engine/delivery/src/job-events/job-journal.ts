@@ -1,9 +1,10 @@
 // Writes the events and the state changes of one share partition to the event log of its queue, and reads
-// them for a new leader.
+// them back for a new leader.
 //
-// Contract: a change is never committed before the events that it reflects. So a job whose final event is in the
-// log never runs again, and gets no second one. A job that is completed in a transaction stays pinned until the
-// event log has the marker. One `write` runs at a time.
+// Contract: a state change is never committed before the events that it reflects. So a job whose final event
+// is in the log never runs again, and gets no second final event. A job that is completed in a transaction
+// stays pinned (neither finished nor deliverable) until the transaction's marker is in the event log. Only
+// one `write` may run at a time.
 
 import type { Sleeper } from '@tidemark/async';
 import { FieldWriter } from '@tidemark/codec';
@@ -38,29 +39,35 @@ import { RunningJobs, type RunningJob } from './running-jobs.ts';
 
 export interface JobJournalOptions extends ScanSource {
   readonly logs: Pick<EventLogs, 'call'>;
-  /** Of the event log. */
+  /** The topic ID of the event log. */
   readonly topicId: TopicId;
   readonly sleeper: Sleeper;
   readonly time: () => ShardTime;
   readonly selection: () => JobSelection;
-  /** The end of a transaction has changed the records. */
+  /**
+   * Called when a job was unpinned, because the transaction that completes it has ended or rejected the
+   * event.
+   */
   readonly onChange: () => void;
-  /** The end of a transaction will never be known, so this instance must not be used any more. */
+  /**
+   * Called when the outcome of a transaction can no longer be determined. The journal must not be used
+   * afterwards.
+   */
   readonly onLost: () => void;
   readonly onFatal: (cause: unknown) => void;
 }
 
 /** A job whose completion waits for the end of a transaction. */
 export interface Pin extends Pick<JobTransaction, 'producerEpoch' | 'producerId'> {
-  /** Its event is not before this offset. */
+  /** Lower bound of the event log offset of the job's `completed` event. */
   readonly from: number;
-  /** `unwritten` until the event is in the log. A failure says why it never will be. */
+  /** Whether the `completed` event is in the event log yet, or the error with which it was rejected. */
   state: 'unwritten' | 'written' | Failure;
 }
 
-/** An append has this size, and one more event. */
+/** Target size of one append. An append can exceed it by one event. */
 const APPEND_BYTES = 512 * 1024;
-/** Enough for the events of most writes. */
+/** Initial size of the encoding buffer, which is enough for the events of most writes. */
 const WRITER_BYTES = 512;
 const DELETED = failure('INVALID_RECORD_STATE', 'the job was deleted from its topic');
 
@@ -91,7 +98,10 @@ export class JobJournal {
     return this.#session.endOffset;
   }
 
-  /** The next leader has to replay from this offset on, to find the pinned jobs. Undefined without one. */
+  /**
+   * The event log offset from which the next leader must replay to find the jobs that open transactions are
+   * completing. Undefined if there is no such job.
+   */
   get pinnedFrom(): number | undefined {
     return this.#pins.values().next().value?.from;
   }
@@ -101,7 +111,10 @@ export class JobJournal {
     return this.#session.hasReaders || this.running.hasFlows;
   }
 
-  /** Fences earlier leaders, and reads what they wrote after the checkpoint. A new state has no `eventOffset`. */
+  /**
+   * Fences earlier leaders, and reads what they wrote after the checkpoint. A new state has no `eventOffset`,
+   * so nothing is read for it.
+   */
   async open({
     stateEpoch,
     eventOffset = Infinity,
@@ -117,7 +130,10 @@ export class JobJournal {
     for (const event of events) this.#replay(event);
   }
 
-  /** The log has reached `offset` while no `write` was running. */
+  /**
+   * Advances `endOffset` to an offset that the event log is known to have reached. Call this only while no
+   * `write` is running.
+   */
   advanceTo(offset: number): void {
     this.#session.endOffset = Math.max(this.endOffset, offset);
   }
@@ -126,7 +142,10 @@ export class JobJournal {
     return this.#pins.get(offset);
   }
 
-  /** Call this in the turn in which the records have pinned the job. */
+  /**
+   * Registers a job that a transaction is completing. Call this synchronously after the `SharePartition` has
+   * pinned the job.
+   */
   pinned(
     offset: number,
     { producerId, producerEpoch }: Pick<JobTransaction, 'producerEpoch' | 'producerId'>,
@@ -137,7 +156,10 @@ export class JobJournal {
     return pin;
   }
 
-  /** Resolves when the records are committed. After an error, this instance must not be used any more. */
+  /**
+   * Appends the events for `outcomes` and the state change, and resolves when they are committed. After an
+   * error, the journal must not be used any more.
+   */
   async write(
     outcomes: readonly JobOutcome[],
     change: ShareStateChange | undefined,
@@ -149,7 +171,8 @@ export class JobJournal {
     for (const outcome of outcomes) {
       const { firstOffset, lastOffset, detail } = outcome;
       let unknownFrom = firstOffset;
-      // The range of a seek can be long, and its jobs were rarely delivered.
+      // Skip the per-offset cache lookup for cancellations. A seek can cancel a huge range, whose jobs are
+      // rarely in the cache of delivered jobs.
       for (let offset = firstOffset; offset <= lastOffset && detail.type !== 'cancelled'; offset++) {
         const job = this.running.get(offset);
         if (job === undefined) continue;
@@ -215,7 +238,11 @@ export class JobJournal {
     }
   }
 
-  /** Only the last part of a large change reflects the events of its write, which begin at `firstOffset`. */
+  /**
+   * Queues a state change as one or more state records. All parts but the last point replay at `firstOffset`,
+   * where the events of this write begin, so that a new leader replays those events if it finds only some of
+   * the parts.
+   */
   #addChange(change: ShareStateChange, firstOffset: number): void {
     const { topicId, partition, leaderEpoch } = this.#source;
     const stateEpoch = this.#stateEpoch;
@@ -249,8 +276,9 @@ export class JobJournal {
       for (let bytes = 0, changeCount = 0; at < all.length && bytes < APPEND_BYTES; at++) {
         const event = all[at]!;
         bytes += encodedEventBytes(event);
-        // A batch is atomic, so its state records can come first. The position after its last event is then the
-        // end of the log, and a listener that resumes there sees no gap after retention has emptied the log.
+        // Put state records (which have no ID) before the events, which is safe because a batch is atomic.
+        // The offset after the last event is then the end of the log, so a listener that resumes there sees
+        // no gap after retention has emptied the log.
         if (event.id === undefined) events.splice(changeCount++, 0, event);
         else if (event.completion === undefined) events.push(event);
         else completions.push({ events: [event], completion: event.completion });
@@ -269,7 +297,8 @@ export class JobJournal {
   }
 
   #replay({ eventOffset, event, transaction }: ReplayedEvent): void {
-    // After an unclean election, the offset can belong to another job.
+    // Ignore the event if its job was lost in an unclean election, because the offset may now belong to
+    // another job.
     if (event.offset >= this.#options.partition.log.keptEndOffset(event.leaderEpoch)) return;
     const isOpen = transaction?.isOpen === true;
     if (!this.#records.replay(event, isOpen, this.#options.time()) || !isOpen) return;

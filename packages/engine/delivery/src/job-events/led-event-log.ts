@@ -1,6 +1,8 @@
-// What the leader of an event log does with its events, during one leadership: it completes cancellations, relays children, and tracks parents.
+// Runs the background work of an event log during one leadership: completing cancellations, relaying the
+// final events of flow children, and tracking flow parents.
 //
-// Contract: the log is the only storage. Where a new leader begins to read it is stored from time to time, in the way of the job IDs.
+// Contract: the event log is the only storage of this work. The offset at which a new leader starts reading
+// is checkpointed periodically in a `JobIdState`.
 
 import { retry, Sleeper } from '@tidemark/async';
 import type { ScheduleClient } from '@tidemark/coordinators';
@@ -26,7 +28,10 @@ export interface LedEventLogOptions extends Omit<
   readonly schedules: Pick<ScheduleClient, 'isUsed' | 'send'>;
 }
 
-/** A new leader reads about this many events, unless a parent is unfinished. */
+/**
+ * Number of events between checkpoints. A new leader replays about this many, unless an unfinished flow
+ * parent holds the checkpoint back.
+ */
 const CHECKPOINT_EVENTS = 5_000;
 const CHECKPOINT_PAUSE_MS = 1_000;
 
@@ -39,7 +44,10 @@ export class LedEventLog {
   readonly #sleeper: Sleeper;
   readonly #state: JobIdState;
   readonly #cursor: RecordCursor;
-  /** Only the events of flows have headers, so these never read the events that this leader appends for other jobs. */
+  /**
+   * The readers of flow events. Only flow events have headers, so these readers are notified only of appends
+   * with headers, and ordinary jobs cause no reads.
+   */
   readonly #flowReaders: readonly [parents: EventReader<string>, children: EventReader<ParentLink>];
   readonly #readers: readonly Pick<EventReader<unknown>, 'neededFrom' | 'skipTo' | 'wake'>[];
   /** The end of the log at the last checkpoint. Infinity while the state is read or written. */
@@ -66,7 +74,7 @@ export class LedEventLog {
       .catch(options.onFatal);
   }
 
-  /** Infinity if no event is needed. */
+  /** The lowest event offset that the background work still needs, or Infinity if it needs none. */
   get neededFrom(): number {
     return Math.min(
       ...[...this.#readers, this.announcements, this.parents, this.#relay].map(
@@ -86,12 +94,13 @@ export class LedEventLog {
     const isLong = nextOffset - logStartOffset >= CHECKPOINT_EVENTS;
     const from = isLong && (await this.#open()) ? this.#state.startOffset : logStartOffset;
     for (const reader of this.#readers) reader.skipTo(from);
-    // Every parent has been in `__schedules`.
+    // Every flow parent passes through `__schedules`. If that topic was never used, there are no flow events
+    // to replay.
     if (!this.#options.schedules.isUsed) for (const reader of this.#flowReaders) reader.skipTo(nextOffset);
     this.#checkedAt = from;
   }
 
-  /** Resolves with false at the end of the leadership. */
+  /** Opens the stored checkpoint, with retries. Resolves with false if the leadership ends first. */
   async #open(): Promise<boolean> {
     this.#isOpen ||= (await retry(this.#sleeper, FLOW_RETRY, () => this.#state.open(0))) === undefined;
     return this.#isOpen;
@@ -111,7 +120,10 @@ export class LedEventLog {
       this.#checkpoint(lastOffset).catch(this.#options.onFatal);
   };
 
-  /** A failed checkpoint only makes the next leader read more. */
+  /**
+   * Persists the offset from which the next leader must read. Errors are ignored, because a stale checkpoint
+   * only makes that leader read more.
+   */
   async #checkpoint(endOffset: number): Promise<void> {
     this.#checkedAt = Infinity;
     await this.#sleeper.sleep(CHECKPOINT_PAUSE_MS);

@@ -38,20 +38,26 @@ export class LedEventLogs implements LeadershipListener, RetentionHolder {
     this.#led.delete(partition);
   }
 
-  /** The error is transient. */
+  /** Returns the event log with this topic ID, or a retriable error if this broker does not lead it. */
   find(topicId: TopicId): LedEventLog | Failure {
     const address = { topic: undefined, topicId, partition: 0 as PartitionIndex };
     const partition = this.#options.replicas.findPartition(address);
     return (isFailure(partition) ? undefined : this.#led.get(partition)) ?? NOT_LEADER;
   }
 
-  /** Followers follow the log start offset of their leader. */
+  /**
+   * Returns the first offset that must be kept. A follower deletes nothing by itself, but adopts its leader's
+   * log start offset.
+   */
   neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number {
     if (removal === 'compaction' || !this.#isEventLog(partition)) return Infinity;
     return this.#led.get(partition)?.neededFrom ?? from;
   }
 
-  /** Retention does not wait for the copies. Its next run deletes what they have freed. */
+  /**
+   * Starts copying the events of old, unfinished flow parents to the end of the log. Retention does not wait
+   * for the copies: its next run deletes the originals.
+   */
   update(partition: Partition, removal: RecordRemovalKind): undefined {
     const { onError } = this.#options;
     if (removal === 'retention')

@@ -8,7 +8,10 @@ import type { RunningJob } from './running-jobs.ts';
 
 const NO_RESULT = new Uint8Array(0);
 
-/** `offset` is one of those of `outcome`. Progress and log lines above the limits of the attempt are dropped. */
+/**
+ * Returns the events for the job at `offset`, which must lie in the outcome's range. Progress reports and log
+ * lines that exceed the per-attempt limits are dropped.
+ */
 export function eventsOfOutcome(
   { attempt, detail }: JobOutcome,
   offset: number,
@@ -20,7 +23,8 @@ export function eventsOfOutcome(
   if (detail.type === 'completed') {
     const { worker, startedMs } = attemptOf(job, detail);
     const result = detail.result ?? NO_RESULT;
-    // Without a spread, which would cost as much as encoding the event.
+    // This is the hot path, so the fields are listed explicitly. An object spread would cost as much as
+    // encoding the event.
     return [
       {
         type: 'completed',
@@ -60,7 +64,8 @@ function attemptOf(
   job: RunningJob,
   { member, worker }: { readonly member: string; readonly worker?: string | undefined },
 ) {
-  // A late result can come from a worker that had the job before its last delivery.
+  // Use the cached delivery only if it went to this member. A late result can come from a worker that held
+  // the job in an earlier delivery.
   const delivery = job.delivery?.member === member ? job.delivery : undefined;
   return { worker: worker ?? delivery?.worker ?? member, startedMs: delivery?.startedMs };
 }

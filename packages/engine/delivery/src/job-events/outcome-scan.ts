@@ -1,4 +1,5 @@
-// Reads the jobs of outcomes from the log. That is needed for jobs that this leader has not delivered.
+// Reads the records of jobs from the log, to get the IDs and names for their events. This is needed for jobs
+// that are not cached in `RunningJobs`, such as jobs that this leader has not delivered.
 
 import { Backoff, type Sleeper } from '@tidemark/async';
 import { isFailure, OffsetSet } from '@tidemark/core';
@@ -8,19 +9,25 @@ import { CpuThrottle } from '@tidemark/replica';
 import { COMMITTED_RECORDS, isSelected, type JobSelection } from '../scan/job-selection.ts';
 import { READ_BYTES, scanRecords, type ScanSource } from '../scan/scan-records.ts';
 
-/** `record` is undefined if it cannot be read. */
+/** Called for each job of an outcome. `record` is undefined if the job's record cannot be read. */
 export type OutcomeVisitor = (outcome: JobOutcome, offset: number, record: RecordCursor | undefined) => void;
 
-/** A seek can pass over a whole topic. An event log would not keep the events of more jobs anyway. */
+/**
+ * Only the last this many jobs of a cancelled range get events. A seek can skip a whole topic, and the event
+ * log would not retain more events anyway.
+ */
 const MAX_CANCELLED = 2_000_000;
 const RETRY = { firstMs: 5, maxMs: 500 };
 
 export class OutcomeScan {
   readonly #source: ScanSource & { readonly sleeper: Sleeper };
   readonly #selection: JobSelection;
-  /** The outcomes that the scan has not reached, the first one last. `order` is that in which they have happened. */
+  /**
+   * Stack of the outcomes that the scan has not reached, with the lowest offset at the end. `order` is the
+   * chronological position of an outcome.
+   */
   readonly #ahead: (JobOutcome & { readonly order: number })[];
-  /** The outcomes whose first offset the scan has reached, by `order`. */
+  /** The outcomes whose range contains the scan's position, in chronological order. */
   #current: (JobOutcome & { readonly order: number })[] = [];
   readonly #endOffset: number;
   readonly #offsets: OffsetSet;
@@ -67,7 +74,8 @@ export class OutcomeScan {
       return 'continue';
     });
     if (!isFailure(scanned)) this.#offset = Math.max(this.#offset, scanned.nextOffset);
-    // A damaged record must not stop the queue.
+    // After repeated read errors, continue without the record, because one corrupt record must not block the
+    // queue.
     else if (this.#backoff.isAtMax && !this.isDone) this.#visit(this.#next(this.#offset), undefined, visit);
     if (this.#offset === from) await sleeper.sleep(this.#backoff.next());
     else if (!isFailure(scanned)) this.#backoff.reset();
@@ -83,7 +91,10 @@ export class OutcomeScan {
     }
   }
 
-  /** The first offset of an outcome from `offset` on. Calls must be in ascending order. */
+  /**
+   * Returns the first offset at or after `offset` that an outcome covers, or Infinity. `offset` must not
+   * decrease between calls.
+   */
   #next(offset: number): number {
     const { length } = this.#ahead;
     while (this.#ahead.length > 0 && this.#ahead.at(-1)!.firstOffset <= offset)

@@ -41,13 +41,19 @@ export class QueueCheckpoints {
     });
   }
 
-  /** See `ShareStateStore.checkpoint`. */
+  /**
+   * Asks one partition's leader for a checkpoint. Returns the event log offset from which its successor would
+   * replay.
+   */
   request(checkpoint: Checkpoint): Promise<number | Failure> {
     const topic = this.#options.image().topicById(checkpoint.topicId);
     return this.#calls.callLeader(topic, checkpoint.partition, checkpoint);
   }
 
-  /** See `ShareStatePort.refresh`. Other share groups write each change to their coordinator anyway. */
+  /**
+   * Asks for a fresh checkpoint of a queue's partition, and waits for it up to `REFRESH_MS`. Does nothing for
+   * ordinary share groups, which write every change to their coordinator anyway.
+   */
   async refresh({ groupId: queue, topicId, partition }: SharePartitionId): Promise<void> {
     const { clock, image } = this.#options;
     const logId = image().queue(queue) && image().topicByName(jobEventsTopicName(queue))?.id;

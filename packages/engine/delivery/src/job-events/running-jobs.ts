@@ -12,7 +12,7 @@ import { identifyJob, type JobIdentity } from './job-identity.ts';
 
 export interface RunningJob {
   readonly identity: JobIdentity;
-  /** Undefined if an earlier leader has delivered the job. */
+  /** The job's latest delivery. Undefined if an earlier leader delivered the job. */
   readonly delivery:
     | { readonly member: string; readonly worker: string | undefined; readonly startedMs: number }
     | undefined;
@@ -52,7 +52,7 @@ export class RunningJobs {
     this.#jobs.delete(offset);
   }
 
-  /** For a job that is still running after its record had to be read. */
+  /** Caches a running job whose record had to be read from the log, so that its next events need no read. */
   keep(offset: number, job: RunningJob): void {
     this.#jobs.set(offset, job);
   }
@@ -82,7 +82,10 @@ export class RunningJobs {
     return identity;
   }
 
-  /** Call this after the outcomes so far are written. */
+  /**
+   * Evicts jobs that are no longer locked, once the cache has doubled in size. Call this after pending
+   * outcomes are written, because their events need the entries.
+   */
   prune(records: Pick<SharePartition, 'describe'>): void {
     if (this.#jobs.size <= this.#pruneAbove) return;
     for (const offset of this.#jobs.keys())

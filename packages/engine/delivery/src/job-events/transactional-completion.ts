@@ -9,8 +9,11 @@ type Completion = Acknowledgement & { readonly transaction: JobTransaction };
 const NO_QUEUE = failure('INVALID_REQUEST', 'only the jobs of a queue can be completed in a transaction');
 
 /**
- * Resolves when the transaction of `accept` may be committed. It can be repeated. Errors: those of `SharePartition.acknowledge`, those of a
- * transactional write, and the retriable CONCURRENT_TRANSACTIONS while another transaction has the job. The state must be loaded.
+ * Writes a job's completion as part of the worker's transaction, and resolves when the worker may commit. The
+ * call is idempotent, and the state must be loaded.
+ *
+ * Fails with the errors of `SharePartition.acknowledge` or of a transactional write, and with the retriable
+ * CONCURRENT_TRANSACTIONS while another transaction is completing the job.
  */
 export async function completeInTransaction(
   state: LeaderState,
@@ -27,7 +30,8 @@ export async function completeInTransaction(
     const failed =
       store.admit([accept]) ?? records.acknowledge(member, store.withoutRevoked(member, [accept]), time);
     if (failed !== undefined) return failed;
-    // The acknowledgement has no error, but pins nothing, if the job was cancelled or deleted, or a seek has revoked its lock.
+    // A successful acknowledgement does not always pin the job to the transaction: the job may have been
+    // cancelled or deleted, or a seek may have revoked its lock.
     pin = pin === undefined && records.isPinned(offset) ? journal.pinned(offset, transaction) : undefined;
     state.changed();
   }

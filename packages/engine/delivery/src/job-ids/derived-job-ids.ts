@@ -1,5 +1,6 @@
-// Finds jobs by the IDs that are derived from their first position. A job is at that position until it becomes due or is resent. Jobs that
-// have moved are indexed when one of them is first needed.
+// Finds jobs that were added without an explicit ID. Such a job has an ID that is derived from the partition
+// and offset where it was first written. It moves to a new offset when its delay ends or when it is resent.
+// Moved jobs are indexed lazily, by the first lookup that needs them.
 
 import { Semaphore } from '@tidemark/async';
 import type { ScheduleClient, ScheduleForwarder } from '@tidemark/coordinators';
@@ -30,9 +31,12 @@ export interface JobPlace {
 interface MovedJobs {
   readonly index: KeyIndex;
   readonly scans: Semaphore;
-  /** Up to where the log was thinned when the index was created. */
+  /**
+   * The offset up to which thinning (the removal of finished records from old segments) had run when the
+   * index was created.
+   */
   readonly thinnedEnd: number;
-  /** The index has the moved jobs in this range. */
+  /** The index covers the offsets from `from` up to, but not including, `to`. */
   from: number;
   to: number;
 }
@@ -42,14 +46,19 @@ const UNDECIDED = failure('OFFSET_NOT_AVAILABLE', 'the job is in an open transac
 
 export class DerivedJobIds {
   readonly #options: DerivedJobIdsOptions;
-  /** By leadership. */
+  /**
+   * The index of moved jobs for each leadership of a partition. It is garbage collected with the leadership.
+   */
   readonly #moved = new WeakMap<object, MovedJobs>();
 
   constructor(options: DerivedJobIdsOptions) {
     this.#options = options;
   }
 
-  /** The jobs of a queue with these IDs in one partition. A finished job is found only at its first position. */
+  /**
+   * Looks up jobs of a queue by their derived IDs in one partition. A finished job is found only at the
+   * offset that its ID encodes.
+   */
   async find(
     queue: string,
     partition: Partition,
@@ -78,9 +87,11 @@ export class DerivedJobIds {
     }
     const found = new Map<string, JobPlace>();
     const unread = await readPlaces(view, [...first.values()], found);
-    // Delayed records of bound topics are no jobs yet, and resent jobs go to the topic of the queue.
+    // Jobs move only within the queue's own topic. In a bound topic, a delayed record is not a job yet, and
+    // resent jobs are never appended there.
     if (unread !== undefined || topic !== queue) return unread ?? found;
-    // A job that becomes due is in the log before it leaves `__schedules`, so the log comes last.
+    // Query `__schedules` before searching the log for moved jobs. A due job is appended to the log before it
+    // leaves `__schedules`, so this order cannot miss it.
     const delayed = [...first].filter(([id]) => !found.has(id));
     const unasked = await this.#findDelayed(partition, delayed, found);
     const missing = ids.filter((id) => found.get(id)?.isFinished !== false);
@@ -109,7 +120,10 @@ export class DerivedJobIds {
     return undefined;
   }
 
-  /** The offsets that unfinished jobs with these IDs may have. */
+  /**
+   * Returns the candidate offsets to which unfinished jobs with these IDs have moved. The index stores
+   * hashes, so the caller must verify each record.
+   */
   async #movedTo(view: JobView, ids: readonly string[], deadlineMs: number): Promise<number[] | Failure> {
     const { partition, jobs } = view;
     const leadership = partition.leading;
@@ -117,13 +131,15 @@ export class DerivedJobIds {
     const from = Math.min(jobs.next(undefined, 0), partition.highWatermark);
     let known = this.#moved.get(leadership);
     const thinnedEnd = partition.localLog.thinning.passes.endOffset;
-    // An old job keeps `from` in place, so the index is built again when most of its range was thinned.
+    // One old unfinished job keeps `from` from advancing, so the index would grow without limit. Rebuild it
+    // when thinning has removed the finished jobs from most of its range.
     if (
       known !== undefined &&
       thinnedEnd - Math.max(from, known.thinnedEnd) > partition.highWatermark - thinnedEnd
     )
       known = undefined;
-    // After a seek, earlier jobs are unfinished again.
+    // Rebuild the index if `from` has moved back, which happens when a seek makes earlier jobs unfinished
+    // again.
     if (known === undefined || from < known.from)
       known = { index: new KeyIndex(), scans: new Semaphore(1), thinnedEnd, from, to: from };
     const moved = known;

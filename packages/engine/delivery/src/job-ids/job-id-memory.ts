@@ -1,17 +1,27 @@
-// The memory for the job IDs on one broker. A queue or a user may only grow while a multiple of its usage is still free, so none can take what
-// the others need: one queue gets up to half of the limit, the next one half of the rest, and all queues of one user get four fifths.
+// Accounts for the memory of job IDs on one broker. The usage of a queue or a user is limited relative to the
+// memory that is still free, so that none can starve the others. One queue can take up to half of the limit,
+// the next queue half of the rest, and all queues of one user four fifths.
 
 import { failure, invariant, type Failure } from '@tidemark/core';
 
-/** An entry of a Map, a small object and the header of a string. */
+/**
+ * Estimated memory per job, without the characters of its ID: a Map entry, a small object and a string
+ * header.
+ */
 const JOB_BYTES = 180;
 const USER_FACTOR = 4;
-/** The workers of a queue free its IDs. So that they do not wait for themselves, they can fill three quarters of the limit. */
+/**
+ * A queue may use this multiple of the free memory. Its own workers may fill three quarters of the limit
+ * instead of half: only they can free IDs by finishing jobs, so blocking them could deadlock the queue.
+ */
 const topicFactor = (isFromWorker: boolean): number => (isFromWorker ? 3 : 1);
 
 export const jobIdSizeBytes = (id: string): number => JOB_BYTES + 2 * id.length;
 
-/** The bytes of a topic or a user. Jobs refer to it, so that they share the text of its name. */
+/**
+ * The memory used by one topic or user. Jobs reference their owner's account, so that they share one copy of
+ * the name string.
+ */
 export interface JobIdMemoryAccount {
   readonly name: string;
   sizeBytes: number;
@@ -23,7 +33,7 @@ export class JobIdMemory {
   readonly #users = new Map<string, JobIdMemoryAccount>();
   #sizeBytes = 0;
 
-  /** `maxBytes`: `job.ids.max.bytes` */
+  /** @param maxBytes The broker's memory limit for job IDs (`job.ids.max.bytes`). */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
@@ -42,7 +52,10 @@ export class JobIdMemory {
     );
   }
 
-  /** Returns INVALID_REQUEST if a transaction that has `heldBytes` in a topic could not grow even without any other IDs. */
+  /**
+   * Returns the permanent error INVALID_REQUEST if a transaction whose IDs already use `heldBytes` could not
+   * add `addedBytes` even on an otherwise empty broker. Retrying would never help it.
+   */
   checkTransaction(heldBytes: number, addedBytes: number, isFromWorker: boolean): Failure | undefined {
     if (heldBytes <= topicFactor(isFromWorker) * (this.#maxBytes - heldBytes - addedBytes)) return undefined;
     return failure(
@@ -51,7 +64,10 @@ export class JobIdMemory {
     );
   }
 
-  /** Never fails, because stored IDs must not be forgotten. Negative bytes release memory. Returns the account of the user. */
+  /**
+   * Charges `bytes` to the topic and the user, or releases memory if negative, and returns the user's
+   * account. It ignores the limit, because IDs that are already in the log must be indexed.
+   */
   add(topic: string, user: string, bytes: number): JobIdMemoryAccount {
     this.#sizeBytes += bytes;
     addTo(this.#topics, topic, bytes);

@@ -9,16 +9,19 @@ const large = integer<number>(Number.MAX_SAFE_INTEGER - 1, -1);
 
 export const jobIdQueryCodec = struct({
   topicId: uuid<TopicId>(),
-  /** `topicVersion` on the sender. */
+  /** The `topicVersion` in the sender's metadata. A receiver with older metadata rejects the query. */
   version: large,
   partitions: listOf(index),
   /** The partition that is about to add the IDs. -1 for a query that adds nothing. */
   claimant: index,
-  /** Of the transaction that adds the IDs. -1 without one. */
+  /** The producer of the transaction that adds the IDs, or -1 outside a transaction. */
   producerId: large,
   producerEpoch: index,
   ids: listOf(text),
-  /** Those of `ids` that the claimant adds with a revision, for which it matters whether their holders are finished. */
+  /**
+   * The subset of `ids` that are added with a revision. A revision can reuse the ID of a finished job, so the
+   * response must say whether the jobs with these IDs are finished.
+   */
   revisedIds: listOf(text),
 });
 
@@ -26,13 +29,19 @@ const holderCodec = struct({
   id: text,
   revision: index,
   partition: index,
-  /** The job or its completion is not committed yet, or its partition is about to add one. The sender has to repeat the query. */
+  /**
+   * True if the job or its completion is not committed yet, or if the queried partition is about to add a job
+   * with this ID. The sender must retry the query.
+   */
   isUndecided: flag,
   /** The producer whose open transaction contains the job, or -1. */
   transactionOf: large,
   offset: large,
   isDelayed: flag,
-  /** It is known only for `revisedIds`, and for a query that adds nothing. */
+  /**
+   * Whether the job is finished. This is reliable only for `revisedIds`, and for pure lookups (`claimant` is
+   * -1).
+   */
   isFinished: flag,
   addedMs: large,
 });
@@ -42,6 +51,9 @@ export type JobIdQuery = CodecValue<typeof jobIdQueryCodec>;
 /** A job that holds an ID. */
 export type JobIdHolder = CodecValue<typeof holderCodec>;
 
-/** Grows with every new partition and every new leader, so two brokers with the same version agree on the leaders of the topic. */
+/**
+ * Returns a number that increases with every added partition and every leader change. Two brokers with the
+ * same number agree on the leaders of the topic.
+ */
 export const topicVersion = (topic: TopicImage | undefined): number =>
   topic?.partitions.reduce((sum, { leaderEpoch }) => sum + leaderEpoch + 1, 0) ?? -1;

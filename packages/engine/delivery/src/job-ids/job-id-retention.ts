@@ -14,11 +14,14 @@ export interface JobIdRetentionOptions {
   readonly clock: Clock;
   readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty'>;
   readonly jobIds: Pick<JobIds, 'load'>;
-  /** `share.deduplication.window.ms` of the queue. */
+  /** Returns the deduplication window (`share.deduplication.window.ms`) of the queue that has this topic. */
   readonly windowMs: (topic: TopicName) => number;
 }
 
-/** In other topics, a producer could fill the disks with one job that no group finishes. */
+/**
+ * Jobs are kept only in tiered topics that are retained for the group of the same name, as a queue's topic
+ * is. In other topics, a producer could fill the disks by adding one job that no group ever finishes.
+ */
 const applies = ({ topic, settings }: Partition, removal: RecordRemovalKind): boolean =>
   removal === 'retention' &&
   settings.tiering?.isCopyDisabled === false &&
@@ -28,7 +31,10 @@ export class JobIdRetention implements RetentionHolder {
   readonly name = 'jobs that hold IDs';
   readonly #options: JobIdRetentionOptions;
   readonly #sleeper: Sleeper;
-  /** The last known start offset of each partition's job IDs. Only a cancellation lowers it, so an outdated one keeps all IDs. */
+  /**
+   * The last known offset from which each partition's job IDs are loaded. A stale value is safe: the offset
+   * only rises, except for cancellations, which add no IDs.
+   */
   readonly #startOffsets = new WeakMap<Partition, number>();
 
   constructor(options: JobIdRetentionOptions) {
@@ -40,7 +46,10 @@ export class JobIdRetention implements RetentionHolder {
     return applies(partition, removal) ? (this.#startOffsets.get(partition) ?? from) : Infinity;
   }
 
-  /** A job from before the window holds its ID only while it is unfinished, and then its share group keeps it. */
+  /**
+   * Returns the offsets within the deduplication window. Older jobs need no protection here: they hold their
+   * IDs only while they are unfinished, and `ShareRetention` keeps unfinished jobs.
+   */
   needed(partition: Partition, removal: RecordRemovalKind): OffsetSet | undefined {
     if (!applies(partition, removal)) return undefined;
     const { clock, windowMs } = this.#options;
@@ -63,7 +72,8 @@ export class JobIdRetention implements RetentionHolder {
     if (isFailure(state) && state.error !== 'RESOURCE_NOT_FOUND') return;
     const startOffset = state === undefined || isFailure(state) ? highWatermark : state.startOffset;
     this.#startOffsets.set(partition, startOffset);
-    // The offset rises only while the IDs are loaded, and clients may have stopped using them.
+    // The start offset advances only while the IDs are loaded. Load them here, because retention would
+    // otherwise be stuck once clients stop using IDs.
     if (startOffset < highWatermark) jobIds.load(partition);
   }
 }

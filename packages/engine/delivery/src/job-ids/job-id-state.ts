@@ -1,7 +1,8 @@
-// What the log of a partition does not show about its job IDs: where a new leader begins to read them, and which jobs were cancelled. It is stored
-// like the state of a share group, under a group ID that clients cannot use. So it is fenced by leader epochs, and deleted with the topic.
+// Persists the two facts about a partition's job IDs that are not in its log: the offset from which a new
+// leader loads IDs, and the offsets of cancelled jobs. They are stored as a share state under a reserved
+// group ID, so they are fenced by leader epochs and deleted with the topic.
 //
-// Contract: one instance per leadership. Calls are carried out in order. They retry until the leadership ends.
+// Contract: use one instance per leadership. Calls run in order, and retry until the leadership ends.
 
 import type { Sleeper } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
@@ -21,9 +22,15 @@ import { JOB_ID_STATE_GROUP } from '../share-partition/share-partitions.ts';
 
 export type JobIdStates = Pick<ShareStateClient, 'initialize' | 'isEmpty' | 'read' | 'summary' | 'write'>;
 
-/** Limits the ranges of cancelled jobs. This many take about 8 MB, and each cancellation copies their list. */
+/**
+ * Maximum number of offset ranges of cancelled jobs. This many take about 8 MB, and each cancellation copies
+ * the whole list.
+ */
 const MAX_CANCELLED_RANGES = 100_000;
-/** Fewer ranges are not worth a checkpoint of the share group. */
+/**
+ * `forget` runs only if at least this many ranges could be dropped, because it costs a checkpoint of the
+ * share group.
+ */
 const MIN_FORGOTTEN_RANGES = 32;
 
 const isCancellation = ({ state }: StateBatch): boolean => state !== 'available';
@@ -36,7 +43,7 @@ export class JobIdState {
   readonly #id: SharePartitionId;
   readonly #states: JobIdStates;
   readonly #sleeper: Sleeper;
-  /** The cancellations that share the next write. */
+  /** The offsets of cancelled jobs that are batched into the next write. */
   readonly #unwritten = new Set<number>();
   #nextWrite: Promise<Failure | undefined> | undefined;
   #state: ShareSnapshot | undefined;
@@ -50,12 +57,18 @@ export class JobIdState {
     this.#sleeper = sleeper;
   }
 
-  /** No job before this offset holds an ID, except delayed ones. Only after `open`. */
+  /**
+   * The offset from which a new leader loads IDs. Only delayed jobs can hold an ID before it. `open` must
+   * have succeeded.
+   */
   get startOffset(): number {
     return this.#state!.startOffset;
   }
 
-  /** Creates the state if the partition has none, and reads it. A new state starts at `firstOffset`, or else at the end. */
+  /**
+   * Reads the state, and creates it first if necessary. A new state starts at `firstOffset`, which defaults
+   * to the high watermark.
+   */
   open(firstOffset?: number): Promise<Failure | undefined> {
     return this.#serialize(async () => {
       let state = await this.#read();
@@ -70,7 +83,10 @@ export class JobIdState {
     });
   }
 
-  /** Reads the ranges of cancelled jobs, and fails if there is a later leader that could add some. */
+  /**
+   * Reads the offset ranges of cancelled jobs. Fails if a newer leader has fenced this one, because that
+   * leader could add more cancellations.
+   */
   cancelled(): Promise<readonly StateBatch[] | Failure> {
     return this.#serialize(async () => {
       const state = await this.#read();
@@ -79,12 +95,15 @@ export class JobIdState {
     });
   }
 
-  /** Only after `open`. */
+  /** Whether a cancellation is stored for the job at `offset`. `open` must have succeeded. */
   isCancelled(offset: number): boolean {
     return includesOffset(this.#state!.batches, offset);
   }
 
-  /** Only after `open`. POLICY_VIOLATION if the state is full. */
+  /**
+   * Persists the cancellation of the job at `offset`. Fails with POLICY_VIOLATION at `MAX_CANCELLED_RANGES`.
+   * `open` must have succeeded.
+   */
   cancel(offset: number): Promise<Failure | undefined> {
     this.#unwritten.add(offset);
     return (this.#nextWrite ??= this.#serialize(async () => {
@@ -97,7 +116,8 @@ export class JobIdState {
         const message = `${name} remembers ${batches.length} ranges of cancelled jobs, which is the limit: try again when workers have passed them and their window has passed`;
         return failure('POLICY_VIOLATION', message);
       }
-      // A job with a derived ID can be before the start offset.
+      // Move the start offset back if necessary. Jobs without an explicit ID do not hold it back, so such a
+      // job can be cancelled below it.
       return this.#write(
         Math.min(startOffset, offsets[0]!),
         offsets.map((at) => ({ firstOffset: at, lastOffset: at, state: 'archived', deliveryCount: 0 })),
@@ -105,7 +125,10 @@ export class JobIdState {
     }));
   }
 
-  /** Raises the start offset up to `offset`. Keeps the cancellations until the share group of the queue has passed them. Only after `open`. */
+  /**
+   * Raises the start offset towards `offset`, but not past a cancellation that the queue's share group has
+   * yet to pass. `open` must have succeeded.
+   */
   advance(offset: number): Promise<Failure | undefined> {
     return this.#serialize(async () => {
       const { startOffset, batches } = this.#state!;
@@ -124,8 +147,9 @@ export class JobIdState {
   }
 
   /**
-   * Forgets the cancellations below `endOffset` that the share group has stored as finished. `advance` cannot
-   * do that behind an old job. Only after `open`.
+   * Drops the cancellations below `endOffset` whose jobs the share group has persisted as finished. This is
+   * needed when one old unfinished job keeps `advance` from moving the start offset. `open` must have
+   * succeeded.
    */
   async forget(
     endOffset: number,
@@ -133,7 +157,8 @@ export class JobIdState {
   ): Promise<Failure | undefined> {
     const known = this.#state!.batches;
     if ((known[MIN_FORGOTTEN_RANGES - 1]?.lastOffset ?? Infinity) >= endOffset) return undefined;
-    // This is not serialized, because the group calls `cancelled` when it loads its state.
+    // This call must stay outside `#serialize`. It can make the group load its state, which calls `cancelled`
+    // and would deadlock.
     const unfinished = await readUnfinished();
     if (isFailure(unfinished)) return unfinished;
     const finished = unfinished.withAllFrom(endOffset).complement().intersection(toOffsetSet(known));
@@ -141,7 +166,8 @@ export class JobIdState {
     return this.#serialize(() => {
       const { startOffset, batches } = this.#state!;
       const kept = toOffsetSet(batches).intersection(finished.complement());
-      // One batch covers all offsets between two kept ranges, so that the stored state shrinks, too.
+      // Clear each whole gap between two kept cancellations with a single range. Clearing the cancellations
+      // one by one would not reduce the number of stored ranges.
       const cleared = [
         ...kept.withAllFrom(endOffset).complement().intersection(OffsetSet.allFrom(startOffset)).ranges(),
       ].filter(([from, to]) => finished.next(from) < to);
@@ -161,7 +187,8 @@ export class JobIdState {
     if (this.#states.isEmpty) return failure('RESOURCE_NOT_FOUND');
     const state = await this.#states.read(this.#id, this.#leaderEpoch, this.#sleeper);
     if (isFailure(state)) return state;
-    // The cancellation of a job that an unclean election has lost must not apply to the next job at its offset.
+    // Drop the cancellations of jobs that were lost in an unclean election, so that they do not hit new jobs
+    // at the same offsets.
     const { highWatermark, log } = this.#partition;
     const correction = stateChangeOnLoad(state, highWatermark, log.keptEndOffset(state.writerEpoch));
     const failed = correction && (await this.#states.write(this.#id, state, correction, this.#sleeper));

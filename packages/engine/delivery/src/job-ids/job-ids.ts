@@ -1,10 +1,16 @@
-// Job IDs of the queues whose partitions this broker leads. A queue is a topic and the share group with the same name.
+// Deduplicates, finds and cancels jobs by ID, for the queue partitions that this broker leads. A queue is a
+// topic and the share group with the same name.
 //
-// A job stays in the partition that its producer has chosen, so an ID can be in any of them. A leader therefore claims the IDs of a request in
-// memory, queries all partitions of the topic, and appends if nothing has changed since. Of two claims for an ID, that of the lower partition wins.
-// A claim is never stored: it ends with the append, or with the leadership.
+// The producer chooses a job's partition, so an ID can be in any partition of the topic. To add jobs, a
+// leader:
+// 1. claims (reserves) their IDs in memory,
+// 2. queries all partitions for jobs or claims with these IDs, and
+// 3. appends the jobs if it still has its claims and no leader has changed.
 //
-// Contract: partitions whose IDs are not used cost nothing.
+// If two partitions claim the same ID, the lower partition wins. Claims are never persisted: they end with
+// the append or with the leadership.
+//
+// Contract: nothing is loaded for a partition until its IDs are used.
 
 import { Backoff, retry, Sleeper, withTimeout } from '@tidemark/async';
 import { ANONYMOUS } from '@tidemark/config';
@@ -61,7 +67,10 @@ export interface JobIdsOptions extends CallContext, PartitionJobIdsOptions {
 interface Leadership {
   readonly sleeper: Sleeper;
   readonly state: JobIdState;
-  /** The IDs of each claim. An ID is removed when another claim wins it. */
+  /**
+   * The IDs that produce requests in progress have reserved, with one set per request. An ID is removed from
+   * a set when a lower partition claims it too.
+   */
   readonly claims: Set<Set<string>>;
   jobs: PartitionJobIds | undefined;
 }
@@ -69,7 +78,10 @@ interface Leadership {
 const QUERY_TIMEOUT_MS = 2_000;
 const TIMEOUT_MS = 5_000;
 const RETRY = { firstMs: 2, maxMs: 100 };
-/** Two transactions can wait for each other's IDs. The one with the higher producer ID gives up after this time. */
+/**
+ * Two transactions can deadlock by waiting for each other's job IDs. After this time, the transaction with
+ * the higher producer ID is told to abort.
+ */
 const YIELD_MS = 200;
 
 export class JobIds implements JobIdClaims, LeadershipListener {
@@ -110,7 +122,10 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     this.#jobsOf(partition).catch(this.#options.onFatal);
   }
 
-  /** Why these IDs cannot be used in the topic of the partition. */
+  /**
+   * Returns INVALID_RECORD if an ID is malformed, or if the topic is compacted or internal and so does not
+   * support job IDs.
+   */
   checkIds({ topic, settings }: Partition, ids: Iterable<string>): Failure | undefined {
     if (settings.requiresKeys || isInternalTopic(topic)) {
       const message = `${topic} is compacted, which would remove jobs and their IDs: use a topic with cleanup.policy=delete, or remove the header ${JOB_ID_HEADER}`;
@@ -123,7 +138,10 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     return undefined;
   }
 
-  /** The records that the share group of the queue must never deliver. The caller must lead the partition. */
+  /**
+   * Returns the offset ranges of cancelled jobs, which the queue's share group must never deliver. Fails
+   * unless this broker leads the partition.
+   */
   async cancelled(partition: Partition): Promise<readonly StateBatch[] | Failure> {
     const led = this.#leadership(partition);
     return isFailure(led) ? led : led.state.cancelled();
@@ -173,7 +191,8 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       const holders = await this.#query(partition, [id], -1, undefined);
       if (isFailure(holders)) return holders;
       if (holders.some(({ isUndecided }) => isUndecided)) return UNDECIDED;
-      // A new leader may have begun the window of a finished job again.
+      // Several partitions can report the ID, because a new leader may have restarted the deduplication
+      // window of a finished job. Prefer an unfinished job, then the highest revision, then the newest job.
       const [holder] = holders.toSorted(
         (one, other) =>
           Number(one.isFinished) - Number(other.isFinished) ||
@@ -181,7 +200,8 @@ export class JobIds implements JobIdClaims, LeadershipListener {
           other.addedMs - one.addedMs,
       );
       if (holder !== undefined) return holder;
-      // The job may be at a leader that this broker has not heard of.
+      // Before reporting that no job exists, confirm that the metadata was current. The job could be on a new
+      // leader or partition that was not queried.
       const barrier = await this.#options.readBarrier();
       if (isFailure(barrier)) return barrier;
       return this.#versionOf(partition) === version ? undefined : movedError(partition);
@@ -223,7 +243,10 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     return denied ?? retriable(await this.#within(TIMEOUT_MS, jobs.cancel(id, job, requester)));
   }
 
-  /** Like `cancel`, for the job with a derived ID that `DerivedJobIds` has found. Only a delayed one has an owner. */
+  /**
+   * Like `cancel`, for a job without an explicit ID that `DerivedJobIds` has found. Unless the job is
+   * delayed, it has no recorded owner, so the requester needs the permission to delete on the topic.
+   */
   async cancelAt(
     partition: Partition,
     id: string,
@@ -266,10 +289,13 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     }
     const duplicates = duplicateJobs(request, holders);
     const added = [...ids].flatMap(([at, id]) => (duplicates.has(at) ? [] : [id]));
-    /** The last record of the request that replaces each ID. */
+    /** Map from ID to the index of the request's last record that replaces the job with this ID. */
     const successors = new Map([...replacing].map((at) => [ids.get(at)!, at]));
     const { jobs } = led;
-    /** The jobs of this partition that the decision has taken into account. */
+    /**
+     * The local jobs that the query has reported. If `check` finds another job with one of the IDs, that job
+     * was added since, and the claim is lost.
+     */
     const known = new Map<string, IndexedJob>();
     for (const { id, partition: index, offset } of holders) {
       const job = index === partition.index ? jobs?.index.get(id) : undefined;
@@ -289,7 +315,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       return this.#checkMemory(partition, request, addedBytes);
     };
     const cancelReplaced = async (lastOffset: number): Promise<readonly number[]> => {
-      // A writer may cancel only its own jobs.
+      // A producer may cancel only the replaced jobs that its own principal has added.
       const own = replaced.filter(([, job]) => job.owner.name === owner);
       const replacements = own.map(([id, job]) => jobs!.replace(id, job, lastOffset + 1));
       const outcomes = await this.#within(TIMEOUT_MS, Promise.all(replacements));
@@ -351,7 +377,8 @@ export class JobIds implements JobIdClaims, LeadershipListener {
   async #handle(query: JobIdQuery): Promise<readonly JobIdHolder[] | Failure> {
     const { replicas, image } = this.#options;
     const { topicId, version, partitions } = query;
-    // Otherwise, this broker could claim the same IDs later without querying the sender.
+    // Refuse to answer with older metadata than the sender's. This broker might not know the sender as a
+    // leader, and could then add the same IDs without querying it.
     if (topicVersion(image().topicById(topicId)) < version) {
       return failure(
         'UNKNOWN_LEADER_EPOCH',
@@ -389,13 +416,15 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       const job = jobs.index.get(id);
       if (job !== undefined && !job.isCancelled) {
         const { transactionOf = -1, offset, revision, addedMs } = job;
-        // A job of the sender's own transaction shares its outcome.
+        // A job in the sender's own transaction does not count as undecided, because it commits or aborts
+        // together with the new records.
         const isOwn =
           transactionOf >= 0 &&
           transactionOf === producerId &&
           log.producers.get(producerId as ProducerId)?.epoch === producerEpoch;
         const isDelayed = job.sourceOffset !== undefined;
-        // A caller can see the result of a transaction just before this leader learns of its commit.
+        // Make the sender retry while a transaction is completing the job. A client can see the job's result,
+        // and add the next revision, just before this leader learns of the commit.
         const isCompleting = revised.has(id) && progress?.isPinned(offset) === true;
         const isUndecided = !isOwn && (transactionOf >= 0 || job.decidedAt >= highWatermark || isCompleting);
         const unknown = isDelayed || isOwn ? undefined : progress?.checkKnown(offset);
@@ -411,7 +440,8 @@ export class JobIds implements JobIdClaims, LeadershipListener {
           isFinished: !isDelayed && progress?.isFinished(offset) === true,
           addedMs: Math.max(0, addedMs),
         });
-        // A revision can be added although the ID has a holder, so it also competes with the claims here.
+        // A new revision can be added even though a job has the ID, so it must also be checked against this
+        // partition's pending claims.
         if (!revised.has(id)) continue;
       }
       if (claimant < index) for (const rival of rivals) rival.delete(id);
@@ -489,7 +519,10 @@ const TOO_LATE = failure(
 const movedError = ({ topic, index }: Partition): Failure =>
   failure('NOT_LEADER_OR_FOLLOWER', `the leader of ${partitionName(topic, index)} may have changed`);
 
-/** Clients do not expect the errors of coordinators and of other partitions. */
+/**
+ * Converts internal errors to the retriable LEADER_NOT_AVAILABLE, because clients do not expect errors from
+ * coordinators or other partitions. Policy and authorization errors pass through.
+ */
 function retriable<T>(result: T | Failure): T | Failure {
   if (!isFailure(result) || ['POLICY_VIOLATION', 'TOPIC_AUTHORIZATION_FAILED'].includes(result.error))
     return result;

@@ -1,4 +1,5 @@
-// The latest job of each ID in one partition, in the order in which they were added. Synchronous.
+// An in-memory map from job ID to the latest job with that ID in one partition, in insertion order. All
+// methods are synchronous.
 
 import type { StoredJob } from '@tidemark/replica';
 import { jobIdSizeBytes, type JobIdMemoryAccount, type JobIdMemory } from './job-id-memory.ts';
@@ -6,14 +7,20 @@ import { jobIdSizeBytes, type JobIdMemoryAccount, type JobIdMemory } from './job
 export interface IndexedJob {
   readonly offset: number;
   readonly revision: number;
-  /** When its window began, in ms since the Unix epoch. */
+  /** When the job's deduplication window began, in ms since the Unix epoch. */
   readonly addedMs: number;
   readonly owner: JobIdMemoryAccount;
-  /** Only for a delayed job: the offset of its control record, or -1 if `__schedules` is known to have accepted it. */
+  /**
+   * For a delayed job, the offset of the control record that schedules it, or -1 if the job is known to be in
+   * `__schedules`. Undefined for all other jobs.
+   */
   readonly sourceOffset: number | undefined;
   /** The producer whose open transaction contains the job. */
   transactionOf: number | undefined;
-  /** The job exists once the high watermark has passed this offset: its own, or that of its commit marker. */
+  /**
+   * The offset that the high watermark must pass before the job counts as committed: the job's own offset, or
+   * the offset of its transaction's commit marker.
+   */
   decidedAt: number;
   isCancelled: boolean;
 }
@@ -24,7 +31,10 @@ export class JobIndex {
   readonly #jobs = new Map<string, IndexedJob>();
   /** The IDs in the open transaction of each producer. */
   readonly #open = new Map<number, string[]>();
-  /** The jobs whose successors are in an open transaction. After its abort they are back, but out of their order. */
+  /**
+   * Jobs whose ID was taken over by a job in an open transaction. If that transaction aborts, the job returns
+   * to `#jobs`, but also stays here because it is then out of offset order.
+   */
   readonly #displaced = new Map<string, IndexedJob>();
 
   constructor(topic: string, memory: JobIdMemory) {
@@ -36,12 +46,17 @@ export class JobIndex {
     return this.#jobs.get(id);
   }
 
-  /** Oldest first. The iterator also returns jobs that are added later. */
+  /**
+   * Iterates over the jobs, oldest first. The iterator is live, so it also returns jobs that are added later.
+   */
   entries(): Iterator<[string, IndexedJob], undefined> {
     return this.#jobs.entries();
   }
 
-  /** The lowest offset of the jobs that `entries` leaves out or returns too late, or Infinity. */
+  /**
+   * The lowest offset of the jobs whose IDs an open or aborted transaction had taken over, or Infinity.
+   * `entries` omits these jobs or returns them out of order.
+   */
   get firstDisplacedOffset(): number {
     let first = Infinity;
     for (const { offset } of this.#displaced.values()) first = Math.min(first, offset);
@@ -53,7 +68,7 @@ export class JobIndex {
     return (this.#open.get(producerId) ?? []).reduce((sum, id) => sum + jobIdSizeBytes(id), 0);
   }
 
-  /** Does nothing if a later job has the ID. */
+  /** Indexes a job under its ID, unless a job at a higher offset already has the ID. */
   add(
     { id, revision, owner, offset, source, transactionOf, formerOffset }: StoredJob,
     addedMs: number,
@@ -61,7 +76,11 @@ export class JobIndex {
   ): void {
     const earlier = this.#jobs.get(id);
     if (earlier !== undefined && earlier.offset > offset) return;
-    // A debounced job has become due just before it could be replaced.
+    // Keep the newer delayed job in this race:
+    // 1. Delayed job B is added to replace (debounce) delayed job A.
+    // 2. A becomes due before it is cancelled, and is appended after B.
+    //
+    // A now has the higher offset, but its `formerOffset` shows that it is the older job.
     if (
       earlier?.sourceOffset !== undefined &&
       !earlier.isCancelled &&
@@ -86,7 +105,7 @@ export class JobIndex {
     else open.push(id);
   }
 
-  /** Does nothing if another job has the ID by now. */
+  /** Removes the job and releases its memory. Does nothing if another job has taken over the ID. */
   delete(id: string, job: IndexedJob): void {
     if (this.#jobs.get(id) !== job) return;
     this.#jobs.delete(id);
@@ -94,7 +113,10 @@ export class JobIndex {
     this.#memory.add(this.#topic, job.owner.name, -jobIdSizeBytes(id));
   }
 
-  /** Applies the marker at `offset`. */
+  /**
+   * Applies the transaction marker at `offset`. A commit confirms the producer's jobs, and an abort removes
+   * them and restores the jobs that had their IDs.
+   */
   endTransaction(producerId: number, isCommitted: boolean, offset: number): void {
     for (const id of this.#open.get(producerId) ?? []) {
       const job = this.#jobs.get(id);

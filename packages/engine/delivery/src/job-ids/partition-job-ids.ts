@@ -32,20 +32,26 @@ export interface PartitionJobIdsOptions {
   readonly sharePartitions: Pick<SharePartitions, 'cancel' | 'progress' | 'stored' | 'unfinished'>;
   readonly schedules: Pick<ScheduleClient, 'send' | 'isUsed'>;
   readonly forwarder: Pick<ScheduleForwarder, 'accepted' | 'neededFrom'>;
-  /** `share.deduplication.window.ms` of the share group that has the name of the topic. */
+  /**
+   * Returns the deduplication window (`share.deduplication.window.ms`) of the share group with the same name
+   * as the topic.
+   */
   readonly windowMs: (topic: TopicName) => number;
   /** Resolves when the metadata of this broker contains everything that was committed at the time of the call. */
   readonly readBarrier: () => Promise<unknown>;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
-/** Of several cancellations of a job, only one has the result `cancelled`. */
+/**
+ * Result of cancelling a job. If a job is cancelled several times, only one call returns `cancelled`. A
+ * repetition returns `cancelled-earlier`.
+ */
 export type JobCancellation = Exclude<CancelOutcome, 'active'> | 'cancelled-earlier';
 
 type CancelledJob = Pick<IndexedJob, 'isCancelled' | 'offset' | 'sourceOffset'>;
 
-/** Returns whether the job was not marked before. */
+/** Marks the job as cancelled. Returns false if it was already marked. */
 function markCancelled(job: CancelledJob): boolean {
   const isFirst = !job.isCancelled;
   job.isCancelled = true;
@@ -64,7 +70,10 @@ export class PartitionJobIds {
   readonly #state: JobIdState;
   readonly #options: PartitionJobIdsOptions;
   readonly #sleeper: Sleeper;
-  /** The effects of appends during the load. */
+  /**
+   * Index updates for batches that are appended during the load, to be applied afterwards. Undefined once the
+   * load is complete.
+   */
   #deferred: (() => void)[] | undefined = [];
 
   constructor(partition: Partition, state: JobIdState, options: PartitionJobIdsOptions) {
@@ -96,7 +105,10 @@ export class PartitionJobIds {
     this.index.clear();
   }
 
-  /** Removes those of these IDs from the index that are free again. After an error, which is retriable, some of them may remain. */
+  /**
+   * Checks the given IDs, and removes each from the index if its job no longer holds it. Errors are
+   * retriable, and may leave some free IDs in the index.
+   */
   async refresh(ids: Iterable<string>): Promise<Failure | undefined> {
     const { log, highWatermark } = this.#partition;
     const windowStartMs = this.#windowStartMs;
@@ -115,7 +127,10 @@ export class PartitionJobIds {
     return failed ?? (delayed.length === 0 ? undefined : this.#dropUnscheduled(delayed));
   }
 
-  /** Cancels a job that a record before `endOffset` replaces, when that is committed. False if the job is active or finished, and after an error. */
+  /**
+   * Waits until the log is committed up to `endOffset`, which includes the replacing record, and then cancels
+   * the replaced job. Returns false if the job is running or finished, or after an error.
+   */
   async replace(id: string, job: IndexedJob, endOffset: number): Promise<boolean> {
     while (this.#partition.highWatermark < endOffset) if (!(await this.#pause(1))) return false;
     if (this.isClosed) return false;
@@ -123,7 +138,10 @@ export class PartitionJobIds {
     return (await this.cancel(id, job, requester, 'replaced')) === 'cancelled';
   }
 
-  /** The job must be decided. Undefined: it has left `__schedules` in the meantime, or it is active and was only to be replaced. */
+  /**
+   * Cancels a committed job. Returns undefined if a delayed job has left `__schedules` in the meantime, or if
+   * `reason` is `replaced` and a worker is running the job.
+   */
   cancel(
     id: string,
     job: CancelledJob,
@@ -177,7 +195,8 @@ export class PartitionJobIds {
     const { schedules, forwarder, cancellations } = this.#options;
     const [{ topic }, destination, offset] = [this.#partition, this.#destination, job.offset as Offset];
     const position = { ...destination, offset };
-    // Only the record knows the name and the parent of the job.
+    // Read the scheduled record first. The `cancelled` event needs the job's name and flow parent, which are
+    // only in the record's headers.
     const read =
       (await forwarder.accepted(this.#partition, (offset + 1) as Offset, ACCEPTED_MS)) ??
       (await schedules.send('read', { destination, offset }));
@@ -224,7 +243,11 @@ export class PartitionJobIds {
     return failed;
   }
 
-  /** A scheduled record can also be cancelled by its offset. A delivery has replaced the job in the index before `__schedules` removes it. */
+  /**
+   * Frees the IDs of delayed jobs that have left `__schedules`, for example because they were cancelled by
+   * offset. A job that became due keeps its ID, because its append replaces the index entry before
+   * `__schedules` removes it.
+   */
   async #dropUnscheduled(jobs: readonly [string, IndexedJob][]): Promise<Failure | undefined> {
     const { schedules, readBarrier } = this.#options;
     const offsets = jobs.map(([, { offset }]) => offset as Offset);
@@ -234,7 +257,8 @@ export class PartitionJobIds {
       ([, job], at) => response.leaderEpochs[at] === undefined && job.sourceOffset! <= response.accepted,
     );
     if (gone.length === 0) return undefined;
-    // They may have been delivered to a new leader.
+    // Confirm that the metadata is current before freeing the IDs. If this leader was deposed, the jobs may
+    // have become due and been appended on its successor.
     const barrier = await readBarrier();
     if (isFailure(barrier)) return barrier;
     for (const [id, job] of gone) this.index.delete(id, job);
@@ -251,7 +275,8 @@ export class PartitionJobIds {
     for (const { at, sizeBytes, hasJobId } of batches) {
       if (hasJobId === false) continue;
       const effect = this.#effectOf(bytes.subarray(at, at + sizeBytes), (job) => {
-        // The window of a delayed job does not begin again when it is delivered.
+        // When a delayed job becomes due and is appended, it keeps the start time of its deduplication
+        // window.
         const earlier = this.index.get(job.id);
         const isDelivery = earlier?.sourceOffset !== undefined && !earlier.isCancelled && earlier.addedMs > 0;
         this.index.add(job, isDelivery ? earlier.addedMs : nowMs);
@@ -263,11 +288,15 @@ export class PartitionJobIds {
       if (this.#deferred === undefined) effect();
       else this.#deferred.push(effect);
     }
-    // The log has dropped the batches.
+    // If the write fails, the log drops the batches that were just indexed. Close this instance, so that the
+    // index is rebuilt.
     written.catch(() => this.close());
   };
 
-  /** What a batch of the log does to the index. A batch that cannot be decoded has no jobs that a worker could run. */
+  /**
+   * Returns a function that applies the batch to the index, or undefined if the batch is irrelevant. An
+   * undecodable batch is ignored, because no worker could run its jobs.
+   */
   #effectOf(batch: Uint8Array, add: (job: StoredJob) => void): (() => void) | undefined {
     const marker = batchEndTxnMarker(batch);
     if (marker !== undefined) {
@@ -279,10 +308,14 @@ export class PartitionJobIds {
     return own.length === 0 ? undefined : () => own.forEach((job) => add(job));
   }
 
-  /** Appends from `endOffset` on are deferred. */
+  /**
+   * Builds the index from `__schedules` and from the log below `endOffset`, and then applies the appends that
+   * arrived meanwhile.
+   */
   async #load(endOffset: number): Promise<Failure | undefined> {
     const { sharePartitions, readBarrier } = this.#options;
-    // Outdated metadata could name a former coordinator, which lacks delayed jobs.
+    // Wait for current metadata. Stale metadata could point to a former coordinator of `__schedules`, which
+    // does not know all delayed jobs.
     const barrier = await readBarrier();
     const failed = isFailure(barrier) ? barrier : await this.#state.open();
     if (failed !== undefined) return failed;
@@ -290,7 +323,8 @@ export class PartitionJobIds {
     if (isFailure(accepted)) return accepted;
     const progress = await sharePartitions.progress(this.#partition);
     if (isFailure(progress)) return progress;
-    // Thinning could remove the marker of a transaction after its jobs were read, and they would stay undecided.
+    // Pause thinning, which removes unneeded records from old segments. It could remove a transaction's
+    // marker after the load has read the jobs, and the transaction would then look open forever.
     const { thinning } = this.#partition.localLog;
     const unread = await thinning.pausedDuring(() => this.#loadLog(endOffset, accepted, progress));
     if (unread !== undefined) return unread;
@@ -299,7 +333,10 @@ export class PartitionJobIds {
     return undefined;
   }
 
-  /** Returns the offset of the last control record that `__schedules` had accepted before. */
+  /**
+   * Indexes the delayed jobs in `__schedules`. Returns the offset of this partition's last control record
+   * that had been copied there when the listing began, or -1.
+   */
   async #loadDelayed(): Promise<number | Failure> {
     const { schedules } = this.#options;
     const source = { offset: -1, leaderEpoch: -1 } as StoredJob['source'];
@@ -330,13 +367,17 @@ export class PartitionJobIds {
     };
     const { clock, codecs } = this.#options;
     const range = { from: this.#state.startOffset, to: endOffset };
-    // The index follows transactions itself, as it does for appends.
+    // The replay includes open and aborted transactions, because the index applies transaction markers
+    // itself.
     return replayBatches({ partition, clock, codecs }, range, this.#sleeper, (batch) =>
       this.#effectOf(batch, add)?.(),
     );
   }
 
-  /** Visits the jobs that are older than the window again and again, and stores where the first one that is left begins. */
+  /**
+   * Periodically frees the IDs of jobs that are older than the deduplication window, and persists the offset
+   * of the first job that still holds an ID.
+   */
   async #sweep(): Promise<void> {
     const partition = this.#partition;
     while (await this.#pause(SWEEP_INTERVAL_MS)) {
@@ -356,7 +397,8 @@ export class PartitionJobIds {
         const kept = ids.flatMap((id) => this.index.get(id) ?? []);
         for (const job of kept)
           if (job.sourceOffset === undefined) firstOffset = Math.min(firstOffset, job.offset);
-        // A backlog of unfinished jobs is visited slowly.
+        // Slow down if most of the checked jobs still hold their IDs, so that a large backlog of unfinished
+        // jobs costs little CPU time.
         if (!(await this.#pause(isDone || 2 * kept.length < ids.length ? 0 : SWEEP_INTERVAL_MS / 10))) return;
       }
       const startOffset = this.#state.startOffset as Offset;
@@ -374,7 +416,7 @@ export class PartitionJobIds {
     }
   }
 
-  /** Resolves with false after `close`. */
+  /** Sleeps for `ms`. Resolves with false if this instance was closed. */
   async #pause(ms: number): Promise<boolean> {
     await this.#sleeper.sleep(ms);
     return !this.isClosed;

@@ -9,24 +9,27 @@ import { COMMITTED_RECORDS } from '../scan/job-selection.ts';
 import { scanRecords, type ScanSource } from '../scan/scan-records.ts';
 
 export interface MinuteOfJobs {
-  /** In ms since the Unix epoch. */
+  /** The start of the minute, in ms since the Unix epoch. */
   readonly startMs: number;
   readonly completed: number;
   readonly failed: number;
-  /** Events of this minute may be missing: it is not over, they were deleted, or they are not read yet. */
+  /**
+   * True if the counts may be too low, because the minute is not over, or some of its events were deleted or
+   * are not read yet.
+   */
   readonly isPartial: boolean;
 }
 
 const MINUTE_MS = 60_000;
 const MINUTES = 60;
 const READ_MS = 1_000;
-/** Earlier events are read in parts of this many offsets, the latest part first. */
+/** Older events are read backwards, in chunks of this many offsets. */
 const PART_OFFSETS = 10_000;
 
 export class JobActivity {
   readonly #source: ScanSource;
   readonly #mutex = new Mutex();
-  /** By the start of the minute. */
+  /** Map from the start time of a minute to its counts. */
   readonly #counts = new Map<number, { completed: number; failed: number }>();
   /** The counted offsets, and the times of the first and the last event among them. */
   #counted = { from: 0, to: 0, firstMs: Infinity, lastMs: -Infinity };
@@ -35,7 +38,7 @@ export class JobActivity {
     this.#source = source;
   }
 
-  /** The oldest minute first. */
+  /** Returns the counts for each of the last 60 minutes, oldest first. */
   read(): Promise<readonly MinuteOfJobs[] | Failure> {
     return this.#mutex.run(async () => {
       const { clock, partition } = this.#source;
@@ -44,7 +47,8 @@ export class JobActivity {
       const { lastStableOffset: endOffset, log } = partition;
       const failed = await this.#update(firstMs, endOffset);
       if (failed !== undefined) {
-        // A part may be counted in half.
+        // Discard all counts. The failed read may have counted a part of its range, which a retry would count
+        // twice.
         this.#restartAt(endOffset);
         return failed;
       }
@@ -87,7 +91,7 @@ export class JobActivity {
     return undefined;
   }
 
-  /** Returns the offset at which it has stopped. */
+  /** Adds the events in the range to the counts. Returns the offset at which reading stopped. */
   async #count(from: number, to: number, deadlineMs: number, firstMs: number): Promise<number | Failure> {
     const counted = this.#counted;
     const range = { selection: COMMITTED_RECORDS, from, to };

@@ -11,13 +11,18 @@ import { scanRecords, type ScanSource } from '../scan/scan-records.ts';
 import { JobActivity } from './job-activity.ts';
 import { RecentAppends } from './recent-appends.ts';
 
-/** An event that may belong to the job. */
+/**
+ * An event whose key has the same hash as the job ID. The caller must read the event to rule out a collision.
+ */
 export interface Candidate {
   readonly offset: number;
   readonly type: JobEventType;
 }
 
-/** `value` is valid only during the call. */
+/**
+ * Called for each newly indexed event of a job. `value` is the encoded event, whose buffer may be reused
+ * after the call.
+ */
 export type IndexListener = (event: Candidate, value: Uint8Array) => void;
 
 export class JobEventIndex {
@@ -26,7 +31,10 @@ export class JobEventIndex {
   readonly appends: RecentAppends;
   readonly #earlier = new KeyIndex();
   readonly #recent = new KeyIndex();
-  /** Where `#recent` begins. */
+  /**
+   * The last stable offset when the index was created. `#recent` covers the events from there on, and
+   * `#earlier` the events before it.
+   */
   readonly #firstRecent: number;
   readonly #listeners = new Map<string, Set<IndexListener>>();
   #earlierEnd = 0;
@@ -46,13 +54,16 @@ export class JobEventIndex {
     return this.#endOffset;
   }
 
-  /** Whether `find` has all events from this offset on. See `loadEarlier`. */
+  /**
+   * Whether all events from `offset` on are within the index's range. If not, call `loadEarlier` before
+   * `find`.
+   */
   covers(offset: number): boolean {
     const from = Math.max(offset, this.#earlierEnd, this.source.partition.log.logStartOffset);
     return from >= this.#firstRecent;
   }
 
-  /** The newest first. */
+  /** Returns the candidate events of a job from `fromOffset` on, newest first. */
   find(id: string, fromOffset: number): Candidate[] {
     const key = encodeUtf8(id);
     const from = Math.max(fromOffset, this.source.partition.log.logStartOffset);

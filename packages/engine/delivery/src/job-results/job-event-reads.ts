@@ -5,28 +5,31 @@ import { decodeJobEvent, jobEventTypeOf, type IdentifiedJobEvent, type JobEventT
 import { scanRecords, type ScanRange, type ScanSource } from '../scan/scan-records.ts';
 
 export interface StoredJobEvent extends IdentifiedJobEvent {
-  /** In the event log. */
+  /** The offset of the event in the event log, not the offset of its job. */
   readonly offset: number;
   readonly sizeBytes: number;
 }
 
 export interface ReadEvents {
   readonly ok: true;
-  /** In the order of their offsets. */
+  /** The events that were read, in offset order. */
   readonly events: readonly StoredJobEvent[];
-  /** The wanted events before this offset are in `events`, unless retention has deleted them. */
+  /**
+   * The offset at which to continue. All wanted events of the range before it are in `events`, unless
+   * retention has deleted them.
+   */
   readonly nextOffset: number;
 }
 
 export interface EventLimits {
   readonly maxCount: number;
-  /** Exceeded by less than an event. */
+  /** Limit on the total size of the events. The last event can exceed it. */
   readonly maxBytes: number;
-  /** Of the monotonic clock. */
+  /** Monotonic time after which no further read begins. */
   readonly deadlineMs?: number;
 }
 
-/** What an event takes in a response besides its bytes in the log. */
+/** Estimated overhead of an event in a response, in addition to its ID and its encoded value. */
 const EVENT_BYTES = 64;
 
 export async function readJobEvents(
@@ -56,7 +59,7 @@ export async function readJobEvents(
   return { ok: true, events, nextOffset: isFull() ? events.at(-1)!.offset + 1 : scanned.nextOffset };
 }
 
-/** Copies `value`, which is a view of the log's memory. */
+/** Decodes an event from a copy of `value`, so that the result does not point into the log's read buffer. */
 export function toStoredEvent(offset: number, id: string, value: Uint8Array): StoredJobEvent | Failure {
   const event = decodeJobEvent(new Uint8Array(value));
   return isFailure(event) ? event : { offset, id, event, sizeBytes: EVENT_BYTES + id.length + value.length };

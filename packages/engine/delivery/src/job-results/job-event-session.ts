@@ -14,28 +14,40 @@ import { readJobEvents, toStoredEvent, type StoredJobEvent } from './job-event-r
 
 export interface JobEventQuery {
   readonly correlationId: number;
-  /** Undefined: the events of all jobs. */
+  /** The ID of the job whose events are wanted, or undefined for the events of all jobs. */
   readonly id: string | undefined;
   readonly types: readonly JobEventType[];
-  /** Undefined: the end of the log. */
+  /** The event log offset at which to start, or undefined to start at the current end of the log. */
   readonly fromOffset: number | undefined;
-  /** The leader epoch that the client has seen before `fromOffset`. */
+  /**
+   * The leader epoch that the client saw for the record before `fromOffset`, used to detect that the log was
+   * truncated.
+   */
   readonly lastEpoch?: LeaderEpoch | undefined;
   readonly maxCount: number;
-  /** `first`: the first events. `wait`: the same, but at least one. `last`: the last ones of each type, only with an `id`. `activity`: only counts, without an `id`. */
+  /**
+   * What the query returns:
+   * - `first`: the first matching events, which may be none.
+   * - `wait`: like `first`, but waits until at least one event matches.
+   * - `last`: the latest events of each type. This requires an `id`.
+   * - `activity`: counts per minute instead of events. `id` must be undefined.
+   */
   readonly mode: 'activity' | 'first' | 'last' | 'wait';
 }
 
 export interface JobEventResult {
   readonly correlationId: number;
   readonly events: readonly StoredJobEvent[];
-  /** Where the next query continues. */
+  /** The `fromOffset` with which the client's next query continues. */
   readonly nextOffset: number;
-  /** The log does not have `fromOffset`, or has other events before it. The result begins with the first event that may be new. */
+  /**
+   * True if the client may have missed events, because `fromOffset` is outside the log or the log has
+   * diverged before it. The result then starts at the first event that may be new to the client.
+   */
   readonly hasGap: boolean;
-  /** No further event was committed when the log was read. */
+  /** True if the query has reached the end of the committed events. */
   readonly isAtEnd: boolean;
-  /** Only in the mode `activity`. */
+  /** The job counts per minute. Set only for queries in the mode `activity`. */
   readonly minutes?: readonly MinuteOfJobs[] | undefined;
 }
 
@@ -44,14 +56,20 @@ interface Pending extends Omit<JobEventQuery, 'fromOffset' | 'lastEpoch'> {
   hasGap: boolean;
   /** The query waits until the transactions before this offset have ended. */
   readonly stableFrom: number;
-  /** Offsets that the index has named, but that have no event of the job. */
+  /**
+   * Offsets that the index returned, but that turned out to contain no event of this job, as after a hash
+   * collision.
+   */
   foreign: Set<number> | undefined;
   stopListening: (() => void) | undefined;
-  /** The small event that has woken the query, which then needs no read. */
+  /**
+   * The event that woke this waiting query, if it was small enough to keep. The query is then answered
+   * without reading the log.
+   */
   woken: StoredJobEvent | undefined;
 }
 
-/** The results of one `next`. */
+/** The results that one call of `next` has collected, and its remaining byte budget. */
 interface Round {
   readonly results: JobEventResult[];
   leftBytes: number;
@@ -61,7 +79,10 @@ const ROUND_BYTES = 1024 * 1024;
 const ROUND_QUERIES = 1_000;
 const ROUND_MS = 200;
 const MAX_WOKEN_BYTES = 512;
-/** In the mode `last`, the other types have one event. */
+/**
+ * Event types of which a query in the mode `last` returns up to `maxCount` events. Of every other type, it
+ * returns only the latest event.
+ */
 const REPEATED_TYPES: readonly JobEventType[] = ['failed', 'log'];
 
 export class JobEventSession {
@@ -69,10 +90,13 @@ export class JobEventSession {
   readonly #leaderEpoch;
   readonly #pending = new Map<number, Pending>();
   readonly #ready = new Set<Pending>();
-  /** Queries that are looked at again after any change of the log or the index. The others listen for their job. */
+  /**
+   * Waiting queries that are re-evaluated after any change of the log or the index. Queries that wait for one
+   * job use an index listener instead.
+   */
   readonly #parked = new Set<Pending>();
   #changed = deferred();
-  /** The last stable offset at the last commit. */
+  /** The last stable offset as of the previous advance of the high watermark. */
   #stableOffset: number;
   #isLoading = false;
   #isClosed = false;
@@ -90,7 +114,10 @@ export class JobEventSession {
     return this.#pending.size;
   }
 
-  /** Replaces a query with the same correlation ID. */
+  /**
+   * Registers a query, whose result `next` will return. It replaces a pending query with the same correlation
+   * ID.
+   */
   add(query: JobEventQuery): void {
     const { highWatermark, lastStableOffset } = this.#index.source.partition;
     const { correlationId, id, types, maxCount, mode } = query;
@@ -151,7 +178,10 @@ export class JobEventSession {
     }
   }
 
-  /** After a restore or an unclean election, other events can have the offsets that the client has read (KIP-320). */
+  /**
+   * Returns the offset at which the client must restart if the log has diverged from what it has read, and
+   * otherwise undefined. After a restore or an unclean election, new events can reuse offsets (KIP-320).
+   */
   #divergenceOf({ fromOffset = 0, lastEpoch }: JobEventQuery): number | undefined {
     const { log } = this.#index.source.partition;
     if (lastEpoch === undefined || fromOffset <= log.logStartOffset) return undefined;
@@ -167,7 +197,10 @@ export class JobEventSession {
     this.#changed.resolve();
   };
 
-  /** State records answer no query, so listeners only move past them. */
+  /**
+   * Wakes the queries when the high watermark advances. If only internal state records were committed, which
+   * match no query, waiting queries just skip over them.
+   */
   readonly #onCommit = (): void => {
     const [from, to] = [this.#stableOffset, this.#index.source.partition.lastStableOffset];
     this.#stableOffset = to;
@@ -279,13 +312,14 @@ export class JobEventSession {
         this.#respond(round, query, events, true);
       } else for (const offset of known) if (!isOwn(offset)) (query.foreign ??= new Set()).add(offset);
     }
-    // The result of the mode `last` cannot be divided. `maxCount` limits its size.
+    // If no query fit into the byte limit, run the first one without a limit. A result in the mode `last`
+    // cannot be split, and `maxCount` still bounds its size.
     return hasProgress || maxBytes === Infinity
       ? undefined
       : this.#readJobs(round, [reading[0]!.query], Infinity);
   }
 
-  /** In ascending order. */
+  /** Returns the offsets of the events to read for a query about one job, in ascending order. */
   #wantedOffsets({ id, from, types, mode, maxCount, foreign }: Pending): number[] {
     const found = this.#index
       .find(id!, from)
@@ -300,14 +334,18 @@ export class JobEventSession {
     return chosen.map(({ offset }) => offset).reverse();
   }
 
-  /** Must run in the turn in which the index was asked. */
+  /**
+   * Handles a query without matching events, by responding or by listening for the job's next event. Call it
+   * synchronously after the index lookup, or an event in between would be missed.
+   */
   #foundNone(round: Round, query: Pending, endOffset: number): void {
     query.from = Math.max(query.from, endOffset);
     if (query.mode !== 'wait' || query.hasGap) this.#respond(round, query, [], true);
     else if (this.#ready.delete(query)) {
       query.stopListening = this.#index.listen(query.id!, ({ offset, type }, value) => {
         if (!query.types.includes(type) || offset < query.from) return;
-        // Retention may have passed the earlier position, although the query has missed nothing.
+        // Move the query to this event. Retention may have deleted its old position during the wait, which
+        // would be reported as a gap although nothing was missed.
         query.from = offset;
         const isKept = query.maxCount === 1 && value.length <= MAX_WOKEN_BYTES;
         const stored = isKept ? toStoredEvent(offset, query.id!, value) : undefined;
@@ -324,7 +362,7 @@ export class JobEventSession {
     isAtEnd: boolean,
     minutes?: readonly MinuteOfJobs[],
   ): void {
-    // It may have been cancelled during the read.
+    // The query may have been cancelled while the log was being read.
     if (!this.#ready.has(query)) return;
     const { correlationId, from: nextOffset, hasGap } = query;
     this.cancel(correlationId);
@@ -332,7 +370,10 @@ export class JobEventSession {
     for (const { sizeBytes } of events) round.leftBytes -= sizeBytes;
   }
 
-  /** Leaves the query ready if the log has grown beyond `seenOffset` in the meantime. */
+  /**
+   * Suspends the query until the log or the index changes, unless the log has already grown beyond
+   * `seenOffset`.
+   */
   #park(query: Pending, seenOffset: number): void {
     const hasGrown = this.#index.source.partition.lastStableOffset > seenOffset;
     if (!hasGrown && this.#ready.delete(query)) this.#parked.add(query);

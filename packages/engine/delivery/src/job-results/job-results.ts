@@ -7,13 +7,13 @@ import { checkLeaderCaughtUp } from '../scan/scan-records.ts';
 import { JobEventIndex } from './job-event-index.ts';
 import { JobEventSession } from './job-event-session.ts';
 
-/** A query takes less than 2 KiB. */
+/** Maximum number of pending queries per session and per broker. A query takes less than 2 KiB of memory. */
 const MAX_QUERIES = { ofSession: 50_000, ofBroker: 200_000 };
 
 export class JobResults {
   readonly #clock: Clock;
   readonly #codecs: Codecs;
-  /** By leadership. */
+  /** The index for each leadership of an event log. It is garbage collected with the leadership. */
   readonly #indexes = new WeakMap<object, JobEventIndex>();
   readonly #sessions = new Set<JobEventSession>();
 
@@ -22,7 +22,10 @@ export class JobResults {
     this.#codecs = codecs;
   }
 
-  /** `partition` must be an event log. The caller must pass the session to `close`. */
+  /**
+   * Opens a query session on `partition`, which must be an event log. The caller must pass the session to
+   * `close` when it is done.
+   */
   open(partition: Partition): JobEventSession | Failure {
     const error = checkLeaderCaughtUp(partition);
     if (error !== undefined) return error;

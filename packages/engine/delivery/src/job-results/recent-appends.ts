@@ -10,7 +10,7 @@ import { checkedBatchCursor } from '../scan/scanned-records.ts';
 
 export interface RecentAppend {
   readonly endOffset: number;
-  /** Without the state records. */
+  /** The job events of the append, without its internal state records. */
   readonly events: readonly {
     readonly offset: number;
     readonly key: Uint8Array;
@@ -24,7 +24,7 @@ const MAX_APPEND_BYTES = 4 * 1024;
 export class RecentAppends {
   readonly #partition: ScanSource['partition'];
   readonly #cursor: RecordCursor;
-  /** By base offset, the oldest first. */
+  /** The cached appends, keyed by base offset, oldest first. */
   readonly #appends = new Map<number, RecentAppend>();
   readonly #readers = new Set<object>();
   readonly #leaderEpoch: number;
@@ -51,7 +51,10 @@ export class RecentAppends {
     this.#clear();
   }
 
-  /** Returns nothing after the leadership has ended, because the log may have been truncated. */
+  /**
+   * Returns the cached append that starts at `offset`. Returns undefined after the leadership has ended,
+   * because the log may have been truncated.
+   */
   startingAt(offset: number): RecentAppend | undefined {
     return this.#partition.leaderEpoch === this.#leaderEpoch ? this.#appends.get(offset) : undefined;
   }
@@ -81,7 +84,8 @@ export class RecentAppends {
     }
     this.#appends.set(baseOffset, { endOffset: lastOffset + 1, events });
     if (this.#appends.size > MAX_APPENDS) this.#appends.delete(this.#appends.keys().next().value!);
-    // A full disk reverts the append, and other records then get its offsets.
+    // Clear the cache if the write fails, as on a full disk. The log then reverts the append and reuses its
+    // offsets.
     written.catch(this.#clear);
   };
 }

@@ -1,7 +1,7 @@
-// The fingerprints of recent records. Each hash table has those of a short period and is dropped as a whole, so
-// an entry needs no time of its own, and nothing is ever deleted from a table or copied to a larger one.
+// A sliding time window of record fingerprints (hashes of key and ID). Each hash table covers a short period
+// and expires as a whole, so entries need no timestamps, and tables need no deletion or rehashing.
 //
-// Contract: a fingerprint stays for the whole window, and at most an eighth longer.
+// Contract: a fingerprint is kept for the whole window, and at most an eighth of the window longer.
 
 import type { RecordFingerprint } from '@tidemark/record';
 
@@ -10,7 +10,7 @@ const MAX_LOAD = 0.8;
 const PERIODS = 8;
 const MIN_ENTRIES = 16;
 const MAX_ENTRIES = 100_000;
-/** The objects around the array of a table. */
+/** Estimated memory overhead of a table, in addition to the contents of its array. */
 const TABLE_BYTES = 256;
 
 export const FINGERPRINT_BYTES = (4 * WORDS) / MAX_LOAD;
@@ -58,7 +58,10 @@ export class FingerprintWindow {
   readonly #onResize: (addedBytes: number) => void;
   #tables: Table[] = [];
 
-  /** `onResize` gets a negative number when memory is released. */
+  /**
+   * `onResize` is called with each change of the memory usage in bytes, which is negative when memory is
+   * released.
+   */
   constructor(onResize: (addedBytes: number) => void) {
     this.#onResize = onResize;
   }
@@ -71,7 +74,8 @@ export class FingerprintWindow {
     let table = this.#tables.at(-1);
     const isFull = table?.count === table?.capacity;
     if (table === undefined || isFull || timeMs - table.firstMs > windowMs / PERIODS) {
-      // The next period probably brings as many records as the last one.
+      // Size the new table from the previous one, assuming a similar record rate. Double the size if the
+      // previous table filled up.
       const expected = Math.ceil((table?.count ?? 0) * (isFull ? 2 : 1.1));
       table = new Table(Math.min(MAX_ENTRIES, Math.max(MIN_ENTRIES, expected)), timeMs);
       this.#tables.push(table);

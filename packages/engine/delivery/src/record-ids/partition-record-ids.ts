@@ -25,7 +25,7 @@ export interface PartitionRecordIdsOptions {
   readonly codecs: Codecs;
   /** Returns 32 random bits. */
   readonly newSeed: () => number;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
@@ -67,7 +67,9 @@ export class PartitionRecordIds {
     this.#window.dropBefore(this.#windowStartMs);
   }
 
-  /** See `RecordIdIndexes`. */
+  /**
+   * Returns the indexes of the records whose key and ID already occur in the window, or earlier in `records`.
+   */
   findRepeated(records: readonly RequestedRecordId[]): number[] {
     this.expire();
     const earlier = records.length > 1 ? new FingerprintWindow(() => undefined) : undefined;
@@ -88,7 +90,10 @@ export class PartitionRecordIds {
     return this.#options.clock.wallMs() - this.#windowMs;
   }
 
-  /** Reads only the local log, because writes must not depend on the object store. */
+  /**
+   * Loads the IDs of the current window. It reads only the local log, because producing must not depend on
+   * the object store.
+   */
   async #load(): Promise<void> {
     const partition = this.#partition;
     const { localLog } = partition;
@@ -107,7 +112,8 @@ export class PartitionRecordIds {
   ): void => {
     if (batches.every(({ hasRecordId }) => hasRecordId === false)) return;
     for (const { at, sizeBytes } of batches) this.#addBatch(bytes.subarray(at, at + sizeBytes), 'appended');
-    // The log has dropped the batches, so their retries must be stored.
+    // If the write fails, the log drops the batches. Discard the fingerprints then, so that the producer's
+    // retries are not mistaken for duplicates.
     written.catch(() => this.close());
   };
 
@@ -116,7 +122,8 @@ export class PartitionRecordIds {
     const [partition, nowMs, windowMs] = [this.#partition, clock.wallMs(), this.#windowMs];
     const add = (key: Uint8Array | null, headers: readonly RecordHeader[]): void => {
       const stored = findStoredRecordId(headers, partition.topicId);
-      // A scheduled record comes a second time when it is due, which can be long after its window.
+      // Ignore IDs that are older than the window. A scheduled record is appended a second time when it is
+      // due, which can be long after its ID has expired.
       if (stored === undefined || stored.storedMs < nowMs - windowMs) return;
       this.#window.add(
         fingerprintRecord(this.#seed, key, stored.id),

@@ -1,7 +1,8 @@
-// The record IDs of the partitions that this broker leads, and their memory. Unlike a job ID, a record ID counts
-// only in its partition and for a short time, so a write needs no other broker, and a fingerprint is enough.
+// Deduplicates records by their record IDs in the partitions that this broker leads, within a memory limit.
+// Unlike a job ID, a record ID applies only to one partition and for a short time. So a write needs no call
+// to another broker, and a hash of the ID is enough.
 //
-// Contract: an ID is never forgotten to make room. Partitions that get no IDs cost nothing.
+// Contract: an ID is never evicted early to free memory. Nothing is loaded for partitions that get no IDs.
 
 import { settledWithin } from '@tidemark/async';
 import { failure, isFailure, type Failure, type Timer } from '@tidemark/core';
@@ -10,7 +11,7 @@ import { FINGERPRINT_BYTES } from './fingerprint-window.ts';
 import { PartitionRecordIds, type PartitionRecordIdsOptions } from './partition-record-ids.ts';
 
 export interface RecordIdsOptions extends PartitionRecordIdsOptions {
-  /** `record.ids.max.bytes` */
+  /** The broker's memory limit for record IDs (`record.ids.max.bytes`). */
   readonly maxBytes: number;
 }
 
@@ -92,7 +93,7 @@ export class RecordIds implements RecordIdIndexes, LeadershipListener {
     this.#expireLater();
   }
 
-  /** A partition that gets no more writes must release its memory, too. */
+  /** Expires IDs on a timer, so that a partition that gets no more writes also releases its memory. */
   #expireLater(): void {
     if (this.#sizeBytes === 0) return;
     this.#expiry ??= this.#options.clock.setTimer(EXPIRY_INTERVAL_MS, () => {

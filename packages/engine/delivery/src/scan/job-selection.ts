@@ -21,16 +21,24 @@ import {
 import type { ShareGroupSettings } from '../share-partition/share-settings.ts';
 
 export interface JobSelection {
-  /** `share.isolation.level` is `read_committed`. */
+  /**
+   * True if `share.isolation.level` is `read_committed`, so records of open and aborted transactions are
+   * excluded.
+   */
   readonly isCommitted: boolean;
-  /** Undefined if the group gets all records. */
+  /**
+   * Selects the records that match the group's filter and bindings. Undefined if the group gets all records.
+   */
   readonly filter: RecordSelector | undefined;
 }
 
 export const COMMITTED_RECORDS: JobSelection = { isCommitted: true, filter: undefined };
 export const ALL_RECORDS: JobSelection = { isCommitted: false, filter: undefined };
 
-/** `route`: the bindings of the group, unless `settings` include them. */
+/**
+ * Returns the selection for a group. Pass the group's bindings as `route` if the settings do not include them
+ * already.
+ */
 export const jobSelection = (
   { isolationLevel, rules }: ShareGroupSettings,
   route?: RecordSelector,
@@ -58,14 +66,20 @@ export interface SelectedBatches {
 
 const NONE: ReadonlySet<ReadBatch> = new Set();
 
-/** For a read that needs no further checks: one below the last stable offset, or one for `read_uncommitted`. */
+/**
+ * Selects the batches of a read in which open transactions do not matter: a read below the last stable
+ * offset, or with `read_uncommitted`.
+ */
 export const stableBatches = (read: FetchOutcome): SelectedBatches => ({
   ok: true,
   batches: deliverableBatches(read),
   undecided: NONE,
 });
 
-/** For a read from `offset` on, above the last stable offset, where the log does not report aborted transactions. */
+/**
+ * Selects the batches of a read that starts at `offset`, at or above the last stable offset. Such a read does
+ * not report aborted transactions, so this function looks up both aborted and open ones.
+ */
 export async function unstableBatches(
   log: Partition['log'],
   offset: number,
@@ -74,7 +88,8 @@ export async function unstableBatches(
   const isOpen = ({ part, from, firstOffset }: ReadBatch): boolean =>
     batchIsTransactional(part, from) &&
     openTransactionOffset(log, batchProducerId(part, from)) <= firstOffset;
-  // Open transactions come first, so that one that is aborted during the lookup is found as open or as aborted.
+  // Collect open transactions before looking up aborted ones. In the opposite order, a transaction that
+  // aborts in between would be in neither set, and would look committed.
   const open = new Set(
     deliverableBatches(read)
       .filter(isOpen)

@@ -1,22 +1,29 @@
-// Finds the records of a log by a key, with 5.5 bytes of memory for each offset. It stores 29 bits of a hash, so the caller reads the records
-// and compares their keys: of a million other records, one is returned for about 500 lookups.
+// A compact index from record keys to offsets, with 5.5 bytes of memory per offset. It stores only 29 bits of
+// each key's hash, so the caller must read the records and compare their keys. With a million records, about
+// one lookup in 500 returns a false positive.
 //
-// Contract: offsets are added in ascending order. Synchronous.
+// Contract: offsets must be added in ascending order. All methods are synchronous.
 
 export interface IndexedOffset {
   readonly offset: number;
-  /** As in `add`. */
+  /** The caller-defined tag that was passed to `add`. */
   readonly kind: number;
 }
 
 /** A hash table for neighboring offsets, so that retention drops whole tables and nothing is ever rehashed. */
 interface Chunk {
   readonly firstOffset: number;
-  /** By the low bits of a hash: 1 + the slot that was added last, or 0. */
+  /**
+   * Hash buckets, indexed by the low bits of the hash. Each holds its newest slot plus 1, or 0 if it is
+   * empty. A slot is an offset minus `firstOffset`.
+   */
   readonly heads: Uint16Array;
-  /** By slot: 1 + the previous slot of the same head, or 0. */
+  /**
+   * Collision chains: for each slot, the previous slot in the same bucket plus 1, or 0 at the end of the
+   * chain.
+   */
   readonly previous: Uint16Array;
-  /** By slot: the high bits of the hash. */
+  /** For each slot, the high 16 bits of its key's hash. */
   readonly tags: Uint16Array;
   readonly kinds: Uint8Array;
 }
@@ -33,7 +40,7 @@ export class KeyIndex {
     return this.#chunks.reduce((sum, { heads, kinds }) => sum + heads.byteLength + 5 * kinds.length, 0);
   }
 
-  /** `kind`: 0 to 255. */
+  /** Indexes the record at `offset`. `kind` is a caller-defined tag from 0 to 255, which `find` returns. */
   add(key: Uint8Array, offset: number, kind = 0): void {
     const { firstOffset, heads, previous, tags, kinds } = this.#chunkFor(offset);
     const [hash, slot] = [hashKey(key), offset - firstOffset];
@@ -81,7 +88,10 @@ export class KeyIndex {
   }
 }
 
-/** FNV-1a, and then the finalizer of MurmurHash3, because IDs often differ only in their last digits. */
+/**
+ * Hashes with FNV-1a, and then mixes the bits with the finalizer of MurmurHash3, because IDs often differ
+ * only in their last digits.
+ */
 function hashKey(key: Uint8Array): number {
   let hash = 0x81_1c_9d_c5;
   for (const byte of key) hash = Math.imul(hash ^ byte, 0x01_00_01_93);

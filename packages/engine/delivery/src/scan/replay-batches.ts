@@ -19,9 +19,10 @@ export async function replayBatches(
   sleeper: Sleeper,
   visit: (batch: Uint8Array) => void,
 ): Promise<Failure | undefined> {
-  // Producers wait for the IDs, so the scan only yields to other work and does not pause.
+  // Producers are blocked until the IDs are loaded, so the scan yields to the event loop but does not pause.
   const budget = { throttle: new CpuThrottle(source.clock, 0) };
-  // Writes must not depend on the object store, so the records that thinning has left on the disk are enough.
+  // Producing must not depend on the object store. So where thinning has removed finished records from the
+  // local disk, `nextNeeded` tells the log not to download them.
   const range = { selection: ALL_RECORDS, ...offsets, nextNeeded: () => Infinity };
   while (range.from < range.to) {
     if (range.from >= source.partition.highWatermark) await sleeper.sleep(POLL_MS);
@@ -37,7 +38,10 @@ export async function replayBatches(
   return undefined;
 }
 
-/** A failover can cut the log between the control record of a scheduled record and its batch, at `offset`. */
+/**
+ * Whether the batch that accompanies a scheduled record's control record has survived at `offset`. A failover
+ * can truncate the log between the two, and `offset` is then outside the leader epoch that wrote them.
+ */
 export function isStagedCompletely({ log }: Partition, source: SourcePosition, offset: number): boolean {
   const epoch = log.endOffsetForEpoch(source.leaderEpoch);
   return epoch?.epoch === source.leaderEpoch && offset < epoch.endOffset;

@@ -28,32 +28,49 @@ export interface ScanSource {
 export interface ScanRange {
   readonly selection: JobSelection;
   readonly from: number;
-  /** Exclusive. */
+  /** The end offset of the range (exclusive). */
   readonly to: number;
-  /** For records that can be far apart: the first wanted offset from `offset` on, or Infinity. Reads are then small. */
+  /**
+   * Makes the scan sparse: returns the first wanted offset at or after `offset`, or Infinity. The scan then
+   * jumps between wanted offsets with small reads.
+   */
   readonly next?: (offset: number) => number;
-  /** See `UnifiedReadOptions`. Without it, a scan behind an old job of a tiered queue can need the object store. */
+  /**
+   * Returns the first offset at or after `offset` that the caller needs (see `UnifiedReadOptions`). Without
+   * this hint, a scan of a tiered queue may download finished jobs that were removed from the local disk.
+   */
   readonly nextNeeded?: (offset: number) => number;
 }
 
 export interface ScanBudget {
-  /** From this time of the monotonic clock on, no further read begins. The first one always does. */
+  /**
+   * Monotonic time after which the scan starts no further read. The first read is made even after this
+   * deadline.
+   */
   readonly deadlineMs?: number;
-  /** Exceeded by at most one batch. */
+  /** Maximum number of bytes to read. The scan can exceed it by one batch. */
   readonly maxBytes?: number;
   /** Whether to wait for records that are only in the object store, or to end the scan there. Default: `always`. */
   readonly waitsForStore?: 'always' | 'until-deadline' | 'never';
-  /** For a caller that runs several scans, or that needs shorter pauses. */
+  /**
+   * Replaces the default CPU throttle, to share one throttle among several scans or to get shorter pauses.
+   */
   readonly throttle?: CpuThrottle;
-  /** The visitor keeps no view of the records, so a long scan can reuse its buffers. */
+  /**
+   * Lets the scan reuse its read buffers. Set this only if the visitor keeps no reference to the bytes of the
+   * records.
+   */
   readonly reusesBuffers?: boolean;
 }
 
 export interface ScanResult {
   readonly ok: true;
-  /** Where the next read would begin, at most `to`. It is lower if the visitor, the budget or the high watermark has ended the scan. */
+  /**
+   * The offset at which to continue. It is below `to` if the visitor, the budget or the high watermark ended
+   * the scan early.
+   */
   readonly nextOffset: number;
-  /** What counts against `maxBytes`. */
+  /** Number of bytes that were charged against `maxBytes`. */
   readonly readBytes: number;
 }
 
@@ -62,10 +79,13 @@ export type ScanVisitor = (records: ScannedRecords) => 'continue' | 'stop' | Fai
 
 export const READ_BYTES = 512 * 1024;
 const SPARSE_READ_BYTES = 64 * 1024;
-/** What a smaller read is charged, which limits the number of reads. */
+/** Every read counts as at least this many bytes, so that the byte budget also limits the number of reads. */
 const MIN_CHARGED_BYTES = 4 * 1024;
 
-/** Fails with the errors of a read from the log, or of a batch that cannot be decoded. */
+/**
+ * Reads a range of the log within a budget, and calls `visit` after each read. Fails if a read fails, a batch
+ * cannot be decoded, or `visit` returns a failure.
+ */
 export async function scanRecords(
   { partition, clock, codecs }: ScanSource,
   { selection, from, to, next, nextNeeded }: ScanRange,
@@ -87,7 +107,7 @@ export async function scanRecords(
     const isStable = selection.isCommitted && offset < partition.lastStableOffset;
     const readableEnd = isStable ? partition.lastStableOffset : partition.highWatermark;
     throttle.begin();
-    // A lease that an error leaves behind goes to the garbage collector.
+    // Error paths need not release the lease, because its buffers are then garbage collected.
     const lease = budget.reusesBuffers === true ? new BufferLease() : undefined;
     const read = await readPartition(partition, {
       offset: offset as Offset,
@@ -108,13 +128,14 @@ export async function scanRecords(
       await waitUntil(clock, deadlineMs, read.download);
       continue;
     }
-    // A download is no work.
+    // Restart the throttle's measurement, because waiting for the object store is not CPU time.
     if (isRemote) throttle.begin();
     const isFinal = isStable || !selection.isCommitted;
     const selected = isFinal ? stableBatches(read) : await unstableBatches(log, offset, read);
     if (isFailure(selected)) return selected;
 
-    // If a read returns nothing, compaction has removed the rest.
+    // An empty read means that compaction has removed all remaining readable records, so the scan skips to
+    // their end.
     const endOffset = Math.min(to, read.nextOffset > offset ? read.nextOffset : readableEnd);
     invariant(endOffset > offset, 'every read of a scan makes progress');
     const range = { firstOffset: offset, endOffset, isFinal };
@@ -131,14 +152,20 @@ export async function scanRecords(
   return { ok: true, nextOffset: Math.min(offset, to), readBytes };
 }
 
-/** The range of a scan for these offsets, which are in ascending order. Reads also return their neighbors. */
+/**
+ * Returns a sparse scan range for these offsets, which must be ascending. The visitor also sees neighboring
+ * records, and has to filter them out.
+ */
 export function rangeOfOffsets(selection: JobSelection, offsets: readonly number[]): ScanRange {
   const wanted = OffsetSet.fromRanges(offsets.map((offset) => [offset, offset + 1]));
   const next = (offset: number): number => wanted.next(offset);
   return { selection, from: 0, to: (offsets.at(-1) ?? -1) + 1, next, nextNeeded: next };
 }
 
-/** Why a scan would miss committed records: this broker does not lead the partition, or does not know its high watermark yet. */
+/**
+ * Returns an error if a scan could miss committed records, because this broker does not lead the partition or
+ * does not know its high watermark yet.
+ */
 export function checkLeaderCaughtUp(partition: Partition): Failure | undefined {
   const error = partition.checkLeader(undefined) ?? partition.isolation;
   if (error !== undefined || partition.leading?.isHighWatermarkKnown === true) return error;

@@ -5,7 +5,10 @@ import { batchBaseOffset, batchRecordCount, RecordCursor, type Codecs } from '@t
 import { fetchedBatches, type FetchOutcome, type FoundRecord, type ReadBatch } from '@tidemark/replica';
 import { isSelected, type JobSelection, type SelectedBatches } from './job-selection.ts';
 
-/** For batches that the log or the write path has checked, so it does not compute their CRCs again. */
+/**
+ * Creates a cursor that skips CRC checks. Use it only for batches that the log or the write path has already
+ * verified.
+ */
 export const checkedBatchCursor = (codecs: Codecs, showControlRecords = false): RecordCursor =>
   new RecordCursor({ codecs, checkCrcs: false, showControlRecords });
 
@@ -22,11 +25,14 @@ export class ScannedRecords implements ScannedRange {
   readonly firstOffset: number;
   readonly endOffset: number;
   readonly isFinal: boolean;
-  /** Without control batches and aborted ones. The first and the last batch can have records outside of the range. */
+  /**
+   * The batches of the read, without control batches and aborted batches. The first and the last batch can
+   * contain records outside the range.
+   */
   readonly batches: readonly ReadBatch[];
   /** The subset of `batches` whose transaction is still open. Their records are not jobs yet. */
   readonly undecided: ReadonlySet<ReadBatch>;
-  /** Why `jobs` or `records` has ended early. The scan then fails with it. */
+  /** The decoding error that ended `jobs` or `records` early, if any. The scan then fails with this error. */
   failure: Failure | undefined;
   readonly #codecs: Codecs;
   readonly #selection: JobSelection;
@@ -49,7 +55,7 @@ export class ScannedRecords implements ScannedRange {
     this.undecided = undecided;
   }
 
-  /** Of the whole read, also if the range ends earlier. */
+  /** The size of the whole read, including any batches after the end of the range. */
   get sizeBytes(): number {
     return this.#read.sizeBytes;
   }
@@ -59,14 +65,20 @@ export class ScannedRecords implements ScannedRange {
     return [...fetchedBatches(this.#read)].filter((batch) => batchBaseOffset(batch) < this.endOffset);
   }
 
-  /** Yields the same cursor for each job. Jobs behind an open transaction are included, although workers do not get them yet. */
+  /**
+   * Iterates over the records that the selection accepts, reusing one cursor object. Jobs that follow an open
+   * transaction are included, although workers cannot get them yet.
+   */
   *jobs(): Generator<RecordCursor> {
     for (const record of this.records(this.#decided.map(batchBytes))) {
       if (isSelected(this.#selection, record)) yield record;
     }
   }
 
-  /** Yields the same cursor for each record of these batches that is in the range, also for control records. */
+  /**
+   * Iterates over the records of these batches that lie in the range, including control records, reusing one
+   * cursor object.
+   */
   *records(batches: readonly Uint8Array[]): Generator<RecordCursor> {
     const cursor = checkedBatchCursor(this.#codecs, true);
     for (const batch of batches) {
@@ -77,7 +89,7 @@ export class ScannedRecords implements ScannedRange {
     }
   }
 
-  /** Decodes a batch only if its header is not enough. */
+  /** Counts the jobs in the range. A batch is decoded only if the count cannot be derived from its header. */
   countJobs(): number {
     const cursor = checkedBatchCursor(this.#codecs);
     let count = 0;
@@ -86,7 +98,8 @@ export class ScannedRecords implements ScannedRange {
       const overlap = Math.min(lastOffset + 1, this.endOffset) - Math.max(firstOffset, this.firstOffset);
       const [size, recordCount] = [lastOffset + 1 - firstOffset, batchRecordCount(part, from)];
       if (overlap <= 0) continue;
-      // Duplicates, delayed jobs and compaction leave gaps in a batch.
+      // Duplicates, delayed jobs and compaction leave offset gaps in a batch. So the header gives the count
+      // only if the batch lies entirely in the range or has no gaps.
       if (this.#selection.filter === undefined && (overlap === size || recordCount === size)) {
         count += Math.min(overlap, recordCount);
         continue;
@@ -113,7 +126,7 @@ export const copyRecord = (cursor: RecordCursor): FoundRecord => ({
   headers: cursor.headers().map(({ key, value }) => ({ key, value: copied(value) })),
 });
 
-/** About the size of a record in a response. */
+/** Estimates the size of a record in a response, in bytes. */
 export const sizeOfRecord = ({ key, value, headers }: FoundRecord): number =>
   headers.reduce(
     (sum, header) => sum + 16 + header.key.length + (header.value?.length ?? 0),

@@ -8,7 +8,10 @@ import { brokerCalls, type BrokerCalls, type CallContext } from '@tidemark/repli
 import type { SlotSource } from './active-slots.ts';
 
 const TIMEOUT_MS = 4_000;
-/** Requests of this broker that wait for slots at the same time. They must leave capacity for the other calls between brokers. */
+/**
+ * Maximum number of this broker's requests that wait for slots at the same time. The limit leaves capacity
+ * for other calls between brokers.
+ */
 const MAX_WAITING = 256;
 const NO_LIMIT = failure('NOT_COORDINATOR', 'the coordinator does not know the limit of the group yet');
 

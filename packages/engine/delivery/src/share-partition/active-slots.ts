@@ -1,19 +1,27 @@
-// Decides how many more records one partition may lock under `share.max.active.records`. The only partition of a queue has all slots. Other
-// partitions request them from the group's `ActiveLimiter` when a member finds records, and use them again for a short time.
+// Enforces `share.max.active.records` in one partition. A slot is the right to have one record locked. If the
+// group has a single partition, that partition owns all slots. Otherwise each partition requests slots from
+// the group's `ActiveLimiter` when a member finds records, and reuses them for a short time.
 //
-// Contract: call `update` after records were unlocked, and after the state was loaded. A slot is given back only after the end of its lock is
-// stored. That write fails on a deposed leader, so it cannot free the slots of locks that its successor has restored.
+// Contract: call `update` after records were unlocked, and after the state was loaded. A slot is returned
+// only after the end of its lock is persisted. That write fails on a deposed leader, which therefore cannot
+// free the slots of locks that its successor has restored.
 
 import type { SlotRequest } from '@tidemark/coordinators';
 import { isFailure, type Clock, type Failure, type Timer } from '@tidemark/core';
 import type { ReadRecords, SharePartitionId } from '@tidemark/queue';
 
 export interface SlotSource {
-  /** False if the group has only one partition. */
+  /** Whether slots must be requested from the coordinator. False if the group has only one partition. */
   isNeeded(groupId: string): boolean;
-  /** Rises over all partitions of this broker, because a state can be loaded again within a leader epoch. */
+  /**
+   * Returns the next request sequence number. The counter is broker-wide, so that it keeps increasing when a
+   * partition's state is reloaded within one leader epoch.
+   */
   nextSequence(): number;
-  /** See `ActiveLimiter.request`. */
+  /**
+   * Reports the slots in use, and resolves with the number of additional slots granted. See
+   * `ActiveLimiter.request`.
+   */
   request(request: SlotRequest): Promise<number | Failure>;
 }
 
@@ -28,11 +36,14 @@ export interface ActiveSlotsOptions {
   readonly stored: () => Promise<Failure | undefined>;
   /** Called when a waiting member should try again. */
   readonly onChange: () => void;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
-/** For this time, a partition locks further records in its slots, so that short jobs need no request each. Then other partitions are first. In ms. */
+/**
+ * How long a partition may reuse granted slots for further records, so that short jobs do not cost one
+ * request each. Afterwards it returns the free slots, to give other partitions a turn.
+ */
 const REUSE_MS = 100;
 const RETRY_MS = 100;
 
@@ -41,9 +52,15 @@ export class ActiveSlots {
   /** The number of records that may be locked while `#reuseTimer` is set. Otherwise 0. */
   #usableCount = 0;
   #reuseTimer: Timer | undefined;
-  /** The slots that the coordinator counts for this partition, at most. Undefined if that is unknown. */
+  /**
+   * Upper bound of the number of slots that the coordinator attributes to this partition. Undefined if
+   * unknown.
+   */
   #reportedCount: number | undefined;
-  /** The request without a response, with the lowest `keptCount` that was reported for it. */
+  /**
+   * The slot request in flight. Its `keptCount` is lowered when slots are returned before the response
+   * arrives.
+   */
   #pending: SlotRequest | undefined;
   #retryTimer: Timer | undefined;
   #waitingSinceMs: number | undefined;
@@ -61,7 +78,7 @@ export class ActiveSlots {
     return Math.max(0, usableCount - this.#options.lockedCount());
   }
 
-  /** False if `admit` would neither succeed nor request slots. */
+  /** Whether calling `admit` is useful, because a slot is free or more slots can be requested. */
   get isOpen(): boolean {
     return this.freeCount > 0 || this.#canRequest;
   }
@@ -83,14 +100,17 @@ export class ActiveSlots {
     return Math.max(this.#usableCount, this.#options.lockedCount());
   }
 
-  /** Whether records may be locked. If not, it requests slots for up to `wantedCount`. */
+  /** Returns whether a slot is free. If none is, requests up to `wantedCount` slots in the background. */
   admit(wantedCount: number): boolean {
     if (this.freeCount > 0) return true;
     if (this.#canRequest) this.#request(Math.max(1, wantedCount)).catch(this.#options.onFatal);
     return false;
   }
 
-  /** Call this in the turn in which records are locked. */
+  /**
+   * Caps `maxRecords` at the number of free slots. Lock the records before the next await, because that
+   * number can change.
+   */
   limited(read: ReadRecords): ReadRecords {
     const { freeCount } = this;
     if (freeCount === Infinity) return read;
@@ -104,13 +124,17 @@ export class ActiveSlots {
     else if (this.#canRequest) {
       if (this.#reportedCount !== this.#neededCount) this.#request(0).catch(this.#options.onFatal);
     } else if (pending !== undefined && this.#neededCount < pending.keptCount) {
-      // A new request would discard the slots that are on their way.
+      // `wantedCount: -1` amends the request in flight. A new request would discard the slots that the
+      // coordinator may just have granted.
       this.#pending = { ...pending, keptCount: this.#neededCount, wantedCount: -1 };
       this.#send(this.#pending).catch(this.#options.onFatal);
     }
   }
 
-  /** Other partitions can use the slots without a locked record. */
+  /**
+   * Ends the reuse period, and returns the slots without a locked record so that other partitions can use
+   * them.
+   */
   endReuse(): void {
     this.#reuseTimer?.cancel();
     this.#reuseTimer = undefined;
@@ -118,7 +142,10 @@ export class ActiveSlots {
     this.update();
   }
 
-  /** The next instance takes over the slots, unless the state of the partition was deleted. */
+  /**
+   * Stops the timers. The slots are returned only if the share state was deleted. Otherwise its locks still
+   * exist, and the next leader instance takes their slots over.
+   */
   close({ isDeleted }: { readonly isDeleted: boolean }): void {
     this.#isClosed = true;
     this.#reuseTimer?.cancel();
@@ -155,7 +182,8 @@ export class ActiveSlots {
       });
       return;
     }
-    // The messages that have lowered the count may be lost.
+    // If `update` amended the request, that amendment may have been lost, so the coordinator's count is
+    // unknown.
     this.#reportedCount = keptCount < request.keptCount ? undefined : keptCount + grantedCount;
     if (grantedCount > 0) {
       this.#waitingSinceMs = undefined;

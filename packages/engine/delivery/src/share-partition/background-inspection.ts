@@ -1,4 +1,5 @@
-// Looks for records that expire or do not match while no member fetches. Once it is activated, it looks again after changes.
+// Finds records that have expired or do not match the group's filter, even while no member is fetching. After
+// the first activation, every change of the partition schedules another pass.
 
 import type { Timer } from '@tidemark/core';
 import type { LeaderState } from './leader-state.ts';
@@ -6,7 +7,7 @@ import type { SharePartitionLeaderOptions } from './share-leader-types.ts';
 
 type Options = Pick<SharePartitionLeaderOptions, 'clock' | 'onFatal'>;
 
-/** How soon after a change it looks again, in ms. */
+/** Delay between a change of the partition and the next inspection pass. */
 const REACTIVATION_MS = 3_000;
 
 export class BackgroundInspection {
@@ -21,7 +22,10 @@ export class BackgroundInspection {
     this.#state = state;
   }
 
-  /** Also waits for the state, whose loading writes pending dead letters. */
+  /**
+   * Waits until the share state is loaded, which also resumes pending dead letters, and then inspects records
+   * until no progress is possible.
+   */
   async activate(): Promise<void> {
     const state = this.#state;
     this.#isActivated = true;

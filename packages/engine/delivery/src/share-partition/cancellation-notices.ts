@@ -16,10 +16,10 @@ export type CancellationListener = (
 ) => void;
 
 export class CancellationNotices {
-  /** By group, and then by member. */
+  /** Map from group ID to a map from member ID to the member's listener. */
   readonly #listeners = new Map<string, Map<string, CancellationListener>>();
 
-  /** Replaces the member's previous listener. Returns a function that removes this one. */
+  /** Registers the member's listener, replacing any previous one. Returns a function that unregisters it. */
   listen(groupId: string, member: string, listener: CancellationListener): () => void {
     const members = this.#listeners.get(groupId) ?? new Map<string, CancellationListener>();
     this.#listeners.set(groupId, members.set(member, listener));

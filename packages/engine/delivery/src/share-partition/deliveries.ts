@@ -24,11 +24,11 @@ export interface DeliveriesOptions extends Pick<
   readonly slots: ActiveSlots;
   /** The number of members that wait for records. */
   readonly waitingCount: () => number;
-  /** A read has ended before it has seen all records. */
+  /** Called when a read runs out of time or quota before it has examined all available records. */
   readonly onInterrupted: () => void;
 }
 
-/** A request looks for records for this time before others have their turn, in ms. */
+/** Maximum time for which one request searches for deliverable records before other requests get a turn. */
 const READ_MS = 100;
 
 export class Deliveries {
@@ -36,7 +36,7 @@ export class Deliveries {
   readonly #state: LeaderState;
   readonly #throttle: DeliveryThrottle;
   readonly #slots: ActiveSlots;
-  /** Deliveries that are not stored yet, with their members. */
+  /** Map from each delivery whose locks are not persisted yet to the member that will receive it. */
   readonly #unconfirmed = new Map<AcquiredBatches, string>();
 
   constructor(options: DeliveriesOptions) {
@@ -46,12 +46,17 @@ export class Deliveries {
     this.#slots = options.slots;
   }
 
-  /** Whether a delivery may have to wait for permits or slots. */
+  /**
+   * Whether a delivery may have to wait for rate-limit permits or for slots of `share.max.active.records`.
+   */
   get needsGrants(): boolean {
     return this.#throttle.isLimited || this.#options.settings.current.maxActive !== undefined;
   }
 
-  /** Call this only through `LeaderState.serialize`. */
+  /**
+   * Reads the next available records and locks them for the member. Call this only through
+   * `LeaderState.serialize`, so that two members do not read the same records.
+   */
   async read(member: string, acquireOptions: AcquireOptions): Promise<AcquiredBatches | Failure> {
     const state = this.#state;
     const { clock } = this.#options;
@@ -64,14 +69,15 @@ export class Deliveries {
       if (!state.reader.canRead(firstOffset)) return NOTHING;
       const wantedCount = acquireOptions.maxRecords * (1 + this.#options.waitingCount());
       const maxCount = state.reader.endOffset - records.startOffset;
-      // Slots come first, because a permit counts against the rate limit while it waits.
+      // Obtain concurrency slots before rate-limit permits, because a permit would count against the rate
+      // limit while the delivery waits for a slot.
       if (!this.#throttle.isOpen || !this.#slots.admit(Math.min(wantedCount, maxCount))) return NOTHING;
       if (!this.#throttle.admit(Math.min(wantedCount, this.#slots.freeCount), maxCount)) return NOTHING;
-      // Without a backlog, looking ahead has just read the records to deliver.
+      // If there is no backlog, `lookAhead` has just read the very records to deliver, so its read is reused.
       const isRead = inspected?.firstOffset === firstOffset && !state.hasNewRules;
       const found = isRead ? inspected : await this.#readAt(firstOffset, acquireOptions);
       inspected = undefined;
-      // The records were deleted while they were read.
+      // If the records were deleted during the read, retry from the new start offset.
       if (isFailure(found) && records.startOffset > firstOffset) continue;
       if (found === undefined || isFailure(found)) return found ?? NOTHING;
       const { batches, endOffset } = found;
@@ -102,12 +108,15 @@ export class Deliveries {
         this.#unconfirmed.set(delivery, member);
         return delivery;
       }
-      // The next leader continues here. No response depends on it.
+      // Persist the progress over skipped records, so that the next leader does not inspect them again. No
+      // response depends on this write, so it is not awaited.
       if (records.settings.inspection !== undefined) void state.store.stored();
-      // There may be records behind control batches, or behind records that the filter passed over.
+      // Give up only if the read made no progress. Deliverable records may follow control batches or records
+      // that the filter skipped.
       if (records.window.nextOffset === firstOffset) return NOTHING;
       if (clock.monotonicMs() >= endMs || (acquireOptions.meter?.waitMs ?? 0) > 0) {
-        // The request continues if it has time and quota left.
+        // Tell the fetch that more records may be available, so that it tries again if it has time and quota
+        // left.
         this.#options.onInterrupted();
         return NOTHING;
       }
@@ -115,7 +124,10 @@ export class Deliveries {
     return state.ended;
   }
 
-  /** Resolves with the delivery when it is stored, or without records if the member has gone meanwhile. */
+  /**
+   * Waits until the locks of the delivery are persisted, and returns the delivery. Returns no records if the
+   * member has left in the meantime.
+   */
   async confirm(member: string, delivery: AcquiredBatches): Promise<AcquiredBatches | Failure> {
     if (delivery.acquired.length === 0) return delivery;
     const failed = await this.#state.store.stored();
@@ -125,7 +137,10 @@ export class Deliveries {
     return failed;
   }
 
-  /** The last step of a confirmed delivery. Takes it back if the group was paused meanwhile, or its permits are too old. */
+  /**
+   * Makes the last checks before a confirmed delivery goes to the member. Undoes the delivery and returns no
+   * records if the group was paused in the meantime, or if the rate-limit permits have expired.
+   */
   send(
     member: string,
     delivery: AcquiredBatches,
@@ -140,7 +155,7 @@ export class Deliveries {
     return NOTHING;
   }
 
-  /** The member has not received these records. */
+  /** Unlocks records that never reached the member, without counting a delivery attempt. */
   takeBack(member: string, acquired: readonly AcquiredRange[]): void {
     this.#state.records?.takeBack(member, acquired);
     this.#throttle.takenBack(acquired);
@@ -157,14 +172,22 @@ export class Deliveries {
     }
   }
 
-  /** Reads and inspects records for a delivery. Undefined while they are being downloaded. */
+  /**
+   * Reads and inspects records for a delivery. Returns undefined while they are being downloaded from the
+   * object store.
+   */
   async #readAt(firstOffset: number, acquireOptions: AcquireOptions): Promise<LogRead | Failure | undefined> {
     const state = this.#state;
     const records = state.records!;
     const outcome = await state.reader.tryRead(records, firstOffset, state.reader.bytesFor(acquireOptions));
     records.logStartMoved(this.#options.partition.log.logStartOffset);
     if (outcome.failure !== undefined || outcome.download !== undefined) return outcome.failure;
-    // The group may have got its first binding since the request began, before these records were written.
+    // Refresh the settings to cover this race:
+    // 1. The request begins and applies the group's settings.
+    // 2. The group gets its first binding.
+    // 3. Records are appended, and this read returns them.
+    //
+    // With the old settings, those records would bypass the binding.
     if (state.hasNewRules) state.applySettings();
     const batches = deliverableBatches(
       outcome,

@@ -1,7 +1,10 @@
-// Decides whether one partition may deliver records to a share group: none while the group is paused, and with a rate limit one for each permit.
+// Enforces a share group's pause and rate limit in one partition. A paused group gets no records. Under a
+// rate limit, each delivered record needs one permit from the group's rate limiter.
 //
-// Contract: each delivery passes `admit`, `limited`, `acquired` and `send`, or is `takenBack`. Permits are requested only when a member finds records.
-// The rate limiter learns when the record of a permit has started, or that it will not. Without that, it assumes the latest possible start.
+// Contract: for each delivery, call `admit`, `limited`, `acquired` and `send` in this order, and `takenBack`
+// if the delivery is undone. Permits are requested only when a member finds records. The throttle reports to
+// the rate limiter when a member has started a record, or will not start it. Without a report, the limiter
+// assumes the latest possible start.
 
 import type { PermitResponse } from '@tidemark/coordinators';
 import { DeadlineTimer, isFailure, type Clock, type Failure, type Timer } from '@tidemark/core';
@@ -24,7 +27,10 @@ export interface PermitReport {
 
 export interface PermitSource {
   request(request: PermitRequest): Promise<PermitResponse | Failure>;
-  /** A report can be lost. */
+  /**
+   * Tells the rate limiter how many permits were used or returned. This is best effort: a lost report is not
+   * retried.
+   */
   report(report: PermitReport): void;
 }
 
@@ -38,48 +44,56 @@ export interface DeliveryThrottleOptions {
   readonly settings: () => ThrottleSettings;
   /** Called when a waiting member should try again. */
   readonly onChange: () => void;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
 interface Grant {
   readonly id: string;
-  /** Later deliveries could start after the deadline of the grant. */
+  /**
+   * Latest monotonic time for sending a record under this grant. A record sent later could start after its
+   * permit has expired.
+   */
   readonly sendByMs: number;
   unusedCount: number;
-  /** Not reported yet. */
+  /** Number of records that members have started since the last report to the rate limiter. */
   startedCount: number;
   returnedCount: number;
 }
 
-/** A record with a permit that is not known to have started. */
+/** A locked record that has taken a permit, but whose processing is not yet known to have started. */
 interface Unstarted {
   readonly range: AcquiredRange;
   readonly grant: Grant;
-  /** When it is taken to have started. Infinity until it is sent. */
+  /** Monotonic time at which the record is assumed to have started. Infinity until the record is sent. */
   deadlineMs: number;
 }
 
 /** Unused permits are returned after this time, in ms. */
 const HOLD_MS = 1_000;
-/** A member is assumed to start a record within this time, so that one that hangs does not keep the permit, in ms. */
+/**
+ * A member is assumed to start a record within this time, so that a hung member cannot hold a permit forever.
+ */
 const START_MS = 1_000;
-/** Each grant costs a write, so a partition requests at least the permits of this time, in ms. */
+/**
+ * A partition requests enough permits for at least this much time at the full rate, because each grant costs
+ * the rate limiter a write.
+ */
 const BATCH_MS = 100;
 const RETRY_MS = 100;
 
 export class DeliveryThrottle {
   readonly #options: DeliveryThrottleOptions;
   readonly #startTimer: DeadlineTimer;
-  /** By offset. */
+  /** Map from offset to the permit of each record that is not yet known to have started. */
   readonly #unstarted = new Map<number, Unstarted>();
   readonly #unreported = new Set<Grant>();
   #settings: ThrottleSettings;
-  /** Has unused permits. */
+  /** The grant that still has unused permits, if any. */
   #grant: Grant | undefined;
   #holdTimer: Timer | undefined;
   #isRequesting = false;
-  /** Set until the next request may be sent. */
+  /** Backoff timer after a failed or denied permit request. No request is sent while it is set. */
   #retryTimer: Timer | undefined;
   #waitingSinceMs: number | undefined;
   #isClosed = false;
@@ -90,7 +104,10 @@ export class DeliveryThrottle {
     this.#startTimer = new DeadlineTimer(options.clock, () => this.#assumeStarts());
   }
 
-  /** False if `admit` would neither succeed nor request permits. */
+  /**
+   * Whether calling `admit` is useful. False while the group is paused, or a permit request is in flight or
+   * backing off.
+   */
   get isOpen(): boolean {
     const { isPaused, rateLimit } = this.#settings;
     if (isPaused === true) return false;
@@ -105,7 +122,12 @@ export class DeliveryThrottle {
     return this.#grant !== undefined;
   }
 
-  /** Whether records may be acquired. `wantedCount`: how many the waiting members can take. `maxCount`: how many there are at most. */
+  /**
+   * Returns whether records may be locked now. If permits are missing, requests them in the background.
+   *
+   * @param wantedCount Number of records that the waiting members can take.
+   * @param maxCount Upper bound of the number of records that the partition can deliver.
+   */
   admit(wantedCount: number, maxCount: number): boolean {
     const { rateLimit } = this.#settings;
     if (!this.isOpen) return false;
@@ -115,7 +137,10 @@ export class DeliveryThrottle {
     return false;
   }
 
-  /** Call this and `acquired` in the turn in which records are acquired. */
+  /**
+   * Caps `maxRecords` at the number of unused permits. Lock the records and call `acquired` before the next
+   * await, because the permits can expire.
+   */
   limited(read: ReadRecords): ReadRecords {
     if (!this.isLimited) return read;
     return { ...read, maxRecords: Math.min(read.maxRecords, this.#grant?.unusedCount ?? 0), isExact: true };
@@ -127,7 +152,8 @@ export class DeliveryThrottle {
     for (const range of ranges) {
       const unstarted = { range, grant, deadlineMs: Infinity };
       for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
-        // The lock of the previous delivery was lost.
+        // If the offset still has a permit, it is from an earlier delivery whose lock was lost. Count that
+        // permit as used.
         this.#settle(offset, true);
         this.#unstarted.set(offset, unstarted);
         grant.unusedCount -= 1;
@@ -137,7 +163,10 @@ export class DeliveryThrottle {
     this.#report();
   }
 
-  /** Whether the stored delivery may be sent now. Members that do not report starts are taken to start it at once. */
+  /**
+   * Returns whether a persisted delivery may be sent: the group is not paused, and the permits are still
+   * valid. If the member does not report starts, the records count as started immediately.
+   */
   send(ranges: readonly AcquiredRange[], reportsStarts: boolean): boolean {
     if (this.#settings.isPaused === true) return false;
     if (!this.isLimited) return true;
@@ -153,29 +182,34 @@ export class DeliveryThrottle {
     return true;
   }
 
-  /** The member has not received these records. */
+  /** Returns the permits of records that never reached the member. */
   takenBack(ranges: readonly AcquiredRange[]): void {
     if (this.#unstarted.size === 0) return;
     for (const range of ranges) this.#settleRange(range, false);
     this.#report();
   }
 
-  /** Call this with acknowledgements that were applied. */
+  /**
+   * Reports the permits of acknowledged records as used or returned. Call this after the acknowledgements
+   * were applied.
+   */
   acknowledged(acknowledgements: readonly Acknowledgement[]): void {
     if (this.#unstarted.size === 0) return;
     for (const { firstOffset, lastOffset, types, retryDelayMs } of acknowledgements) {
       for (const offset of this.#unstartedIn(firstOffset, lastOffset)) {
         const type = types[types.length === 1 ? 0 : offset - firstOffset];
-        // A suspect starts only after its `start` is stored.
+        // For a record that is suspected of crashing workers, `start` only announces the start: the worker
+        // waits until that acknowledgement is persisted. So the record does not count as started yet.
         if (type === 'start' && this.#unstarted.get(offset)!.range.start !== 'report') continue;
-        // A handler has run if it postpones its job.
+        // A plain release or a gap returns the permit. A release with a delay uses it, because a handler has
+        // run and postponed the job.
         this.#settle(offset, type === 'release' ? retryDelayMs !== undefined : type !== 'gap');
       }
     }
     this.#report();
   }
 
-  /** Other partitions can use the permits that are left. */
+  /** Returns the unused permits to the rate limiter, so that other partitions can use them. */
   returnPermits(): void {
     const grant = this.#grant;
     if (grant === undefined) return;
@@ -221,7 +255,8 @@ export class DeliveryThrottle {
       return;
     }
     this.#waitingSinceMs = undefined;
-    // However long the messages took, the permits were not granted before this time.
+    // Whatever the network delay, the permits were not granted before `sentMs + waitedMs`. Measuring their
+    // lifetime from that time is therefore safe.
     const sendByMs = sentMs + response.waitedMs + PERMIT_TTL_MS - START_MS;
     this.#grant = {
       id: response.grantId,
@@ -254,7 +289,10 @@ export class DeliveryThrottle {
     this.#report();
   }
 
-  /** The range of an acknowledgement can include any number of deleted records. */
+  /**
+   * Returns the offsets of unstarted records in the inclusive range. Iterates over the smaller of the range
+   * and the map, because an acknowledged range can span any number of deleted records.
+   */
   #unstartedIn(first: number, last: number): readonly number[] {
     const unstarted = this.#unstarted;
     if (last - first >= unstarted.size)

@@ -10,13 +10,19 @@ export class HeaderValueReader {
   readonly #maxDigits: number;
   #value = -1;
 
-  /** Values with more than `maxDigits` digits are not numbers. At most 15. */
+  /**
+   * Header values with more than `maxDigits` digits are treated as invalid. `maxDigits` must not exceed 15,
+   * so that every value is a safe integer.
+   */
   constructor(name: string, maxDigits: number) {
     this.#name = encodeUtf8(name);
     this.#maxDigits = maxDigits;
   }
 
-  /** The value in the current record of the cursor if it is a decimal number, otherwise -1. If the header is repeated, the last one counts. */
+  /**
+   * Returns the header's decimal value in the cursor's current record, or -1 if the header is missing or
+   * invalid. If the header is repeated, the last occurrence wins.
+   */
   numberIn(cursor: RecordCursor): number {
     this.#value = -1;
     if (cursor.headerCount > 0) cursor.visitHeaders(this, HeaderValueReader.#visit);

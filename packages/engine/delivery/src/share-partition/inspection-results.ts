@@ -1,4 +1,5 @@
-// What a share group needs to know about records before it can deliver them.
+// Collects what a share group must know about records before delivering them: filter matches, keys,
+// expiration times, priorities and per-job options.
 
 import type { InspectedRecords, OffsetRange } from '@tidemark/queue';
 import { murmur2, type RecordCursor } from '@tidemark/record';
@@ -7,12 +8,12 @@ import { HeaderValueReader } from './header-value-reader.ts';
 import { JobPolicyReader } from './job-policies.ts';
 import type { RecordExpiration } from './record-expiration.ts';
 
-/** What the records of a group are inspected for. */
+/** The group settings that require the leader to decode (inspect) records before delivering them. */
 export interface InspectionRules {
-  /** Identifies the rules. */
+  /** Fingerprint of these rules. When it changes, records must be inspected again. */
   readonly inspection: string;
   readonly filter: RecordSelector | undefined;
-  /** Whether `filter` includes bindings. */
+  /** Whether `filter` includes the bindings that route a subset of the topic's records to the group. */
   readonly isBound?: boolean;
   /** Whether records with the same key are delivered one after the other. */
   readonly isOrdered: boolean;
@@ -20,11 +21,14 @@ export interface InspectionRules {
   readonly hasPolicies?: boolean;
   /** Undefined if records do not expire. */
   readonly expiration: RecordExpiration | undefined;
-  /** How much older a record counts for each level of its priority, in ms. Undefined if priorities have no effect. */
+  /**
+   * Head start per priority level: a record is ordered as if it were this much older for each level.
+   * Undefined if priorities are disabled.
+   */
   readonly agingMs: number | undefined;
 }
 
-/** From 0 to 9. Records without it have priority 4, as in JMS. */
+/** Header with the priority of a record, from 0 to 9. The default priority is 4, as in JMS. */
 const PRIORITY_HEADER = 'JMSPriority';
 
 const nothing = () => ({
@@ -48,7 +52,7 @@ export class InspectionResults {
   #next: number;
   /** The offset after the last record, whether it is delivered or not. */
   #seenTo: number;
-  /** Since the last call of `take`. */
+  /** The results collected since the last call of `take`. */
   #found = nothing();
 
   constructor(rules: InspectionRules, firstOffset: number) {
@@ -115,7 +119,7 @@ export class InspectionResults {
     if (key === null) return;
     const { offsets, hashes } = this.#found.keyed;
     offsets.push(offset);
-    // 0 stands for no key.
+    // The value 0 is reserved for records without a key, so a hash of 0 becomes 1.
     hashes.push(murmur2(key) >>> 0 || 1);
   }
 

@@ -18,7 +18,10 @@ export class JobPolicyReader {
   #found: { offsets: number[]; policies: RecordPolicy[] } | undefined;
   #hasPolicy = false;
 
-  /** Adds the current record of the cursor. Allocates nothing for a job without a policy. */
+  /**
+   * Collects the policy (the overridden queue options) of the cursor's current record. Allocates nothing for
+   * a job without overrides.
+   */
   add(cursor: RecordCursor): void {
     if (cursor.headerCount === 0) return;
     cursor.visitHeaders(this, JobPolicyReader.#visit);
@@ -37,7 +40,8 @@ export class JobPolicyReader {
   }
 
   static readonly #visit: HeaderVisitor<JobPolicyReader> = (self, bytes, keyAt, keyLength) => {
-    // No other option has a key with the length of that of the name.
+    // The job's name is an option header, but not part of a policy. Comparing lengths is enough to exclude
+    // it, because no other option has a key of that length.
     self.#hasPolicy ||= keyLength !== JOB_NAME_HEADER.length && isJobOptionKey(bytes, keyAt, keyLength);
   };
 }

@@ -1,4 +1,5 @@
-// The state of a share partition on its leader, which deliveries, acknowledgements and controls share. Loads it, and ends locks and delays in time.
+// The in-memory state of a share partition on its leader, shared by deliveries, acknowledgements and operator
+// controls. This class loads the state, and runs the timer that expires locks and retry delays.
 //
 // Contract: call `changed` or `unlocked` after every change of `records`.
 
@@ -26,7 +27,7 @@ export interface LeaderStateOptions extends SharePartitionLeaderOptions {
   readonly watcher: PartitionWatcher;
   readonly onChange: () => void;
   readonly onDownloaded: () => void;
-  /** The state must not be used any more. The owner has to set `ended`, and call `close`. */
+  /** Called when the state has become unusable. The owner must then set `ended` and call `close`. */
   readonly end: (why: Failure) => void;
 }
 
@@ -39,14 +40,20 @@ export class LeaderState {
   records: SharePartition | undefined;
   deadLetters: PendingDeadLetters | undefined;
   cancellations: RecordCancellations | undefined;
-  /** Members since whose first request the state cannot have been replaced, because that needs a group without members. */
+  /**
+   * Members for which the state was already verified to be current. One check per member is enough, because
+   * the stored state can only be replaced while the group has no members.
+   */
   readonly members = new Set<string>();
   ended: Failure | undefined;
-  /** Monotonic. */
+  /** Monotonic time of the last use, by which idle states are evicted from memory. */
   usedAtMs: number;
   readonly #options: LeaderStateOptions;
   readonly #timer: DeadlineTimer;
-  /** Every fetch and acknowledgement applies the settings, so they are derived only after a change. */
+  /**
+   * Cache of the partition settings derived from the group settings, because every fetch and acknowledgement
+   * needs them.
+   */
   #derived: { readonly from: ShareGroupSettings; readonly usual: SharePartitionSettings } | undefined;
   #queueTail: Promise<unknown> = Promise.resolve();
 
@@ -88,7 +95,10 @@ export class LeaderState {
     return this.records?.needsPriorities === true ? withPriorities(settings) : settings;
   }
 
-  /** The group may get other records now. */
+  /**
+   * Whether the group's inspection rules (such as its filter) have changed since the settings were last
+   * applied to `records`.
+   */
   get hasNewRules(): boolean {
     return this.records!.settings.inspection !== this.groupSettings.rules?.inspection;
   }
@@ -103,19 +113,19 @@ export class LeaderState {
     return (await this.store.inTime(this.loaded)) ?? this.ended;
   }
 
-  /** The state must be loaded. */
+  /** Applies the group's current settings to `records`. The state must be loaded. */
   applySettings(): void {
     this.records!.settings = this.#settings;
   }
 
-  /** Members read one after the other, so that no two of them read the same records. */
+  /** Runs `read` after all earlier reads have ended, so that no two members read the same records. */
   serialize<T>(read: () => Promise<T>): Promise<T> {
     const result = this.#queueTail.then(read);
     this.#queueTail = result;
     return result;
   }
 
-  /** Returns false if there is nothing to inspect at the moment. */
+  /** Runs one inspection step of the reader. Returns false if the step made no progress. */
   async inspect(step: 'inspectInBackground' | 'inspectAgain'): Promise<boolean> {
     const records = this.records!;
     records.settings = this.#settings;
@@ -127,13 +137,19 @@ export class LeaderState {
     return true;
   }
 
-  /** No response depends on this, but without it, the next leader would keep the locks. */
+  /**
+   * Call this after records were unlocked. It also persists the change in the background: no response waits
+   * for that write, but without it the next leader would restore the locks.
+   */
   unlocked(options?: StoreOptions): void {
     this.changed();
     if (this.records !== undefined) void this.store.stored(options);
   }
 
-  /** After every change: sets the next deadline, and wakes a member if it can get records. */
+  /**
+   * Call this after every change of `records`. It resets the timer, wakes a waiting member if records are
+   * available, and starts writing pending dead letters.
+   */
   changed(): void {
     if (this.records === undefined || this.ended !== undefined) return;
     this.setTimer();
@@ -163,7 +179,10 @@ export class LeaderState {
     return this.#options.isMemoryLow() ? { ...usual, ...LOW_MEMORY_LIMITS.limits } : usual;
   }
 
-  /** Dead letters in the partition itself would be delivered again, without end. */
+  /**
+   * The group's dead-letter topic, or undefined if that is the consumed topic itself, where dead letters
+   * would be redelivered in an endless loop.
+   */
   get #deadLetterTopic(): TopicName | undefined {
     const { deadLetterTopic } = this.#options.settings.current;
     return deadLetterTopic === this.#options.partition.topic ? undefined : deadLetterTopic;
@@ -182,7 +201,8 @@ export class LeaderState {
       writer: deadLetters,
       onFatal,
       topic: () => this.#deadLetterTopic,
-      // `ShareActivator` looks for pending dead letters in the checkpoint.
+      // An append to the event log is not enough here, because `ShareActivator` looks for pending dead
+      // letters only in the checkpoint.
       stored: () => this.store.checkpointed(),
       clock: this.#options.clock,
       onError: this.#options.onError,

@@ -1,7 +1,8 @@
-// Moves the locks of a worker that has resumed to its new member, and fences its earlier members.
+// A worker gets a new member ID for each stream. When it resumes on a new stream, this class moves its locks
+// to the new member ID, and fences its earlier member IDs.
 //
-// Contract: a transfer can be repeated. The fence is only in memory, but the moved locks are stored, so an earlier
-// member cannot renew or release them at the next leader either.
+// Contract: a transfer is idempotent. The fence is only in memory, but the moved locks are persisted, so an
+// earlier member cannot renew or release them at the next leader either.
 
 import {
   failure,
@@ -20,7 +21,7 @@ import { JobPolicyReader } from './job-policies.ts';
 import type { LeaderState } from './leader-state.ts';
 import type { SharePartitionLeaderOptions } from './share-leader-types.ts';
 
-/** A delivery that the worker still has. */
+/** A delivered record that the resuming worker still holds and wants to keep locked. */
 export interface KeptRecord {
   readonly offset: number;
   readonly deliveryCount: number;
@@ -42,7 +43,10 @@ export interface LockTransfersOptions extends SharePartitionLeaderOptions {
 const FENCED = failure('FENCED_INSTANCE_ID', 'a later stream has resumed this worker');
 const NO_WORKER = failure('INVALID_REQUEST', 'only the member of a worker can take over locks');
 const NOT_READY = failure('LEADER_NOT_AVAILABLE', 'the new leader is not ready: try again');
-/** An earlier member stops when it learns of the fence, so the fence need only outlast its delayed requests. */
+/**
+ * How long a fence is remembered. A replaced member stops when it learns of the fence, so the fence only has
+ * to outlast that member's delayed requests.
+ */
 const FENCE_MS = 120_000;
 const MAX_FENCES = 2_000;
 
@@ -67,14 +71,18 @@ export class LockTransfers {
     return parseStreamMember(current)!.streamNumber >= worker!.streamNumber ? FENCED : undefined;
   }
 
-  /** Resolves when the new locks are stored. */
+  /**
+   * Moves the locks of the listed records to `member`, and releases the other records of the worker's earlier
+   * members. Resolves when that is persisted.
+   */
   async transfer(member: string, listed: readonly KeptRecord[]): Promise<TransferredLocks | Failure> {
     const { state } = this.#options;
     const worker = parseStreamMember(member);
     if (worker === undefined) return NO_WORKER;
     const kept = (await state.check()) ?? (await this.#verify(listed));
     if (isFailure(kept)) return kept;
-    // During this turn, no delivery to an earlier member is being read, and all cancellations are stored.
+    // `serialize` ensures that no read for an earlier member and no cancellation write is in progress during
+    // the move.
     const moved = await state.serialize(() =>
       Promise.resolve(state.ended ?? this.#move(worker, member, kept)),
     );
@@ -82,8 +90,9 @@ export class LockTransfers {
   }
 
   /**
-   * Returns the unfinished records that are the ones that the worker has received. A restore can lose the end of the
-   * log, whose offsets other jobs then get. A new leader also learns their policies here, which a renewal needs.
+   * Returns the listed records that are unfinished and are still the records that the worker received. Leader
+   * epochs are compared because a restore can lose the end of the log, after which other jobs reuse the
+   * offsets. The same scan loads the per-job options that a new leader needs to renew the locks.
    */
   async #verify(listed: readonly KeptRecord[]): Promise<readonly KeptRecord[] | Failure> {
     const { state } = this.#options;
@@ -119,8 +128,12 @@ export class LockTransfers {
     const { time } = state;
     const records = state.records!;
     const others = this.#otherMembers(worker, member);
-    // 1. The worker opens stream 1, which is delayed. 2. It gives up, resumes with stream 2, and gets more jobs.
-    // 3. Stream 1 arrives here. It does not list those jobs, and would release them while they run.
+    // Reject a stale stream:
+    // 1. The worker opens stream 1, whose transfer request is delayed.
+    // 2. The worker gives up, resumes with stream 2, and gets more jobs.
+    // 3. The request of stream 1 arrives here.
+    //
+    // That request does not list the new jobs, so applying it would release them while they run.
     if (others.some((other) => isLaterStream(other, member))) return FENCED;
     this.#current.set(worker.ownerId, { member, sinceMs: time.nowMs });
     state.usedAtMs = time.nowMs;
@@ -131,7 +144,8 @@ export class LockTransfers {
       notices.fence(id.groupId, other);
     }
     const keptOffsets = kept.flatMap((record) => {
-      // Like any late renewal, this one gets an expired lock back unless another member has taken the record.
+      // Renew the lock. Like any late renewal, this also recovers an expired lock, unless another member has
+      // taken the record.
       records.acknowledge(member, [toRenewal(record)], time, activeSlots.freeCount);
       const held = records.describe(record.offset);
       return held.member === member && held.deliveryCount === record.deliveryCount ? [record.offset] : [];

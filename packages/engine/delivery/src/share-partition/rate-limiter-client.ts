@@ -8,9 +8,15 @@ import { batchedCalls, brokerCalls, type BrokerCalls, type CallContext } from '@
 import type { PermitReport, PermitRequest, PermitSource } from './delivery-throttle.ts';
 
 const TIMEOUT_MS = 4_000;
-/** Requests of this broker that wait at the same time. They must leave capacity for the other calls between brokers. */
+/**
+ * Maximum number of this broker's permit requests in flight. The limit leaves capacity for other calls
+ * between brokers.
+ */
 const MAX_REQUESTS = 256;
-/** One of the two brokers has not applied a change of the limit yet. */
+/**
+ * Response for a group that has no rate limit on the coordinator: retry in 50 ms. Either the caller or the
+ * coordinator has not applied a change of the limit yet.
+ */
 const NO_LIMIT = noPermits(50);
 
 const whole = integer<number>(Number.MAX_SAFE_INTEGER);

@@ -1,4 +1,5 @@
-// Reads the policies of jobs that a new leader needs before it has inspected them.
+// Reads the policies of jobs (their overrides of queue options) from the log. A new leader needs this when a
+// worker acknowledges jobs that the leader has not inspected yet.
 
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import type { RecordsWithPolicies } from '@tidemark/queue';
@@ -6,7 +7,10 @@ import { ALL_RECORDS } from '../scan/job-selection.ts';
 import { rangeOfOffsets, scanRecords, type ScanSource } from '../scan/scan-records.ts';
 import { JobPolicyReader } from './job-policies.ts';
 
-/** `offsets` are in ascending order. Fails with the errors of `scanRecords`. */
+/**
+ * Reads the policies of the jobs at `offsets`, which must be ascending. Fails with the errors of
+ * `scanRecords`, or with LEADER_NOT_AVAILABLE if the high watermark has not passed the offsets yet.
+ */
 export async function readJobPolicies(
   source: ScanSource,
   offsets: readonly number[],

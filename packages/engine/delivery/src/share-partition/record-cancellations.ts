@@ -10,13 +10,16 @@ import type { ShareStateStore } from './share-state-store.ts';
 export interface RecordCancellationsOptions extends Pick<SharePartitionLeaderOptions, 'id' | 'notices'> {
   readonly records: SharePartition;
   readonly store: Pick<ShareStateStore, 'stored' | 'withoutLateResults'>;
-  /** Runs `work` between two reads of members. */
+  /** Runs `work` exclusively, while no records are being read for a member. */
   readonly serialize: <T>(work: () => Promise<T>) => Promise<T>;
   readonly ended: () => Failure | undefined;
   readonly onChange: () => void;
 }
 
-/** Must make `SharePartitionLeaderOptions.cancelled` return the record. */
+/**
+ * Persists a cancellation. After it succeeds, `SharePartitionLeaderOptions.cancelled` must include the
+ * record, so that the next leader cancels it too.
+ */
 export type StoreCancellation = () => Promise<Failure | undefined>;
 
 const PINNED = failure('CONCURRENT_TRANSACTIONS', 'a transaction is completing the job');
@@ -30,14 +33,19 @@ export class RecordCancellations {
     this.#options = options;
   }
 
-  /** Finishes a record, or with a lock on it, has it finished when that ends. The error for a pinned record is retriable. */
+  /**
+   * Cancels a record. An unlocked record is finished immediately. A locked record is finished when its lock
+   * ends, or is left alone if `keepsLocked` is set. Fails with the retriable CONCURRENT_TRANSACTIONS while a
+   * transaction is completing the job.
+   */
   async cancel(
     offset: number,
     storeIt: StoreCancellation,
     keepsLocked: boolean,
   ): Promise<CancelOutcome | Failure> {
     const { serialize, store } = this.#options;
-    // Cancellations that wait together share one turn, so that deliveries do not wait for a write of each.
+    // Waiting cancellations run concurrently in one exclusive section, so that deliveries are not blocked for
+    // one write after another.
     const at = this.#waiting.push(() => this.#cancel(offset, storeIt, keepsLocked)) - 1;
     this.#nextTurn ??= serialize(() => {
       this.#nextTurn = undefined;
@@ -47,7 +55,13 @@ export class RecordCancellations {
     return isFailure(outcome) ? outcome : ((await store.stored()) ?? outcome);
   }
 
-  /** Tells a member which of its records are cancelled, when that is stored. It could otherwise stop early, and complete them at the next leader. */
+  /**
+   * Tells a member which of its locked records are cancelled, after running cancellation writes have ended.
+   * An earlier notice would be unsafe:
+   * 1. The member gets the notice and stops its handler early.
+   * 2. This leader fails before the cancellation is persisted.
+   * 3. The next leader accepts the half-done job as completed.
+   */
   notify(member: string): void {
     const { records, serialize, ended, notices, id } = this.#options;
     if (records.cancelledLocks.isEmpty) return;
@@ -70,7 +84,8 @@ export class RecordCancellations {
     if (isLocked && keepsLocked) return 'active';
     const refused = records.isPinned(offset) ? PINNED : records.window.checkCancellation();
     if (refused !== undefined) return refused;
-    // The member's result can arrive during the write, and must not complete the record then.
+    // Mark a locked record as cancelled before the write, so that a result that arrives during the write
+    // cannot complete it.
     if (isLocked) records.cancel(offset, offset);
     const failed = await (isLocked ? storeIt() : store.withoutLateResults(offset, storeIt));
     if (failed !== undefined) return failed;

@@ -1,4 +1,5 @@
-// When a record expires: at the time in its header, or a fixed time after its timestamp.
+// Computes when a record expires: at the time in its expiration header, or a fixed time after its timestamp,
+// whichever is earlier.
 
 import { NO_LIMIT } from '@tidemark/config';
 import { EXPIRATION_HEADER } from '@tidemark/core';
@@ -9,7 +10,10 @@ export class RecordExpiration {
   readonly #header: HeaderValueReader | undefined;
   readonly #ttlMs: number;
 
-  /** `hasHeader`: whether the header counts (`share.expiration.enable`). `ttlMs`: `share.record.ttl.ms`. */
+  /**
+   * @param hasHeader Whether the expiration header is honored (`share.expiration.enable`).
+   * @param ttlMs The value of `share.record.ttl.ms`.
+   */
   constructor(hasHeader: boolean, ttlMs: number) {
     this.#header = hasHeader ? new HeaderValueReader(EXPIRATION_HEADER, 15) : undefined;
     this.#ttlMs = ttlMs;
@@ -24,11 +28,14 @@ export class RecordExpiration {
     return new RecordExpiration(this.#header !== undefined, Math.min(this.#ttlMs, ttlMs));
   }
 
-  /** When the current record of the cursor expires, in ms since the Unix epoch. Infinity: never. */
+  /**
+   * Returns when the cursor's current record expires, in ms since the Unix epoch, or Infinity if it never
+   * expires.
+   */
   timestampOf(cursor: RecordCursor): number {
     const headerMs = this.#header?.numberIn(cursor) ?? -1;
     const { timestampMs } = cursor;
-    // 0 means "never" for some clients and "now" for others.
+    // A header value of 0 is ignored, because it means "never" for some clients and "now" for others.
     return Math.min(
       headerMs > 0 ? headerMs : Infinity,
       timestampMs < 0 ? Infinity : timestampMs + this.#ttlMs,

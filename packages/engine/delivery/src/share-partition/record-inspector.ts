@@ -16,9 +16,13 @@ export interface RecordInspectorOptions {
   readonly codecs: Codecs;
 }
 
-/** Takes about a millisecond. */
+/**
+ * Maximum number of records to inspect before yielding to the event loop. This many take about a millisecond.
+ */
 const RECORDS_PER_STEP = 5_000;
-/** Ends a step earlier if the group has many patterns or selectors. */
+/**
+ * Maximum time to inspect before yielding to the event loop. It matters for groups with expensive filters.
+ */
 const MAX_STEP_MS = 5;
 const RECORDS_PER_CLOCK_READ = 32;
 
@@ -30,8 +34,11 @@ export class RecordInspector {
   }
 
   /**
-   * Inspects what was read, from `inspectFrom` of `records` on. Returns the number of records that the filter passed over.
-   * `meter` gets the time, and the batches without a matching record. The others are charged when they are delivered.
+   * Inspects the batches of a read from `records.window.inspectFrom` on, and passes the results to `records`.
+   * Returns the number of records that the filter skipped.
+   *
+   * `meter` is charged for the time spent, and for batches without a matching record. Batches with a match
+   * are charged when they are delivered.
    */
   async inspect(
     records: SharePartition,
@@ -55,7 +62,8 @@ export class RecordInspector {
         if (step.countRecord()) continue;
         step.charge(meter);
         const isCurrent = records.inspected(findings.take(cursor.offset + 1), this.#time);
-        // A compressed read can have more records than the limits of the partition allow.
+        // Check the partition's memory limits after every step, because one read of compressed batches can
+        // contain more records than they allow.
         if (!isCurrent || isAtLimit(records)) return findings.filteredCount;
         await sleep(clock, 0);
         step = new InspectionStep(clock);
@@ -64,7 +72,8 @@ export class RecordInspector {
       if (cursor.failure !== undefined) {
         findings.deliver(Math.max(begin, firstOffset, cursor.nextOffset), lastOffset);
       }
-      // The age of records is needed for each batch. The last batch is reported after the loop.
+      // Priority aging needs a timestamp per batch, so each batch is reported separately. The last batch is
+      // reported after the loop.
       if (rules.agingMs !== undefined && lastOffset + 1 < endOffset)
         records.inspected(findings.take(lastOffset + 1), this.#time);
     }
@@ -79,7 +88,7 @@ export class RecordInspector {
   }
 }
 
-/** The work between two pauses. */
+/** Measures the inspection work between two yields to the event loop. */
 class InspectionStep {
   removedBytes = 0;
   readonly #clock: Clock;

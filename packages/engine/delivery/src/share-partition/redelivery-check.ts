@@ -7,8 +7,11 @@ import { rangeOfOffsets, scanRecords, type ScanSource } from '../scan/scan-recor
 import type { ShareGroupSettings } from './share-settings.ts';
 
 /**
- * Returns those of the records that the group would not get, in the order of their offsets: with OFFSET_OUT_OF_RANGE if one is not in the log
- * any more, INVALID_REQUEST if it does not exist yet, and INVALID_RECORD_STATE if it has expired or does not match the filter.
+ * Returns a map from offset to error, in offset order, for the records that cannot be redelivered to the
+ * group:
+ * - OFFSET_OUT_OF_RANGE: the record is no longer in the log.
+ * - INVALID_REQUEST: the record does not exist yet.
+ * - INVALID_RECORD_STATE: the record has expired or does not match the filter.
  */
 export async function findUndeliverable(
   source: ScanSource,
@@ -18,7 +21,7 @@ export async function findUndeliverable(
   const { partition, clock } = source;
   const selection = jobSelection(settings);
   const sorted = offsets.toSorted((one, other) => one - other);
-  // The group has not reached the other records yet.
+  // Records at or above this offset are not visible to the group yet, so they are not scanned.
   const endOffset = selection.isCommitted ? partition.lastStableOffset : partition.highWatermark;
   const reached = sorted.filter((offset) => offset < endOffset);
   const wanted = new Set(reached);

@@ -1,8 +1,10 @@
-// Makes leaders serve share partitions that have work without any member: records that expire, and dead letters that are due. A leader does not
-// know which groups consume its partition, so the coordinator of each state notifies it.
+// Tells partition leaders to load (activate) share partitions that have work even without members, such as
+// expiring records and writing dead letters. A leader does not know which groups consume its partition, so
+// the coordinator of each share state has to notify it.
 //
-// Contract: calls are repeated as long as there may be such work. That covers failed calls, restarts and new leaders. An activated leader
-// notices new records itself, so a state whose records may only expire needs few calls. That is the state of every idle queue.
+// Contract: activations are repeated as long as there may be such work, which covers failed calls, restarts
+// and new leaders. They are repeated less often if no dead letter is pending, as in an idle queue, because an
+// activated leader notices new records by itself.
 
 import { PeriodicTask } from '@tidemark/async';
 import { integer, struct, text, uuid } from '@tidemark/codec';
@@ -26,7 +28,10 @@ const INTERVAL_MS = 3_000;
 /** A confirmed activation is repeated after this time, because the leader may have dropped the state since. */
 const CONFIRMED_MS = 30_000;
 
-/** Valid while neither the topic, which includes its leaders, nor the settings or the state epoch have changed. */
+/**
+ * An activation that the leader has confirmed. It is valid until `untilMs`, or until the topic (including its
+ * leaders), the settings or the state epoch change.
+ */
 interface Activation {
   readonly topic: TopicImage;
   readonly settings: ShareGroupSettings;
@@ -44,7 +49,7 @@ export class ShareActivator {
   readonly #options: ShareActivatorOptions;
   readonly #calls: BrokerCalls<SharePartitionId, undefined>;
   readonly #task: PeriodicTask;
-  /** By `shareStateKey`. */
+  /** Map from `shareStateKey` to the last activation that the partition's leader has confirmed. */
   readonly #confirmed = new Map<string, Activation>();
 
   constructor(options: ShareActivatorOptions) {
@@ -77,16 +82,19 @@ export class ShareActivator {
     for (const state of coordinator.states()) {
       const { id, stateEpoch } = state;
       const topic = id.groupId === JOB_ID_STATE_GROUP ? undefined : image.topicById(id.topicId);
-      // The first member decides where the group starts.
+      // Do not activate a state without a start offset. Loading it would fix where the group starts, which
+      // must wait for the first member.
       if (topic === undefined || state.startOffset < 0) continue;
       const settings = this.#options.settings(id.groupId);
       const key = shareStateKey(id);
       const known = this.#confirmed.get(key);
       const isConfirmed =
         known?.topic === topic && known.settings === settings && known.stateEpoch === stateEpoch;
-      // The slots of a former leader stay taken until the next one has loaded the state.
+      // The slots of `share.max.active.records` that a former leader held stay taken until the new leader has
+      // loaded the state.
       const hasSlots = settings.maxActive !== undefined;
-      // A queue makes the parents that have lost a child dead.
+      // A queue always needs activation, because its leader dead-letters flow parents that have lost a child,
+      // even if no worker is running.
       const needsLeader = mayExpire(settings, topic) || hasSlots || settings.isQueue === true;
       if (!mayHaveDeadLetters(state, settings) && (isConfirmed || !needsLeader)) continue;
       void this.#calls.callLeader(topic, id.partition, id).then((failed) => {
@@ -104,7 +112,7 @@ function mayHaveDeadLetters(
   { batches, pages = [] }: PagedState,
   { deliveryLimit }: ShareGroupSettings,
 ): boolean {
-  // A last attempt ends when its lock expires.
+  // A record on its last attempt counts too, because it becomes a dead letter when its lock expires.
   return (
     batches.some(
       ({ deadLetterReason, deliveryCount }) =>

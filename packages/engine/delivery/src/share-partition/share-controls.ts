@@ -1,6 +1,7 @@
-// What operators and other parts of the broker do with the records of a share partition. None of it needs a member.
+// Administrative operations on a share partition, such as seek, redeliver, describe and cancel. Operators and
+// other parts of the broker call them without being members of the group.
 //
-// Contract: every call settles, and waits until the state is loaded.
+// Contract: every call settles. Unless stated otherwise, a call first waits until the state is loaded.
 
 import { isFailure, MAX_PREFETCHED_MS, type Failure, type OffsetSet, type TopicId } from '@tidemark/core';
 import type { ShareSeek } from '@tidemark/queue';
@@ -29,7 +30,10 @@ export class ShareControls {
     this.#state = state;
   }
 
-  /** See `ShareStateStore.checkpoint`. */
+  /**
+   * Writes a checkpoint, and returns the event log offset from which the next leader would replay. See
+   * `ShareStateStore.checkpoint`.
+   */
   async checkpoint(eventLogId: TopicId, offset: number): Promise<number | Failure> {
     const state = this.#state;
     const failed = (await state.check()) ?? state.ended;
@@ -37,8 +41,9 @@ export class ShareControls {
   }
 
   /**
-   * Delivers finished records again, with the first attempt, or none of them. See `findUndeliverable` and `RecordWindow.checkRedelivery` for the
-   * errors. The state is loaded again afterwards. Members keep their records.
+   * Makes finished records available again with a fresh delivery count, either all of them or none. The state
+   * is reloaded afterwards, but members keep their locks. See `findUndeliverable` and
+   * `RecordWindow.checkRedelivery` for the errors.
    */
   async redeliver(offsets: readonly number[]): Promise<Failure | undefined> {
     const errors = await this.undeliverable(offsets);
@@ -47,7 +52,10 @@ export class ShareControls {
     return error ?? this.#state.store.redeliver(offsets);
   }
 
-  /** Resolves when it is stored that these records do not wait for their next delivery any more. */
+  /**
+   * Ends the retry delays of these records, so that they can be delivered now. Resolves when that is
+   * persisted.
+   */
   async endDelays(offsets: readonly number[]): Promise<Failure | undefined> {
     const state = this.#state;
     const failed = await state.check();
@@ -68,27 +76,40 @@ export class ShareControls {
     return findUndeliverable(this.#options, state.groupSettings, offsets);
   }
 
-  /** See `PendingDeadLetters.confirmArchived`. */
+  /**
+   * Confirms that the dead letters of these records will not be written again. See
+   * `PendingDeadLetters.confirmArchived`.
+   */
   async confirmArchived(offsets: readonly number[]): Promise<ReadonlyMap<number, Failure> | Failure> {
     const failed = await this.#state.checkLoaded();
     return failed ?? this.#state.deadLetters!.confirmArchived(offsets);
   }
 
-  /** Resolves when the changes so far are stored, and so are their events. */
+  /**
+   * Resolves when all state changes so far and their job events are persisted. Returns immediately if the
+   * state is still loading.
+   */
   async stored(): Promise<Failure | undefined> {
     return this.#state.records === undefined ? undefined : this.#state.store.stored();
   }
 
-  /** See `ShareStateStore.checkpointed`. It does not wait for a state that is still being loaded. */
+  /**
+   * Resolves when all state changes so far are in `__share_group_state`. Returns immediately if the state is
+   * still loading.
+   */
   async checkpointed(): Promise<Failure | undefined> {
     return this.#state.records === undefined ? undefined : this.#state.store.checkpointed();
   }
 
-  /** See `ShareStateStore.seek`. */
+  /**
+   * Moves the group to another offset. A drain also skips jobs that workers have prefetched but not started.
+   * See `ShareStateStore.seek` for the errors.
+   */
   async seek(seek: ShareSeek): Promise<Failure | undefined> {
     const state = this.#state;
     const failed = await state.check();
-    // Only jobs that are known to be unfinished get an event.
+    // A skipped job gets an event only if it is known to be unfinished. With priorities, that is known only
+    // after the records were inspected.
     if (failed === undefined && state.store.journal !== undefined && state.records!.needsPriorities)
       await this.observe(state.time.nowMs + this.#options.writeTimeoutMs);
     if (failed !== undefined) return failed;
@@ -101,13 +122,19 @@ export class ShareControls {
     return unstored ?? (isDrain ? this.#drainPrefetched(seek) : undefined);
   }
 
-  /** Call this when records were released, before they can be delivered again. */
+  /**
+   * Lets running drains skip the records that workers have just released. Call this before those records can
+   * be delivered again.
+   */
   continueDrains(): void {
     for (const seek of this.#drains) this.#state.records!.skip(seek);
     if (this.#drains.size > 0) this.#state.changed();
   }
 
-  /** Only a worker knows which of its jobs still wait for a slot, so it is asked to release those. */
+  /**
+   * Drains the jobs that workers have prefetched but not started. Only a worker knows which jobs those are,
+   * so the workers are asked to release them.
+   */
   async #drainPrefetched(seek: ShareSeek): Promise<Failure | undefined> {
     const state = this.#state;
     const { id, notices } = this.#options;
@@ -119,7 +146,7 @@ export class ShareControls {
       state.time.nowMs < endMs &&
       state.records!.window.hasUnstartedBefore(seek.offset)
     ) {
-      // The notice is repeated, because it can overtake a delivery.
+      // The recall is repeated, because it can reach a worker before a delivery that is still in flight.
       notices.recall(id.groupId);
       await state.sleeper.sleep(RECALL_INTERVAL_MS);
     }
@@ -127,7 +154,7 @@ export class ShareControls {
     return state.store.stored();
   }
 
-  /** Does not change the state of the record. */
+  /** Returns the delivery state of one record, without changing it. */
   async describe(offset: number): Promise<DescribedRecord | Failure> {
     const state = this.#state;
     const failed = await state.checkLoaded();
@@ -138,7 +165,10 @@ export class ShareControls {
     return { ok: true, ...described, pausedDeadLetters, ...left };
   }
 
-  /** Until `deadlineMs`, it inspects the records whose state is not certain without that. */
+  /**
+   * Returns the live state for counting and listing jobs. First, until the monotonic time `deadlineMs`, it
+   * inspects the records whose state depends on their content.
+   */
   async observe(deadlineMs: number): Promise<ObservedRecords | Failure> {
     const state = this.#state;
     const { clock } = this.#options;
@@ -151,7 +181,8 @@ export class ShareControls {
       await state.sleeper.sleep(1);
     }
     const deadLetters = state.deadLetters!;
-    // A record whose dead letter is just being written would be counted here and in the dead-letter topic.
+    // Wait briefly for dead letters that are being written. Their records would otherwise be counted twice:
+    // here and in the dead-letter topic.
     for (let waits = 0; waits < 10 && records.status.dead > 0 && !deadLetters.paused; waits++) {
       await state.sleeper.sleep(10);
     }
@@ -159,7 +190,10 @@ export class ShareControls {
     return state.ended ?? { ok: true, records, settings: state.groupSettings, hasPausedDeadLetters };
   }
 
-  /** See `JobStates.unfinished`. Resolves when the checkpoint has all other records as finished. */
+  /**
+   * Returns the offsets of the unfinished records. Resolves only when the checkpoint marks all other records
+   * as finished, so that the caller can safely delete them.
+   */
   async unfinished(deadlineMs: number): Promise<OffsetSet | Failure> {
     const observed = await this.observe(deadlineMs);
     if (isFailure(observed)) return observed;
@@ -177,7 +211,10 @@ export class ShareControls {
     return records;
   }
 
-  /** See `RecordCancellations.cancel`. */
+  /**
+   * Cancels the record at `offset`, and calls `store` to persist the cancellation. See
+   * `RecordCancellations.cancel`.
+   */
   async cancel(
     offset: number,
     store: StoreCancellation,
@@ -187,7 +224,11 @@ export class ShareControls {
     return isFailure(progress) ? progress : this.#state.cancellations!.cancel(offset, store, keepsLocked);
   }
 
-  /** See `SharePartition.overflow`. Records from `inspectFrom` on could not be read yet. The state must be loaded. */
+  /**
+   * Dead-letters waiting records before `endOffset` to enforce a backlog limit (see
+   * `SharePartition.overflow`). Returns their count, and the offset from which records could not be inspected
+   * yet. The state must be loaded.
+   */
   async overflow(endOffset: number): Promise<{ readonly count: number; readonly inspectFrom: number }> {
     const state = this.#state;
     const records = state.records!;

@@ -13,7 +13,10 @@ import { isMostlyForeign, sliceDelivery, trimDelivery } from './trimmed-delivery
 export interface ShareFetchRequest extends AcquireOptions {
   readonly member: string;
   readonly maxWaitMs: number;
-  /** Bytes that the logs should have from the next records of the group on, before any is taken. Default: 1. */
+  /**
+   * The fetch waits until the logs contain this many bytes from the group's next records on, before it locks
+   * any record. Default: 1.
+   */
   readonly minBytes?: number;
   readonly partitions: readonly SharePartitionLeader[];
 }
@@ -30,7 +33,10 @@ export interface PendingShareFetch {
 
 /** Maximum size of the records from one partition in a response, as for other consumers (`max.partition.fetch.bytes`). */
 const PARTITION_BYTES = 1024 * 1024;
-/** A member that never waits would never get records, because their permits or slots have to be requested first. In ms. */
+/**
+ * Minimum wait of a fetch if the group has a rate or concurrency limit. Permits and slots have to be
+ * requested first, so a fetch that never waited would never get records.
+ */
 const PERMIT_WAIT_MS = 100;
 const RESOLVED_NOTHING = Promise.resolve(NOTHING);
 const OVERLOADED = failure(
@@ -45,14 +51,15 @@ export class ShareFetchPath {
   readonly #maxWaiting: number;
   readonly #waiting = new Set<Wait>();
   /**
-   * The number of the last request that began with the partition. It is kept for each group and partition, because a common counter can give
-   * one group the same start every time.
+   * Map from share partition to the number of the last request that read it first, used to rotate fairly
+   * among partitions. A single round-robin counter for all groups could give one group the same first
+   * partition every time.
    */
   readonly #lastFirst = new WeakMap<SharePartitionLeader, number>();
   #requestCount = 0;
   #isClosed = false;
 
-  /** `maxWaiting` limits the number of waiting requests. Further ones get a response at once. */
+  /** `maxWaiting` limits the number of waiting fetches. Fetches above the limit respond without waiting. */
   constructor(
     clock: Clock,
     replicas: Pick<ReplicaManager, 'fetch' | 'responseBudget' | 'trimmer'>,
@@ -97,18 +104,24 @@ export class ShareFetchPath {
         const leftMs = endMs - this.#clock.monotonicMs();
         const canWait = !this.#isClosed && this.#waiting.size < this.#maxWaiting;
         if (isDone || leftMs <= 0 || !canWait || wait.isCancelled) return results;
-        // A filter that matches nothing would read on for the whole wait.
+        // Stop when the client has used up its quota. A filter that matches nothing would otherwise keep
+        // scanning for the whole wait.
         if ((request.meter?.waitMs ?? 0) > 0) return results;
-        // Otherwise, something has changed during the attempt.
+        // Wait only if no partition has signalled new records during this attempt. Otherwise try again
+        // immediately.
         if (availabilities(partitions) === seen) await this.#woken(partitions, leftMs, wait);
       }
     } finally {
-      // This request may have been woken for records that it has not taken.
+      // Pass the wake-up on to the next member, because this request may have been woken for records that it
+      // has not taken.
       for (const partition of partitions) partition.wakeNext();
     }
   }
 
-  /** Waits like an ordinary fetch at the next records of the group, so that a backlog never waits, and no lock runs out meanwhile. */
+  /**
+   * Waits for `minBytes` by running an ordinary fetch at the group's next offsets. A backlog satisfies that
+   * fetch immediately. No record is locked yet, so no lock can expire during the wait.
+   */
   async #accumulate(request: ShareFetchRequest, minBytes: number, endMs: number, wait: Wait): Promise<void> {
     const reads = await Promise.all(request.partitions.map((each) => each.nextRead(request.member, request)));
     if (!reads.every((read) => read !== undefined) || wait.isCancelled) return;
@@ -128,7 +141,10 @@ export class ShareFetchPath {
     if (!isFailure(fetched)) this.#responses.release(fetchedBytes(fetched.outcomes));
   }
 
-  /** `updated` has the indexes of the partitions that can return records or an error. */
+  /**
+   * Locks and reads records within the request's limits. `updated` lists the indexes of the partitions that
+   * can return records or an error.
+   */
   async #take(request: ShareFetchRequest, updated: number[]): Promise<ShareFetchResult> {
     const { member, partitions } = request;
     const results = partitions.map((): Promise<AcquiredBatches | Failure> => RESOLVED_NOTHING);
@@ -144,12 +160,13 @@ export class ShareFetchPath {
     let { maxRecords } = request;
     let minUrgency = 0;
     for (const at of this.#order(updated, partitions, urgencies)) {
-      // The member would not know which records of a response are the urgent ones.
+      // Do not add records from a less urgent partition, because the member could not tell which records of
+      // the response to process first.
       if (leftBytes <= 0 || maxRecords <= 0 || (urgencies[at] ?? 0) < minUrgency) break;
       const partition = partitions[at]!;
       const maxBytes = Math.min(leftBytes, PARTITION_BYTES);
       const result = await partition.deliver(member, partitionOptions(request, maxBytes, maxRecords));
-      // Deliveries from several partitions are stored at the same time.
+      // The confirmation is not awaited here, so that the locks of all partitions are persisted concurrently.
       results[at] = isFailure(result)
         ? Promise.resolve(result)
         : this.#confirm(partition, member, result, request);
@@ -159,7 +176,8 @@ export class ShareFetchPath {
       if (request.reportsStarts !== true && result.acquired[0]?.start === 'alone') break;
       maxRecords -= countRecords(result.acquired);
     }
-    // Storing the locks takes round trips to other brokers. Other fetches need the unused memory meanwhile.
+    // Release the unused part of the memory reservation now, because persisting the locks takes round trips
+    // to other brokers.
     const unusedBytes = Math.max(0, leftBytes);
     this.#responses.release(unusedBytes);
     const response = (await Promise.all(results)).map((result, at) =>
@@ -170,7 +188,10 @@ export class ShareFetchPath {
     return response;
   }
 
-  /** The batches are trimmed while the delivery is being stored. */
+  /**
+   * Persists the locks of a delivery. In parallel, it removes the records that the member has not acquired
+   * from the batches, if the group has a filter or those records are the majority.
+   */
   #confirm(
     partition: SharePartitionLeader,
     member: string,
@@ -180,7 +201,8 @@ export class ShareFetchPath {
     const confirming = partition.deliveries.confirm(member, delivery);
     const { isFiltered } = partition;
     if (!isFiltered && !isMostlyForeign(delivery)) return confirming;
-    // A filter is charged for the bytes that it removes.
+    // A filtered delivery skips the cheaper `sliceDelivery`, because only `trimDelivery` charges the removed
+    // bytes to the client's quota.
     const sliced = isFiltered ? undefined : sliceDelivery(delivery);
     return Promise.all([confirming, sliced ?? trimDelivery(this.#replicas.trimmer, delivery, meter)]).then(
       ([confirmed, trimmed]) => (confirmed === delivery ? trimmed : confirmed),
@@ -234,7 +256,10 @@ function indexesWithUpdates({ member, partitions }: ShareFetchRequest): number[]
   return indexes;
 }
 
-/** Gives a partition what is left of the request's limits. A spread would take 2 % of the time of a job. */
+/**
+ * Returns the options for one partition, with the remainder of the request's limits. The fields are listed
+ * explicitly, because an object spread would cost 2 % of the time per job.
+ */
 function partitionOptions(request: AcquireOptions, maxBytes: number, maxRecords: number): AcquireOptions {
   const { isExact, reportsStarts, worker, meter, endsFormerLocks, withMarkers } = request;
   const hasOthers = maxRecords < request.maxRecords;

@@ -35,34 +35,43 @@ export interface SharePartitionLeaderOptions {
   readonly slots: SlotSource;
   readonly notices: Pick<CancellationNotices, 'recall' | 'fence' | 'send'>;
   readonly eventLogs: Pick<EventLogs, 'call' | 'logOf'>;
-  /** Outlives this instance, because the state is loaded again after a seek. */
+  /**
+   * The locks that seeks have revoked. The caller owns this object, because a seek can replace the leader
+   * instance.
+   */
   readonly revoked: RevokedLocks;
   /** Reads the ranges of records that must never be delivered to this group. */
   readonly cancelled?: (() => Promise<readonly StateBatch[] | Failure>) | undefined;
-  /** `share.coordinator.write.timeout.ms` */
+  /** Timeout for reading or persisting the share state (`share.coordinator.write.timeout.ms`). */
   readonly writeTimeoutMs: number;
   /** Whether the share partitions of this broker together have used up their memory. */
   readonly isMemoryLow: () => boolean;
   /** Called once, when this instance cannot be used any more. */
   readonly onEnd: () => void;
   readonly onError: (cause: unknown, doing: string) => void;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
 export interface AcquireOptions {
   readonly maxBytes: number;
-  /** See `ReadRecords`. */
+  /** Number of records to lock. `ReadRecords` describes this field and the next three. */
   readonly maxRecords: number;
   readonly isExact: boolean;
   readonly reportsStarts?: boolean | undefined;
   readonly hasOthers?: boolean;
-  /** Names the member in the events of its jobs. */
+  /** The worker name to record in the events of the delivered jobs. */
   readonly worker?: string | undefined;
   readonly meter?: ScanMeter | undefined;
-  /** The member does not acknowledge records that it has received from earlier leaders, so others can get them at once. */
+  /**
+   * True if the member never acknowledges records that it received from earlier leaders. Its first fetch then
+   * releases those locks, so that the records need not wait for the lock timeout.
+   */
   readonly endsFormerLocks: boolean;
-  /** The member gets transaction markers, too, unless the group inspects its records. */
+  /**
+   * Whether to include transaction markers in the response. Ignored if the group inspects records or has a
+   * rate or concurrency limit.
+   */
   readonly withMarkers: boolean;
 }
 
@@ -77,7 +86,10 @@ export interface DescribedRecord extends Omit<RecordDescription, 'deadlineMs'> {
   readonly ok: true;
   /** Time until the lock expires, or until the next delivery. */
   readonly remainingMs?: number | undefined;
-  /** Of the whole partition. */
+  /**
+   * Set if dead letters of this partition currently cannot be written. This is not specific to the described
+   * record.
+   */
   readonly pausedDeadLetters: PausedDeadLetters | undefined;
 }
 
@@ -92,10 +104,16 @@ export interface ObservedRecords {
   readonly hasPausedDeadLetters: boolean;
 }
 
-/** Reports which records a group has finished. It may learn of later changes, or not. */
+/**
+ * Reports which records a group has finished. The object is not guaranteed to reflect changes made after it
+ * was obtained.
+ */
 export type RecordProgress = Pick<SharePartition, 'checkKnown' | 'isFinished' | 'isPinned'>;
 
-/** `active`: a member has locked the record, and the caller wants such a record to continue. */
+/**
+ * Result of a cancellation. `active` means that the record was left alone, because it is locked and the
+ * caller asked to spare locked records. `finished` means that it was already finished.
+ */
 export type CancelOutcome = 'cancelled' | 'active' | 'finished';
 
 /** Records for a member, with the batches that contain them. */

@@ -24,9 +24,12 @@ interface Membership {
 
 const TIMEOUT_MS = 5_000;
 const FRESH_MS = 3_000;
-/** The default of `group.share.session.timeout.ms`. */
+/**
+ * How long a confirmed membership is trusted while the coordinator is unreachable. This equals the default of
+ * `group.share.session.timeout.ms`.
+ */
 const TRUSTED_MS = 45_000;
-/** Each takes about 300 bytes. */
+/** Maximum number of cached memberships. An entry takes about 300 bytes. */
 const MAX_KNOWN = 20_000;
 
 const codec = struct<Membership>({ groupId: text, memberId: text });
@@ -61,7 +64,8 @@ export class ShareMemberVerifier {
     const isUnknown = failed !== undefined && RETRIABLE_AT_COORDINATOR.has(failed.error);
     if (isUnknown && ageMs < TRUSTED_MS) return undefined;
     this.#confirmedMs.delete(key);
-    // Clients would not retry some of these errors, such as that of a broker that is still starting.
+    // Report all transient errors as COORDINATOR_NOT_AVAILABLE. Clients would not retry some of the original
+    // errors, such as the error of a broker that is still starting.
     if (isUnknown) return noCoordinator(groupId, failed.message);
     if (failed !== undefined) return failed;
     this.#confirmedMs.set(key, nowMs);

@@ -42,7 +42,10 @@ export class SharePartitionLeader implements PartitionWatcher {
   readonly controls: ShareControls;
   readonly transfers: LockTransfers;
   readonly background: BackgroundInspection;
-  /** Number of times that records may have become available. */
+  /**
+   * Counter that increases whenever records may have become available. A fetch compares it before and after
+   * an attempt, so that it misses no wake-up.
+   */
   availabilities = 0;
   readonly #options: SharePartitionLeaderOptions;
   readonly #state: LeaderState;
@@ -50,7 +53,10 @@ export class SharePartitionLeader implements PartitionWatcher {
   readonly #slots: ActiveSlots;
   /** Members that wait for records, in the order of their requests. */
   readonly #waiting = new Set<() => void>();
-  /** The settings for which a waiting member was woken last. */
+  /**
+   * The group settings at the last wake-up by `settingsChanged`. Unchanged settings do not wake a member
+   * again.
+   */
   #wokenFor: ShareGroupSettings | undefined;
   readonly #logStall: StallLogger;
 
@@ -121,7 +127,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     return this.#state.ended;
   }
 
-  /** Undefined while the state is being loaded. */
+  /** Number of records in each delivery state. Undefined while the state is being loaded. */
   get status(): SharePartitionStatus | undefined {
     return this.#state.records?.status;
   }
@@ -156,14 +162,20 @@ export class SharePartitionLeader implements PartitionWatcher {
     return this.#state.reader.filteredCount;
   }
 
-  /** Whether the partition was not used since then, and has no records that need attention. */
+  /**
+   * Whether the partition has been unused since the monotonic time `atMs`, and has no locks, retries, dead
+   * letters, writes or fetches pending.
+   */
   isIdleSince(atMs: number): boolean {
     const { locked = 0, waiting = 0, dead = 0 } = this.status ?? {};
     const isUsed = locked + waiting + dead > 0 || this.#state.store.isStoring || this.#waiting.size > 0;
     return this.#state.usedAtMs < atMs && !isUsed;
   }
 
-  /** Locks records for the member and reads them. Returns nothing if none are available. They must not be sent before `Deliveries.confirm`. */
+  /**
+   * Locks and reads available records for the member, which may be none. The caller must not send them before
+   * `Deliveries.confirm` has persisted the locks.
+   */
   async deliver(member: string, acquireOptions: AcquireOptions): Promise<AcquiredBatches | Failure> {
     const error =
       (await this.#ready(member, acquireOptions.endsFormerLocks)) ?? checkReadable(this.partition);
@@ -174,7 +186,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     });
   }
 
-  /** Looks for urgent records. See `SharePartition.urgency`. Infinity if `deliver` would fail, so that the member learns of it. */
+  /**
+   * Returns how urgent the partition's next record is (see `SharePartition.urgency`). Returns Infinity if
+   * `deliver` would fail, so that the fetch tries this partition first and reports the error.
+   */
   async urgency(member: string, acquireOptions: AcquireOptions): Promise<number> {
     const state = this.#state;
     if ((await this.#ready(member, acquireOptions.endsFormerLocks)) !== undefined) return Infinity;
@@ -197,9 +212,12 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /**
-   * Resolves when the acknowledgements are stored. See `SharePartition.acknowledge` for the errors. If they contain a release, only
-   * REQUEST_TIMED_OUT leaves the outcome unknown. With `mayLinger`, the response to the last results of idle workers waits a moment for the next delivery.
-   * An acknowledgement with a transaction must be the only one: see `completeInTransaction`.
+   * Applies a member's acknowledgements, and resolves when they are persisted. See
+   * `SharePartition.acknowledge` for the errors.
+   *
+   * - If the acknowledgements include a release, REQUEST_TIMED_OUT is the only error with an unknown outcome.
+   * - With `mayLinger`, if no lock remains, the write may wait briefly to be batched with the next delivery.
+   * - A transactional acknowledgement must be the only one in the list (see `completeInTransaction`).
    */
   async acknowledge(
     member: string,
@@ -210,7 +228,8 @@ export class SharePartitionLeader implements PartitionWatcher {
     const { log } = this.partition;
     if (acknowledgements.some(({ lastOffset, recordEpoch }) => log.isReplaced(lastOffset, recordEpoch)))
       return this.partition.checkLeader(undefined) ?? RECORD_LOST;
-    // The sender need not be a member any more, so it is not remembered as one.
+    // Unlike a fetch, an acknowledgement does not add its sender to `members`, because the sender may have
+    // left the group.
     const outdated = state.members.has(member) ? undefined : await state.check();
     const unknown = outdated === undefined ? state.records!.unknownPolicies(acknowledgements) : [];
     const error =
@@ -238,21 +257,30 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (releases) this.controls.continueDrains();
     const unstored = await state.store.stored({ mayLinger: lingers });
     if (unstored === undefined || !releases) return unstored;
-    // The write may still succeed, and clients repeat a request after errors such as NOT_LEADER_OR_FOLLOWER. A repeated release could end the
-    // next delivery to the same member, which has the same delivery count.
+    // Report a timeout instead of an error that clients retry, such as NOT_LEADER_OR_FOLLOWER. A retry is
+    // unsafe:
+    // 1. The write reports an error, but the release is persisted.
+    // 2. The same member gets the record again, with the same delivery count.
+    // 3. The retried release ends that new delivery.
     return failure('REQUEST_TIMED_OUT', `the release may or may not be stored: ${unstored.message}`);
   }
 
   /**
-   * Tells a member that its lock has ended only when that is stored. Otherwise: 1. A result is applied, but its
-   * write times out. 2. The member repeats it, is refused, and forgets the job. 3. The next leader does not have
-   * the result, and delivers the job again.
+   * Delays INVALID_RECORD_STATE, which tells a member that its lock has ended, until the state is persisted.
+   * This prevents a race:
+   * 1. A result is applied in memory, but its write times out.
+   * 2. The member retries, is rejected, and forgets the job.
+   * 3. The next leader does not have the result, and delivers the job again.
    */
   async #onceFinal(failed: Failure | undefined): Promise<Failure | undefined> {
     return failed?.error === 'INVALID_RECORD_STATE' ? ((await this.#state.store.stored()) ?? failed) : failed;
   }
 
-  /** See `SharePartition.takeBackUnreceived`. A list for another leader epoch may omit records that the member has got since. */
+  /**
+   * Unlocks records that never reached the member, given the ranges that it reports as `held` (see
+   * `SharePartition.takeBackUnreceived`). A list made for another leader epoch is rejected, because it may
+   * omit records that the member has received since.
+   */
   async takeBackUnreceived(
     member: string,
     leaderEpoch: number,
@@ -271,12 +299,15 @@ export class SharePartitionLeader implements PartitionWatcher {
     return undefined;
   }
 
-  /** See `RecordCancellations.notify`. */
+  /** Tells the member which of its locked records are cancelled. */
   sendCancellations(member: string): void {
     this.#state.cancellations?.notify(member);
   }
 
-  /** The member has gone. Others get its records at once. Deliveries that are still being stored do not count. */
+  /**
+   * Releases the locks of a member that has left, so that other members get its records immediately.
+   * Deliveries that are not persisted yet do not count as attempts.
+   */
   memberGone(member: string, departure: MemberLeaveReason): void {
     const state = this.#state;
     state.members.delete(member);
@@ -299,7 +330,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     settings.invalidate();
     this.#throttle.settingsChanged();
     if (state.records !== undefined) this.#slots.update();
-    // A higher limit may allow a delivery.
+    // Wake a waiting member, because the new settings may have raised a limit that blocked deliveries.
     if (this.#waiting.size > 0 && settings.current !== this.#wokenFor) {
       this.#wokenFor = settings.current;
       if (state.records !== undefined) state.applySettings();
@@ -323,7 +354,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     return records.hasWorkBefore(state.reader.endOffset) && state.reader.canRead(records.window.nextOffset);
   }
 
-  /** Calls `listener` once, when records may have become available and no earlier one takes them. Returns a function that removes it. */
+  /**
+   * Queues `listener` to be called once when records may be available. Listeners are woken one at a time,
+   * oldest first. Returns a function that removes the listener.
+   */
   onAvailable(listener: () => void): () => void {
     this.#waiting.add(listener);
     return () => this.#waiting.delete(listener);
@@ -347,7 +381,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (this.#state.reader.isCommitted) this.#available();
   }
 
-  /** Records were deleted, or the leadership changes. */
+  /** Called by the partition when records were deleted or its leadership changes. */
   onInvalidated(): void {
     this.#state.records?.logStartMoved(this.#options.partition.log.logStartOffset);
     this.#available();
@@ -381,7 +415,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     return failed;
   }
 
-  /** A new leader may not have inspected the records that members hold. */
+  /**
+   * Loads the per-job options of these records from the log. A new leader may not yet have inspected the
+   * records that its predecessor delivered.
+   */
   async #readPolicies(offsets: readonly number[]): Promise<Failure | undefined> {
     const found = await readJobPolicies(this.#options, offsets);
     if (isFailure(found)) return found;

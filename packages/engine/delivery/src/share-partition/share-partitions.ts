@@ -65,15 +65,18 @@ export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onR
   readonly slots: SlotSource;
   readonly eventLogs: Pick<EventLogs, 'call' | 'logOf'>;
   readonly settings: (groupId: string) => ShareGroupSettings;
-  /** The group is a queue that neither owns the topic nor is bound to it. Its members can still subscribe to it. */
+  /**
+   * Returns true if the group is a queue that neither owns the topic nor is bound to it. Members can still
+   * subscribe to such a topic, but get no records from it.
+   */
   readonly lacksBinding: (groupId: string, topicId: TopicId) => boolean;
   readonly subscribe: Subscribe;
-  /** `share.coordinator.write.timeout.ms` */
+  /** Timeout for reading or persisting a share state (`share.coordinator.write.timeout.ms`). */
   readonly writeTimeoutMs: number;
   /** Maximum number of waiting requests. */
   readonly maxWaitingFetches: number;
   readonly onError: (cause: unknown, doing: string) => void;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
@@ -82,7 +85,10 @@ interface LedPartition {
   readonly groups: Map<string, SharePartitionLeader>;
 }
 
-/** No client can use this group ID. The job IDs of a partition store their state under it. */
+/**
+ * Reserved group ID under which a partition's job ID state is stored in `__share_group_state`. Clients cannot
+ * use an empty group ID.
+ */
 export const JOB_ID_STATE_GROUP = '';
 
 const NOT_STARTED: RecordProgress = {
@@ -96,28 +102,37 @@ const IDLE_MS = 300_000;
 const LOADING = failure('LEADER_NOT_AVAILABLE', 'the state of the share group is being loaded');
 /** How often the memory of all partitions is added up, in ms. */
 const MEMORY_CHECK_MS = 1_000;
-/** For metrics. The records of further groups are not counted. */
+/** Maximum number of groups in the per-group record metrics. Further groups are not counted. */
 const MAX_COUNTED_GROUPS = 1_000;
 const COUNTS = ['droppedCount', 'deletedCount', 'filteredCount'] as const;
 
 export class SharePartitions implements LeadershipListener {
-  /** Add it to the retention floors before the partitions are opened. */
+  /**
+   * Keeps retention from deleting unfinished records. Add it to the replica manager's retention floors before
+   * the partitions are opened.
+   */
   readonly retention: ShareRetention;
   readonly #options: SharePartitionsOptions;
   readonly #fetches: ShareFetchPath;
   readonly #notices = new CancellationNotices();
   readonly #idle: PeriodicTask;
-  /** By partition, and then by group. Contains only current leaderships. */
+  /** Map from each partition that this broker currently leads to its share partitions, one per group. */
   readonly #led = new Map<Partition, LedPartition>();
-  /** The same share partitions by group. */
+  /** Secondary index of `#led`: map from group ID to the group's share partitions. */
   readonly #byGroup = new Map<string, Set<SharePartitionLeader>>();
-  /** Records of partitions that are not served any more. */
+  /**
+   * Per-group metric totals of the share partitions that were closed, kept so that the counters never
+   * decrease.
+   */
   readonly #past = {
     droppedCount: new Map<string, number>(),
     deletedCount: new Map<string, number>(),
     filteredCount: new Map<string, number>(),
   };
-  /** By share partition, from the end of its leader until the next one is created or the locks have expired. */
+  /**
+   * Map from `shareStateKey` to the locks that a seek has revoked. An entry carries them from a closed leader
+   * instance to the next one, and is dropped when the locks have expired.
+   */
   readonly #revoked = new Map<string, RevokedLocks>();
   #memory = { isLow: false, checkedAtMs: -Infinity };
   /** Reads the cancelled jobs of a queue, which is a topic and the group with the same name. */
@@ -136,7 +151,8 @@ export class SharePartitions implements LeadershipListener {
         if (replicas.routes.stored(partition, groupId) === undefined) return;
         const { topicId, index } = partition;
         if (hasStarted) this.activate({ groupId, topicId, partition: index });
-        // A queue begins at its binding, so it need not wait for its first worker. The next check retries a failure.
+        // A queue starts at the offset where it was bound, so its state can be created before its first
+        // worker arrives. If this fails, the next retention check retries.
         else if (options.settings(groupId).isQueue === true)
           options.subscribe({ groupId, topicId }).catch(options.onFatal);
       },
@@ -213,7 +229,7 @@ export class SharePartitions implements LeadershipListener {
     return this.#fetches.fetch(request);
   }
 
-  /** See `SharePartitionLeader.acknowledge`. */
+  /** Applies and persists a member's acknowledgements. See `SharePartitionLeader.acknowledge`. */
   async acknowledge(
     groupId: string,
     member: string,
@@ -225,7 +241,7 @@ export class SharePartitions implements LeadershipListener {
     return isFailure(leader) ? leader : leader.acknowledge(member, acknowledgements, mayLinger);
   }
 
-  /** See `LockTransfers`. */
+  /** Moves the locks of a resumed worker to its new member ID. See `LockTransfers`. */
   async transfer(
     groupId: string,
     member: string,
@@ -236,7 +252,10 @@ export class SharePartitions implements LeadershipListener {
     return isFailure(leader) ? leader : leader.transfers.transfer(member, kept);
   }
 
-  /** See `ShareControls.checkpoint`. A group that does not consume the partition needs no event. */
+  /**
+   * Writes a checkpoint, and returns the first event log offset that the partition still needs. If the group
+   * does not consume the partition, no event is needed, so this returns `offset`.
+   */
   async checkpoint(
     groupId: string,
     address: PartitionAddress,
@@ -248,7 +267,10 @@ export class SharePartitions implements LeadershipListener {
     return isFailure(stored) && stored.error === 'RESOURCE_NOT_FOUND' ? offset : stored;
   }
 
-  /** See `ShareControls.redeliver`. */
+  /**
+   * Makes finished records available again, and protects them from retention meanwhile. See
+   * `ShareControls.redeliver`.
+   */
   async redeliver(
     groupId: string,
     address: PartitionAddress,
@@ -260,7 +282,7 @@ export class SharePartitions implements LeadershipListener {
     return this.retention.during(leader.partition, groupId, first, () => leader.controls.redeliver(offsets));
   }
 
-  /** See `ShareControls.endDelays`. */
+  /** Ends the retry delays of these records, so that they can be delivered now. */
   async endDelays(
     groupId: string,
     address: PartitionAddress,
@@ -270,7 +292,7 @@ export class SharePartitions implements LeadershipListener {
     return isFailure(leader) ? leader : leader.controls.endDelays(offsets);
   }
 
-  /** See `ShareControls.undeliverable`. */
+  /** Returns a map from offset to error for the records that `redeliver` would reject. */
   async undeliverable(
     groupId: string,
     address: PartitionAddress,
@@ -280,7 +302,10 @@ export class SharePartitions implements LeadershipListener {
     return isFailure(leader) ? leader : leader.controls.undeliverable(offsets);
   }
 
-  /** See `ShareControls.confirmArchived`. */
+  /**
+   * Confirms that the dead letters of these records will not be written again. See
+   * `PendingDeadLetters.confirmArchived`.
+   */
   async confirmArchived(
     groupId: string,
     address: PartitionAddress,
@@ -290,18 +315,25 @@ export class SharePartitions implements LeadershipListener {
     return isFailure(leader) ? leader : leader.controls.confirmArchived(offsets);
   }
 
-  /** See `ShareStateStore.seek`. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  /**
+   * Moves the group to another offset (see `ShareStateStore.seek`). Fails with RESOURCE_NOT_FOUND if the
+   * group does not consume the partition.
+   */
   async seek(groupId: string, address: PartitionAddress, seek: ShareSeek): Promise<Failure | undefined> {
     const leader = this.#findExisting(groupId, address);
     if (isFailure(leader)) return leader;
     const failed = await this.retention.during(leader.partition, groupId, seek.offset, () =>
       leader.controls.seek(seek),
     );
-    // The state in memory was outdated. The client's retry loads the current one.
+    // FENCED_STATE_EPOCH means that the state in memory was outdated. Return a retriable error instead,
+    // because a retry loads the current state.
     return failed?.error === 'FENCED_STATE_EPOCH' ? failure('LEADER_NOT_AVAILABLE', failed.message) : failed;
   }
 
-  /** See `BackgroundInspection`. Does not wait, but returns an error until the state is loaded. */
+  /**
+   * Starts loading the share partition and running its `BackgroundInspection`. Does not wait, but returns an
+   * error until the state is loaded.
+   */
   activate({ groupId, topicId, partition }: SharePartitionId): Failure | undefined {
     const leader = this.find(groupId, { topic: undefined, topicId, partition });
     if (isFailure(leader)) return leader;
@@ -319,7 +351,10 @@ export class SharePartitions implements LeadershipListener {
     return isFailure(leader) ? leader : leader.controls.describe(offset);
   }
 
-  /** See `ShareControls.observe`. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  /**
+   * Returns the live state for counting and listing jobs (see `ShareControls.observe`). Fails with
+   * RESOURCE_NOT_FOUND if the group does not consume the partition.
+   */
   async observe(
     groupId: string,
     address: PartitionAddress,
@@ -338,13 +373,16 @@ export class SharePartitions implements LeadershipListener {
     }
   }
 
-  /** Call this before you report a job as finished or unknown, because the client then expects its final event. */
+  /**
+   * Waits until the group's pending changes and events are persisted. Call this before reporting a job as
+   * finished or unknown, because the client then expects to find its final event.
+   */
   async stored(groupId: string, partition: Partition): Promise<Failure | undefined> {
     const failed = await this.#led.get(partition)?.groups.get(groupId)?.controls.stored();
     return failed ? failure('LEADER_NOT_AVAILABLE', failed.message) : partition.checkLeader(undefined);
   }
 
-  /** See `ShareControls.unfinished`. */
+  /** Returns the offsets of the records that the group has not finished. See `ShareControls.unfinished`. */
   async unfinished(
     groupId: string,
     { topic, topicId, index }: Partition,
@@ -354,7 +392,10 @@ export class SharePartitions implements LeadershipListener {
     return isFailure(leader) ? leader : leader.controls.unfinished(deadlineMs);
   }
 
-  /** Which jobs of a queue are finished: none, if its group does not consume the partition yet. */
+  /**
+   * Returns a view of which jobs in a queue's partition are finished. If the queue's group does not consume
+   * the partition yet, all jobs count as unfinished.
+   */
   async progress(partition: Partition): Promise<RecordProgress | Failure> {
     const leader = this.#queueOf(partition);
     const progress = isFailure(leader) ? leader : await leader.controls.progress();
@@ -371,7 +412,8 @@ export class SharePartitions implements LeadershipListener {
     const leader = this.#queueOf(partition);
     const outcome = isFailure(leader) ? leader : await leader.controls.cancel(offset, store, keepsLocked);
     if (!isFailure(outcome) || outcome.error !== 'RESOURCE_NOT_FOUND') return outcome;
-    // Only a leader that is created from now on waits for `store`.
+    // A leader instance that is created from now on waits for `store` when it loads the cancellations. An
+    // instance that exists already could miss this cancellation, so the call fails in that case.
     if (this.#led.get(partition)?.groups.has(partition.topic) === true) return outcome;
     return (await store()) ?? 'cancelled';
   }
@@ -388,7 +430,7 @@ export class SharePartitions implements LeadershipListener {
     return this.#options.settings(groupId).lockMs;
   }
 
-  /** `share.delivery.count.limit` */
+  /** Returns the group's maximum number of delivery attempts per record (`share.delivery.count.limit`). */
   deliveryLimit(groupId: string): number {
     return this.#options.settings(groupId).deliveryLimit;
   }
@@ -398,7 +440,10 @@ export class SharePartitions implements LeadershipListener {
     return this.#leadersOf(groupId).some(({ status }) => status?.locked !== 0);
   }
 
-  /** The member has gone. Others get its records at once. */
+  /**
+   * Releases the locks of a member that has left, in all partitions on this broker, so that other members get
+   * its records immediately.
+   */
   memberGone(groupId: string, member: string, departure: MemberLeaveReason): void {
     for (const leader of this.#leadersOf(groupId)) leader.memberGone(member, departure);
   }
@@ -412,7 +457,10 @@ export class SharePartitions implements LeadershipListener {
     return sum;
   }
 
-  /** Number of records since the start, by group: records that it has archived, or that its filter passed over. */
+  /**
+   * Returns a map from group ID to the number of records dropped, deleted or filtered out since this broker
+   * started.
+   */
   countsByGroup(count: (typeof COUNTS)[number]): ReadonlyMap<string, number> {
     const counts = new Map(this.#past[count]);
     for (const { groups } of this.#led.values()) {
@@ -430,7 +478,10 @@ export class SharePartitions implements LeadershipListener {
     );
   }
 
-  /** By group: the number of partitions with records that it cannot get, because too many earlier ones are unfinished. */
+  /**
+   * Returns a map from group ID to its number of stalled partitions. A partition is stalled if it cannot
+   * deliver later records because too many earlier ones are unfinished.
+   */
   stalledPartitions(): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
     for (const { groups } of this.#led.values()) {
@@ -439,14 +490,20 @@ export class SharePartitions implements LeadershipListener {
     return counts;
   }
 
-  /** What groups keep beyond the retention limits of the partitions that this broker leads. */
+  /**
+   * Lists, for the partitions that this broker leads, the groups whose unfinished records keep data beyond
+   * the retention limits.
+   */
   retentionHolds(): readonly (RetentionHold & { readonly partition: Partition })[] {
     return [...this.#led.keys()].flatMap((partition) =>
       this.retention.holdsOf(partition).map((hold) => ({ ...hold, partition })),
     );
   }
 
-  /** A job that waits at a worker would use up the limit on active jobs, or could outlive its time to live. */
+  /**
+   * Whether the group's workers should limit prefetching. A prefetched job would count against
+   * `share.max.active.records`, or could outlive its time to live while it waits at the worker.
+   */
   limitsPrefetch(groupId: string): boolean {
     return (
       this.#options.settings(groupId).maxActive !== undefined ||
@@ -462,7 +519,7 @@ export class SharePartitions implements LeadershipListener {
     }
   }
 
-  /** Waiting fetches respond, so that the next ones are authorized again. */
+  /** Makes all waiting fetches respond now, so that clients send new fetches, which are authorized again. */
   endWaits(): void {
     this.#fetches.endWaits();
   }

@@ -23,21 +23,29 @@ export interface ShareRecordReaderOptions {
   readonly inspector: Pick<RecordInspector, 'inspect'>;
   /** The current settings of the group. */
   readonly settings: () => ShareGroupSettings;
-  /** A read that was deferred will now return records or an error. */
+  /**
+   * Called when a download from the object store has ended, so that the read that needed it can be retried.
+   */
   readonly onDownloaded: () => void;
-  /** The policy of a job can make it a dead letter when it is inspected. */
+  /**
+   * Called after records were inspected, because inspection can turn a job into a dead letter, depending on
+   * its per-job options.
+   */
   readonly onInspected: () => void;
 }
 
-/** With priorities, each request also looks for urgent records for this time, in ms. */
+/**
+ * Time limit of one inspection pass, such as the search for urgent records that each fetch makes if
+ * priorities are enabled.
+ */
 const LOOK_AHEAD_MS = 20;
 const MIN_READ_BYTES = 16 * 1024;
 
 export class ShareRecordReader {
   readonly #options: ShareRecordReaderOptions;
-  /** By the offset of the deferred read. */
+  /** Running downloads from the object store, keyed by the offset of the read that started them. */
   readonly #downloads = new Map<number, Promise<void>>();
-  /** In the last delivery. */
+  /** Average number of bytes read per record in the last delivery, used to size the next read. */
   #bytesPerRecord = Infinity;
   /** Number of records that the filter of the group passed over. */
   filteredCount = 0;
@@ -68,7 +76,10 @@ export class ShareRecordReader {
     return true;
   }
 
-  /** Returns an empty outcome with `download` instead of waiting for it. */
+  /**
+   * Reads the log from `firstOffset`. If the records must first be downloaded from the object store, it does
+   * not wait, but returns an empty outcome with `download` set.
+   */
   tryRead(
     records: SharePartition,
     firstOffset: number,
@@ -95,7 +106,10 @@ export class ShareRecordReader {
     return Math.min(maxBytes, Math.max(MIN_READ_BYTES, Math.ceil(2 * maxRecords * this.#bytesPerRecord)));
   }
 
-  /** Records that others hold or have finished count as bytes of the delivered ones, so that the next read reaches beyond them. */
+  /**
+   * Updates the estimate of bytes per delivered record. It includes the bytes of locked or finished records
+   * in between, so that the next read is large enough to get past such records.
+   */
   delivered({ batches }: LogRead, acquired: readonly AcquiredRange[], maxRecords: number): void {
     const count = countRecords(acquired);
     const lastOffset = count < maxRecords ? Infinity : acquired.at(-1)!.lastOffset;
@@ -104,7 +118,10 @@ export class ShareRecordReader {
     this.#bytesPerRecord = bytes / count;
   }
 
-  /** Does nothing for groups that get all records. Only groups with a filter are charged. */
+  /**
+   * Applies the group's inspection rules, if it has any, to the records of a read. `meter` is charged only if
+   * the group has a filter.
+   */
   async inspect(records: SharePartition, read: LogRead, meter?: ScanMeter): Promise<void> {
     const { settings, inspector, onInspected } = this.#options;
     const { rules } = settings();
@@ -113,7 +130,10 @@ export class ShareRecordReader {
     onInspected();
   }
 
-  /** With priorities, later records may have to be delivered first. Returns what it has read last. */
+  /**
+   * If priorities are enabled, inspects further records, because a later record may have to be delivered
+   * first. Returns the last read, which the caller can reuse.
+   */
   lookAhead(records: SharePartition, meter?: ScanMeter, maxBytes = READ_BYTES): Promise<LogRead | undefined> {
     return this.#inspectWhile(
       () => this.#options.settings().rules?.agingMs !== undefined,
@@ -123,7 +143,10 @@ export class ShareRecordReader {
     );
   }
 
-  /** Records expire only after they were inspected. A bound group also finishes those that it does not get, so that retention can remove them. */
+  /**
+   * Inspects records without a fetch. Records can expire only after inspection. A group with bindings also
+   * finishes the records that do not match, so that retention can remove them.
+   */
   async inspectInBackground(records: SharePartition): Promise<void> {
     const isNeeded = (): boolean => {
       const { rules } = this.#options.settings();
@@ -133,12 +156,18 @@ export class ShareRecordReader {
     await this.#inspectWhile(isNeeded, records);
   }
 
-  /** After a change of the leader or the settings, the records that the group has read before. */
+  /**
+   * Inspects the records that the group has read before. This is needed after a change of the leader or of
+   * the settings.
+   */
   async inspectAgain(records: SharePartition): Promise<void> {
     await this.#inspectWhile(() => !records.isInspected, records);
   }
 
-  /** May end earlier, so that members do not wait. */
+  /**
+   * Inspects records up to `endOffset`. It may stop earlier, at its time limit or at a download, so that
+   * fetches are not blocked for long.
+   */
   async inspectTo(endOffset: number, records: SharePartition): Promise<void> {
     await this.#inspectWhile(() => (records.window.inspectFrom ?? Infinity) < endOffset, records);
   }

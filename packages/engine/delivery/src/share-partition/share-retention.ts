@@ -1,9 +1,10 @@
-// Keeps the records that the groups in `share.retention.groups` have not finished. The topic names the groups, so a user who may only read it cannot
-// fill the disk, and every replica knows them from the start.
+// Keeps retention from deleting records that the groups in `share.retention.groups` have not finished. That
+// is a topic setting, so a user with only read access cannot fill the disk, and every replica knows the
+// groups from the start.
 //
-// Contract: the leader reads the stored states of the groups before it removes records, and keeps everything while it
-// does not know them. A resend makes finished records unfinished again, so followers apply no retention themselves:
-// they remove what the leader has removed.
+// Contract: the leader reads the stored states of the groups before it removes records, and keeps everything
+// while a state is unknown. A resend makes finished records unfinished again, so followers apply no retention
+// themselves: they remove what the leader has removed.
 
 import { Sleeper, withTimeout } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
@@ -18,7 +19,10 @@ import {
 } from '@tidemark/core';
 import type { Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/replica';
 
-/** What a group keeps beyond the retention limits of a partition. */
+/**
+ * Describes the data that a partition keeps beyond its retention limits because one group has not finished
+ * it.
+ */
 export interface RetentionHold {
   readonly groupId: string;
   /** The offset of the group's first unfinished record. */
@@ -32,15 +36,24 @@ export interface RetentionHold {
 export interface ShareRetentionOptions {
   readonly clock: Clock;
   readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty'>;
-  /** Brings the stored state of a queue up to date. Without that, its finished jobs would stay for another check. */
+  /**
+   * Brings the checkpoint of a queue up to date. Otherwise recently finished jobs would be kept until the
+   * next retention check.
+   */
   readonly checkpoint: (partition: Partition, groupId: string) => Promise<unknown> | undefined;
-  /** See `ShareControls.unfinished`. */
+  /**
+   * Returns the exact offsets that the group has not finished, from its loaded state. See
+   * `ShareControls.unfinished`.
+   */
   readonly unfinished: (
     partition: Partition,
     groupId: string,
     deadlineMs: number,
   ) => Promise<OffsetSet | Failure>;
-  /** Called at each check for a group that holds retention back, perhaps with records that it will never get. */
+  /**
+   * Makes the group skip the records that do not match its bindings. Called at each retention check for a
+   * group that holds retention back.
+   */
   readonly skipUnmatched: (partition: Partition, groupId: string, hasStarted: boolean) => void;
   /** Called when a group begins to hold retention back, and then every hour. */
   readonly onRetentionHeld?: ((partition: Partition, hold: RetentionHold) => void) | undefined;
@@ -49,7 +62,10 @@ export interface ShareRetentionOptions {
 /** What this broker knows about a partition in one leader epoch. */
 interface LedPartition {
   readonly leaderEpoch: LeaderEpoch;
-  /** By group. A group without an entry needs all records. */
+  /**
+   * Map from group ID to the offsets that the group has not finished. A group without an entry needs all
+   * records.
+   */
   readonly unfinished: Map<string, OffsetSet>;
   holds: readonly RetentionHold[];
   loggedAtMs: number;
@@ -59,7 +75,10 @@ interface LedPartition {
 
 const CHECKPOINT_TIMEOUT_MS = 500;
 const LOG_INTERVAL_MS = 3_600_000;
-/** The retention of other partitions waits for a group's state, so both its inspection and the whole wait are short. */
+/**
+ * Time limits for inspecting a group's records, and for the whole wait for its state. Both are short, because
+ * the retention of other partitions is blocked meanwhile.
+ */
 const INSPECTION_MS = 200;
 const STATE_TIMEOUT_MS = 2_000;
 const NOT_STARTED = failure('RESOURCE_NOT_FOUND', 'no worker of the group has started yet');
@@ -105,14 +124,17 @@ export class ShareRetention implements RetentionHolder {
       : this.#readStates(partition).then(() => undefined);
   }
 
-  /** As of the last retention check. Empty on followers. */
+  /** Returns the groups that held retention back at the last check. The list is empty on followers. */
   holdsOf(partition: Partition): readonly RetentionHold[] {
     const groups = partition.settings.retentionGroups;
     if (groups.length === 0 || !partition.isLeader) return [];
     return this.#stateOf(partition).holds.filter(({ groupId }) => groups.includes(groupId));
   }
 
-  /** Keeps the finished records from `offset` on while `resend` makes them unfinished again. OFFSET_NOT_AVAILABLE: it is too late. */
+  /**
+   * Runs `resend`, which makes finished records unfinished again, and protects the records from `offset` on
+   * from deletion meanwhile. Fails with OFFSET_NOT_AVAILABLE if retention is already deleting them.
+   */
   async during<T>(
     partition: Partition,
     groupId: string,
@@ -176,7 +198,10 @@ export class ShareRetention implements RetentionHolder {
     for (const hold of holds) onRetentionHeld?.(partition, hold);
   }
 
-  /** Returns each group with the reason why its state is not known. */
+  /**
+   * Refreshes the unfinished offsets of all retention groups. Returns pairs of a group ID and the error, if
+   * any, from reading its state.
+   */
   #readStates(partition: Partition): Promise<readonly (readonly [string, Failure | undefined])[]> {
     const led = this.#stateOf(partition);
     const { endedResends } = led;
@@ -187,7 +212,8 @@ export class ShareRetention implements RetentionHolder {
           led.unfinished.delete(groupId);
           return [groupId, unfinished] as const;
         }
-        // The state may be from before a resend.
+        // Discard the result if a resend overlapped the read, because it may show records as finished that
+        // the resend has reopened.
         const isCurrent = led.runningResends === 0 && led.endedResends === endedResends;
         if (isCurrent) led.unfinished.set(groupId, unfinished);
         return [groupId, undefined] as const;
@@ -195,7 +221,9 @@ export class ShareRetention implements RetentionHolder {
     );
   }
 
-  /** Undefined if the start offset of the group is not decided yet. */
+  /**
+   * Returns the offsets that the group may still need, or undefined if its start offset is not decided yet.
+   */
   async #readUnfinished(partition: Partition, groupId: string): Promise<OffsetSet | Failure | undefined> {
     const { checkpoint, clock, states, unfinished } = this.#options;
     const { topicId, index } = partition;
@@ -211,7 +239,8 @@ export class ShareRetention implements RetentionHolder {
     if (summary.startOffset < 0) return undefined;
     const fromStart = OffsetSet.allFrom(summary.startOffset);
     if (summary.completeCount === 0) return fromStart;
-    // The stored state joins waiting records with finished neighbors, so only the loaded one is exact.
+    // The stored state merges waiting records and their finished neighbors into common ranges, so the exact
+    // offsets must come from the leader's loaded state.
     const read = () => unfinished(partition, groupId, clock.monotonicMs() + INSPECTION_MS);
     const exact = await withTimeout(clock, STATE_TIMEOUT_MS, read, () => fromStart);
     return isFailure(exact) ? fromStart : exact;

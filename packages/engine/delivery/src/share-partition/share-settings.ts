@@ -23,39 +23,55 @@ export interface ShareGroupSettings extends Omit<
   SharePartitionSettings,
   'hasDeadLetters' | 'hasPolicies' | 'inspection'
 > {
-  /** `share.isolation.level` */
+  /** Whether the group gets records of open and aborted transactions (`share.isolation.level`). */
   readonly isolationLevel: IsolationLevel;
-  /** `errors.deadletterqueue.topic.name`. Undefined: records that the group archives are only counted. */
+  /**
+   * The topic for dead letters (`errors.deadletterqueue.topic.name`). If undefined, records that the group
+   * gives up on are dropped and only counted.
+   */
   readonly deadLetterTopic: TopicName | undefined;
-  /** `share.deduplication.window.ms` */
+  /** The deduplication window for job IDs (`share.deduplication.window.ms`). */
   readonly deduplicationWindowMs: number;
-  /** Undefined if the group gets all records as they are in the log. */
+  /**
+   * Rules for which records must be decoded before delivery. Undefined if the group gets all records as they
+   * are in the log.
+   */
   readonly rules: InspectionRules | undefined;
-  /** `share.paused` */
+  /** Whether deliveries to the group are paused (`share.paused`). */
   readonly isPaused?: boolean;
   readonly rateLimit?: RateLimit | undefined;
-  /** `share.max.active.records` */
+  /**
+   * Maximum number of locked records over all partitions (`share.max.active.records`). Undefined without a
+   * limit.
+   */
   readonly maxActive?: number | undefined;
   readonly backlogLimit?: BacklogLimit | undefined;
 }
 
-/** `share.backlog.*`. One of the sizes can be Infinity. */
+/** The limits of the `share.backlog.*` settings. Either `records` or `bytes` can be Infinity. */
 export interface BacklogLimit extends BacklogSize {
   readonly overflow: OverflowPolicy;
 }
 
 const MIB = 1024 * 1024;
 
-/** A new leader gets the pages of a state in one message of about 10 MB. */
+/**
+ * Maximum number of offset ranges in a stored share state. A new leader receives the whole state in one
+ * message, which is about 10 MB at this limit.
+ */
 const MAX_STORED_BATCHES = 2_000_000;
 
 /**
- * For each partition of a group. The indexes hold about 4 million records with an order. An eighth of them is for looking ahead: 500,000 records with
- * an order, 3 million with mixed priorities, or 25 million with the same one.
+ * Memory limits of one share partition. The indexes fit about 4 million records with key ordering. An eighth
+ * of the index memory is for looking ahead, which fits 500,000 records with key ordering, 3 million with
+ * mixed priorities, or 25 million with equal priorities.
  */
 const MEMORY_LIMITS = { maxIndexBytes: 64 * MIB, maxStateBytes: 128 * MIB };
 
-/** The limits of each partition while all those of a broker together take more than `maxBytes`. */
+/**
+ * Reduced limits that apply to each share partition while the broker's share partitions together use more
+ * than `maxBytes`.
+ */
 export const LOW_MEMORY_LIMITS = {
   maxBytes: 512 * MIB,
   limits: { maxIndexBytes: 8 * MIB, maxStateBytes: 16 * MIB },
@@ -87,7 +103,8 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
     isolationLevel: config.get('share.isolation.level'),
     deadLetterTopic: deadLetterTopic === '' ? undefined : (deadLetterTopic as TopicName),
     deduplicationWindowMs: config.get('share.deduplication.window.ms'),
-    // Only inspected records can overflow.
+    // The `dead-letter` overflow policy works only on inspected records, so it turns inspection on with an
+    // empty rule set.
     rules: recordRules(config) ?? (backlogLimit?.overflow === 'dead-letter' ? NO_RULES : undefined),
     backlogLimit,
     maxActive: maxActive === NO_LIMIT ? undefined : maxActive,
@@ -100,8 +117,8 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
 export function queueSettings(config: GroupConfig): ShareGroupSettings {
   const settings = shareGroupSettings(config);
   const { rules = NO_RULES } = settings;
-  // A property that is added after a spread gives each queue's object a hidden class of its own, so every new
-  // queue would make V8 compile the delivery code again.
+  // Keep the new properties before the spread. Adding them after it would give each queue's object its own
+  // hidden class, and V8 would recompile the delivery code for every new queue.
   const jobRules = { hasPolicies: true, ...rules, inspection: `${rules.inspection}\njobs` };
   return { isQueue: true, ...settings, rules: jobRules };
 }
@@ -109,7 +126,7 @@ export function queueSettings(config: GroupConfig): ShareGroupSettings {
 export interface SettingSources {
   readonly replicas: Pick<ReplicaManager, 'image' | 'routes'>;
   readonly settings: (groupId: string) => ShareGroupSettings;
-  /** See `SharePartitionsOptions`. */
+  /** Returns true if the group is a queue that neither owns the topic nor is bound to it. */
   readonly lacksBinding: (groupId: string, topicId: TopicId) => boolean;
 }
 
@@ -119,7 +136,7 @@ export class PartitionShareSettings {
   readonly #partition: Partition;
   readonly #groupId: string;
   #known: (SettingInputs & { readonly settings: ShareGroupSettings }) | undefined;
-  /** The image of the replicas for which `#known` is valid. */
+  /** The metadata image for which the cached settings in `#known` are valid. */
   #image: object | undefined;
 
   constructor(sources: SettingSources, partition: Partition, groupId: string) {
@@ -128,12 +145,16 @@ export class PartitionShareSettings {
     this.#groupId = groupId;
   }
 
-  /** The same object until something has changed. */
+  /**
+   * The current settings. The same object is returned until a setting changes, so callers can compare by
+   * identity.
+   */
   get current(): ShareGroupSettings {
     const { replicas, settings: groupSettings, lacksBinding } = this.#sources;
     const { image } = replicas;
     let known = this.#known;
-    // The route of a bound group also changes with the leader epochs of the log.
+    // An unchanged image is not enough for a group with bindings, because its route also depends on the
+    // leader epochs in the log.
     if (known !== undefined && image === this.#image && known.route === undefined) return known.settings;
     this.#image = image;
     const inputs: SettingInputs = {
@@ -153,7 +174,10 @@ export class PartitionShareSettings {
     return known.settings;
   }
 
-  /** The settings of the group may have changed, although the replicas have not applied a new image yet. */
+  /**
+   * Forces a new lookup. The group's settings can change before the replica manager has applied the new
+   * metadata image.
+   */
   invalidate(): void {
     this.#image = undefined;
   }
@@ -168,13 +192,17 @@ interface SettingInputs {
 }
 
 function combine({ group, ttlMs, route, isUnbound }: SettingInputs): ShareGroupSettings {
-  // Nothing is delivered, and nothing expires and so becomes a dead letter.
+  // A queue must not get records from a topic that it is not bound to. Pausing stops deliveries, and the
+  // empty rules keep records from expiring into its dead-letter topic.
   if (isUnbound) return { ...group, rules: NO_RULES, isPaused: true };
   if (ttlMs === NO_LIMIT && route === undefined) return group;
   return { ...group, rules: withRoute(withTtl(group.rules ?? NO_RULES, ttlMs), route) };
 }
 
-/** `inspection` stays the same when bindings change, because that does not affect earlier records. */
+/**
+ * Adds the group's bindings to the filter. The `inspection` fingerprint omits their content, because a
+ * changed binding does not affect earlier records, so these need no new inspection.
+ */
 function withRoute(rules: InspectionRules, route: RecordSelector | undefined): InspectionRules {
   if (route === undefined) return rules;
   return {
@@ -204,7 +232,9 @@ function recordRules(config: GroupConfig): InspectionRules | undefined {
   const selector = config.get('share.filter.selector');
   const tags = config.get('share.filter.tags');
   const parsed = selector === '' ? parseTags(tags) : parseSelector(selector);
-  // The controller rejects invalid filters. If this version accepts less than the one that checked it, too many records are better than lost ones.
+  // The controller rejects invalid filters, so parsing fails only if this broker's version accepts less than
+  // the controller's. The filter is then ignored, because delivering extra records is safer than skipping
+  // some.
   const filter = parsed.ok ? parsed.filter : undefined;
   const order = config.get('share.order');
   const hasHeader = config.get('share.expiration.enable');
@@ -217,7 +247,10 @@ function recordRules(config: GroupConfig): InspectionRules | undefined {
   return { inspection, filter, isOrdered: order === 'key', expiration, agingMs };
 }
 
-/** Returns settings with which the priorities of records are inspected. If the group has none, they apply only among neighboring records. */
+/**
+ * Returns settings under which record priorities are inspected. If the group has priorities disabled,
+ * `agingMs` is 0, so they only reorder neighboring records.
+ */
 export function withPriorities(settings: ShareGroupSettings): ShareGroupSettings {
   const { rules = NO_RULES } = settings;
   if (rules.agingMs !== undefined) return settings;

@@ -50,21 +50,30 @@ export interface ShareStateStoreOptions extends Pick<
   readonly time: () => ShardTime;
   readonly settings: () => SharePartitionSettings;
   readonly selection: () => JobSelection;
-  /** The records have changed without a call of the owner. */
+  /**
+   * Called when record states change without a call by the owner, as when a transaction that completes a job
+   * ends.
+   */
   readonly onChange: () => void;
-  /** The state in memory must not be used any more. */
+  /** Called when the state in memory has become outdated and must not be used any more. */
   readonly end: (why: Failure) => void;
 }
 
 export interface StoreOptions {
-  /** The write begins with that of another caller, or after `LINGER_MS`, unless its events are awaited. */
+  /**
+   * Lets the write wait up to `LINGER_MS` to be batched with another caller's write. Ignored if a client or a
+   * flow may be waiting for the pending job events.
+   */
   readonly mayLinger?: boolean;
 }
 
 /** How long changes that no client waits for can wait for the next write, in ms. */
 const LINGER_MS = 10;
 
-/** Kafka's clients repeat a request after this error. */
+/**
+ * Error for requests that arrive while the state has to be reloaded. It uses this code because Kafka's
+ * clients retry it.
+ */
 export const RELOADING = failure('NOT_LEADER_OR_FOLLOWER', 'the state of the share group is loaded again');
 
 /** While this many bytes of results and reports wait for the event log, further ones are rejected. */
@@ -73,12 +82,12 @@ const CANCELLING = failure('OFFSET_NOT_AVAILABLE', 'the record is being cancelle
 const BEHIND = failure('THROTTLING_QUOTA_EXCEEDED', 'the event log of the queue is behind: try again');
 
 export class ShareStateStore {
-  /** Undefined unless the group is a queue. */
+  /** Writer of the queue's event log. Undefined if the group is not a queue. */
   readonly journal: JobJournal | undefined;
   readonly eventLogId: TopicId | undefined;
   readonly #options: ShareStateStoreOptions;
   #records: SharePartition | undefined;
-  /** Without batches: writes need only the epochs. */
+  /** The snapshot that was loaded. Its batches are dropped, because later writes need only its epochs. */
   #state: ShareSnapshot | undefined;
   readonly #waiters: StoreWaiters;
   #writes: StateWrites<StoreWaiter> | undefined;
@@ -90,7 +99,10 @@ export class ShareStateStore {
   #unwrittenBytes = 0;
   /** The `eventOffset` of the stored checkpoint. */
   #eventOffset = 0;
-  /** The event log is known to be committed up to this offset. The next append takes it over. */
+  /**
+   * An offset up to which the event log is known to be committed. The next append advances the journal to it,
+   * which shortens the next leader's replay.
+   */
   #committedOffset = 0;
   #closed: Failure | undefined;
 
@@ -109,7 +121,10 @@ export class ShareStateStore {
     return !this.#waiters.isEmpty;
   }
 
-  /** Call this once. */
+  /**
+   * Loads the checkpoint, replays a queue's event log on top of it, and applies stored cancellations. Call
+   * this once.
+   */
   async load(): Promise<SharePartition | Failure> {
     const { id, partition, leading, states, sleeper, settings, time } = this.#options;
     const state = await states.read(id, leading.leaderEpoch, sleeper);
@@ -121,7 +136,12 @@ export class ShareStateStore {
     const logged = journal && (await journal.open(state));
     if (isFailure(logged)) return { ...logged, error: RELOADING.error };
     const recovered = applyStateChange(state, logged?.change);
-    // Producers can fill the offsets of lost records before the first member makes this leader load the state.
+    // The log end offset alone does not reveal lost records:
+    // 1. An unclean election or a restore loses the end of the log.
+    // 2. Producers append new records at the same offsets.
+    // 3. A member makes this leader load the state, which still describes the lost records.
+    //
+    // So the state is trusted only up to the end of the leader epoch in which it was written.
     const writerEpoch = Math.max(state.writerEpoch ?? -1, logged?.writerEpoch ?? -1);
     const keptEndOffset = Math.min(logEndOffset, partition.log.keptEndOffset(writerEpoch));
     const correction = stateChangeOnLoad(recovered, highWatermark, keptEndOffset);
@@ -140,7 +160,10 @@ export class ShareStateStore {
     return records;
   }
 
-  /** Brings the checkpoint up to date. That includes where the next leader finds the appends of this one. */
+  /**
+   * Writes the recovered state as a checkpoint, including the event log offset from which the next leader
+   * must replay this leader's appends.
+   */
   async #storeLoaded(
     state: ShareSnapshot,
     logged: ShareStateChange | undefined,
@@ -153,7 +176,9 @@ export class ShareStateStore {
     const eventOffset = Math.min((logged ?? state).eventOffset ?? Infinity, journal.endOffset);
     this.#eventOffset = eventOffset;
     if (change === undefined && eventOffset === state.eventOffset) return undefined;
-    // While a job is pinned, the next leader applies the same state records again, so the correction must follow them.
+    // Append the correction to the event log, too. While an open transaction pins a job, the replay offset
+    // cannot advance, so the next leader reapplies the old state records and must find the correction after
+    // them.
     if (
       logged &&
       correction &&
@@ -165,15 +190,19 @@ export class ShareStateStore {
   }
 
   /**
-   * Like `checkpointed`, for a caller that knows the event log to be committed up to `offset`. Returns the offset
-   * from which the next leader would replay, which is lower than that only while a job is pinned.
+   * Like `checkpointed`, for a caller that knows the event log to be committed up to `offset`. Returns the
+   * offset from which the next leader would replay. The result is below `offset` only while an open
+   * transaction is completing a job.
    */
   async checkpoint(offset: number): Promise<number | Failure> {
     this.#committedOffset = Math.max(offset, this.#committedOffset);
     return (await this.checkpointed()) ?? this.#eventOffset;
   }
 
-  /** While `cancel` runs, a worker that has lost the lock of the record cannot get it back, and so cannot complete it. */
+  /**
+   * Runs `cancel`, and rejects acknowledgements of the record meanwhile. Otherwise a worker whose lock has
+   * expired could complete the record with a late result while it is being cancelled.
+   */
   async withoutLateResults<T>(offset: number, cancel: () => Promise<T>): Promise<T> {
     this.#cancelling.add(offset);
     const result = await cancel();
@@ -181,7 +210,11 @@ export class ShareStateStore {
     return result;
   }
 
-  /** Counts the results and reports of acknowledgements that are about to be applied, or returns why they have to wait. */
+  /**
+   * Admission check before acknowledgements are applied, which adds their payloads to the unwritten bytes.
+   * Returns a retriable error if a record is being cancelled, a transaction meets a pending reload, or the
+   * event log is too far behind.
+   */
   admit(acknowledgements: readonly Acknowledgement[]): Failure | undefined {
     let bytes = 0;
     for (const { firstOffset, lastOffset, result, stack, progress, logs, transaction } of acknowledgements) {
@@ -217,7 +250,10 @@ export class ShareStateStore {
     return this.#request((waiter, nowMs) => this.#writes!.store(waiter, nowMs + (lingers ? LINGER_MS : 0)));
   }
 
-  /** Like `stored`, but the changes of a queue are then in `__share_group_state`, too. */
+  /**
+   * Like `stored`, but for a queue it also waits for a checkpoint in `__share_group_state`, not only for the
+   * event log.
+   */
   checkpointed(): Promise<Failure | undefined> {
     return this.#request((waiter, nowMs) => this.#writes!.checkpoint(waiter, nowMs));
   }
@@ -247,14 +283,15 @@ export class ShareStateStore {
     if (error !== undefined) return error;
     this.#revoke(locked);
     const rewindOffset = Math.max(offset, partition.log.logStartOffset);
-    // A seek also replaces an earlier one that is not stored yet.
+    // If an earlier rewind or redelivery is not persisted yet, go through `#reopen` as well, so that this
+    // seek supersedes an earlier seek.
     const reopens = rewindOffset < records.endOffset || this.#writes!.reopening !== undefined;
     return skipFrom === undefined && reopens
       ? this.#reopen({ offsets: [], rewindOffset })
       : this.checkpointed();
   }
 
-  /** See `RevokedLocks`. */
+  /** Removes the acknowledgements of deliveries whose locks a seek has revoked. See `RevokedLocks`. */
   withoutRevoked(member: string, acknowledgements: readonly Acknowledgement[]): readonly Acknowledgement[] {
     const { revoked, clock } = this.#options;
     if (!revoked.prune(clock.monotonicMs())) return acknowledgements;
@@ -343,7 +380,8 @@ export class ShareStateStore {
 
   async #writeCheckpoint(change: ShareStateChange): Promise<Failure | undefined> {
     const { id, states, sleeper } = this.#options;
-    // The instance that replaces a closed one may have loaded the state already.
+    // A closed store must not write, because its replacement may already have loaded the state and would miss
+    // the change.
     const failed = this.#closed ?? (await states.write(id, this.#state!, change, sleeper));
     if (failed === undefined) this.#eventOffset = change.eventOffset ?? 0;
     return failed;
@@ -355,7 +393,8 @@ function checkSeekOffset(
   offset: number,
 ): Failure | undefined {
   if (offset <= highWatermark) return undefined;
-  // The high watermark of a new leader can lag behind that of the previous one.
+  // An offset within the log gets a retriable error, because a new leader's high watermark can lag behind the
+  // previous leader's.
   const error = offset <= log.logEndOffset ? 'OFFSET_NOT_AVAILABLE' : 'OFFSET_OUT_OF_RANGE';
   return failure(error, `offset ${offset} is after the end of the partition, ${highWatermark}`);
 }

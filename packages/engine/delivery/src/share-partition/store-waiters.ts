@@ -1,6 +1,6 @@
-// The callers that wait until the changes of a share partition are stored.
+// Tracks the callers that wait until the changes of a share partition are persisted.
 //
-// Contract: each one is answered, at the latest with `TOO_LATE` after the timeout.
+// Contract: every waiter is called exactly once, at the latest with `TOO_LATE` at its deadline.
 
 import { DeadlineTimer, failure, type Clock, type Failure } from '@tidemark/core';
 
@@ -13,7 +13,7 @@ export type StoreWaiter = (outcome: Failure | undefined) => void;
 
 export class StoreWaiters {
   readonly #timer: DeadlineTimer;
-  /** Monotonic, in ms. */
+  /** Map from each waiter to its deadline on the monotonic clock, in ms. */
   readonly #deadlines = new Map<StoreWaiter, number>();
   #isClosed = false;
 
@@ -41,7 +41,9 @@ export class StoreWaiters {
     if (this.#isClosed && this.isEmpty) this.#timer.cancel();
   }
 
-  /** Fails these waiters. The others still get the outcome of their write. */
+  /**
+   * Fails the given waiters. Waiters whose write is already in flight still get the outcome of that write.
+   */
   close(waiters: readonly StoreWaiter[], why: Failure): void {
     this.#isClosed = true;
     this.answer(waiters, why);

@@ -10,7 +10,10 @@ import type { AcquiredBatches } from './share-leader-types.ts';
 export const isMostlyForeign = ({ acquired, offsetCount }: AcquiredBatches): boolean =>
   2 * countRecords(acquired) < offsetCount;
 
-/** Trims without decoding the records. Undefined if that is not possible. */
+/**
+ * Cuts the acquired records out of their batches without decoding them. Returns undefined if a batch cannot
+ * be sliced.
+ */
 export function sliceDelivery(delivery: AcquiredBatches): AcquiredBatches | undefined {
   const { matchesAll } = selectorOf(delivery.acquired);
   const parts: Uint8Array[] = [];
@@ -23,7 +26,10 @@ export function sliceDelivery(delivery: AcquiredBatches): AcquiredBatches | unde
   return { ...delivery, parts, sizeBytes: totalByteLength(parts) };
 }
 
-/** From a damaged batch on, the batches stay whole, so that the member reports the error. */
+/**
+ * Rebuilds the batches with only the acquired records. A corrupt batch and all later batches are left
+ * unchanged, so that the member sees and reports the error.
+ */
 export async function trimDelivery(
   trimmer: BatchTrimmer,
   delivery: AcquiredBatches,
@@ -32,7 +38,8 @@ export async function trimDelivery(
   const stored = [...fetchedBatches(delivery)];
   const { batches, failed, workedMs } = await trimmer.trim(stored, selectorOf(delivery.acquired));
   const kept = failed === undefined ? batches : [...batches, ...stored.slice(failed.at)];
-  // Compaction may have removed all acquired records. Clients report such gaps when they read a batch.
+  // If compaction has removed all acquired records, send one empty batch. Clients acknowledge missing offsets
+  // as gaps only when they read a batch.
   const parts = kept.length > 0 ? kept : stored.slice(-1).map(toEmptyBatch);
   const sizeBytes = totalByteLength(parts);
   meter?.charge(workedMs, Math.max(0, delivery.sizeBytes - sizeBytes));
