@@ -121,7 +121,7 @@ describe('the space behind an old job @extended', () => {
   );
 
   it(
-    'is freed behind a dead job, and a replica that has missed the closures reopens nothing',
+    'is freed behind a dead job, and a replica that has missed the resolutions reopens nothing',
     scenario(async (test) => {
       const { fixture, queue, started } = test;
       await queue.add('dead', { id: 'old' });

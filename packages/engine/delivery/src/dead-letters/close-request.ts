@@ -24,7 +24,7 @@ import type { FlowCalls } from '../flows/flow-calls.ts';
 import { identifyJob } from '../job-events/job-identity.ts';
 import type { JobIds } from '../job-ids/job-ids.ts';
 import { sizeOfRecord } from '../scan/scanned-records.ts';
-import type { DeadLetterClosure } from './dead-letter-closures.ts';
+import type { DeadLetterResolution } from './dead-letter-resolutions.ts';
 import {
   addedHeaderBytes,
   buildCopyBatch,
@@ -306,7 +306,7 @@ export class CloseRequest {
    */
   async #append(
     letters: readonly OpenDeadLetter[],
-    target: DeadLetterClosure['target'],
+    target: DeadLetterResolution['target'],
   ): Promise<Failure | undefined> {
     const { producers } = this.#options;
     const { action, requestId } = this.#parameters;
@@ -317,7 +317,7 @@ export class CloseRequest {
       letters.every(({ origin, offset }) => scan.open.isOpen(origin, offset)),
       'only open dead letters are resent or discarded',
     );
-    const closure: DeadLetterClosure = {
+    const resolution: DeadLetterResolution = {
       groupId,
       requestId,
       source: letters[0]!.origin,
@@ -326,8 +326,8 @@ export class CloseRequest {
       endOffset: scan.endOffset,
       target,
     };
-    const type = action.mode === 'redeliver' ? 'redelivery' : 'closure';
-    const error = await this.#log.append({ type, closure }, producer);
+    const type = action.mode === 'redeliver' ? 'redelivery' : 'resolution';
+    const error = await this.#log.append({ type, resolution }, producer);
     if (target === undefined) producers.release(producer);
     else if (error === undefined) this.#resends.adopt(producer);
     return error;
@@ -345,8 +345,10 @@ export class CloseRequest {
     const byRecord = groupBy(letters, ({ origin }) => recordKey(origin, origin.offset));
     this.#letters = [...byRecord.values()].map((same) => same[0]!);
     const redelivered = new Set(
-      [...pending.values()].flatMap(({ mode, closure }) =>
-        mode === 'redeliver' ? closure.recordOffsets.map((offset) => recordKey(closure.source, offset)) : [],
+      [...pending.values()].flatMap(({ mode, resolution }) =>
+        mode === 'redeliver'
+          ? resolution.recordOffsets.map((offset) => recordKey(resolution.source, offset))
+          : [],
       ),
     );
     const busy = this.#letters.find(({ origin }) => redelivered.has(recordKey(origin, origin.offset)));

@@ -14,7 +14,7 @@ import {
   withSameJobId,
   type BuildOptions,
 } from '@tidemark/record';
-import type { DeadLetterClosure } from './dead-letter-closures.ts';
+import type { DeadLetterResolution } from './dead-letter-resolutions.ts';
 import type { OpenDeadLetter, StoredDeadLetter } from './stored-dead-letters.ts';
 
 /**
@@ -32,7 +32,7 @@ export const movedFrom = ({
   groupId,
   source,
   target,
-}: Pick<DeadLetterClosure, 'groupId' | 'source' | 'target'>): string | undefined =>
+}: Pick<DeadLetterResolution, 'groupId' | 'source' | 'target'>): string | undefined =>
   source.topic === groupId || source.topicId === target?.topicId ? undefined : source.topic;
 
 /**
@@ -41,7 +41,7 @@ export const movedFrom = ({
  */
 export function queueTopicIdOf(
   image: MetadataImage,
-  { groupId, target }: Pick<DeadLetterClosure, 'groupId' | 'target'>,
+  { groupId, target }: Pick<DeadLetterResolution, 'groupId' | 'target'>,
 ): string | undefined {
   const isOwn = image.queue(groupId) !== undefined && image.topicByName(groupId)?.id === target?.topicId;
   return isOwn ? target?.topicId : undefined;

@@ -132,14 +132,15 @@ export class DeadLetterIndex {
       (await request.checkParents()) ??
       (await this.#mutex.run(() => request.decide(deadlineMs())));
     if (undecided !== undefined) return undecided;
-    const own = this.#resends.running.filter(({ closure }) => closure.requestId === requestId);
+    const own = this.#resends.running.filter(({ resolution }) => resolution.requestId === requestId);
     const areDone = (): boolean => own.every(({ isDone }) => isDone);
     const unfinished =
       (await log.until(areDone, deadlineMs(), 'the resent records are not stored yet')) ??
       (await this.#mutex.run(() => log.readAll(deadlineMs())));
     if (unfinished !== undefined) return unfinished;
     const late = own.find(({ rejection }) => rejection !== undefined);
-    const rejection = request.rejection ?? (late && rejectionOf(late.closure.offsets[0]!, late.rejection!));
+    const rejection =
+      request.rejection ?? (late && rejectionOf(late.resolution.offsets[0]!, late.rejection!));
     return { ok: true, closed: log.scan.closedBy(requestId), rejection, nextOffset: request.nextOffset };
   }
 

@@ -8,10 +8,10 @@ import { readBatchHeader } from '@tidemark/record';
 import { waitForCommit } from '@tidemark/replica';
 import { checkLeaderCaughtUp, type ScanSource } from '../scan/scan-records.ts';
 import {
-  deadLetterClosureBatch,
-  type DeadLetterClosureRecord,
+  deadLetterResolutionBatch,
+  type DeadLetterResolutionRecord,
   type ResendProducer,
-} from './dead-letter-closures.ts';
+} from './dead-letter-resolutions.ts';
 import { DeadLetterScan } from './dead-letter-scan.ts';
 
 const COMMIT_TIMEOUT_MS = 5_000;
@@ -43,11 +43,11 @@ export class DeadLetterLog {
   }
 
   /** Resolves when the record is committed. */
-  async append(record: DeadLetterClosureRecord, producer: ResendProducer): Promise<Failure | undefined> {
+  async append(record: DeadLetterResolutionRecord, producer: ResendProducer): Promise<Failure | undefined> {
     const { partition, clock } = this.source;
     const error = this.#ended ?? partition.checkLeader(undefined) ?? partition.checkAppend('all');
     if (error !== undefined) return error;
-    const bytes = deadLetterClosureBatch(record, producer, clock.wallMs());
+    const bytes = deadLetterResolutionBatch(record, producer, clock.wallMs());
     const appended = partition.append(bytes, [{ at: 0, ...readBatchHeader(bytes) }], {
       mayExceedSegment: true,
     });

@@ -7,16 +7,16 @@ import { batchIsTransactional, type RecordCursor } from '@tidemark/record';
 import { ALL_RECORDS } from '../scan/job-selection.ts';
 import { scanRecords, type ScanSource } from '../scan/scan-records.ts';
 import {
-  readDeadLetterClosure,
-  type DeadLetterClosure,
+  readDeadLetterResolution,
+  type DeadLetterResolution,
   type ResendProducer,
-} from './dead-letter-closures.ts';
+} from './dead-letter-resolutions.ts';
 import { readDeadLetterOrigin } from './stored-dead-letters.ts';
 
 /** A resend whose decision is in the log, but which no `completion` record has marked as done yet. */
 export interface DecidedResend {
   readonly mode: 'copy' | 'redeliver';
-  readonly closure: DeadLetterClosure;
+  readonly resolution: DeadLetterResolution;
   readonly producer: ResendProducer;
 }
 
@@ -62,8 +62,8 @@ export class DeadLetterScan {
    */
   get neededFrom(): number {
     let first = Math.min(this.#endOffset, this.open.firstOffset);
-    for (const { closure } of this.pending.values())
-      for (const offset of closure.offsets) first = Math.min(first, offset);
+    for (const { resolution } of this.pending.values())
+      for (const offset of resolution.offsets) first = Math.min(first, offset);
     return first;
   }
 
@@ -73,11 +73,11 @@ export class DeadLetterScan {
    */
   needed(): OffsetSet {
     const ranges: OffsetInterval[] = [[this.#endOffset, Infinity]];
-    for (const [decidedAt, { mode, closure }] of this.pending) {
+    for (const [decidedAt, { mode, resolution }] of this.pending) {
       // For a copy, one control record both starts the resend and closes the dead letters. A redelivery
       // closes them with a second record at an unknown later offset, so everything after its start is kept.
       ranges.push([decidedAt, mode === 'copy' ? decidedAt + 1 : Infinity]);
-      for (const offset of closure.offsets) ranges.push([offset, offset + 1]);
+      for (const offset of resolution.offsets) ranges.push([offset, offset + 1]);
     }
     return this.open.offsets().union(OffsetSet.fromRanges(ranges));
   }
@@ -125,19 +125,19 @@ export class DeadLetterScan {
     this.#endOffset = cursor.offset + 1;
     const origin = cursor.isControl ? undefined : readDeadLetterOrigin(cursor.headers(), this.#groupId);
     if (origin !== undefined) this.open.add(origin, cursor.offset);
-    const record = cursor.isControl ? readDeadLetterClosure(cursor) : undefined;
+    const record = cursor.isControl ? readDeadLetterResolution(cursor) : undefined;
     if (record?.type === 'completion') this.pending.delete(record.offset);
-    else if (record?.closure.groupId === this.#groupId) {
-      const { type, closure } = record;
+    else if (record?.resolution.groupId === this.#groupId) {
+      const { type, resolution } = record;
       const { producerId, producerEpoch } = cursor.batch();
-      if (type === 'closure') this.#close(closure);
-      const mode = type === 'redelivery' ? 'redeliver' : closure.target && 'copy';
+      if (type === 'resolution') this.#close(resolution);
+      const mode = type === 'redelivery' ? 'redeliver' : resolution.target && 'copy';
       if (mode !== undefined)
-        this.pending.set(cursor.offset, { mode, closure, producer: { producerId, producerEpoch } });
+        this.pending.set(cursor.offset, { mode, resolution, producer: { producerId, producerEpoch } });
     }
   }
 
-  #close({ source, offsets, recordOffsets, endOffset, requestId }: DeadLetterClosure): void {
+  #close({ source, offsets, recordOffsets, endOffset, requestId }: DeadLetterResolution): void {
     this.open.close(source, recordOffsets, endOffset);
     const earlier = this.closedBy(requestId);
     const closed = new Set([...earlier, ...offsets]);

@@ -12,7 +12,7 @@ import { retry } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import { failure, isFailure, type ErrorName, type Failure } from '@tidemark/core';
 import type { InternalProducer } from '@tidemark/replica';
-import type { ResendProducer } from './dead-letter-closures.ts';
+import type { ResendProducer } from './dead-letter-resolutions.ts';
 import { buildCopyBatch, movedFrom, queueTopicIdOf } from './dead-letter-copies.ts';
 import type { DeadLetterLog } from './dead-letter-log.ts';
 import type { DecidedResend } from './dead-letter-scan.ts';
@@ -113,8 +113,8 @@ export class PendingResends {
   }
 
   async #copy(resend: RunningResend): Promise<boolean> {
-    const { closure, producer } = resend;
-    const key = `${closure.target!.topicId}:${closure.target!.partition}`;
+    const { resolution, producer } = resend;
+    const key = `${resolution.target!.topicId}:${resolution.target!.partition}`;
     const previous = this.#lastWrites.get(key) ?? Promise.resolve();
     const attempt = (): Promise<Failure | undefined> => this.#writeCopies(resend);
     const write = previous.then(() => this.#retry(attempt, ({ error }) => !BATCH_ERRORS.has(error)));
@@ -132,20 +132,20 @@ export class PendingResends {
     return true;
   }
 
-  async #writeCopies({ closure, producer }: DecidedResend): Promise<Failure | undefined> {
+  async #writeCopies({ resolution, producer }: DecidedResend): Promise<Failure | undefined> {
     const { source } = this.#log;
-    const read = await readStoredDeadLetters(source, closure.offsets, Infinity);
+    const read = await readStoredDeadLetters(source, resolution.offsets, Infinity);
     if (isFailure(read)) return read;
     // If the dead letters were deleted from their topic, nothing is left to copy.
     if (read.letters.length === 0) return undefined;
     const options = { ...producer, codecs: source.codecs };
-    const queueTopicId = queueTopicIdOf(this.#options.image(), closure);
+    const queueTopicId = queueTopicIdOf(this.#options.image(), resolution);
     const batch = (): Promise<Uint8Array> =>
       Promise.resolve(
-        buildCopyBatch(read.letters, source.clock.wallMs(), options, movedFrom(closure), queueTopicId),
+        buildCopyBatch(read.letters, source.clock.wallMs(), options, movedFrom(resolution), queueTopicId),
       );
     const outcome = await this.#options.producer.write({
-      ...closure.target!,
+      ...resolution.target!,
       owner: undefined,
       isAccepted: true,
       batch,
@@ -157,15 +157,15 @@ export class PendingResends {
   }
 
   async #redeliver(resend: RunningResend): Promise<boolean> {
-    const { closure, producer } = resend;
-    const { groupId, source, offsets, recordOffsets } = closure;
+    const { resolution, producer } = resend;
+    const { groupId, source, offsets, recordOffsets } = resolution;
     // Redeliver only the dead letters that are still open. A former leader may already have closed them, or a
     // record may have been redelivered and have failed again.
     const isOpen = recordOffsets.map((offset, at) =>
-      this.#log.scan.open.isOpen({ ...source, offset }, offsets[at]!, closure.endOffset),
+      this.#log.scan.open.isOpen({ ...source, offset }, offsets[at]!, resolution.endOffset),
     );
     const open = {
-      ...closure,
+      ...resolution,
       offsets: offsets.filter((_, at) => isOpen[at]),
       recordOffsets: recordOffsets.filter((_, at) => isOpen[at]),
     };
@@ -178,7 +178,7 @@ export class PendingResends {
     };
     if (!(await this.#retry(deliver))) return false;
     if (resend.rejection !== undefined) return true;
-    return this.#retry(() => this.#log.append({ type: 'closure', closure: open }, producer));
+    return this.#retry(() => this.#log.append({ type: 'resolution', resolution: open }, producer));
   }
 
   /**

@@ -3,7 +3,7 @@
 // each ID takes memory in every log that it writes to.
 
 import { invariant, isFailure, type Failure, type ProducerId } from '@tidemark/core';
-import type { ResendProducer } from './dead-letter-closures.ts';
+import type { ResendProducer } from './dead-letter-resolutions.ts';
 
 const MAX_EPOCH = 2 ** 15 - 2;
 const MAX_IDLE = 64;

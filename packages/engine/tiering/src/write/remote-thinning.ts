@@ -73,7 +73,7 @@ export class RemoteThinning {
     }
     await draft.substitute(thinned, pages);
     const { endOffset } = thinned.at(-1)!;
-    // Otherwise a reader could find a closed dead letter on the disk, and then miss its closure in the store.
+    // Otherwise a reader could find a closed dead letter on the disk, and then miss its resolution in the store.
     draft.localGapsEnd = Math.max(draft.localGapsEnd, Math.min(endOffset, needed.completeFrom));
     this.#drafted = presentAfter(sets, endOffset);
     return true;

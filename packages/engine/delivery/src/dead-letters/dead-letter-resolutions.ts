@@ -28,7 +28,7 @@ export interface ResendProducer {
 
 const whole = integer<number>(Number.MAX_SAFE_INTEGER);
 
-const closureCodec = struct({
+const resolutionCodec = struct({
   groupId: text,
   /** Idempotency key chosen by the client, so that a retried request returns the same result. */
   requestId: text,
@@ -60,31 +60,33 @@ const closureCodec = struct({
  */
 const completionCodec = struct({ offset: whole });
 
-export type DeadLetterClosure = CodecValue<typeof closureCodec>;
+export type DeadLetterResolution = CodecValue<typeof resolutionCodec>;
 
-export type DeadLetterClosureRecord =
-  | { readonly type: 'closure'; readonly closure: DeadLetterClosure }
+export type DeadLetterResolutionRecord =
+  | { readonly type: 'resolution'; readonly resolution: DeadLetterResolution }
   /**
    * The decision to deliver the original records to the group again. If that succeeds, a `resolution` record
    * follows and closes the dead letters.
    */
-  | { readonly type: 'redelivery'; readonly closure: DeadLetterClosure }
+  | { readonly type: 'redelivery'; readonly resolution: DeadLetterResolution }
   | { readonly type: 'completion'; readonly offset: number };
 
 /** The keys of the control records: a 16-bit version followed by a 16-bit type. */
 const KEYS = {
-  closure: [0, 0, 0x54, 0x51],
+  resolution: [0, 0, 0x54, 0x51],
   completion: [0, 0, 0x54, 0x52],
   redelivery: [0, 0, 0x54, 0x53],
 } as const;
 
-export function deadLetterClosureBatch(
-  record: DeadLetterClosureRecord,
+export function deadLetterResolutionBatch(
+  record: DeadLetterResolutionRecord,
   producer: ResendProducer,
   nowMs: TimestampMs,
 ): Uint8Array {
   const value =
-    record.type === 'completion' ? encoded(completionCodec, record) : encoded(closureCodec, record.closure);
+    record.type === 'completion'
+      ? encoded(completionCodec, record)
+      : encoded(resolutionCodec, record.resolution);
   const builder = new BatchBuilder({ capacityBytes: 256 });
   builder.append(nowMs, new Uint8Array(KEYS[record.type]), value);
   return builder.build({ ...producer, isControl: true });
@@ -94,11 +96,11 @@ export function deadLetterClosureBatch(
  * Decodes the cursor's current control record. Returns undefined if it is not one of the three types in this
  * file.
  */
-export function readDeadLetterClosure(cursor: RecordCursor): DeadLetterClosureRecord | undefined {
+export function readDeadLetterResolution(cursor: RecordCursor): DeadLetterResolutionRecord | undefined {
   const [key, value] = [cursor.key()?.join(), cursor.value()];
   if (value === null) return undefined;
-  for (const type of ['closure', 'redelivery'] as const) {
-    if (key === KEYS[type].join()) return { type, closure: closureCodec.read(new FieldReader(value)) };
+  for (const type of ['resolution', 'redelivery'] as const) {
+    if (key === KEYS[type].join()) return { type, resolution: resolutionCodec.read(new FieldReader(value)) };
   }
   if (key !== KEYS.completion.join()) return undefined;
   return { type: 'completion', offset: completionCodec.read(new FieldReader(value)).offset };
