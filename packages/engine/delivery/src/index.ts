@@ -48,7 +48,7 @@ export {
   type BacklogLimit,
   type ShareGroupSettings,
 } from './share-partition/share-settings.ts';
-export { DerivedJobIds, type JobPlace } from './job-ids/derived-job-ids.ts';
+export { DerivedJobIds, type JobLocation } from './job-ids/derived-job-ids.ts';
 export type { StoredJobEvent } from './job-results/job-event-reads.ts';
 export { JobEventSession, type JobEventQuery, type JobEventResult } from './job-results/job-event-session.ts';
 export { JobResults } from './job-results/job-results.ts';

@@ -47,7 +47,7 @@ describe('a running round', () => {
     await cluster.alter({ 'retention.ms': 500, 'share.retention.groups': 'workers' });
     await until(cluster, () => partition.log.proposed?.startOffset === 10);
     const resend = (offset: number) =>
-      retention.during(partition, 'workers', offset, () => Promise.resolve(undefined));
+      retention.retainDuring(partition, 'workers', offset, () => Promise.resolve(undefined));
     expect(await resend(9)).to.include({ error: 'OFFSET_NOT_AVAILABLE' });
     expect(await resend(10)).to.equal(undefined);
   });

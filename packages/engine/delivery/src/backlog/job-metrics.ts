@@ -122,7 +122,7 @@ export class JobMetrics {
   *#deadLetterPartitions(): Generator<GroupPartition> {
     const image = this.#options.image();
     for (const groupId of [...image.configuredGroups(), ...[...image.queues()].map(({ name }) => name)]) {
-      const topic = image.topicByName(this.#options.deadLetters.topicOf(groupId));
+      const topic = image.topicByName(this.#options.deadLetters.deadLetterTopic(groupId));
       if (topic !== undefined) yield* this.#led(groupId, topic);
     }
   }

@@ -96,7 +96,7 @@ export class JobQueries {
     const isOldestRemote =
       localLogStartOffset > logStartOffset && jobs.next('waiting', logStartOffset) < localLogStartOffset;
     const range = { selection, from, to: partition.highWatermark, deadlineMs };
-    const backlog = await this.#counterOf(view).count(range);
+    const backlog = await this.#getOrCreateCounter(view).count(range);
     if (isFailure(backlog)) return backlog;
     // With a filter, cancelled jobs are not subtracted, because the filter may already have excluded them
     // from the count.
@@ -211,7 +211,7 @@ export class JobQueries {
     };
   }
 
-  #counterOf({ owner, partition, clock, codecs }: View): BacklogCounter {
+  #getOrCreateCounter({ owner, partition, clock, codecs }: View): BacklogCounter {
     const counter = this.#counters.get(owner) ?? new BacklogCounter({ partition, clock, codecs });
     this.#counters.set(owner, counter);
     return counter;

@@ -30,7 +30,7 @@ import {
   buildCopyBatch,
   copyPartition,
   movedFrom,
-  queueTopicIdOf,
+  targetQueueTopicId,
 } from './dead-letter-copies.ts';
 import type { DeadLetterLog } from './dead-letter-log.ts';
 import type { OriginCalls } from './origin-calls.ts';
@@ -130,7 +130,7 @@ export class CloseRequest {
         ? [{ ...letter, origin }]
         : [];
     });
-    const busy = this.#keepOpen();
+    const busy = this.#removeClosedLetters();
     if (busy !== undefined || action.mode !== 'redeliver') return busy;
     for (const topic of new Set(this.#letters.map(({ origin }) => origin.topic))) {
       const denied = action.authorize(topic);
@@ -182,7 +182,7 @@ export class CloseRequest {
    */
   async decide(deadlineMs: number): Promise<Failure | undefined> {
     const { action } = this.#parameters;
-    const error = (await this.#log.readAll(deadlineMs)) ?? this.#keepOpen();
+    const error = (await this.#log.readAll(deadlineMs)) ?? this.#removeClosedLetters();
     if (error !== undefined || this.#letters.length === 0) return error;
     const failed = await (action.mode === 'copy'
       ? this.#decideCopies(action, deadlineMs)
@@ -206,7 +206,8 @@ export class CloseRequest {
           letters.reduce((sum, letter) => sum + sizeOfRecord(letter), 0),
         );
       }
-      const discards = action.mode === 'discard' ? letters.flatMap((letter) => this.#discardOf(letter)) : [];
+      const discards =
+        action.mode === 'discard' ? letters.flatMap((letter) => this.#toCancellations(letter)) : [];
       const error = await cancellations.run(
         this.#log.groupId,
         discards,
@@ -218,7 +219,7 @@ export class CloseRequest {
     return undefined;
   }
 
-  #discardOf({ origin, headers, offset }: OpenDeadLetter): readonly Cancellation[] {
+  #toCancellations({ origin, headers, offset }: OpenDeadLetter): readonly Cancellation[] {
     // Validate the origin headers, because any user with write access to the topic can forge a dead letter.
     if (!isTopicId(origin.topicId)) return [];
     const discard = {
@@ -248,7 +249,7 @@ export class CloseRequest {
       if (blocked !== undefined) return blocked.type === 'throttled' ? THROTTLED : blocked.error;
       const target = { topicId: topic.id, partition: partitionOf(first) };
       const from = movedFrom({ groupId, source: first.origin, target });
-      const queueTopicId = queueTopicIdOf(image(), { groupId, target });
+      const queueTopicId = targetQueueTopicId(image(), { groupId, target });
       const batch = buildCopyBatch(
         letters,
         source.clock.wallMs(),
@@ -337,7 +338,7 @@ export class CloseRequest {
    * Removes dead letters that were already resent or discarded from the request. Returns a retriable error if
    * a redelivery of a remaining one is still in progress.
    */
-  #keepOpen(): Failure | undefined {
+  #removeClosedLetters(): Failure | undefined {
     const { open, pending } = this.#log.scan;
     const letters = this.#letters.filter(({ origin, offset }) => open.isOpen(origin, offset));
     // A record's dead letter can have been written twice, and the request can name both copies. Keep only the
@@ -369,7 +370,7 @@ export class CloseRequest {
           cause.error,
           `the job ${JSON.stringify(identifyJob(origin, headers, 0).id)} stays dead: ${cause.message}`,
         )
-      : rejectionOf(offset, cause);
+      : staysOpenError(offset, cause);
   }
 
   #reject(check: (letter: OpenDeadLetter) => Failure | undefined): void {
@@ -381,7 +382,7 @@ export class CloseRequest {
   }
 }
 
-export const rejectionOf = (offset: number, { error, message }: Failure): Failure =>
+export const staysOpenError = (offset: number, { error, message }: Failure): Failure =>
   failure(error, `the dead letter at offset ${offset} stays open: ${message}`);
 
 const sourceKey = ({ origin }: OpenDeadLetter): string => deadLetterSourceKey(origin);

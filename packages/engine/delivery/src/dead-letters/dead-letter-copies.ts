@@ -39,7 +39,7 @@ export const movedFrom = ({
  * Returns the target's topic ID if the group is a queue and the target is its own topic, and otherwise
  * undefined.
  */
-export function queueTopicIdOf(
+export function targetQueueTopicId(
   image: MetadataImage,
   { groupId, target }: Pick<DeadLetterResolution, 'groupId' | 'target'>,
 ): string | undefined {

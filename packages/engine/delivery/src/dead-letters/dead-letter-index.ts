@@ -11,7 +11,7 @@ import type { Codecs } from '@tidemark/record';
 import type { FoundRecord, Partition } from '@tidemark/replica';
 import {
   CloseRequest,
-  rejectionOf,
+  staysOpenError,
   type CloseParameters,
   type CloseRequestOptions,
 } from './close-request.ts';
@@ -140,7 +140,7 @@ export class DeadLetterIndex {
     if (unfinished !== undefined) return unfinished;
     const late = own.find(({ rejection }) => rejection !== undefined);
     const rejection =
-      request.rejection ?? (late && rejectionOf(late.resolution.offsets[0]!, late.rejection!));
+      request.rejection ?? (late && staysOpenError(late.resolution.offsets[0]!, late.rejection!));
     return { ok: true, closed: log.scan.closedBy(requestId), rejection, nextOffset: request.nextOffset };
   }
 

@@ -37,8 +37,8 @@ export class DeadLetterIndexes implements LeadershipListener {
   began(partition: Partition): void {
     const { log, topic } = partition;
     if (this.#isClosed || log.nextOffset === log.logStartOffset) return;
-    for (const groupId of this.groupsOf(topic))
-      this.#indexOf(partition, groupId).resume().catch(this.#options.onFatal);
+    for (const groupId of this.groupsWritingTo(topic))
+      this.#getOrCreateIndex(partition, groupId).resume().catch(this.#options.onFatal);
   }
 
   ended(partition: Partition): void {
@@ -56,15 +56,15 @@ export class DeadLetterIndexes implements LeadershipListener {
     if (isFailure(partition)) return partition;
     const error = partition.checkLeader(undefined);
     if (error !== undefined) return error;
-    if (this.topicOf(groupId) !== partition.topic) {
+    if (this.deadLetterTopic(groupId) !== partition.topic) {
       const message = `${partition.topic} is not the dead-letter topic of group ${groupId.slice(0, 64)}: see its ${DEAD_LETTER_TOPIC_CONFIG}`;
       return failure('INVALID_REQUEST', message);
     }
-    return this.#indexOf(partition, groupId);
+    return this.#getOrCreateIndex(partition, groupId);
   }
 
   /** The dead-letter topic of a group, or an empty string. */
-  topicOf(groupId: string): string {
+  deadLetterTopic(groupId: string): string {
     return this.#options.image().groupConfigs(groupId).get(DEAD_LETTER_TOPIC_CONFIG) ?? '';
   }
 
@@ -74,14 +74,14 @@ export class DeadLetterIndexes implements LeadershipListener {
   }
 
   /** The groups with this dead-letter topic. */
-  groupsOf(topic: string): readonly string[] {
+  groupsWritingTo(topic: string): readonly string[] {
     const image = this.#options.image();
     const owner = image.queueOwning(topic);
     let groups = this.#groups.get(image);
     if (groups === undefined) {
       this.#groups.set(image, (groups = new Map<string, string[]>()));
       for (const groupId of image.configuredGroups()) {
-        const name = this.topicOf(groupId);
+        const name = this.deadLetterTopic(groupId);
         if (groups.get(name)?.push(groupId) === undefined) groups.set(name, [groupId]);
       }
     }
@@ -89,13 +89,13 @@ export class DeadLetterIndexes implements LeadershipListener {
     return owner?.role === 'dead-letters' ? [owner.queue.name, ...others] : others;
   }
 
-  #indexOf(partition: Partition, groupId: string): DeadLetterIndex {
+  #getOrCreateIndex(partition: Partition, groupId: string): DeadLetterIndex {
     const groups = this.#indexes.get(partition) ?? new Map<string, DeadLetterIndex>();
     this.#indexes.set(partition, groups);
     const known = groups.get(groupId);
     if (known !== undefined) return known;
     for (const [other, index] of groups) {
-      if (this.topicOf(other) === partition.topic) continue;
+      if (this.deadLetterTopic(other) === partition.topic) continue;
       index.end();
       groups.delete(other);
     }

@@ -11,7 +11,7 @@ import type { DeadLetterIndexes } from './dead-letter-indexes.ts';
 
 export interface DeadLetterRetentionOptions {
   readonly image: () => MetadataImage;
-  readonly deadLetters: Pick<DeadLetterIndexes, 'find' | 'groupsOf'>;
+  readonly deadLetters: Pick<DeadLetterIndexes, 'find' | 'groupsWritingTo'>;
 }
 
 export class DeadLetterRetention implements RetentionHolder {
@@ -23,19 +23,19 @@ export class DeadLetterRetention implements RetentionHolder {
   }
 
   neededFrom(partition: Partition, _from: Offset, removal: RecordRemovalKind): number {
-    const offsets = this.#indexesOf(partition, removal).map((index) => index?.neededFrom ?? 0);
+    const offsets = this.#findIndexes(partition, removal).map((index) => index?.neededFrom ?? 0);
     return Math.max(partition.log.logStartOffset, Math.min(...offsets));
   }
 
   needed(partition: Partition, removal: RecordRemovalKind): OffsetSet {
-    return this.#indexesOf(partition, removal).reduce(
+    return this.#findIndexes(partition, removal).reduce(
       (all, index) => all.union(index?.needed() ?? OffsetSet.ALL),
       OffsetSet.EMPTY,
     );
   }
 
   update(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined {
-    const updates = this.#indexesOf(partition, removal).flatMap((index) => index?.catchUp() ?? []);
+    const updates = this.#findIndexes(partition, removal).flatMap((index) => index?.catchUp() ?? []);
     return updates.length === 0 ? undefined : Promise.all(updates).then(() => undefined);
   }
 
@@ -43,7 +43,7 @@ export class DeadLetterRetention implements RetentionHolder {
    * Returns one index per group that writes to this partition, if it belongs to a queue's dead-letter topic.
    * On a follower, the entries are undefined.
    */
-  #indexesOf(
+  #findIndexes(
     { topic, topicId, index, log }: Partition,
     removal: RecordRemovalKind,
   ): readonly (DeadLetterIndex | undefined)[] {
@@ -51,7 +51,7 @@ export class DeadLetterRetention implements RetentionHolder {
     const applies =
       (removal === 'retention' || removal === 'remoteRetention') && log.nextOffset > log.logStartOffset;
     if (!applies || image().queueOwning(topic)?.role !== 'dead-letters') return [];
-    return deadLetters.groupsOf(topic).map((groupId) => {
+    return deadLetters.groupsWritingTo(topic).map((groupId) => {
       const found = deadLetters.find(groupId, { topic, topicId, partition: index });
       return isFailure(found) ? undefined : found;
     });

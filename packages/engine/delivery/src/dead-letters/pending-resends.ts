@@ -13,7 +13,7 @@ import type { MetadataImage } from '@tidemark/controller';
 import { failure, isFailure, type ErrorName, type Failure } from '@tidemark/core';
 import type { InternalProducer } from '@tidemark/replica';
 import type { ResendProducer } from './dead-letter-resolutions.ts';
-import { buildCopyBatch, movedFrom, queueTopicIdOf } from './dead-letter-copies.ts';
+import { buildCopyBatch, movedFrom, targetQueueTopicId } from './dead-letter-copies.ts';
 import type { DeadLetterLog } from './dead-letter-log.ts';
 import type { DecidedResend } from './dead-letter-scan.ts';
 import type { OriginCalls } from './origin-calls.ts';
@@ -139,7 +139,7 @@ export class PendingResends {
     // If the dead letters were deleted from their topic, nothing is left to copy.
     if (read.letters.length === 0) return undefined;
     const options = { ...producer, codecs: source.codecs };
-    const queueTopicId = queueTopicIdOf(this.#options.image(), resolution);
+    const queueTopicId = targetQueueTopicId(this.#options.image(), resolution);
     const batch = (): Promise<Uint8Array> =>
       Promise.resolve(
         buildCopyBatch(read.letters, source.clock.wallMs(), options, movedFrom(resolution), queueTopicId),

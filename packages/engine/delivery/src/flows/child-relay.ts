@@ -41,7 +41,7 @@ const MAX_LANES = 64;
  * How long the main loop waits for newly started sends before it reads on. An unresponsive parent queue
  * delays the other queues only once, by this time.
  */
-const PATIENCE_MS = 100;
+const SEND_WAIT_MS = 100;
 
 /** The offset range of this event log that contains the child events not yet relayed to one parent queue. */
 interface Lane {
@@ -83,7 +83,7 @@ export class ChildRelay {
         if (lane === undefined) started.push(this.#relay(topicId, own).catch(onFatal));
         else lane.to = own.at(-1)!.offset + 1;
       }
-      if (started.length > 0) await settledWithin(clock, started, PATIENCE_MS);
+      if (started.length > 0) await settledWithin(clock, started, SEND_WAIT_MS);
     }
   }
 
@@ -115,7 +115,7 @@ export class ChildRelay {
   async #send(topicId: string, events: readonly ReadEvent<ParentLink>[]): Promise<boolean> {
     const { partition, sleeper, onError, sendChildren } = this.#options;
     const children = events.flatMap((each) => {
-      const outcome = outcomeOf(each);
+      const outcome = toChildOutcome(each);
       return outcome === undefined ? [] : [{ token: each.role.token, outcome }];
     });
     if (children.length === 0) return true;
@@ -128,7 +128,7 @@ export class ChildRelay {
   }
 }
 
-function outcomeOf({ id, event, role: { index } }: ReadEvent<ParentLink>): ChildOutcome | undefined {
+function toChildOutcome({ id, event, role: { index } }: ReadEvent<ParentLink>): ChildOutcome | undefined {
   if (event.type === 'completed') return { index, id, type: 'completed', reason: '', result: event.result };
   if (event.type === 'dead')
     return { index, id, type: 'dead', reason: event.error || event.cause, result: NO_RESULT };

@@ -36,31 +36,31 @@ export class FlowJobRetention implements RetentionHolder {
    * Map from each leadership to the offset below which the partition is known to contain no unfinished flow
    * job.
    */
-  readonly #freeTo = new WeakMap<object, number>();
+  readonly #deletableBelow = new WeakMap<object, number>();
 
   constructor(options: FlowJobRetentionOptions) {
     this.#options = options;
   }
 
   neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number {
-    if (this.#ownerOf(partition, removal) === undefined) return Infinity;
-    return this.#freeTo.get(partition.leading ?? partition) ?? from;
+    if (this.#owningQueue(partition, removal) === undefined) return Infinity;
+    return this.#deletableBelow.get(partition.leading ?? partition) ?? from;
   }
 
   update(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined {
-    const owner = this.#ownerOf(partition, removal);
+    const owner = this.#owningQueue(partition, removal);
     if (owner === undefined) return undefined;
     const { leading = partition } = partition;
-    const from = this.#freeTo.get(leading) ?? 0;
+    const from = this.#deletableBelow.get(leading) ?? 0;
     const deadlineMs = this.#options.clock.monotonicMs() + SEARCH_MS;
     const searching =
       owner.role === 'jobs'
         ? this.#searchJobs(partition, from, deadlineMs)
         : this.#searchDead(owner.queue.name, partition, from, deadlineMs);
-    return searching.then((offset) => void this.#freeTo.set(leading, offset));
+    return searching.then((offset) => void this.#deletableBelow.set(leading, offset));
   }
 
-  #ownerOf({ topic }: Partition, removal: RecordRemovalKind) {
+  #owningQueue({ topic }: Partition, removal: RecordRemovalKind) {
     const { image, schedules } = this.#options;
     // Every flow stores a parent in `__schedules`. If that topic was never used, no flow exists.
     const owner = removal === 'deleteRecords' && schedules.isUsed ? image().queueOwning(topic) : undefined;

@@ -28,16 +28,16 @@ export class EventLogRetention implements RetentionHolder {
   }
 
   neededFrom(partition: Partition, _from: Offset, removal: RecordRemovalKind): number {
-    if (removal === 'compaction' || this.#queueOf(partition) === undefined) return Infinity;
+    if (removal === 'compaction' || this.#owningQueue(partition) === undefined) return Infinity;
     return Math.max(partition.log.logStartOffset, this.#applied.get(partition.leading ?? partition) ?? 0);
   }
 
   update(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined {
-    const queue = removal === 'compaction' ? undefined : this.#queueOf(partition);
+    const queue = removal === 'compaction' ? undefined : this.#owningQueue(partition);
     return queue === undefined ? undefined : this.#checkpoint(partition, queue, removal);
   }
 
-  #queueOf({ topic }: Partition): string | undefined {
+  #owningQueue({ topic }: Partition): string | undefined {
     const owner = this.#options.image().queueOwning(topic);
     return owner?.role === 'job-events' ? owner.queue.name : undefined;
   }

@@ -32,7 +32,7 @@ export interface EventLogSource extends ScanSource {
  * Selects the records that a reader wants. Returns extra data to attach to the event as its `role`, or
  * undefined to skip the record.
  */
-export type RoleOf<Role> = (record: RecordCursor) => Role | undefined;
+export type EventSelector<Role> = (record: RecordCursor) => Role | undefined;
 
 const NOTHING = new Uint8Array(0);
 const RETRY = { firstMs: 10, maxMs: 5_000 };
@@ -43,7 +43,7 @@ const RETRY = { firstMs: 10, maxMs: 5_000 };
  */
 export async function readEvents<Role>(
   source: EventLogSource,
-  roleOf: RoleOf<Role>,
+  selectEvent: EventSelector<Role>,
   from: number,
   to: number,
 ): Promise<{ readonly events: readonly ReadEvent<Role>[]; readonly nextOffset: number } | undefined> {
@@ -54,7 +54,7 @@ export async function readEvents<Role>(
     const budget = { maxBytes: READ_BYTES, throttle: new CpuThrottle(clock, 0) };
     const scanned = await scanRecords(source, range, budget, (records) => {
       for (const record of records.jobs()) {
-        const role = roleOf(record);
+        const role = selectEvent(record);
         if (role === undefined) continue;
         const value = record.value() ?? NOTHING;
         const event = decodeJobEvent(value);
@@ -81,7 +81,7 @@ export async function readEvents<Role>(
 
 export class EventReader<Role> {
   readonly #source: EventLogSource;
-  readonly #roleOf: RoleOf<Role>;
+  readonly #selectEvent: EventSelector<Role>;
   /** The end of the log when the leadership began. */
   readonly #inheritedEnd: number;
   /** The offset after the last record that this reader has to read. */
@@ -94,8 +94,8 @@ export class EventReader<Role> {
    * Create the reader synchronously when the leadership begins, because it takes the current end of the log
    * as the end of the earlier leaders' events.
    */
-  constructor(source: EventLogSource, roleOf: RoleOf<Role>) {
-    this.#roleOf = roleOf;
+  constructor(source: EventLogSource, selectEvent: EventSelector<Role>) {
+    this.#selectEvent = selectEvent;
     const { logStartOffset, nextOffset } = source.partition.log;
     this.#source = source;
     this.#readTo = logStartOffset;
@@ -160,7 +160,7 @@ export class EventReader<Role> {
     this.wake();
     if (!(await this.#hasUnread())) return undefined;
     const to = Math.min(this.#endOffset, this.#source.partition.lastStableOffset);
-    const read = await readEvents(this.#source, this.#roleOf, this.#readTo, to);
+    const read = await readEvents(this.#source, this.#selectEvent, this.#readTo, to);
     if (read !== undefined) this.#returnedTo = read.nextOffset;
     return read?.events;
   }

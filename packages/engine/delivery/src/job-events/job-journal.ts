@@ -138,7 +138,7 @@ export class JobJournal {
     this.#session.endOffset = Math.max(this.endOffset, offset);
   }
 
-  pinOf(offset: number): Pin | undefined {
+  findPin(offset: number): Pin | undefined {
     return this.#pins.get(offset);
   }
 
@@ -205,7 +205,7 @@ export class JobJournal {
     const scan = new OutcomeScan(this.#options, this.#options.selection(), outcomes);
     while (!scan.isDone) {
       await scan.step((outcome, offset, record) => {
-        const job = this.running.get(offset) ?? this.#jobOf(offset, record);
+        const job = this.running.get(offset) ?? this.#toRunningJob(offset, record);
         if (outcome.detail.type === 'report') this.running.keep(offset, job);
         this.#add(outcome, offset, job, time);
       });
@@ -215,7 +215,7 @@ export class JobJournal {
     return this.#options.sleeper.isClosed ? SESSION_CLOSED : undefined;
   }
 
-  #jobOf(offset: number, record: RecordCursor | undefined): RunningJob {
+  #toRunningJob(offset: number, record: RecordCursor | undefined): RunningJob {
     const leaderEpoch = this.#options.partition.log.epochAt(offset as Offset) ?? -1;
     const identity =
       record === undefined

@@ -21,7 +21,7 @@ export function eventsOfOutcome(
 ): readonly JobEvent[] {
   const { name, addedMs } = job.identity;
   if (detail.type === 'completed') {
-    const { worker, startedMs } = attemptOf(job, detail);
+    const { worker, startedMs } = describeAttempt(job, detail);
     const result = detail.result ?? NO_RESULT;
     // This is the hot path, so the fields are listed explicitly. An object spread would cost as much as
     // encoding the event.
@@ -57,10 +57,10 @@ export function eventsOfOutcome(
   }
   const { error = '', stack = '', delayMs } = detail;
   const retryAtMs = delayMs === undefined ? undefined : timeMs + delayMs;
-  return [{ type: 'failed', ...attemptOf(job, detail), error, stack, retryAtMs, ...common }];
+  return [{ type: 'failed', ...describeAttempt(job, detail), error, stack, retryAtMs, ...common }];
 }
 
-function attemptOf(
+function describeAttempt(
   job: RunningJob,
   { member, worker }: { readonly member: string; readonly worker?: string | undefined },
 ) {

@@ -25,7 +25,7 @@ export async function completeInTransaction(
   const { journal } = store;
   if (journal === undefined || records.settings.isQueue !== true) return NO_QUEUE;
   const { firstOffset: offset, transaction } = accept;
-  let pin = journal.pinOf(offset);
+  let pin = journal.findPin(offset);
   if (pin?.producerId !== transaction.producerId || pin.producerEpoch !== transaction.producerEpoch) {
     const failed =
       store.admit([accept]) ?? records.acknowledge(member, store.withoutRevoked(member, [accept]), time);

@@ -22,7 +22,7 @@ export interface DerivedJobIdsOptions {
   readonly forwarder: Pick<ScheduleForwarder, 'accepted'>;
 }
 
-export interface JobPlace {
+export interface JobLocation {
   readonly offset: number;
   readonly isDelayed: boolean;
   readonly isFinished: boolean;
@@ -63,7 +63,7 @@ export class DerivedJobIds {
     queue: string,
     partition: Partition,
     ids: readonly string[],
-  ): Promise<ReadonlyMap<string, JobPlace> | Failure> {
+  ): Promise<ReadonlyMap<string, JobLocation> | Failure> {
     const found = await this.#find(queue, partition, ids);
     if (isFailure(found) || ids.every((id) => found.get(id)?.isFinished === false)) return found;
     return (await this.#options.sharePartitions.stored(queue, partition)) ?? found;
@@ -73,7 +73,7 @@ export class DerivedJobIds {
     queue: string,
     partition: Partition,
     ids: readonly string[],
-  ): Promise<ReadonlyMap<string, JobPlace> | Failure> {
+  ): Promise<ReadonlyMap<string, JobLocation> | Failure> {
     const { clock, queries } = this.#options;
     const { topic, topicId, index } = partition;
     const deadlineMs = clock.monotonicMs() + TIMEOUT_MS;
@@ -85,8 +85,8 @@ export class DerivedJobIds {
       const derived = parseDerivedJobId(id)!;
       if (derived.partition === index && topicId.startsWith(derived.topicTag)) first.set(id, derived.offset);
     }
-    const found = new Map<string, JobPlace>();
-    const unread = await readPlaces(view, [...first.values()], found);
+    const found = new Map<string, JobLocation>();
+    const unread = await readJobLocations(view, [...first.values()], found);
     // Jobs move only within the queue's own topic. In a bound topic, a delayed record is not a job yet, and
     // resent jobs are never appended there.
     if (unread !== undefined || topic !== queue) return unread ?? found;
@@ -97,13 +97,13 @@ export class DerivedJobIds {
     const missing = ids.filter((id) => found.get(id)?.isFinished !== false);
     if (unasked !== undefined || missing.length === 0) return unasked ?? found;
     const offsets = await this.#movedTo(view, missing, deadlineMs);
-    return (isFailure(offsets) ? offsets : await readPlaces(view, offsets, found)) ?? found;
+    return (isFailure(offsets) ? offsets : await readJobLocations(view, offsets, found)) ?? found;
   }
 
   async #findDelayed(
     partition: Partition,
     jobs: readonly (readonly [id: string, offset: number])[],
-    found: Map<string, JobPlace>,
+    found: Map<string, JobLocation>,
   ): Promise<Failure | undefined> {
     const { schedules, forwarder } = this.#options;
     const stored = jobs.filter(([, offset]) => offset < partition.highWatermark);
@@ -168,10 +168,10 @@ export class DerivedJobIds {
 }
 
 /** Adds the jobs at these offsets to `found`. */
-async function readPlaces(
+async function readJobLocations(
   view: JobView,
   offsets: readonly number[],
-  found: Map<string, JobPlace>,
+  found: Map<string, JobLocation>,
 ): Promise<Failure | undefined> {
   const { partition, jobs, selection } = view;
   const wanted = new Set(offsets);

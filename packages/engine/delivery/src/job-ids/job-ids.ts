@@ -45,7 +45,7 @@ import {
   type JobTransaction,
 } from '@tidemark/replica';
 import { checkOwner, type ScheduleChangeRequester } from '@tidemark/schedule';
-import type { JobPlace } from './derived-job-ids.ts';
+import type { JobLocation } from './derived-job-ids.ts';
 import { duplicateJobs } from './duplicate-jobs.ts';
 import { jobIdSizeBytes } from './job-id-memory.ts';
 import {
@@ -119,7 +119,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
 
   /** Loads the IDs of a led partition in the background, unless they are loaded. */
   load(partition: Partition): void {
-    this.#jobsOf(partition).catch(this.#options.onFatal);
+    this.#loadJobIds(partition).catch(this.#options.onFatal);
   }
 
   /**
@@ -187,7 +187,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     const led = this.#leadership(partition);
     if (isFailure(led)) return led;
     const attempt = async (): Promise<JobIdHolder | undefined | Failure> => {
-      const version = this.#versionOf(partition);
+      const version = this.#topicVersion(partition);
       const holders = await this.#query(partition, [id], -1, undefined);
       if (isFailure(holders)) return holders;
       if (holders.some(({ isUndecided }) => isUndecided)) return UNDECIDED;
@@ -204,7 +204,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       // leader or partition that was not queried.
       const barrier = await this.#options.readBarrier();
       if (isFailure(barrier)) return barrier;
-      return this.#versionOf(partition) === version ? undefined : movedError(partition);
+      return this.#topicVersion(partition) === version ? undefined : movedError(partition);
     };
     const found =
       this.checkIds(partition, [id]) ?? retry(led.sleeper, { ...RETRY, timeoutMs: TIMEOUT_MS }, attempt);
@@ -230,7 +230,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
   ): Promise<JobCancellation | undefined | Failure> {
     const invalid = this.checkIds(partition, [id]);
     if (invalid !== undefined) return invalid;
-    const jobs = await this.#within(TIMEOUT_MS, this.#jobsOf(partition));
+    const jobs = await this.#within(TIMEOUT_MS, this.#loadJobIds(partition));
     if (isFailure(jobs)) return retriable(jobs);
     if (jobs.isClosed) return movedError(partition);
     const job = jobs.index.get(id);
@@ -250,14 +250,14 @@ export class JobIds implements JobIdClaims, LeadershipListener {
   async cancelAt(
     partition: Partition,
     id: string,
-    { offset, isDelayed }: JobPlace,
+    { offset, isDelayed }: JobLocation,
     requester: ScheduleChangeRequester,
   ): Promise<JobCancellation | undefined | Failure> {
     if (!isDelayed && !requester.mayDelete) {
       const message = `job ${id} has no owner, because it was added without an ID: to cancel it, ${requester.caller.principal} needs the permission to delete on the topic`;
       return failure('TOPIC_AUTHORIZATION_FAILED', message);
     }
-    const jobs = await this.#within(TIMEOUT_MS, this.#jobsOf(partition));
+    const jobs = await this.#within(TIMEOUT_MS, this.#loadJobIds(partition));
     if (isFailure(jobs)) return retriable(jobs);
     if (jobs.isClosed) return movedError(partition);
     const isCancelled = this.#led.get(partition)!.state.isCancelled(offset);
@@ -275,7 +275,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     const { clock } = this.#options;
     const { ids, replacing, revisions, owner = ANONYMOUS, transaction } = request;
     const revised = new Set([...revisions.keys()].map((at) => ids.get(at)!));
-    const version = this.#versionOf(partition);
+    const version = this.#topicVersion(partition);
     const holders = await this.#query(partition, [...claimed], partition.index, transaction, [...revised]);
     if (isFailure(holders)) return holders;
     const taken = new Set(holders.filter(({ isUndecided }) => !isUndecided).map(({ id }) => id));
@@ -303,7 +303,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     }
     const replaced = [...known].filter(([id]) => successors.has(id));
     const check = (): Failure | undefined => {
-      if (jobs?.isLoaded !== true || jobs.isClosed || this.#versionOf(partition) !== version)
+      if (jobs?.isLoaded !== true || jobs.isClosed || this.#topicVersion(partition) !== version)
         return JOB_ID_CLAIM_LOST;
       let addedBytes = 0;
       for (const id of added) {
@@ -397,7 +397,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
   }
 
   async #holdersIn(partition: Partition, query: JobIdQuery): Promise<readonly JobIdHolder[] | Failure> {
-    const jobs = await this.#jobsOf(partition);
+    const jobs = await this.#loadJobIds(partition);
     if (isFailure(jobs)) return jobs;
     const failed = await jobs.refresh(query.ids);
     if (failed !== undefined) return failed;
@@ -468,7 +468,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       : ((await this.#options.sharePartitions.stored(partition.topic, partition)) ?? holders);
   }
 
-  async #jobsOf(partition: Partition): Promise<PartitionJobIds | Failure> {
+  async #loadJobIds(partition: Partition): Promise<PartitionJobIds | Failure> {
     const led = this.#leadership(partition);
     if (isFailure(led)) return led;
     if (led.jobs?.isClosed !== false) led.jobs = new PartitionJobIds(partition, led.state, this.#options);
@@ -489,7 +489,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     return led;
   }
 
-  #versionOf({ topicId }: Partition): number {
+  #topicVersion({ topicId }: Partition): number {
     return topicVersion(this.#options.image().topicById(topicId));
   }
 

@@ -274,7 +274,7 @@ export class PartitionJobIds {
     const effects: (() => void)[] = [];
     for (const { at, sizeBytes, hasJobId } of batches) {
       if (hasJobId === false) continue;
-      const effect = this.#effectOf(bytes.subarray(at, at + sizeBytes), (job) => {
+      const effect = this.#prepareIndexUpdate(bytes.subarray(at, at + sizeBytes), (job) => {
         // When a delayed job becomes due and is appended, it keeps the start time of its deduplication
         // window.
         const earlier = this.index.get(job.id);
@@ -297,7 +297,7 @@ export class PartitionJobIds {
    * Returns a function that applies the batch to the index, or undefined if the batch is irrelevant. An
    * undecodable batch is ignored, because no worker could run its jobs.
    */
-  #effectOf(batch: Uint8Array, add: (job: StoredJob) => void): (() => void) | undefined {
+  #prepareIndexUpdate(batch: Uint8Array, add: (job: StoredJob) => void): (() => void) | undefined {
     const marker = batchEndTxnMarker(batch);
     if (marker !== undefined) {
       const [producerId, offset] = [batchProducerId(batch), batchBaseOffset(batch)];
@@ -370,7 +370,7 @@ export class PartitionJobIds {
     // The replay includes open and aborted transactions, because the index applies transaction markers
     // itself.
     return replayBatches({ partition, clock, codecs }, range, this.#sleeper, (batch) =>
-      this.#effectOf(batch, add)?.(),
+      this.#prepareIndexUpdate(batch, add)?.(),
     );
   }
 

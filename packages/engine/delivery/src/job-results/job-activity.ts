@@ -42,7 +42,7 @@ export class JobActivity {
   read(): Promise<readonly MinuteOfJobs[] | Failure> {
     return this.#mutex.run(async () => {
       const { clock, partition } = this.#source;
-      const currentMs = minuteOf(clock.wallMs());
+      const currentMs = startOfMinute(clock.wallMs());
       const firstMs = currentMs - (MINUTES - 1) * MINUTE_MS;
       const { lastStableOffset: endOffset, log } = partition;
       const failed = await this.#update(firstMs, endOffset);
@@ -54,7 +54,7 @@ export class JobActivity {
       }
       const counted = this.#counted;
       const completeAfterMs = counted.from === 0 && log.logStartOffset === 0 ? -Infinity : counted.firstMs;
-      const completeBeforeMs = counted.to < endOffset ? minuteOf(counted.lastMs) : currentMs;
+      const completeBeforeMs = counted.to < endOffset ? startOfMinute(counted.lastMs) : currentMs;
       return Array.from({ length: MINUTES }, (_, at) => {
         const startMs = firstMs + at * MINUTE_MS;
         const isPartial = startMs <= completeAfterMs || startMs >= completeBeforeMs;
@@ -97,7 +97,7 @@ export class JobActivity {
     const range = { selection: COMMITTED_RECORDS, from, to };
     const scanned = await scanRecords(this.#source, range, { deadlineMs }, (records) => {
       for (const record of records.jobs()) {
-        const [value, startMs] = [record.value(), minuteOf(record.timestampMs)];
+        const [value, startMs] = [record.value(), startOfMinute(record.timestampMs)];
         counted.firstMs = Math.min(counted.firstMs, record.timestampMs);
         counted.lastMs = Math.max(counted.lastMs, record.timestampMs);
         const type = value === null ? undefined : jobEventTypeOf(value);
@@ -112,4 +112,4 @@ export class JobActivity {
   }
 }
 
-const minuteOf = (ms: number): number => Math.floor(ms / MINUTE_MS) * MINUTE_MS;
+const startOfMinute = (ms: number): number => Math.floor(ms / MINUTE_MS) * MINUTE_MS;

@@ -60,7 +60,7 @@ interface Pending extends Omit<JobEventQuery, 'fromOffset' | 'lastEpoch'> {
    * Offsets that the index returned, but that turned out to contain no event of this job, as after a hash
    * collision.
    */
-  foreign: Set<number> | undefined;
+  falsePositives: Set<number> | undefined;
   stopListening: (() => void) | undefined;
   /**
    * The event that woke this waiting query, if it was small enough to keep. The query is then answered
@@ -123,7 +123,7 @@ export class JobEventSession {
     const { correlationId, id, types, maxCount, mode } = query;
     this.cancel(correlationId);
     const isPosition = query.fromOffset === undefined;
-    const divergedAt = this.#divergenceOf(query);
+    const divergedAt = this.#findDivergence(query);
     const pending: Pending = {
       correlationId,
       id,
@@ -133,7 +133,7 @@ export class JobEventSession {
       from: divergedAt ?? query.fromOffset ?? lastStableOffset,
       hasGap: divergedAt !== undefined,
       stableFrom: mode === 'wait' || isPosition ? 0 : highWatermark,
-      foreign: undefined,
+      falsePositives: undefined,
       stopListening: undefined,
       woken: undefined,
     };
@@ -182,7 +182,7 @@ export class JobEventSession {
    * Returns the offset at which the client must restart if the log has diverged from what it has read, and
    * otherwise undefined. After a restore or an unclean election, new events can reuse offsets (KIP-320).
    */
-  #divergenceOf({ fromOffset = 0, lastEpoch }: JobEventQuery): number | undefined {
+  #findDivergence({ fromOffset = 0, lastEpoch }: JobEventQuery): number | undefined {
     const { log } = this.#index.source.partition;
     if (lastEpoch === undefined || fromOffset <= log.logStartOffset) return undefined;
     if (fromOffset <= log.nextOffset && log.epochAt((fromOffset - 1) as Offset) === lastEpoch)
@@ -310,7 +310,7 @@ export class JobEventSession {
       } else if (events.length === known.length) {
         query.from = endOffset;
         this.#respond(round, query, events, true);
-      } else for (const offset of known) if (!isOwn(offset)) (query.foreign ??= new Set()).add(offset);
+      } else for (const offset of known) if (!isOwn(offset)) (query.falsePositives ??= new Set()).add(offset);
     }
     // If no query fit into the byte limit, run the first one without a limit. A result in the mode `last`
     // cannot be split, and `maxCount` still bounds its size.
@@ -320,10 +320,10 @@ export class JobEventSession {
   }
 
   /** Returns the offsets of the events to read for a query about one job, in ascending order. */
-  #wantedOffsets({ id, from, types, mode, maxCount, foreign }: Pending): number[] {
+  #wantedOffsets({ id, from, types, mode, maxCount, falsePositives }: Pending): number[] {
     const found = this.#index
       .find(id!, from)
-      .filter(({ offset, type }) => types.includes(type) && foreign?.has(offset) !== true);
+      .filter(({ offset, type }) => types.includes(type) && falsePositives?.has(offset) !== true);
     const counts = new Map<JobEventType, number>();
     const isAmongLast = ({ type }: { readonly type: JobEventType }): boolean => {
       const count = counts.get(type) ?? 0;

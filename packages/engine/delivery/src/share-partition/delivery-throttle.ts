@@ -70,7 +70,7 @@ interface Unstarted {
 }
 
 /** Unused permits are returned after this time, in ms. */
-const HOLD_MS = 1_000;
+const RETURN_UNUSED_MS = 1_000;
 /**
  * A member is assumed to start a record within this time, so that a hung member cannot hold a permit forever.
  */
@@ -91,7 +91,7 @@ export class DeliveryThrottle {
   #settings: ThrottleSettings;
   /** The grant that still has unused permits, if any. */
   #grant: Grant | undefined;
-  #holdTimer: Timer | undefined;
+  #returnTimer: Timer | undefined;
   #isRequesting = false;
   /** Backoff timer after a failed or denied permit request. No request is sent while it is set. */
   #retryTimer: Timer | undefined;
@@ -214,7 +214,7 @@ export class DeliveryThrottle {
     const grant = this.#grant;
     if (grant === undefined) return;
     this.#grant = undefined;
-    this.#holdTimer?.cancel();
+    this.#returnTimer?.cancel();
     if (grant.unusedCount === 0) return;
     grant.returnedCount += grant.unusedCount;
     this.#unreported.add(grant);
@@ -269,7 +269,7 @@ export class DeliveryThrottle {
       this.returnPermits();
       onChange();
     };
-    this.#holdTimer = clock.setTimer(HOLD_MS, end);
+    this.#returnTimer = clock.setTimer(RETURN_UNUSED_MS, end);
     if (this.#isClosed || !this.isLimited) end();
     else onChange();
   }

@@ -67,7 +67,7 @@ export class InspectionResults {
     const { filter, isOrdered, expiration, agingMs } = this.#rules;
     const { offset } = cursor;
     if (isOrdered) this.#addKey(offset, cursor.key());
-    if (expiration !== undefined) this.#addExpiration(offset, expiration.timestampOf(cursor));
+    if (expiration !== undefined) this.#addExpiration(offset, expiration.expiresAtMs(cursor));
     if (agingMs !== undefined) this.#addPriority(offset, cursor);
     this.#policies?.add(cursor);
     if (filter?.matches(cursor) === false) {

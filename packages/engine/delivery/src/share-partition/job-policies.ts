@@ -29,7 +29,7 @@ export class JobPolicyReader {
     this.#hasPolicy = false;
     this.#found ??= { offsets: [], policies: [] };
     this.#found.offsets.push(cursor.offset);
-    this.#found.policies.push(policyOf(jobOptionsOf(cursor.headers())!));
+    this.#found.policies.push(toRecordPolicy(jobOptionsOf(cursor.headers())!));
   }
 
   /** Returns what was found since the last call. */
@@ -46,7 +46,7 @@ export class JobPolicyReader {
   };
 }
 
-function policyOf({ attempts, backoff, jitter, timeoutMs, rejection }: JobOptions): RecordPolicy {
+function toRecordPolicy({ attempts, backoff, jitter, timeoutMs, rejection }: JobOptions): RecordPolicy {
   const delays = backoff?.kind === 'list' ? `${backoff.delaysMs.join()},` : backoff?.firstMs;
   return {
     key: [attempts, delays, jitter, timeoutMs, rejection].join(' '),

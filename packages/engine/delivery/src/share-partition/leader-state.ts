@@ -105,12 +105,12 @@ export class LeaderState {
 
   /** Fails unless the state is loaded and has not been replaced since. */
   check(): Promise<Failure | undefined> {
-    return this.store.inTime(this.loaded.then((failed) => failed ?? this.store.check()));
+    return this.store.withWriteTimeout(this.loaded.then((failed) => failed ?? this.store.check()));
   }
 
   /** Fails unless the state is loaded and still in use. */
   async checkLoaded(): Promise<Failure | undefined> {
-    return (await this.store.inTime(this.loaded)) ?? this.ended;
+    return (await this.store.withWriteTimeout(this.loaded)) ?? this.ended;
   }
 
   /** Applies the group's current settings to `records`. The state must be loaded. */

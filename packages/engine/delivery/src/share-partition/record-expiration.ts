@@ -32,7 +32,7 @@ export class RecordExpiration {
    * Returns when the cursor's current record expires, in ms since the Unix epoch, or Infinity if it never
    * expires.
    */
-  timestampOf(cursor: RecordCursor): number {
+  expiresAtMs(cursor: RecordCursor): number {
     const headerMs = this.#header?.numberIn(cursor) ?? -1;
     const { timestampMs } = cursor;
     // A header value of 0 is ignored, because it means "never" for some clients and "now" for others.

@@ -8,7 +8,7 @@ import { countRecords } from '@tidemark/queue';
 import { fetchSizeBytes as fetchedBytes, type ReplicaManager } from '@tidemark/replica';
 import { NOTHING, type AcquiredBatches, type AcquireOptions } from './share-leader-types.ts';
 import type { SharePartitionLeader } from './share-partition-leader.ts';
-import { isMostlyForeign, sliceDelivery, trimDelivery } from './trimmed-delivery.ts';
+import { isMostlyUnacquired, sliceDelivery, trimDelivery } from './trimmed-delivery.ts';
 
 export interface ShareFetchRequest extends AcquireOptions {
   readonly member: string;
@@ -92,7 +92,7 @@ export class ShareFetchPath {
     const endMs = this.#clock.monotonicMs() + Math.max(maxWaitMs, minWaitMs);
     try {
       if (minBytes > 1 && maxWaitMs > 0) {
-        await this.#accumulate(request, minBytes, endMs, wait);
+        await this.#waitForMinBytes(request, minBytes, endMs, wait);
         if (wait.isCancelled) return partitions.map(() => NOTHING);
       }
       for (;;) {
@@ -109,7 +109,7 @@ export class ShareFetchPath {
         if ((request.meter?.waitMs ?? 0) > 0) return results;
         // Wait only if no partition has signalled new records during this attempt. Otherwise try again
         // immediately.
-        if (availabilities(partitions) === seen) await this.#woken(partitions, leftMs, wait);
+        if (availabilities(partitions) === seen) await this.#waitForRecords(partitions, leftMs, wait);
       }
     } finally {
       // Pass the wake-up on to the next member, because this request may have been woken for records that it
@@ -122,7 +122,12 @@ export class ShareFetchPath {
    * Waits for `minBytes` by running an ordinary fetch at the group's next offsets. A backlog satisfies that
    * fetch immediately. No record is locked yet, so no lock can expire during the wait.
    */
-  async #accumulate(request: ShareFetchRequest, minBytes: number, endMs: number, wait: Wait): Promise<void> {
+  async #waitForMinBytes(
+    request: ShareFetchRequest,
+    minBytes: number,
+    endMs: number,
+    wait: Wait,
+  ): Promise<void> {
     const reads = await Promise.all(request.partitions.map((each) => each.nextRead(request.member, request)));
     if (!reads.every((read) => read !== undefined) || wait.isCancelled) return;
     const fetching = this.#replicas.fetch({
@@ -200,7 +205,7 @@ export class ShareFetchPath {
   ): Promise<AcquiredBatches | Failure> {
     const confirming = partition.deliveries.confirm(member, delivery);
     const { isFiltered } = partition;
-    if (!isFiltered && !isMostlyForeign(delivery)) return confirming;
+    if (!isFiltered && !isMostlyUnacquired(delivery)) return confirming;
     // A filtered delivery skips the cheaper `sliceDelivery`, because only `trimDelivery` charges the removed
     // bytes to the client's quota.
     const sliced = isFiltered ? undefined : sliceDelivery(delivery);
@@ -224,7 +229,7 @@ export class ShareFetchPath {
   }
 
   /** Resolves when records may be available, after `leftMs`, or when the request is cancelled. */
-  #woken(partitions: readonly SharePartitionLeader[], leftMs: number, wait: Wait): Promise<void> {
+  #waitForRecords(partitions: readonly SharePartitionLeader[], leftMs: number, wait: Wait): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {
         timer.cancel();

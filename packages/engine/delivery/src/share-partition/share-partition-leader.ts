@@ -241,7 +241,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     state.applySettings();
     const transaction = acknowledgements[0]?.transaction;
     if (transaction !== undefined)
-      return this.#onceFinal(
+      return this.#persistBeforeRejecting(
         await completeInTransaction(state, member, { ...acknowledgements[0]!, transaction }),
       );
     const valid = state.store.withoutRevoked(member, acknowledgements);
@@ -249,7 +249,7 @@ export class SharePartitionLeader implements PartitionWatcher {
       state.store.admit(valid) ??
       state.records!.acknowledge(member, valid, state.time, this.#slots.freeCount);
     state.changed();
-    if (failed !== undefined) return this.#onceFinal(failed);
+    if (failed !== undefined) return this.#persistBeforeRejecting(failed);
     this.#throttle.acknowledged(acknowledgements);
     this.sendCancellations(member);
     const lingers = mayLinger && state.records!.status.locked === 0;
@@ -272,7 +272,7 @@ export class SharePartitionLeader implements PartitionWatcher {
    * 2. The member retries, is rejected, and forgets the job.
    * 3. The next leader does not have the result, and delivers the job again.
    */
-  async #onceFinal(failed: Failure | undefined): Promise<Failure | undefined> {
+  async #persistBeforeRejecting(failed: Failure | undefined): Promise<Failure | undefined> {
     return failed?.error === 'INVALID_RECORD_STATE' ? ((await this.#state.store.stored()) ?? failed) : failed;
   }
 

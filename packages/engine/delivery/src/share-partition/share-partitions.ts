@@ -279,7 +279,9 @@ export class SharePartitions implements LeadershipListener {
     const leader = this.#findExisting(groupId, address);
     if (isFailure(leader)) return leader;
     const first = offsets.reduce((least, offset) => Math.min(least, offset), Infinity);
-    return this.retention.during(leader.partition, groupId, first, () => leader.controls.redeliver(offsets));
+    return this.retention.retainDuring(leader.partition, groupId, first, () =>
+      leader.controls.redeliver(offsets),
+    );
   }
 
   /** Ends the retry delays of these records, so that they can be delivered now. */
@@ -322,7 +324,7 @@ export class SharePartitions implements LeadershipListener {
   async seek(groupId: string, address: PartitionAddress, seek: ShareSeek): Promise<Failure | undefined> {
     const leader = this.#findExisting(groupId, address);
     if (isFailure(leader)) return leader;
-    const failed = await this.retention.during(leader.partition, groupId, seek.offset, () =>
+    const failed = await this.retention.retainDuring(leader.partition, groupId, seek.offset, () =>
       leader.controls.seek(seek),
     );
     // FENCED_STATE_EPOCH means that the state in memory was outdated. Return a retriable error instead,
@@ -397,7 +399,7 @@ export class SharePartitions implements LeadershipListener {
    * the partition yet, all jobs count as unfinished.
    */
   async progress(partition: Partition): Promise<RecordProgress | Failure> {
-    const leader = this.#queueOf(partition);
+    const leader = this.#findQueueLeader(partition);
     const progress = isFailure(leader) ? leader : await leader.controls.progress();
     return isFailure(progress) && progress.error === 'RESOURCE_NOT_FOUND' ? NOT_STARTED : progress;
   }
@@ -409,7 +411,7 @@ export class SharePartitions implements LeadershipListener {
     store: () => Promise<Failure | undefined>,
     keepsLocked = false,
   ): Promise<CancelOutcome | Failure> {
-    const leader = this.#queueOf(partition);
+    const leader = this.#findQueueLeader(partition);
     const outcome = isFailure(leader) ? leader : await leader.controls.cancel(offset, store, keepsLocked);
     if (!isFailure(outcome) || outcome.error !== 'RESOURCE_NOT_FOUND') return outcome;
     // A leader instance that is created from now on waits for `store` when it loads the cancellations. An
@@ -421,7 +423,7 @@ export class SharePartitions implements LeadershipListener {
   /** Calls `listener` with the cancelled records that the member holds, now and later. Returns a function that removes it. */
   onCancelled(groupId: string, member: string, listener: CancellationListener): () => void {
     const remove = this.#notices.listen(groupId, member, listener);
-    for (const leader of this.#leadersOf(groupId)) leader.sendCancellations(member);
+    for (const leader of this.#groupLeaders(groupId)) leader.sendCancellations(member);
     return remove;
   }
 
@@ -437,7 +439,7 @@ export class SharePartitions implements LeadershipListener {
 
   /** Whether any member of the group has locked a record on this broker. */
   hasLocks(groupId: string): boolean {
-    return this.#leadersOf(groupId).some(({ status }) => status?.locked !== 0);
+    return this.#groupLeaders(groupId).some(({ status }) => status?.locked !== 0);
   }
 
   /**
@@ -445,7 +447,7 @@ export class SharePartitions implements LeadershipListener {
    * its records immediately.
    */
   memberGone(groupId: string, member: string, departure: MemberLeaveReason): void {
-    for (const leader of this.#leadersOf(groupId)) leader.memberGone(member, departure);
+    for (const leader of this.#groupLeaders(groupId)) leader.memberGone(member, departure);
   }
 
   /** Number of records by state, over all partitions and groups. */
@@ -496,7 +498,7 @@ export class SharePartitions implements LeadershipListener {
    */
   retentionHolds(): readonly (RetentionHold & { readonly partition: Partition })[] {
     return [...this.#led.keys()].flatMap((partition) =>
-      this.retention.holdsOf(partition).map((hold) => ({ ...hold, partition })),
+      this.retention.currentHolds(partition).map((hold) => ({ ...hold, partition })),
     );
   }
 
@@ -507,14 +509,14 @@ export class SharePartitions implements LeadershipListener {
   limitsPrefetch(groupId: string): boolean {
     return (
       this.#options.settings(groupId).maxActive !== undefined ||
-      this.#leadersOf(groupId).some(({ hasTtl }) => hasTtl)
+      this.#groupLeaders(groupId).some(({ hasTtl }) => hasTtl)
     );
   }
 
   /** Call this when the settings of these groups may have changed. Default: of all groups. */
   settingsChanged(groupIds: Iterable<string> = this.#byGroup.keys()): void {
     for (const groupId of groupIds) {
-      for (const leader of this.#leadersOf(groupId)) leader.settingsChanged();
+      for (const leader of this.#groupLeaders(groupId)) leader.settingsChanged();
       if (this.#options.settings(groupId).isPaused === true) this.#notices.recall(groupId);
     }
   }
@@ -541,7 +543,7 @@ export class SharePartitions implements LeadershipListener {
     return this.find(groupId, address);
   }
 
-  #queueOf({ topic, topicId, index }: Partition): SharePartitionLeader | Failure {
+  #findQueueLeader({ topic, topicId, index }: Partition): SharePartitionLeader | Failure {
     return this.find(topic, { topic, topicId, partition: index });
   }
 
@@ -549,7 +551,7 @@ export class SharePartitions implements LeadershipListener {
     return [...this.#led.values()].flatMap(({ groups }) => [...groups.values()]);
   }
 
-  #leadersOf(groupId: string): readonly SharePartitionLeader[] {
+  #groupLeaders(groupId: string): readonly SharePartitionLeader[] {
     return [...(this.#byGroup.get(groupId) ?? [])];
   }
 

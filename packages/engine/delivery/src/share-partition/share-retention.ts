@@ -99,7 +99,7 @@ export class ShareRetention implements RetentionHolder {
     if (groups.length === 0 || removal === 'deleteRecords') return Infinity;
     const { logStartOffset } = partition.log;
     if (!partition.isLeader) return removal === 'retention' ? logStartOffset : from;
-    const { unfinished } = this.#stateOf(partition);
+    const { unfinished } = this.#leaderState(partition);
     return Math.max(
       logStartOffset,
       Math.min(...groups.map((groupId) => unfinished.get(groupId)?.first ?? 0)),
@@ -109,7 +109,7 @@ export class ShareRetention implements RetentionHolder {
   needed(partition: Partition, removal: RecordRemovalKind): OffsetSet | undefined {
     const groups = partition.settings.retentionGroups;
     if (groups.length === 0 || removal === 'deleteRecords') return undefined;
-    const { unfinished } = this.#stateOf(partition);
+    const { unfinished } = this.#leaderState(partition);
     return OffsetSet.fromRanges(
       groups.flatMap((groupId) => [...(unfinished.get(groupId) ?? OffsetSet.ALL).ranges()]),
     );
@@ -125,17 +125,17 @@ export class ShareRetention implements RetentionHolder {
   }
 
   /** Returns the groups that held retention back at the last check. The list is empty on followers. */
-  holdsOf(partition: Partition): readonly RetentionHold[] {
+  currentHolds(partition: Partition): readonly RetentionHold[] {
     const groups = partition.settings.retentionGroups;
     if (groups.length === 0 || !partition.isLeader) return [];
-    return this.#stateOf(partition).holds.filter(({ groupId }) => groups.includes(groupId));
+    return this.#leaderState(partition).holds.filter(({ groupId }) => groups.includes(groupId));
   }
 
   /**
    * Runs `resend`, which makes finished records unfinished again, and protects the records from `offset` on
    * from deletion meanwhile. Fails with OFFSET_NOT_AVAILABLE if retention is already deleting them.
    */
-  async during<T>(
+  async retainDuring<T>(
     partition: Partition,
     groupId: string,
     offset: number,
@@ -149,7 +149,7 @@ export class ShareRetention implements RetentionHolder {
         'OFFSET_NOT_AVAILABLE',
         `retention is deleting the records of ${log.name} below offset ${expiringEnd}: try again`,
       );
-    const led = this.#stateOf(partition);
+    const led = this.#leaderState(partition);
     led.unfinished.set(groupId, led.unfinished.get(groupId)?.withAllFrom(offset) ?? OffsetSet.ALL);
     led.runningResends += 1;
     try {
@@ -160,7 +160,7 @@ export class ShareRetention implements RetentionHolder {
     }
   }
 
-  #stateOf(partition: Partition): LedPartition {
+  #leaderState(partition: Partition): LedPartition {
     const { leaderEpoch } = partition;
     let led = this.#led.get(partition);
     if (led?.leaderEpoch !== leaderEpoch) {
@@ -180,7 +180,7 @@ export class ShareRetention implements RetentionHolder {
   async #updateHolds(partition: Partition): Promise<void> {
     const { clock, onRetentionHeld, skipUnmatched } = this.#options;
     const { localLog: log } = partition;
-    const led = this.#stateOf(partition);
+    const led = this.#leaderState(partition);
     const nowMs = clock.wallMs();
     const { sizeBytes: expiredBytes } = await log.expiredSegments(nowMs, partition.highWatermark);
     const holds: RetentionHold[] = [];
@@ -203,7 +203,7 @@ export class ShareRetention implements RetentionHolder {
    * any, from reading its state.
    */
   #readStates(partition: Partition): Promise<readonly (readonly [string, Failure | undefined])[]> {
-    const led = this.#stateOf(partition);
+    const led = this.#leaderState(partition);
     const { endedResends } = led;
     return Promise.all(
       partition.settings.retentionGroups.map(async (groupId) => {

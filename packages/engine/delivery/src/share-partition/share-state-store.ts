@@ -302,7 +302,7 @@ export class ShareStateStore {
   }
 
   /** Resolves with the outcome of a read, or with REQUEST_TIMED_OUT. */
-  inTime(read: Promise<Failure | undefined>): Promise<Failure | undefined> {
+  withWriteTimeout(read: Promise<Failure | undefined>): Promise<Failure | undefined> {
     const { clock, writeTimeoutMs } = this.#options;
     return new Promise((resolve) => {
       const timer = clock.setTimer(writeTimeoutMs, () => resolve(TOO_LATE));

@@ -7,7 +7,7 @@ import { fetchedBatches, type BatchTrimmer, type RecordSelector, type ScanMeter 
 import type { AcquiredBatches } from './share-leader-types.ts';
 
 /** Whether most records in the batches are not for the member, for example if a worker takes one of many jobs that were added together. */
-export const isMostlyForeign = ({ acquired, offsetCount }: AcquiredBatches): boolean =>
+export const isMostlyUnacquired = ({ acquired, offsetCount }: AcquiredBatches): boolean =>
   2 * countRecords(acquired) < offsetCount;
 
 /**
@@ -15,7 +15,7 @@ export const isMostlyForeign = ({ acquired, offsetCount }: AcquiredBatches): boo
  * be sliced.
  */
 export function sliceDelivery(delivery: AcquiredBatches): AcquiredBatches | undefined {
-  const { matchesAll } = selectorOf(delivery.acquired);
+  const { matchesAll } = offsetSelector(delivery.acquired);
   const parts: Uint8Array[] = [];
   for (const batch of fetchedBatches(delivery)) {
     const isWhole = matchesAll(batchBaseOffset(batch), batchLastOffset(batch));
@@ -36,7 +36,7 @@ export async function trimDelivery(
   meter: ScanMeter | undefined,
 ): Promise<AcquiredBatches> {
   const stored = [...fetchedBatches(delivery)];
-  const { batches, failed, workedMs } = await trimmer.trim(stored, selectorOf(delivery.acquired));
+  const { batches, failed, workedMs } = await trimmer.trim(stored, offsetSelector(delivery.acquired));
   const kept = failed === undefined ? batches : [...batches, ...stored.slice(failed.at)];
   // If compaction has removed all acquired records, send one empty batch. Clients acknowledge missing offsets
   // as gaps only when they read a batch.
@@ -46,7 +46,7 @@ export async function trimDelivery(
   return { ...delivery, parts, sizeBytes };
 }
 
-function selectorOf(ranges: readonly OffsetRange[]): Required<RecordSelector> {
+function offsetSelector(ranges: readonly OffsetRange[]): Required<RecordSelector> {
   let next = 0;
   const matchesAll = (firstOffset: number, lastOffset: number): boolean => {
     while (next < ranges.length && ranges[next]!.lastOffset < firstOffset) next++;

@@ -64,7 +64,7 @@ export const describeReplicas = defineRequest({
 function retentionOf(context: NodeContext, { topic, partition: index }: HostedReplica): RetentionGroup[] {
   const partition = context.replicas?.partition(topic, index);
   if (partition === undefined || !isBrokerContext(context)) return [];
-  const holds = context.sharePartitions.retention.holdsOf(partition);
+  const holds = context.sharePartitions.retention.currentHolds(partition);
   return partition.settings.retentionGroups.map((groupId) => {
     const hold = holds.find((each) => each.groupId === groupId);
     return {
