@@ -55,10 +55,17 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-/** Fails with all references that `findBroken` returns, each with its file. */
-function expectNoneBroken(files: readonly string[], findBroken: (file: string) => string[]): void {
-  expect(files).not.to.have.length(0);
-  const broken = files.flatMap((file) => findBroken(file).map((reference) => `${file}: ${reference}`));
+/** Fails with all broken references, each with its file. It also fails if there is no reference to check. */
+function expectNoneBroken(
+  files: readonly string[],
+  referencesIn: (file: string) => string[],
+  isBroken: (reference: string) => boolean,
+): void {
+  const found = files.flatMap((file) => referencesIn(file).map((reference) => ({ file, reference })));
+  expect(found, 'references to check').not.to.have.length(0);
+  const broken = found
+    .filter(({ reference }) => isBroken(reference))
+    .map(({ file, reference }) => `${file}: ${reference}`);
   if (broken.length > 0) expect.fail(`not found:\n${broken.join('\n')}`);
 }
 
@@ -72,7 +79,7 @@ describe('documentation', () => {
   }
 
   it('links to files and headings that exist', () => {
-    expectNoneBroken(pages, (page) => linksOf(page).filter(isBroken));
+    expectNoneBroken(pages, linksOf, isBroken);
   });
 
   it('names files and folders that exist', () => {
@@ -89,39 +96,55 @@ describe('documentation', () => {
         /\w\.ts$/.test(text) ||
         // In docs/, other folders are those of a running node.
         (text.endsWith('/') && !page.startsWith('docs/')));
-    expectNoneBroken(pages, (page) =>
-      codeSpansOf(page).filter((text) => isPath(text, page) && !exists(text)),
+    expectNoneBroken(
+      pages,
+      (page) => codeSpansOf(page).filter((text) => isPath(text, page)),
+      (path) => !exists(path),
     );
   });
 
   it('has the pages that comments and messages refer to', () => {
     const sources = paths.filter((path) => SOURCE_FILE.test(path));
-    expectNoneBroken(sources, (file) =>
-      captures(read(file), /(?<![\w/])(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g).filter(isBroken),
+    expectNoneBroken(
+      sources,
+      (file) => captures(read(file), /(?<![\w/])(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g),
+      isBroken,
     );
   });
 
   it('uses make targets that exist', () => {
     const targets = captures(read('Makefile'), /^([a-z][\w-]*):/gm);
-    expectNoneBroken(pages, (page) => {
-      const code = [...codeSpansOf(page), ...(read(page).match(CODE_BLOCK) ?? [])].join('\n');
-      return captures(code, /(?:^|[$&`]) *make\s+([a-z][\w-]*)/gm).filter((name) => !targets.includes(name));
-    });
+    expectNoneBroken(
+      pages,
+      (page) => {
+        const code = [...codeSpansOf(page), ...(read(page).match(CODE_BLOCK) ?? [])].join('\n');
+        return captures(code, /(?:^|[$&`]) *make\s+([a-z][\w-]*)/gm);
+      },
+      (name) => !targets.includes(name),
+    );
   });
 
   it('lists every page in the index', () => {
     const listed = [INDEX, ...linksOf(INDEX)];
-    expectNoneBroken([INDEX], () =>
-      pages.filter((page) => page.startsWith('docs/') && !listed.includes(page)),
+    expectNoneBroken(
+      [INDEX],
+      () => pages.filter((page) => page.startsWith('docs/')),
+      (page) => !listed.includes(page),
     );
   });
 
   it('has a README for every package, and links to it from the package map', () => {
     const map = 'docs/internals/architecture.md';
     const listed = linksOf(map);
-    const readmes = captures(paths.join('\n'), /^(packages\/[^/\n]+)\/package\.json$/gm).map(
-      (folder) => `${folder}/README.md`,
+    // The lock file lists every package of the workspace, however deep its folder is.
+    const { packages } = JSON.parse(read('package-lock.json')) as { packages: object };
+    const readmes = Object.keys(packages)
+      .filter((folder) => folder.startsWith('packages/') && !BUILD_OUTPUT.test(folder))
+      .map((folder) => `${folder}/README.md`);
+    expectNoneBroken(
+      [map],
+      () => readmes,
+      (readme) => isBroken(readme) || !listed.includes(readme),
     );
-    expectNoneBroken([map], () => readmes.filter((readme) => !listed.includes(readme)));
   });
 });
