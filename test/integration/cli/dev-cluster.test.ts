@@ -164,6 +164,7 @@ describe('tidemark dev --brokers 3 @extended', function () {
       join(folder, 'kept'),
     ]);
     const { nodes } = JSON.parse(await linesOf(killed, 'stdout')()) as DevCluster;
+    expect(nodes).not.to.have.length(0);
     expect(nodes.every(({ pid }) => isAlive(pid))).to.equal(true);
     killed.process.kill('SIGKILL');
     await until(() => !nodes.some(({ pid }) => isAlive(pid)));

@@ -56,6 +56,7 @@ describe('three controllers and two separate brokers @extended', () => {
       // Clients cannot reach the controllers, so the broker forwards the request.
       const reported = await broker.call(quorumService.DescribeQuorum, {});
       expect(reported).to.deep.include({ error: null, nodeId: leaderId, role: 'QUORUM_ROLE_LEADER' });
+      expect(reported.observers).not.to.have.length(0);
       expect(reported.observers.every(({ lag }) => lag >= 0)).to.equal(true);
     }
     const { nodes } = await brokers[0]!.cluster();

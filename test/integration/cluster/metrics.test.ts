@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
+import { parse } from 'yaml';
 import { runCommand, startServer, type ServerProcess } from '../start-server.ts';
 
 const deployed = (path: string): Promise<string> =>
@@ -24,8 +25,8 @@ async function dashboardQueries(): Promise<readonly (readonly [string, string])[
 /** The expressions of every alert, by name. */
 async function alertQueries(): Promise<readonly (readonly [string, string])[]> {
   const text = await deployed('prometheus/alerts.yml');
-  const alerts = [...text.matchAll(/- alert: (\w+)\n\s+expr: *(?:>-\n)?((?:.|\n)*?)\n\s+for:/g)];
-  return alerts.map(([, name, expr]) => [name!, expr!]);
+  const { groups } = parse(text) as { groups: { rules: { alert: string; expr: string }[] }[] };
+  return groups.flatMap(({ rules }) => rules.map(({ alert, expr }) => [alert, expr] as const));
 }
 
 class Page {

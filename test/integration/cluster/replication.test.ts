@@ -105,7 +105,9 @@ describe('partitions with three replicas', () => {
       perAppend.push((ioCalls(cluster) - before) / 50 / 3);
     }
     process.stdout.write(`      ${perAppend.map((calls) => calls.toFixed(1)).join(', ')} calls per append\n`);
-    expect(Math.min(...perAppend)).to.be.below(maxCalls);
+    expect(Math.min(...perAppend))
+      .to.be.above(0)
+      .and.below(maxCalls);
   });
 
   it('respond according to acks and min.insync.replicas with up to two brokers down, and keep stored records', async () => {

@@ -86,7 +86,10 @@ function readsData(fixtures: string, contents: readonly Content[]): void {
   ]);
 }
 
-for (const release of readdirSync(RELEASES).filter((name) => /^\d/.test(name))) {
+const releases = readdirSync(RELEASES).filter((name) => /^\d/.test(name));
+expect(releases, 'releases with fixtures').not.to.have.length(0);
+
+for (const release of releases) {
   describe(`the fixtures of ${release}`, () => {
     const fixtures = join(RELEASES, release);
 

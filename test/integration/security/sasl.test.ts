@@ -276,7 +276,8 @@ describe('a cluster with SASL users', () => {
     ]);
     expect(code).to.equal(1);
     expect(stderr).to.contain('SASL_AUTHENTICATION_FAILED');
-    expect(stderr).to.not.contain('wrong password for');
+    // The message must not reveal whether the user exists.
+    expect(stderr).to.contain('wrong user, password or mechanism');
   });
 });
 

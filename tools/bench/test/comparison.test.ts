@@ -24,6 +24,7 @@ describe('benchmark comparison', () => {
     expect(matrix.find(({ sizeBytes }) => sizeBytes === 100)!.records).to.equal(100_000);
     expect(matrix.find(({ sizeBytes }) => sizeBytes === 1_024)!.records).to.equal(9_766);
     const cluster = cells(['--brokers', '3', '--rates', '2000', '--sizes', '100']);
+    expect(cluster).not.to.have.length(0);
     expect(cluster.every(({ replicas }) => replicas === 3)).to.equal(true);
     expect(cluster.filter(({ rate }) => rate === 2_000)).to.have.length(cluster.length / 2);
     expect(cluster.find(({ rate }) => rate === 2_000)!.records).to.equal(30_000);

@@ -225,6 +225,7 @@ describe('PeriodicTasks', () => {
     all.periodicTasks.activate(0);
     await all.clock.advance(1000);
     expect(new Set(all.submitted.map(({ command }) => command)).size).to.equal(all.submitted.length);
+    expect(all.submitted).not.to.have.length(0);
     expect(all.submitted.every(({ command }) => 'brokerId' in command && command.brokerId === 1)).to.equal(
       true,
     );

@@ -244,6 +244,7 @@ describe('a search with indexes', () => {
     };
     enableIndexes(false);
     const without = await results();
+    expect(without).not.to.have.length(0);
     expect(without.every(({ skippedBytes }) => skippedBytes === 0)).equal(true);
     enableIndexes(true);
     await find("JMSXGroupID = 'x'");

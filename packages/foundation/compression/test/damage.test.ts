@@ -25,6 +25,7 @@ function randomFrom(start: number): (below: number) => number {
 function corpus(name: (typeof names)[number]): Uint8Array[] {
   const folder = new URL('../../record/testdata/', import.meta.url);
   const files = readdirSync(folder).filter((file) => file.endsWith(`-${name}.bin`));
+  expect(files, 'golden batches').not.to.have.length(0);
   const golden = files.map((file) => Uint8Array.from(readFileSync(new URL(file, folder))).subarray(61));
   const inputs = [0, 1, 60, 900, 5000].map((length) =>
     Uint8Array.from({ length }, (_, index) => (index * index) >> (length & 7)),

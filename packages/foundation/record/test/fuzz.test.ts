@@ -36,6 +36,7 @@ function randomFrom(start: number): Random {
 function corpus(): Uint8Array[] {
   const folder = new URL('../testdata/', import.meta.url);
   const files = readdirSync(folder).filter((file) => file.endsWith('.bin'));
+  expect(files, 'golden batches').not.to.have.length(0);
   const golden = files.map((file) => Uint8Array.from(readFileSync(new URL(file, folder))));
   const plain = golden.filter((bytes) => (bytes[22]! & 7) === 0);
   return [...golden, ...plain, ...plain, plainBatch(1), plainBatch(20), plainBatch(3)].map(firstBatch);

@@ -207,6 +207,7 @@ describe('receipt verification', () => {
     const windows = shuffled.map((each) => [each]);
     for (const result of [await verify(log, [shuffled]), await verify(log, windows)]) {
       expect(result.records).to.include({ ok: 117, changed: 3 });
+      expect(notify(result)).not.to.have.length(0);
       expect(notify(result).every(([verdict, offset]) => verdict === 'changed' && offset === 55)).to.equal(
         true,
       );

@@ -183,6 +183,7 @@ describe('scheduling', () => {
     link.settle();
     link.append(partition, 2000);
     link.speak();
+    expect(link.toFollower).not.to.have.length(0);
     expect(link.toFollower.map(({ length }) => length).every((length) => length < 400)).to.equal(true);
     expect(link.toFollower.length).to.equal(7);
     link.settle();

@@ -31,7 +31,9 @@ describe('a simulated cluster of production nodes', () => {
     expect(violation).to.equal(undefined);
   });
 
-  for (const name of readdirSync(REGRESSIONS).filter((file) => file.endsWith('.json'))) {
+  const regressions = readdirSync(REGRESSIONS).filter((file) => file.endsWith('.json'));
+  expect(regressions, 'saved regressions').not.to.have.length(0);
+  for (const name of regressions) {
     const saved = JSON.parse(readFileSync(new URL(name, REGRESSIONS), 'utf8')) as Regression;
     it(`passes the regression ${name}: ${saved.note} @extended`, async () => {
       const { violation } = await runScenario(saved.seed, saved);
