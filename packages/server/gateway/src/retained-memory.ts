@@ -12,8 +12,8 @@ export class RetainedMemory {
     return this.#bytes;
   }
 
-  hold(record: RetainedRecord): void {
-    const buffer = bufferOf(record);
+  retain(record: RetainedRecord): void {
+    const buffer = batchBuffer(record);
     if (buffer === undefined) return;
     const others = this.#records.get(buffer) ?? 0;
     if (others === 0) this.#bytes += buffer.byteLength;
@@ -22,10 +22,10 @@ export class RetainedMemory {
 
   /**
    * Stops counting a record, and stops counting its batch if no other held record uses it. Call this method
-   * once for each call of `hold`.
+   * once for each call of `retain`.
    */
   release(record: RetainedRecord): void {
-    const buffer = bufferOf(record);
+    const buffer = batchBuffer(record);
     if (buffer === undefined) return;
     const others = this.#records.get(buffer)! - 1;
     if (others > 0) this.#records.set(buffer, others);
@@ -40,5 +40,5 @@ export class RetainedMemory {
  * Returns the buffer of the batch that contains the record. The key, value and headers are all views into
  * that buffer, so any of them identifies it.
  */
-const bufferOf = ({ headers, keyBytes, valueBytes }: RetainedRecord): ArrayBufferLike | undefined =>
+const batchBuffer = ({ headers, keyBytes, valueBytes }: RetainedRecord): ArrayBufferLike | undefined =>
   (valueBytes ?? keyBytes ?? headers.find(({ value }) => value !== null)?.value)?.buffer;

@@ -12,7 +12,7 @@ import {
   type TopicId,
 } from '@tidemark/core';
 import { BackupScope } from '../copy/backup-scope.ts';
-import { usersOf } from '../take/take-backup.ts';
+import { listPasswordUsers } from '../take/take-backup.ts';
 import type { BackupSummary } from './backup-summary.ts';
 
 /** The backup states, ordered from best to worst. A queue is reported with the worst state of its topics. */
@@ -74,7 +74,7 @@ export function describeParts(inputs: StatusInputs): BackupPart[] {
       parts.set(key, { type, name, ...condition });
   };
   add('cluster', 'definitions', regular(inputs, true));
-  if (usersOf(image).length > 0) {
+  if (listPasswordUsers(image).length > 0) {
     const missing = absent('missing', 'remote.backup.secret is not set');
     add('cluster', 'passwords', hasSecret ? regular(inputs, summary?.hasPasswords === true) : missing);
   }

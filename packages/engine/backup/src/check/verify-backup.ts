@@ -18,7 +18,7 @@ import { TopicPlanner } from '../restore/restored-topics.ts';
 import { backupId, chooseBackup, readBackup, type StoredBackup } from '../restore/stored-backups.ts';
 import { describeParts, partText } from './backup-status.ts';
 import { summarizeBackup } from './backup-summary.ts';
-import { patientReader } from './patient-reader.ts';
+import { retryingReader } from './retrying-reader.ts';
 
 export type VerifyRequest = Pick<ClusterRestoreRequest, 'backup' | 'sourceCluster'>;
 
@@ -53,7 +53,7 @@ export class BackupVerifier {
     this.#context = context;
     const defaults = { replicationFactor: 0, configs: {}, allowIncomplete: false, finishUploads: false };
     this.#request = { ...defaults, backup, sourceCluster, validateOnly: true };
-    this.#store = patientReader(context, (bytes) => (this.#result.sizeBytes += bytes));
+    this.#store = retryingReader(context, (bytes) => (this.#result.sizeBytes += bytes));
   }
 
   /**
@@ -95,7 +95,7 @@ export class BackupVerifier {
     await this.#check(() => decryptCredentials(context, manifest, this.#request));
     if (manifest.users.length > 0 && manifest.credentials === undefined)
       this.#report('The backup lacks the passwords of the users. Set remote.backup.secret on all brokers.');
-    const scanner = new BucketScanner(patientReader(context, () => undefined));
+    const scanner = new BucketScanner(retryingReader(context, () => undefined));
     const planner = new TopicPlanner({ ...context, scanner }, this.#request, manifest, source);
     for (const topic of source.topics())
       if (!isInternalTopic(topic.name)) await this.#check(() => this.#verifyTopic(planner, source, topic));

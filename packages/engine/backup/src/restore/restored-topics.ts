@@ -100,12 +100,16 @@ export class TopicPlanner {
     // An internal topic starts at offset 0, because the restore writes its records anew. An excluded topic
     // starts empty at its former end offset.
     const cuts = topic.partitions.map(({ partition }) =>
-      isInternalTopic(topic.name) ? EMPTY_CUT : this.#cutOf(topic, partition),
+      isInternalTopic(topic.name) ? EMPTY_CUT : this.#partitionCut(topic, partition),
     );
     return {
-      topic: { ...this.#placed(topic), configs: lastingConfigs(topic), partitions: cuts.map(emptyAt) },
+      topic: {
+        ...this.#topicPlacement(topic),
+        configs: lastingConfigs(topic),
+        partitions: cuts.map(emptyAt),
+      },
       report: {
-        ...this.#named(topic),
+        ...this.#reportNames(topic),
         hasRecords: false,
         lostOffsets: sum(cuts.map(offsetCount)),
         partitions: [],
@@ -121,7 +125,12 @@ export class TopicPlanner {
     const planned = await scanner.mapPartitions(
       topic.partitions.map(({ partition }) => partition),
       (partition) =>
-        planCopy(scanner.store, this.#manifest, { ...this.#cutOf(topic, partition), partition }, false),
+        planCopy(
+          scanner.store,
+          this.#manifest,
+          { ...this.#partitionCut(topic, partition), partition },
+          false,
+        ),
     );
     const partitions = planned.map(({ copy }, partition) => ({
       restored: copy && {
@@ -134,8 +143,8 @@ export class TopicPlanner {
     const reports = planned.map(({ report }) => report);
     const lostOffsets = sum(reports.map(({ unreadableOffsets }) => unreadableOffsets));
     return {
-      topic: { ...this.#placed(topic), configs, partitions },
-      report: { ...this.#named(topic), hasRecords: true, lostOffsets, partitions: reports },
+      topic: { ...this.#topicPlacement(topic), configs, partitions },
+      report: { ...this.#reportNames(topic), hasRecords: true, lostOffsets, partitions: reports },
       warnings: [],
       hasLaterCommits: false,
     };
@@ -176,9 +185,9 @@ export class TopicPlanner {
         `Partitions of ${topic.name} start empty, because their uploads end before the backup. To get the uploaded records, run "${beside(remote.prefix)}".`,
       );
     return {
-      topic: { ...this.#placed(topic), configs, source, partitions: planned.map(({ plan }) => plan) },
+      topic: { ...this.#topicPlacement(topic), configs, source, partitions: planned.map(({ plan }) => plan) },
       report: {
-        ...this.#named(topic),
+        ...this.#reportNames(topic),
         hasRecords: true,
         lostOffsets,
         partitions: planned.map(({ report }) => report),
@@ -218,7 +227,7 @@ export class TopicPlanner {
     readonly report: PartitionReport;
     readonly lostOffsets: number;
   }> {
-    const cut = this.#cutOf(topic, report.partition);
+    const cut = this.#partitionCut(topic, report.partition);
     const { highWatermark } = cut;
     const { copy, damage: copyDamage = '' } = await planUnstableRecords(
       this.#context,
@@ -249,7 +258,7 @@ export class TopicPlanner {
     const earlier = this.#source.restoredPartition(topic.id, report.partition);
     const tails = [
       ...(earlier?.tails ?? []),
-      this.#tailOf(topic, cut, state.endOffset, scheduledEndOffset),
+      this.#planTail(topic, cut, state.endOffset, scheduledEndOffset),
     ].filter(({ fromOffset, endOffset }) => Math.max(fromOffset, state.startOffset) < endOffset);
     const internalBatches = this.#internalBatches(topic, report.partition);
     const restored =
@@ -266,7 +275,7 @@ export class TopicPlanner {
   }
 
   #internalBatches(topic: TopicImage, partition: number): Cut['internalBatches'] {
-    const latest = this.#cutOf(topic, partition).internalBatches;
+    const latest = this.#partitionCut(topic, partition).internalBatches;
     const earlier = this.#source.restoredPartition(topic.id, partition)?.internalBatches ?? [];
     return [
       ...earlier.filter(({ producerId }) => !latest.some((each) => each.producerId === producerId)),
@@ -274,7 +283,7 @@ export class TopicPlanner {
     ];
   }
 
-  #tailOf({ name }: TopicImage, cut: Cut, endOffset: number, scheduledEndOffset: number): RestoredTail {
+  #planTail({ name }: TopicImage, cut: Cut, endOffset: number, scheduledEndOffset: number): RestoredTail {
     // Roll back the undecided transactions, and also the prepared transactions whose records were already
     // uploaded. `unstable-records.ts` appends the latter again at the end of the log.
     const undecided = cut.open.filter(
@@ -337,11 +346,11 @@ export class TopicPlanner {
     return { configs, retentionMs: applied.get('retention.ms') };
   }
 
-  #cutOf({ id }: TopicImage, partition: number): Cut {
+  #partitionCut({ id }: TopicImage, partition: number): Cut {
     return this.#cuts.get(partitionName(id, partition)) ?? EMPTY_CUT;
   }
 
-  #placed({
+  #topicPlacement({
     id,
     name,
     partitions,
@@ -355,7 +364,7 @@ export class TopicPlanner {
     return { topicId: id, replicationFactor, hasNewId };
   }
 
-  #named({ name }: TopicImage): Pick<BackedUpTopicReport, 'queue' | 'topic'> {
+  #reportNames({ name }: TopicImage): Pick<BackedUpTopicReport, 'queue' | 'topic'> {
     return { topic: name, queue: this.#source.queueOwning(name)?.queue.name ?? '' };
   }
 }

@@ -5,7 +5,7 @@ import type { StateRecord } from '../backup-format.ts';
 /** What a record takes in memory, apart from its key and value. */
 const OVERHEAD_BYTES = 256;
 
-export const memoryOf = ({ key, value }: StateRecord): number =>
+export const estimateRecordBytes = ({ key, value }: StateRecord): number =>
   OVERHEAD_BYTES + 2 * key.length + (value?.length ?? 0);
 
 export class LatestRecords {
@@ -27,14 +27,14 @@ export class LatestRecords {
     let name = '';
     for (const byte of key) name += String.fromCharCode(byte);
     const replaced = this.#records.get(name);
-    if (replaced !== undefined) this.sizeBytes -= memoryOf(replaced);
+    if (replaced !== undefined) this.sizeBytes -= estimateRecordBytes(replaced);
     // Delete the key before setting it, because a Map would otherwise keep the new record at the old record's
     // position, out of log order.
     this.#records.delete(name);
     if (value === null && this.#isFirst) return;
     const record = { key: replaced?.key ?? new Uint8Array(key), value: value && new Uint8Array(value) };
     this.#records.set(name, record);
-    this.sizeBytes += memoryOf(record);
+    this.sizeBytes += estimateRecordBytes(record);
   }
 
   /** Returns the last record of each key in log order, and empties the buffer. */
@@ -57,7 +57,7 @@ export class AllRecords {
       key: new Uint8Array(record.key),
       value: record.value && new Uint8Array(record.value),
     });
-    this.sizeBytes += memoryOf(record);
+    this.sizeBytes += estimateRecordBytes(record);
   }
 
   take(): readonly StateRecord[] {

@@ -33,7 +33,7 @@ import { stateChunks } from '../restore/stored-backups.ts';
 import type { BackupPlan } from './backup-plan.ts';
 import type { ClusterCut } from './cluster-cut.ts';
 import { coordinatorParts, producerPart } from './held-parts.ts';
-import { LatestRecords, memoryOf } from './latest-records.ts';
+import { LatestRecords, estimateRecordBytes } from './latest-records.ts';
 import type { StateReader } from './state-reader.ts';
 
 /** A state object is written when its records take this much memory. */
@@ -62,7 +62,7 @@ export async function storeStates(
   };
   for await (const chunk of mergedChunks(context, reader, plan)) {
     if (chunk.records.length > 0) chunks.push(chunk);
-    for (const record of chunk.records) chunkBytes += memoryOf(record);
+    for (const record of chunk.records) chunkBytes += estimateRecordBytes(record);
     if (chunkBytes >= maxStateBytes(context)) await store();
   }
   if (chunks.length > 0) await store();

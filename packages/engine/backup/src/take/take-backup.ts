@@ -51,7 +51,7 @@ export async function takeBackup(
   // without pausing any traffic.
   const newest = await newestFolder(context);
   const whole = await cuts.take(skipped);
-  const definitions = await definitionsOf(context, whole);
+  const definitions = await encodeMetadata(context, whole);
   const last = whole.image.backups().at(-1)?.prefix;
   const isShared = last !== undefined && newest?.startsWith(historyOf(last)) === true && newest > last;
   const plan = await planBackup(context, states, whole, isShared);
@@ -150,7 +150,7 @@ async function newestFolder({ metadata, scanner: { store } }: BackupContext): Pr
   return name && `${history}${name}/`;
 }
 
-async function definitionsOf(
+async function encodeMetadata(
   { cipher }: BackupContext,
   { image }: ClusterCut,
 ): Promise<Pick<BackupManifest, 'credentials' | 'entries' | 'users'>> {
@@ -163,14 +163,14 @@ async function definitionsOf(
     const message = `The metadata has ${sizeBytes} bytes, and a restore can load only ${MAX_METADATA_BYTES}. Delete bindings or topics.`;
     throw new TidemarkError('MESSAGE_TOO_LARGE', message);
   }
-  const users = usersOf(image);
+  const users = listPasswordUsers(image);
   const encrypting =
     users.length === 0 ? undefined : cipher?.encrypt(encodeObject(imageEntriesCodec, credentials));
   return { entries, users, credentials: await encrypting };
 }
 
 /** The users that have a password. */
-export const usersOf = ({ access }: ClusterCut['image']): readonly string[] =>
+export const listPasswordUsers = ({ access }: ClusterCut['image']): readonly string[] =>
   [...new Set([...access.scram.values()].map(({ user }) => user))].filter((user) => user !== '');
 
 async function put({ remoteLogs, scanner }: BackupContext, key: string, bytes: Uint8Array): Promise<void> {

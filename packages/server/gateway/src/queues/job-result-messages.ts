@@ -14,9 +14,9 @@ const TYPES = {
   cancelled: 'QUEUE_JOB_EVENT_TYPE_CANCELLED',
 } as const;
 
-const bytesOf = (json: unknown): Uint8Array => (json instanceof Uint8Array ? json : new Uint8Array());
+const jsonBytes = (json: unknown): Uint8Array => (json instanceof Uint8Array ? json : new Uint8Array());
 
-const timesOf = (job: Pick<FoundJob, 'addedAt' | 'finishedAt' | 'startedAt'>) => ({
+const timestampFields = (job: Pick<FoundJob, 'addedAt' | 'finishedAt' | 'startedAt'>) => ({
   ...(job.addedAt && { addedAtMs: job.addedAt.getTime() }),
   ...(job.startedAt && { startedAtMs: job.startedAt.getTime() }),
   ...(job.finishedAt && { finishedAtMs: job.finishedAt.getTime() }),
@@ -38,16 +38,16 @@ const childrenMessage = ({ total, ended, waitingFor }: NonNullable<FoundJob['chi
     queue,
     id,
     lastError,
-    progress: bytesOf(progress),
+    progress: jsonBytes(progress),
     ...(state && { state: STATES[state] }),
   })),
 });
 
 export const foundJobMessage = (job: FoundJob<JobData>): JobInfo => ({
   ...jobInfoMessage(job),
-  ...timesOf(job),
-  result: bytesOf(job.result),
-  progress: bytesOf(job.progress),
+  ...timestampFields(job),
+  result: jsonBytes(job.result),
+  progress: jsonBytes(job.progress),
   failures: job.failures.map(failureMessage),
   logs: job.logs.map(({ line }) => line),
   ...(job.children && { children: childrenMessage(job.children) }),
@@ -59,8 +59,8 @@ export const completedJobMessage = (job: CompletedJob): JobInfo => ({
   id: job.id,
   name: job.name ?? '',
   attempts: job.attempts,
-  result: bytesOf(job.result),
-  ...timesOf(job),
+  result: jsonBytes(job.result),
+  ...timestampFields(job),
 });
 
 /**
@@ -68,18 +68,18 @@ export const completedJobMessage = (job: CompletedJob): JobInfo => ({
  * other fields are small.
  */
 export const eventBytes = (event: JobEvent): number =>
-  event.type === 'completed' ? bytesOf(event.result).length : 0;
+  event.type === 'completed' ? jsonBytes(event.result).length : 0;
 
 export function eventMessage(event: Exclude<JobEvent, { type: 'gap' }>): QueueJobEvent {
   const { id, name = '', attempt, at } = event;
   const common = { type: TYPES[event.type], id, name, attempt, timeMs: at.getTime() };
   switch (event.type) {
     case 'completed':
-      return { ...common, result: bytesOf(event.result), hasSuccessor: event.hasSuccessor === true };
+      return { ...common, result: jsonBytes(event.result), hasSuccessor: event.hasSuccessor === true };
     case 'failed':
       return { ...common, failure: failureMessage(event) };
     case 'progress':
-      return { ...common, progress: bytesOf(event.progress) };
+      return { ...common, progress: jsonBytes(event.progress) };
     case 'log':
       return { ...common, line: event.line };
     case 'dead':

@@ -211,7 +211,7 @@ export class WorkerSlots implements RemoteWorker {
   report(report: JobReportOutput): boolean {
     const delivery = this.#deliveries.get(toKey(report.deliveryId));
     if (delivery?.attempt !== undefined) applyReport(delivery.attempt, report);
-    else delivery?.earlyReports?.push({ report, release: this.#hold(reportBytes(report)) });
+    else delivery?.earlyReports?.push({ report, release: this.#chargeReceived(reportBytes(report)) });
     return delivery !== undefined;
   }
 
@@ -228,7 +228,7 @@ export class WorkerSlots implements RemoteWorker {
     checkOutcome(result);
     this.#lastJobBytes = delivery.sentBytes ?? 0;
     const bytes = outcomeBytes(result);
-    if (bytes > 0) delivery.releaseResult = this.#hold(bytes);
+    if (bytes > 0) delivery.releaseResult = this.#chargeReceived(bytes);
     this.#decide(delivery, 'finished', result);
   }
 
@@ -313,7 +313,7 @@ export class WorkerSlots implements RemoteWorker {
     const { record } = job;
     const bytes = record.valueBytes?.length ?? 0;
     const release = memory.chargeUnsent(stream, bytes);
-    this.#unsent.hold(record);
+    this.#unsent.retain(record);
     await outbox.send(() => {
       if (delivery.state !== 'unsent') return undefined;
       delivery.state = 'running';
@@ -380,7 +380,7 @@ export class WorkerSlots implements RemoteWorker {
    * Charges the memory of a received result or report, and pauses reading from the worker if too much is
    * pending. Returns a function that releases the charge and resumes reading.
    */
-  #hold(bytes: number): () => void {
+  #chargeReceived(bytes: number): () => void {
     const { memory, stream } = this.#options;
     const release = memory.charge(stream.caller, bytes, 'write');
     this.#heldBytes += bytes;

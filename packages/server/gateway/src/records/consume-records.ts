@@ -106,7 +106,7 @@ class ConsumerStream implements StreamHandler {
         outbox: this.#outbox,
         onExpelled: (error) => this.#end(true, error),
       });
-      this.#consumer.hold(held.splice(0));
+      this.#consumer.addHeldDeliveries(held.splice(0));
       this.#consumer.acknowledge(this.#acknowledged.splice(0));
     };
     this.#starting = client.supervise(client.requireTopics(join.topics).then(start));

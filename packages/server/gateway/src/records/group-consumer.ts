@@ -135,7 +135,7 @@ export class GroupConsumer implements RecordSink {
   }
 
   /** Notes the records of an earlier stream that the client is still working on. */
-  hold(ids: readonly RecordDelivery[]): void {
+  addHeldDeliveries(ids: readonly RecordDelivery[]): void {
     for (const id of ids) this.#deliveries.earlier.add(id, false);
   }
 
@@ -302,7 +302,7 @@ export class GroupConsumer implements RecordSink {
         // the join.
         if (start.kind !== 'earliest' || !isRetriable(thrown)) throw thrown;
       });
-    await client.persist(initialize, (error) => outbox.warn(error));
+    await client.retryUntilClosed(initialize, (error) => outbox.warn(error));
     if (this.#isClosed) return;
     this.#unregister = publicCalls.consumers.add(memberId, this);
     const resumeToken = consumerToken.encode(clusterId, {

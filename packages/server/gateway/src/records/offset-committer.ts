@@ -77,7 +77,7 @@ export class OffsetCommitter {
     const { client, outbox, onStored } = this.#options;
     const run = async (): Promise<void> => {
       onBegin?.();
-      await client.persist(attempt, (error) => outbox.warn(error));
+      await client.retryUntilClosed(attempt, (error) => outbox.warn(error));
       this.#pendingCount -= 1;
       // Several acknowledgement requests since the last commit show that the client does not wait for each
       // confirmation, so the next commit can be delayed.

@@ -214,7 +214,7 @@ export class OwnedPartitions implements AssignmentHandler {
       if (this.#readings.has(key) || !isCurrent(at)) continue;
       const reading = { at, feed: undefined };
       this.#readings.set(key, reading);
-      const begun = client.persist(
+      const begun = client.retryUntilClosed(
         () => this.#begin(key, reading),
         (error) => outbox.warn(error),
       );

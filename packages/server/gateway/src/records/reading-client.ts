@@ -128,7 +128,7 @@ export class ReadingClient {
   }
 
   /** Repeats `attempt` after retriable errors, until the client is closed. */
-  persist<T>(attempt: () => Promise<T>, onError: (error: TidemarkError) => void): Promise<T> {
+  retryUntilClosed<T>(attempt: () => Promise<T>, onError: (error: TidemarkError) => void): Promise<T> {
     const { clock, random } = this.wiring;
     const policy = { ...READ_SETTINGS.retryBackoff, random, isRetriable, signal: this.signal };
     const onRetry = (thrown: unknown): void => onError(TidemarkError.wrap(thrown));

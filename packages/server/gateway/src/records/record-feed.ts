@@ -157,7 +157,7 @@ export class RecordFeed {
       for (const [at, partition] of behind.entries()) partition.limitEnd(ends[at]!.offset);
       this.wake();
     };
-    void client.supervise(client.persist(attempt, (error) => this.#outbox.warn(error)));
+    void client.supervise(client.retryUntilClosed(attempt, (error) => this.#outbox.warn(error)));
   }
 
   /** Schedules a microtask that sends as many records as possible. Repeated calls are coalesced. */

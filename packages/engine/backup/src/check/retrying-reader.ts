@@ -10,7 +10,7 @@ const BACKOFFS_MS = [100, 1_000, 5_000];
  * Returns a read-only store that retries reads while the store is unavailable and respects the download
  * quota. `onRead` is called with the size of each download.
  */
-export function patientReader(
+export function retryingReader(
   { remoteLogs, scanner: { store }, sleeper }: BackupContext,
   onRead: (bytes: number) => void,
 ): ObjectStore {
