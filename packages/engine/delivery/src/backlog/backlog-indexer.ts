@@ -62,7 +62,7 @@ export class BacklogIndexer {
     return this.#hasRemoteReadFailed && this.#usedMemory < 1 / 2;
   }
 
-  /** An upper bound for the waiting records that the index lacks. */
+  /** Upper bound of the number of waiting records that are not indexed yet. */
   get unreadCount(): number {
     return Math.max(0, this.#unread.to - this.#readFrom);
   }

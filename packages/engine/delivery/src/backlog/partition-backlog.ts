@@ -54,7 +54,7 @@ const DELETION_MS = 5_000;
 const RETRY = { firstMs: 10, maxMs: 1_000 };
 /** A persistent error is first logged after this time, and then again at this interval. */
 const LOG_INTERVAL_MS = 60_000;
-/** A download that takes longer counts as an outage of the object store. */
+/** A download that takes longer than this is treated as an outage of the object store. */
 const STALL_MS = 2_000;
 const MAX_REPORTED_PRODUCERS = 1_000;
 const NO_STATE = failure('RESOURCE_NOT_FOUND', 'the state of the group is being created');

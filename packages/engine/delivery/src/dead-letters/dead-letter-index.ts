@@ -28,7 +28,9 @@ export interface DeadLetterQuery {
   /** Maximum number of dead letters to list. Use 0 to get only their count. */
   readonly maxCount: number;
   readonly withContent: boolean;
-  /** Original records whose dead letters are wanted. */
+  /**
+   * Positions of original records whose dead letters should be looked up. The results are in `originOffsets`.
+   */
   readonly origins?: readonly {
     readonly topic: string;
     readonly partition: number;
@@ -43,7 +45,9 @@ export interface DeadLetterPage {
   /** The number of open dead letters in the whole partition, not only in this page. */
   readonly count: number;
   readonly isUpperBound: boolean;
-  /** Later dead letters will have this offset or a higher one. */
+  /**
+   * The end of the range that this result covers. Dead letters written later get this offset or a higher one.
+   */
   readonly endOffset: number;
   readonly offsets: readonly number[];
   /** For each of `origins`: the offset of its open dead letter, or -1. */

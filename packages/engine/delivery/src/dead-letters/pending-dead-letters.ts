@@ -140,7 +140,7 @@ export class PendingDeadLetters {
     const backoff = new Backoff(RETRY);
     for (let at = 0, next = 0; at < letters.length && !sleeper.isClosed;) {
       const first = letters[at]!;
-      // Records before the start offset were deleted in the meantime.
+      // Skip the records before the start offset, which were deleted from the log in the meantime.
       next = Math.max(next, first.firstOffset, records.startOffset);
       const topic = this.#options.topic();
       if (topic === undefined) records.dropDeadLetters(next, first.lastOffset);

@@ -70,7 +70,7 @@ export class FlowJobRetention implements RetentionHolder {
   async #searchJobs(partition: Partition, from: number, deadlineMs: number): Promise<number> {
     const { topic, topicId, index, highWatermark: to } = partition;
     const view = await this.#options.queries.view(topic, { topic, topicId, partition: index }, deadlineMs);
-    // Without the state of the group, all jobs count as unfinished.
+    // If the group's state cannot be read, treat all jobs as unfinished, which is the safe choice.
     const jobs = isFailure(view) ? JobStates.unread(from) : view.jobs;
     let found = Infinity;
     const range = { selection: COMMITTED_RECORDS, from: jobs.next(undefined, from), to };

@@ -102,7 +102,7 @@ export interface EncodedEvent {
   /** The ID of the job, which is the key of the record. A state record has none. */
   readonly id: string | undefined;
   readonly value: Uint8Array;
-  /** Only the events that flows need have headers. */
+  /** Headers that link the event to a flow. Events of jobs outside flows have no headers. */
   readonly headers?: readonly RecordHeader[] | undefined;
 }
 

@@ -23,7 +23,7 @@ export interface ReadEvent<Role> extends IdentifiedJobEvent {
 }
 
 export interface EventLogSource extends ScanSource {
-  /** Closed at the end of the leadership. */
+  /** Used for all waits and retries. It is closed when the leadership ends, which interrupts them. */
   readonly sleeper: Sleeper;
   readonly onError: (cause: unknown, doing: string) => void;
 }
@@ -110,7 +110,7 @@ export class EventReader<Role> {
     return this.#readTo < this.#endOffset ? this.#readTo : Infinity;
   }
 
-  /** Whether `next` has returned the events of earlier leaders. */
+  /** Whether the replay is complete, which means that `next` has returned all events of earlier leaders. */
   get isCurrent(): boolean {
     return Math.max(this.#readTo, this.#returnedTo) >= this.#inheritedEnd;
   }

@@ -82,7 +82,7 @@ export class JobJournal {
   /** The events that wait for the next append. */
   #events: (EncodedEvent & Pick<EventBatch, 'completion'>)[] = [];
   #eventBytes = 0;
-  /** The buffer that holds the values of `#events`. */
+  /** Buffer that holds the encoded values of the pending events in `#events`. */
   #writer: FieldWriter | undefined;
 
   constructor(options: JobJournalOptions) {
@@ -124,7 +124,9 @@ export class JobJournal {
     return (await this.#session.open(eventOffset, (page) => recovery.add(page))) ?? recovery;
   }
 
-  /** Applies the events that `open` has found. Call it before outcomes are written. */
+  /**
+   * Applies the events that `open` has found to the loaded record states. Call this before the first `write`.
+   */
   replay(records: SharePartition, events: readonly ReplayedEvent[]): void {
     this.#records = records;
     for (const event of events) this.#replay(event);

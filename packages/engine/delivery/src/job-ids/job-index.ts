@@ -29,7 +29,7 @@ export class JobIndex {
   readonly #topic: string;
   readonly #memory: JobIdMemory;
   readonly #jobs = new Map<string, IndexedJob>();
-  /** The IDs in the open transaction of each producer. */
+  /** Map from producer ID to the job IDs that its open transaction has added. */
   readonly #open = new Map<number, string[]>();
   /**
    * Jobs whose ID was taken over by a job in an open transaction. If that transaction aborts, the job returns
@@ -63,7 +63,7 @@ export class JobIndex {
     return first;
   }
 
-  /** The memory of the IDs in the open transaction of a producer. */
+  /** Returns the bytes of memory used by the job IDs in a producer's open transaction. */
   openBytes(producerId: number): number {
     return (this.#open.get(producerId) ?? []).reduce((sum, id) => sum + jobIdSizeBytes(id), 0);
   }

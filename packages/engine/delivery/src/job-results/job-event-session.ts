@@ -158,7 +158,10 @@ export class JobEventSession {
     this.#changed.resolve();
   }
 
-  /** Resolves with at least one result, or with undefined after `close`. `beforeRead` is awaited before each round of reads. One call at a time. */
+  /**
+   * Waits until at least one query has a result, or returns undefined after `close`. `beforeRead` is awaited
+   * before each round of reads. Calls must not overlap.
+   */
   async next(
     beforeRead: () => Promise<unknown> | undefined,
   ): Promise<JobEventResult[] | Failure | undefined> {

@@ -10,7 +10,10 @@ export interface IndexedOffset {
   readonly kind: number;
 }
 
-/** A hash table for neighboring offsets, so that retention drops whole tables and nothing is ever rehashed. */
+/**
+ * A hash table for one contiguous offset range. With a table per range, retention can drop whole tables, and
+ * no table is ever rehashed.
+ */
 interface Chunk {
   readonly firstOffset: number;
   /**

@@ -19,7 +19,7 @@ export interface InspectionRules {
   readonly isOrdered: boolean;
   /** Whether records are jobs, which can override options of their queue. */
   readonly hasPolicies?: boolean;
-  /** Undefined if records do not expire. */
+  /** Computes when a record expires. Undefined if the group's records never expire. */
   readonly expiration: RecordExpiration | undefined;
   /**
    * Head start per priority level: a record is ordered as if it were this much older for each level.
@@ -50,7 +50,7 @@ export class InspectionResults {
   readonly #priority = new HeaderValueReader(PRIORITY_HEADER, 1);
   readonly #policies: JobPolicyReader | undefined;
   #next: number;
-  /** The offset after the last record, whether it is delivered or not. */
+  /** The offset after the last record seen so far, whether or not it matched the filter. */
   #seenTo: number;
   /** The results collected since the last call of `take`. */
   #found = nothing();

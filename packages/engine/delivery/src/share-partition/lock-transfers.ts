@@ -36,7 +36,7 @@ export interface TransferredLocks {
 export interface LockTransfersOptions extends SharePartitionLeaderOptions {
   readonly state: LeaderState;
   readonly activeSlots: ActiveSlots;
-  /** Releases the remaining records of a member without using attempts. */
+  /** Releases the remaining records of a member, without counting their deliveries as attempts. */
   readonly closeMember: (member: string) => void;
 }
 
@@ -52,7 +52,10 @@ const MAX_FENCES = 2_000;
 
 export class LockTransfers {
   readonly #options: LockTransfersOptions;
-  /** The current member of each worker that has resumed recently. */
+  /**
+   * Map from the ID of each recently resumed worker to its current member ID. The worker's older member IDs
+   * are fenced.
+   */
   readonly #current: RecentMap<string, { readonly member: string; readonly sinceMs: number }>;
 
   constructor(options: LockTransfersOptions) {

@@ -47,7 +47,8 @@ export class RecordInspector {
     meter?: ScanMeter,
   ): Promise<number> {
     const begin = records.window.inspectFrom;
-    // If the settings of the group have changed since the read began, earlier records have to be inspected first.
+    // Do nothing unless this read contains the next offset to inspect. A change of the group's settings
+    // during the read can move that offset back.
     if (begin === undefined || begin < readFrom || begin >= endOffset) return 0;
     const { clock, codecs } = this.#options;
     const cursor = checkedBatchCursor(codecs);

@@ -22,7 +22,7 @@ const RECALL_INTERVAL_MS = 50;
 export class ShareControls {
   readonly #options: SharePartitionLeaderOptions;
   readonly #state: LeaderState;
-  /** The drains that wait for workers to release jobs. */
+  /** The drains (seeks that skip all waiting jobs) that still wait for workers to release prefetched jobs. */
   readonly #drains = new Set<ShareSeek>();
 
   constructor(options: SharePartitionLeaderOptions, state: LeaderState) {

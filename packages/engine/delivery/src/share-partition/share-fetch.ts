@@ -25,7 +25,10 @@ export interface ShareFetchRequest extends AcquireOptions {
 export type ShareFetchResult = readonly (AcquiredBatches | Failure)[];
 
 export interface PendingShareFetch {
-  /** The bytes stay reserved in the response budget. The caller releases them. */
+  /**
+   * Resolves with the fetched records. Their bytes stay reserved in the broker's response memory budget, and
+   * the caller must release them.
+   */
   readonly response: Promise<ShareFetchResult>;
   /** Stops waiting for records. */
   cancel(): void;
@@ -188,7 +191,8 @@ export class ShareFetchPath {
     const response = (await Promise.all(results)).map((result, at) =>
       isFailure(result) ? result : partitions[at]!.deliveries.send(member, result, request),
     );
-    // The first batch may be larger than the reserved size. The budget is then overdrawn.
+    // Adjust the reservation to the actual size. The amount is negative, and overdraws the budget, if the
+    // first batch alone was larger than the reservation.
     this.#responses.release(taken - unusedBytes - shareFetchSizeBytes(response));
     return response;
   }

@@ -537,7 +537,10 @@ export class SharePartitions implements LeadershipListener {
     await this.#idle.close();
   }
 
-  /** Like `find`, but does not wait for `__share_group_state` to be created. */
+  /**
+   * Like `find`, but fails with RESOURCE_NOT_FOUND instead of waiting if `__share_group_state` does not exist
+   * yet.
+   */
   #findExisting(groupId: string, address: PartitionAddress): SharePartitionLeader | Failure {
     if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
     return this.find(groupId, address);

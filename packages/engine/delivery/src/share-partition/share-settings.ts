@@ -113,7 +113,10 @@ export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
   };
 }
 
-/** The records of a queue are always inspected, because each job can override options of the queue. */
+/**
+ * Returns the settings of a queue. Its records are always decoded (inspected) before delivery, because each
+ * job can override options of the queue in its headers.
+ */
 export function queueSettings(config: GroupConfig): ShareGroupSettings {
   const settings = shareGroupSettings(config);
   const { rules = NO_RULES } = settings;

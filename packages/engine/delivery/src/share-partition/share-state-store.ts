@@ -67,7 +67,7 @@ export interface StoreOptions {
   readonly mayLinger?: boolean;
 }
 
-/** How long changes that no client waits for can wait for the next write, in ms. */
+/** Maximum time for which a change that no client waits for is delayed, to be batched with the next write. */
 const LINGER_MS = 10;
 
 /**
@@ -91,13 +91,16 @@ export class ShareStateStore {
   #state: ShareSnapshot | undefined;
   readonly #waiters: StoreWaiters;
   #writes: StateWrites<StoreWaiter> | undefined;
-  /** Fires at the end of the event loop's turn, so that the results and the delivery of a request share a write. */
+  /**
+   * Starts the write at the end of the event loop's turn, so that the acknowledgements and the new locks of
+   * one request share a write.
+   */
   #turnTimer: Timer | undefined;
   readonly #dueTimer: DeadlineTimer;
   /** Unlocked records whose cancellation is being stored. */
   readonly #cancelling = new Set<number>();
   #unwrittenBytes = 0;
-  /** The `eventOffset` of the stored checkpoint. */
+  /** The event log offset from which the next leader would replay, according to the stored checkpoint. */
   #eventOffset = 0;
   /**
    * An offset up to which the event log is known to be committed. The next append advances the journal to it,
@@ -283,8 +286,8 @@ export class ShareStateStore {
     if (error !== undefined) return error;
     this.#revoke(locked);
     const rewindOffset = Math.max(offset, partition.log.logStartOffset);
-    // If an earlier rewind or redelivery is not persisted yet, go through `#reopen` as well, so that this
-    // seek supersedes an earlier seek.
+    // An earlier backward seek may not be persisted yet. This seek must then go through `#reopen` too, to
+    // replace the earlier target offset.
     const reopens = rewindOffset < records.endOffset || this.#writes!.reopening !== undefined;
     return skipFrom === undefined && reopens
       ? this.#reopen({ offsets: [], rewindOffset })
