@@ -344,7 +344,7 @@ export class CloseRequest {
     // A record's dead letter can have been written twice, and the request can name both copies. Keep only the
     // first.
     const byRecord = groupBy(letters, ({ origin }) => recordKey(origin, origin.offset));
-    this.#letters = [...byRecord.values()].map((same) => same[0]!);
+    this.#letters = [...byRecord.values()].map((same) => same[0]);
     const redelivered = new Set(
       [...pending.values()].flatMap(({ mode, resolution }) =>
         mode === 'redeliver'
