@@ -72,5 +72,4 @@ export type { RebalanceListener } from './group/rebalance-listener.ts';
 export type { ShareRecordHandler } from './queue/queue-run.ts';
 export { ShareConsumer, type ShareConsumerOptions } from './queue/share-consumer.ts';
 export type { ShareRecord } from './queue/share-record.ts';
-export { Requester, type RequesterOptions } from './request/requester.ts';
 export { readDeadLetterHeaders } from '@tidemark/record';

@@ -45,7 +45,6 @@ export { lookUpOffsets, type LookupSpec } from './metadata/offset-lookup.ts';
 export { createWiring, type Wiring } from './settings/client-settings.ts';
 export { consumerSettings, type ConsumerSettings } from './settings/consumer-settings.ts';
 export { requiredInSyncReplicas } from './admin/partition-status.ts';
-export { exchangeOf } from './request/request-headers.ts';
 export { ownHeaders } from './connect/record-options.ts';
 export { EncodedJson } from './connect/job-content.ts';
 export { CommitRejected } from './connect/job-committer.ts';

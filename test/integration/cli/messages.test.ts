@@ -154,19 +154,6 @@ describe('tidemark message @extended', () => {
       expect((await trace('payments:0:1')).stderr).to.include('is a transaction marker');
     });
 
-    it('recognizes requests and replies', async () => {
-      await admin.topics.create({ name: 'calls', partitions: 1 });
-      const responded = { kafka_correlationId: '1' };
-      await producer.send({
-        topic: 'calls',
-        value: '',
-        headers: { ...responded, kafka_replyTopic: 'answers' },
-      });
-      await producer.send({ topic: 'calls', value: '', headers: responded });
-      expect((await trace('calls:0:0')).stdout).to.match(/^REQUEST +expects a reply in answers$/m);
-      expect((await trace('calls:0:1')).stdout).to.match(/^REPLY +answers a request$/m);
-    });
-
     it('shows how far each group is', async () => {
       await admin.groups.alterOffsets('billing', [{ topic: 'payments', partition: 0, offset: 2 }]);
       await admin.topics.create({ name: 'dead', partitions: 1 });

@@ -53,10 +53,6 @@ describe('users of namespaces, without ACLs @extended', () => {
       topicCount: 1,
       partitionCount: 1,
     });
-    const sent = broker
-      .own(new Producer(options))
-      .send({ topic: 'a', value: 'x', headers: { kafka_replyTopic: 'outside' } });
-    expect(await failureOf(sent)).to.include('may not write to topic outside');
   });
 
   it('are confined on streams that were open before', async () => {

@@ -10,7 +10,6 @@ await runProgram({
     routing: () => import('./routing/scenario.ts'),
     client: () => import('./client/scenario.ts'),
     single: () => import('./single/scenario.ts'),
-    requests: () => import('./requests/scenario.ts'),
     priorities: () => import('./priorities/scenario.ts'),
     schedules: () => import('./schedules/scenario.ts'),
     scaling: () => import('./scaling/scenario.ts'),

@@ -4,11 +4,11 @@ import { deadLetterTopicName, jobEventsTopicName, TidemarkError } from '@tidemar
 import type { JobEventOutput, JobEventQuery, JobEventType as WireType } from '@tidemark/messages';
 import { readDeadLetterHeaders } from '@tidemark/record';
 import { newMemberId } from '../group/member-identity.ts';
-import { RequesterLiveness } from '../request/requester-liveness.ts';
 import type { AdminContext } from './admin-context.ts';
 import { JobEventReader, type EventPage } from './job-event-reader.ts';
 import { EVENT_TYPES, FINAL_TYPES } from './job-events.ts';
 import type { JobLocation, JobRecord } from './job-types.ts';
+import { RequesterLiveness } from './requester-liveness.ts';
 
 export type EventQuery = Omit<JobEventQuery, 'correlationId'>;
 
@@ -44,7 +44,7 @@ export class JobEventLog {
 
   /** Whether the client with this `readerId` has been disconnected for a while. Never rejects. */
   isReaderGone(queue: string, requesterId: string): Promise<boolean> {
-    return this.#requesters.isGone({ topic: jobEventsTopicName(queue), partition: 0, requesterId });
+    return this.#requesters.isGone(queue, requesterId);
   }
 
   /** Rejects with REQUEST_TIMED_OUT, with `BrokersUnreachable`, with the reason of the signal, and with RESOURCE_NOT_FOUND if the queue does not exist or is deleted. */

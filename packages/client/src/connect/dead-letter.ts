@@ -1,5 +1,5 @@
 // The dead letter of a record that a processor of a topic has failed to process. Its headers have the names of those of share groups.
-import { encodeUtf8, EXPIRATION_HEADER, REPLY_TOPIC_HEADER, qualifiedName } from '@tidemark/core';
+import { encodeUtf8, EXPIRATION_HEADER, qualifiedName } from '@tidemark/core';
 import {
   DEAD_LETTER_HEADER_PREFIX as PREFIX,
   isScheduleHeader,
@@ -40,7 +40,6 @@ export function buildDeadLetter(
 /** Renames the headers because of which a broker could delay, expire, drop or reject the dead letter. */
 function withoutEffect(header: RecordHeader): RecordHeader {
   const { key, value } = header;
-  const hasEffect =
-    isScheduleHeader(header) || [EXPIRATION_HEADER, REPLY_TOPIC_HEADER, JOB_ID_HEADER].includes(key);
+  const hasEffect = isScheduleHeader(header) || [EXPIRATION_HEADER, JOB_ID_HEADER].includes(key);
   return hasEffect ? { key: PREFIX + key, value } : header;
 }

@@ -6,7 +6,7 @@ import type { JobEvent, JsonDecoder } from '../admin/job-events.ts';
 import type { JobHistory } from '../admin/job-history.ts';
 import { requireJobId } from '../admin/job-ids.ts';
 import type { JobEvents, JobEventsOptions, JobWaits } from '../admin/job-waits.ts';
-import { jobRequestHeaders } from '../request/request-headers.ts';
+import { jobRequestHeaders } from '../queue/request-headers.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { durationMs, type Duration } from './duration.ts';
 import type { SharedClients } from './shared-clients.ts';

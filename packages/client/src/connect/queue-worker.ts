@@ -8,7 +8,7 @@ import { errorMessageWithCauses } from '../handler-outcome.ts';
 import type { RemoteMember } from '../queue/remote-member.ts';
 import type { ShareRecord, SuspendOptions } from '../queue/share-record.ts';
 import { ShareConsumer } from '../queue/share-consumer.ts';
-import { jobRequestOf, type JobRequest } from '../request/request-headers.ts';
+import { jobRequestOf, type JobRequest } from '../queue/request-headers.ts';
 import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
 import { droppedJobsError, namePredecessor } from './follow-up-jobs.ts';

@@ -18,7 +18,7 @@ import {
   withRoutingKey,
   type HeadersInput,
 } from '../producer/producer-record.ts';
-import { withoutRequestHeaders } from '../request/request-headers.ts';
+import { withoutRequestHeaders } from '../queue/request-headers.ts';
 import { durationMs, type Duration } from './duration.ts';
 import type { TransactionBuffer, BufferedWrite } from './transaction-buffer.ts';
 
@@ -69,7 +69,7 @@ const JOB_HEADERS = new Set([
   JOB_PARENT_HEADER,
 ]);
 
-/** With the ID of another job, the record would be dropped as a duplicate. With its reply address, the caller could get the wrong result. */
+/** With the ID of another job, the record would be dropped as a duplicate. With its request headers, the caller could get the wrong result. */
 export function ownHeaders(given: HeadersInput | undefined): readonly RecordHeader[] {
   const headers = recordHeaders(given);
   if (!Array.isArray(given)) return headers;

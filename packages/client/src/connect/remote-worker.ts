@@ -5,7 +5,7 @@ import { ConsumerRecord, deserializersOf } from '../consumer/consumer-record.ts'
 import type { ResumedRecord } from '../queue/lock-takeover.ts';
 import type { JobDemand } from '../queue/share-fetcher.ts';
 import type { ShareRecord, SuspendOptions } from '../queue/share-record.ts';
-import { jobRequestHeaders, jobRequestOf, type JobRequest } from '../request/request-headers.ts';
+import { jobRequestHeaders, jobRequestOf, type JobRequest } from '../queue/request-headers.ts';
 import type { JobAttempt } from './job-attempt.ts';
 
 type JobRecord = ConsumerRecord<string, Uint8Array>;

@@ -29,8 +29,7 @@ import {
 } from '../metadata/offset-lookup.ts';
 import { UnknownTopics } from '../metadata/unknown-topics.ts';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
-import { ReplySender, type ReplyOptions } from '../request/reply-sender.ts';
-import type { Bytes, Deserializer } from '../serializers.ts';
+import type { Deserializer } from '../serializers.ts';
 import { createWiring, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
 import { consumerSettings, type ConsumerSettings } from '../settings/consumer-settings.ts';
 import { rejectStringAsList } from '../settings/option-checks.ts';
@@ -70,11 +69,6 @@ export interface ConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientO
    * has lasted for 5 s and is still retried. Default: emits a process warning for partition errors and ignores the others.
    */
   readonly onError?: ((error: unknown) => void) | undefined;
-  /**
-   * An ID of up to 64 characters. Others can ask the leader of a partition with `LogService.DescribeReaders` whether this consumer still reads from
-   * it. Default: none.
-   */
-  readonly readerId?: string | undefined;
   /** Receives events of the group membership. */
   readonly onGroupEvent?: GroupEventListener | undefined;
 }
@@ -130,7 +124,6 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   readonly #group: ConsumerGroup | undefined;
   readonly #onError: (error: unknown) => void;
   readonly #unknown: UnknownTopics;
-  readonly #replies: ReplySender;
   #whole: AllPartitionsAssigner | undefined;
   #closing: Promise<void> | undefined;
 
@@ -143,7 +136,6 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     const { clock, random, connections, metadata } = this.#wiring;
     const { requestTimeoutMs, retryBackoff, group } = this.#settings;
     this.#calls = new LeaderCalls({ connections, metadata, clock, random, requestTimeoutMs, retryBackoff });
-    this.#replies = new ReplySender(options, this.#calls);
     this.#fetcher = new Fetcher({
       settings: this.#settings,
       clock,
@@ -152,7 +144,6 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       connections,
       calls: this.#calls,
       metrics: this.#metrics,
-      readerId: options.readerId,
       filter,
       committed: group === undefined ? undefined : (at) => this.#group!.find(at),
       onGroupStart: (partition) => this.#group?.began(partition),
@@ -187,23 +178,6 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       onError: this.#onError,
       onUpdate: () => this.#reads.wakeReaders(),
     });
-  }
-
-  /**
-   * Replies to a request from a `Requester`, or from ReplyingKafkaTemplate of Spring for Apache Kafka. Resolves with true when the reply is stored, and
-   * with false if the requester has stopped waiting. Throws INVALID_REQUEST if the record is not a request, and INVALID_RECORD if the value is
-   * neither text nor bytes.
-   */
-  reply(record: ConsumerRecord<K, V>, value: Bytes | null, options: ReplyOptions = {}): Promise<boolean> {
-    return this.#replies.send(record, value, options);
-  }
-
-  /**
-   * Whether the requester still waits for a reply. False if its time is over, or if it has been disconnected for more than 5 s. Throws
-   * INVALID_REQUEST if the record is not a request.
-   */
-  isAwaited(record: ConsumerRecord<K, V>): Promise<boolean> {
-    return this.#replies.areAwaited(record);
   }
 
   /** Returns a snapshot of the metrics. */
@@ -536,7 +510,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   async #close(timeoutMs: number, leaveGroup: boolean): Promise<void> {
     this.#endWholeTopics();
     await this.#reads.close(timeoutMs);
-    await Promise.all([this.#group?.close(timeoutMs, leaveGroup), this.#replies.close(timeoutMs)]);
+    await this.#group?.close(timeoutMs, leaveGroup);
     this.#fetcher.close();
     this.#wiring.metadata.close();
     this.#wiring.connections.close();

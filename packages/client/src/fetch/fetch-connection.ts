@@ -28,8 +28,6 @@ export interface FetchConnectionOptions {
   readonly minBytes: number;
   readonly maxWaitMs: number;
   readonly isolationLevel: IsolationLevel;
-  /** See `ConsumerOptions.readerId`. */
-  readonly readerId: string | undefined;
   readonly filter: FetchFilter | undefined;
   readonly rackId: string | undefined;
   readonly onResult: (result: FetchPartitionResultOutput) => void;
@@ -113,10 +111,10 @@ export class FetchConnection {
   }
 
   #send(): void {
-    const { maxMessageBytes, minBytes, maxWaitMs, isolationLevel, readerId, filter, rackId } = this.#options;
+    const { maxMessageBytes, minBytes, maxWaitMs, isolationLevel, filter, rackId } = this.#options;
     // The first message must contain a partition.
     if (this.#stream === undefined && this.#add.size === 0) return;
-    const first = { maxBytes: maxMessageBytes, minBytes, maxWaitMs, readerId, ...filter };
+    const first = { maxBytes: maxMessageBytes, minBytes, maxWaitMs, ...filter };
     const limits = this.#stream === undefined ? first : {};
     const stream = (this.#stream ??= this.#open());
     const creditBytes = Math.max(0, this.#owedBytes);

@@ -42,8 +42,6 @@ export interface FetcherOptions extends StorageStallOptions {
   readonly connections: Connections;
   readonly calls: LeaderCalls;
   readonly metrics: ConsumerMetrics;
-  /** See `ConsumerOptions.readerId`. */
-  readonly readerId?: string | undefined;
   readonly filter?: FetchFilter | undefined;
   /** Looks up the group's committed offsets. Undefined without a group. */
   readonly committed?: CommittedOffsetLookup | undefined;
@@ -98,9 +96,7 @@ export class Fetcher {
     this.#limits = options.settings;
     this.#errors = new PartitionErrors(options.metrics);
     this.#stalls = new StorageStalls(options);
-    // Only the leader reports whether a reader with an ID is still there.
-    const rack = options.readerId === undefined ? options.settings.rack : undefined;
-    this.#replicas = new ReadReplicas(rack, options.metadata, options.clock);
+    this.#replicas = new ReadReplicas(options.settings.rack, options.metadata, options.clock);
     this.#timer = new DeadlineTimer(options.clock, () => this.schedule());
     this.#positions = new PositionManager({
       settings: options.settings,
@@ -444,7 +440,7 @@ export class Fetcher {
   #connection({ id: brokerId, address }: Leader): FetchConnection {
     const known = this.#connections.get(brokerId);
     if (known !== undefined) return known;
-    const { settings, connections, clock, metadata, readerId, filter } = this.#options;
+    const { settings, connections, clock, metadata, filter } = this.#options;
     const { windowBytes, partitionMaxBytes } = this.#limits;
     const window = this.#window(brokerId);
     const connection = new FetchConnection({
@@ -459,7 +455,6 @@ export class Fetcher {
       maxWaitMs: settings.maxWaitMs,
       watchLeaders: () => this.#options.metadata.watchTopics('tracked'),
       isolationLevel: settings.isolationLevel,
-      readerId,
       filter,
       rackId: this.#replicas.rack,
       onResult: (result) => this.#pushed(connection, result),

@@ -9,11 +9,9 @@ import type { ShareConsumerConfigOptions } from '../generated/client-config.ts';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
 import { errorMessageOf } from '../handler-outcome.ts';
 import { DeletedTopics } from '../metadata/deleted-topics.ts';
-import { LeaderCalls } from '../metadata/leader-calls.ts';
 import { UnauthorizedTopics } from '../metadata/unauthorized-topics.ts';
 import { UnknownTopics } from '../metadata/unknown-topics.ts';
-import { ReplySender, type ReplyOptions } from '../request/reply-sender.ts';
-import type { Bytes, Deserializer } from '../serializers.ts';
+import type { Deserializer } from '../serializers.ts';
 import type { ClientOptions } from '../settings/client-settings.ts';
 import { requireNonEmptyList } from '../settings/option-checks.ts';
 import { queueSettings, type QueueSettings } from '../settings/queue-settings.ts';
@@ -100,7 +98,6 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   /** Most jobs end before their first renewal, and so never need a timer of their own. */
   readonly #renewals: DeadlineTimer;
   readonly #pendingResults: PendingResults<ShareRecord<K, V>>;
-  readonly #replies: ReplySender;
   readonly #calls: ShareCalls;
   readonly #cancelled: CancelledJobs;
   readonly #runs = new Set<Promise<void>>();
@@ -136,7 +133,6 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       onPaused: () => this.#fetcher.releasePrefetched(),
       onFenced: options.remote?.onFenced,
     });
-    this.#replies = new ReplySender(options, new LeaderCalls({ ...this.#wiring, ...this.#settings }));
     const parts = { settings: this.#settings, ...this.#wiring, calls: this.#calls };
     this.#cancelled = new CancelledJobs({ ...parts, running: this.#open });
     const acknowledging = { ...parts, deletedTopics: new DeletedTopics(this.#wiring) };
@@ -252,16 +248,6 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     this.#wake();
   }
 
-  /** See `Consumer.reply`. The job must still be accepted. */
-  reply({ record }: ShareRecord<K, V>, value: Bytes | null, options: ReplyOptions = {}): Promise<boolean> {
-    return this.#replies.send(record, value, options);
-  }
-
-  /** See `Consumer.isAwaited`. */
-  isAwaited({ record }: ShareRecord<K, V>): Promise<boolean> {
-    return this.#replies.areAwaited(record);
-  }
-
   /**
    * Returns records to the group that the application has not received, waits for the handlers of `run` and for acknowledgements, leaves the group and
    * closes the connections. Jobs that are not acknowledged by then have their signal aborted, and are released. That uses no attempt, except for a
@@ -316,7 +302,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     this.#pendingResults.close();
     if (!this.#keepsLocks)
       await this.#acknowledger.leave(this.#memberId, this.#fetcher.usedAddresses, leftMs());
-    await Promise.all([this.#membership?.close(leftMs()), this.#replies.close(leftMs())]);
+    await this.#membership?.close(leftMs());
     for (const stop of this.#unfollow ?? []) stop();
     this.#calls.close();
     this.#wiring.release();

@@ -11,7 +11,7 @@ import type { RecordDeserializers } from '../consumer/consumer-record.ts';
 import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
-import { readExpiry } from '../request/request-headers.ts';
+import { readExpiry } from './request-headers.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 import type { Acknowledger } from './acknowledger.ts';
 import { ShareDelivery, type DeliveredRecord } from './delivery.ts';

@@ -6,8 +6,6 @@ import {
   Producer,
   ShareConsumer,
   type ShareConsumerOptions,
-  Requester,
-  type RequesterOptions,
   type ConfigOptions,
   type ConsumerConfigOptions,
   type ProducerConfigOptions,
@@ -101,7 +99,7 @@ describe('types of client settings', () => {
 
   it('reject properties that no client has, but allow one object for several clients', () => {
     const shared = { brokers, groupId: 'billing', topics: ['orders'], traceHeaders: false, retry: undefined };
-    for (const Client of [Admin, Consumer, Producer, ShareConsumer, Requester] as (new (
+    for (const Client of [Admin, Consumer, Producer, ShareConsumer] as (new (
       options: typeof shared,
     ) => object)[]) {
       const withProperty = (name: string) => () => new Client({ ...shared, [name]: true });
@@ -114,7 +112,7 @@ describe('types of client settings', () => {
 
 describe('the properties that clients accept', () => {
   it('are exactly those of their option types', () => {
-    type Options = ConsumerOptions & ProducerOptions & ShareConsumerOptions & RequesterOptions;
+    type Options = ConsumerOptions & ProducerOptions & ShareConsumerOptions;
     type Declared = Exclude<keyof Options, keyof MisplacedSettings>;
     type Same<A, B> = [A, B] extends [B, A] ? true : Exclude<A, B> | Exclude<B, A>;
     // The compiler's error names the properties that only one side has.

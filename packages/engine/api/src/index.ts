@@ -36,7 +36,7 @@ export { invalidTokenError, openToken, sealToken } from './public/token.ts';
 export { ClientQuotas, maxThrottledBytes } from './quotas/client-quotas.ts';
 export { defineRequest, type ApiCall, type RequestDefinition } from './request.ts';
 export * as requests from './generated/requests.ts';
-export { FetchReaders } from './requests/log/fetch-readers.ts';
+export { EventReaders } from './requests/jobs/event-readers.ts';
 export { peerAddress } from './requests/records/leader-router.ts';
 export { TransactionWrites } from './requests/records/transaction-writes.ts';
 export { syncMetadata } from './requests/linearizable-reads.ts';

@@ -14,7 +14,7 @@ import type { StreamMemory } from './memory/stream-memory.ts';
 import type { ActivityHistory, RequestLogger, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
 import type { PublicCalls } from './public/public-calls.ts';
 import type { ClientQuotas } from './quotas/client-quotas.ts';
-import type { FetchReaders } from './requests/log/fetch-readers.ts';
+import type { EventReaders } from './requests/jobs/event-readers.ts';
 import type { TrafficMeter } from './traffic/traffic-meter.ts';
 
 /** The context of a node in any role. */
@@ -62,7 +62,7 @@ export interface NodeContext {
 export interface BrokerContext extends NodeContext, BrokerServices {
   readonly codecs: Codecs;
   readonly replicas: ReplicaManager;
-  readonly fetchReaders: FetchReaders;
+  readonly eventReaders: EventReaders;
 }
 
 export const isBrokerContext = (context: NodeContext): context is BrokerContext =>

@@ -40,7 +40,6 @@ class ScheduleNode extends ReplicaNode {
       onPaused: () => undefined,
       producer: {
         check: () => undefined,
-        authorizeHeaders: () => undefined,
         validate: () => undefined,
         charge: () => undefined,
         isThrottled: () => false,

@@ -16,10 +16,6 @@ export class TestPolicy implements OwnerPolicy {
     return failure('TOPIC_AUTHORIZATION_FAILED', `${principal} may not ${operation} ${topic}`);
   }
 
-  authorizeHeader(owner: Owner, { key }: { readonly key: string }): Failure | undefined {
-    return this.authorize(owner, 'use', key);
-  }
-
   throttleMs(): number {
     return this.chargedBytes < this.quotaBytes ? 0 : 300;
   }

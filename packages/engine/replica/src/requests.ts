@@ -13,7 +13,6 @@ import type {
   TopicName,
 } from '@tidemark/core';
 import type { AbortedTransaction } from '@tidemark/log';
-import type { HeaderRule } from '@tidemark/record';
 import type { RecordSelector } from './fetch/batch-trimmer.ts';
 import type { ProduceStage } from './replica-observer.ts';
 
@@ -70,8 +69,6 @@ export interface ProduceRequest {
   readonly chargeTime?: ((workedMs: number) => void) | undefined;
   /** See `TransactionVerificationRequest`. Default: false. */
   readonly supportsJoin?: boolean | undefined;
-  /** Checks record headers that depend on the producer's permissions. */
-  readonly headerRule?: HeaderRule | undefined;
   /** Optional. */
   readonly trace?: ProduceTrace | undefined;
   readonly traffic?: AppendObserver | undefined;

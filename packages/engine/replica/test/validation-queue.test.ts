@@ -7,7 +7,6 @@ import {
   readBatchHeader,
   rewriteMaxTimestamp,
   type BuildOptions,
-  type HeaderRule,
   type RecordHeader,
 } from '@tidemark/record';
 import type { ProduceRequest } from '@tidemark/replica';
@@ -84,18 +83,6 @@ describe('the validation of compressed batches', () => {
     await reference.createTopic('a');
     for (const each of [node, reference])
       await each.createTopic('keyed', { configs: { 'cleanup.policy': 'compact' } });
-    const headerRule: HeaderRule = {
-      keyPrefix: encodeUtf8('to'),
-      check: ({ key, value }) =>
-        key === 'to' && value?.[0] === 1
-          ? { error: 'TOPIC_AUTHORIZATION_FAILED', text: 'is denied' }
-          : undefined,
-    };
-    const to = (value: number) => [
-      { key: 'x', value: null },
-      { key: 'to', value: Uint8Array.of(value) },
-      { key: 'to', value: null },
-    ];
     for (const compression of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
       const codec = codecs[compression];
       const using = (compress: typeof codec.compress) => ({
@@ -103,11 +90,10 @@ describe('the validation of compressed batches', () => {
         codecs: { ...codecs, [compression]: { ...codec, compress } },
       });
       for (const size of [10, LARGE]) {
-        const valid = packed(size, { compression }, to(0));
+        const valid = packed(size, { compression });
         const cases = [
           ['a', [valid, valid], undefined],
           ['keyed', [valid], 'INVALID_RECORD'],
-          ['a', [valid, packed(size, { compression }, to(1))], 'TOPIC_AUTHORIZATION_FAILED'],
           [
             'a',
             [
@@ -133,8 +119,7 @@ describe('the validation of compressed batches', () => {
         ] as const;
         for (const [topic, parts, error] of cases) {
           const run = async (on: ReplicaNode) =>
-            (await on.clock.settle(start(on, topic, Buffer.concat(parts), { headerRule }).outcomes))[0]!
-              .failure;
+            (await on.clock.settle(start(on, topic, Buffer.concat(parts)).outcomes))[0]!.failure;
           const failed = await run(node);
           expect(failed?.error).equal(error);
           expect(failed).deep.equal(await run(reference));

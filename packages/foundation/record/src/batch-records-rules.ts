@@ -11,13 +11,7 @@ import { JOB_ID_HEADER } from './job-headers.ts';
 import { DERIVED_JOB_ID_HEADER } from './job-id.ts';
 import { isJobOptionKey, validateJobOptionHeader } from './job-options.ts';
 import { MIN_RECORD_BYTES, RecordFrame } from './record-frame.ts';
-import {
-  hasHeaderWithPrefix,
-  readHeaders,
-  byteView,
-  visitHeaders,
-  type HeaderVisitor,
-} from './record-header.ts';
+import { hasHeaderWithPrefix, byteView, visitHeaders, type HeaderVisitor } from './record-header.ts';
 import { RECORD_ID_HEADER, STORED_RECORD_ID_HEADER } from './record-id.ts';
 
 const RECORD_ID_KEYS = [RECORD_ID_HEADER, STORED_RECORD_ID_HEADER].map(encodeUtf8);
@@ -71,7 +65,7 @@ function walkFault(
   const frame = new RecordFrame();
   const dense = rules.origin !== 'replica';
   const { recordCount, lastOffsetDelta, baseTimestamp } = batch;
-  const { markedHeader, headerRule } = rules;
+  const { markedHeader } = rules;
   const jobs: JobHeaderScan = { hasId: false, hasRecordId: false, fault: undefined };
   let at = start;
   let previous = -1;
@@ -106,12 +100,6 @@ function walkFault(
     }
     if (dense && at - frame.headersAt > MAX_ROUTING_KEY_BYTES) {
       visitHeaders(bytes, frame, batch, markLongRoutingKey);
-    }
-    if (headerRule !== undefined && hasHeaderWithPrefix(bytes, frame, headerRule.keyPrefix)) {
-      for (const header of readHeaders(bytes, frame)) {
-        const fault = headerRule.check(header);
-        if (fault !== undefined) return fault;
-      }
     }
     const delta = frame.offsetDelta;
     if (dense ? delta !== index : delta <= previous || delta > lastOffsetDelta) {

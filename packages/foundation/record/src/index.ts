@@ -51,7 +51,6 @@ export {
 } from './batch-builder.ts';
 export { keyedRecords, type BatchKeys } from './batch-keys.ts';
 export { runBatchTask, type BatchTask, type BatchTaskName, type BatchTaskResult } from './batch-tasks.ts';
-export { uncheckedHeaders } from './records-check.ts';
 export {
   BatchValidation,
   validateBatches,
@@ -99,12 +98,7 @@ export {
   XERIAL_BLOCK_BYTES,
   type SnappyBlockCodec,
 } from './xerial.ts';
-export type {
-  BatchValidationError,
-  HeaderRule,
-  ValidatedBatch,
-  ValidationRules,
-} from './validation-rules.ts';
+export type { BatchValidationError, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 export * from './schedule-headers.ts';
 export * from './job-headers.ts';
 export * from './job-id.ts';

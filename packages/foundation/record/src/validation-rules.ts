@@ -3,7 +3,6 @@
 import type { ErrorName, TimestampMs } from '@tidemark/core';
 import type { BatchHeader, TimestampType } from './batch-header.ts';
 import type { Codecs } from './compression-type.ts';
-import type { RecordHeader } from './record-header.ts';
 
 export interface ValidationRules {
   /** `max.message.bytes`: maximum size of a batch as sent, in bytes including the header. Larger batches fail with MESSAGE_TOO_LARGE. */
@@ -29,16 +28,8 @@ export interface ValidationRules {
   readonly replacesTimestamps?: boolean | undefined;
   /** Sets `hasMarkedHeader` of batches with a record header whose key begins with these bytes. */
   readonly markedHeader?: Uint8Array | undefined;
-  readonly headerRule?: HeaderRule | undefined;
   /** If false, records are neither decompressed nor checked. Default: true. */
   readonly inspectRecords?: boolean | undefined;
-}
-
-/** A rule of the caller for record headers. */
-export interface HeaderRule {
-  /** Only the headers of records that have a key with this beginning are decoded and checked. */
-  readonly keyPrefix: Uint8Array;
-  readonly check: (header: RecordHeader) => BatchValidationError | undefined;
 }
 
 /** A valid batch and its position in the input. */

@@ -6,7 +6,7 @@ import {
   ANONYMOUS_CALLER,
   ClientConnections,
   ClientQuotas,
-  FetchReaders,
+  EventReaders,
   forwardedRequests,
   namespaceOfCaller,
   isBrokerContext,
@@ -180,7 +180,7 @@ function contextOf(
   if (broker === undefined) return shared;
   broker.internalProducer.usePolicy({ ...ownerPolicy(shared), storage: broker.namespaces.limiter });
   const activity = recordActivity(shared, broker);
-  const context = { ...shared, ...broker, activity, codecs, fetchReaders: new FetchReaders(clock) };
+  const context = { ...shared, ...broker, activity, codecs, eventReaders: new EventReaders(clock) };
   // Each forwarded batch names its own caller.
   const recordWriters = new RecordWriters(context, (address) =>
     gateway

@@ -9,14 +9,10 @@ import { WorkerOutbox, type JobStream } from '../src/queues/worker-outbox.ts';
 import { MAX_HELD_BYTES, WorkerSlots } from '../src/queues/worker-slots.ts';
 
 const ID = Uint8Array.of(0);
-const REQUEST_HEADERS = ['kafka_replyTopic', 'kafka_correlationId'].map((key) => ({
-  key,
-  value: Buffer.from('x'),
-}));
 
-function jobWith(bytes: number, headers: readonly object[] = []): QueueJob<JobData> {
+function jobWith(bytes: number): QueueJob<JobData> {
   const data = new Uint8Array(bytes);
-  const record = { topic: 'mails', headers, keyBytes: null, valueBytes: data };
+  const record = { topic: 'mails', headers: [], keyBytes: null, valueBytes: data };
   return { data, record, signal: new AbortController().signal } as never;
 }
 
@@ -75,9 +71,9 @@ describe('the slots of a worker', () => {
     expect(slots).to.include({ hasRunningJobs: true, freeSlots: 0 });
   });
 
-  it('read no more results while large replies are not stored', async () => {
+  it('read no more results while large results are not stored', async () => {
     const { client, slots } = connectWorker();
-    const job = jobWith(1, REQUEST_HEADERS);
+    const job = jobWith(1);
     void slots.deliver(ID, job);
     await nextTurn();
     slots.finish({

@@ -15,7 +15,7 @@ export function traceSections(
   { key }: RecordView,
   terminalWidth: number | undefined,
 ): readonly string[] {
-  const { topic, partition, offset, timestampMs, timestampType, leaderEpoch, exchange } = trace;
+  const { topic, partition, offset, timestampMs, timestampType, leaderEpoch } = trace;
   const fields: (readonly [string, string | number])[] = [
     ['record', `${topic}:${partition}:${offset}`],
     ['key', key === null ? '-' : Buffer.from(key).toString()],
@@ -25,12 +25,6 @@ export function traceSections(
     ['leader epoch', leaderEpoch],
     ['replicas', replicaText(trace)],
   ];
-  if (exchange?.kind === 'reply') fields.push(['reply', 'answers a request']);
-  if (exchange?.kind === 'request') {
-    const { replyTopic, expiresAtMs } = exchange;
-    const until = expiresAtMs === undefined ? '' : ` until ${isoTime(expiresAtMs)}`;
-    fields.push(['request', `expects a reply in ${replyTopic}${until}`]);
-  }
   const groups =
     trace.groups.length === 0
       ? `No group reads ${topic}:${partition}.\n`

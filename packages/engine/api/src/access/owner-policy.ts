@@ -7,7 +7,6 @@ import type { OwnerPolicy } from '@tidemark/replica';
 import type { NodeContext } from '../node-context.ts';
 import { authorizationErrorMessage } from './authorization-messages.ts';
 import type { Caller } from './caller.ts';
-import { checkReplyTopicAccess } from './reply-permission.ts';
 
 function hasPassword({ image }: NodeContext['metadata'], principal: string): boolean {
   const user = principal.replace(/^User:/, '');
@@ -24,10 +23,9 @@ export function callerAsOwner(
 
 export const ownerPolicy = ({
   authorizer,
-  config,
   metadata,
   quotas,
-}: Pick<NodeContext, 'authorizer' | 'config' | 'metadata' | 'quotas'>): OwnerPolicy => ({
+}: Pick<NodeContext, 'authorizer' | 'metadata' | 'quotas'>): OwnerPolicy => ({
   authorize: (owner, operation, topic) => {
     if (owner.hadPassword === true && !hasPassword(metadata, owner.principal)) {
       return failure('TOPIC_AUTHORIZATION_FAILED', `${owner.principal} was deleted`);
@@ -35,10 +33,6 @@ export const ownerPolicy = ({
     return authorizer.allows(owner, operation, 'topic', topic)
       ? undefined
       : failure('TOPIC_AUTHORIZATION_FAILED', authorizationErrorMessage(owner, operation, 'topic', topic));
-  },
-  authorizeHeader: (owner, header) => {
-    const text = checkReplyTopicAccess({ authorizer, config }, owner, header);
-    return text === undefined ? undefined : failure('TOPIC_AUTHORIZATION_FAILED', `The record ${text}`);
   },
   throttleMs: (owner) => quotas.of(owner).waitMs('producer_byte_rate'),
   charge: (owner, bytes) => void quotas.of(owner).use('producer_byte_rate', bytes),

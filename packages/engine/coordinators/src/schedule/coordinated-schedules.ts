@@ -34,10 +34,7 @@ import type { RecurringAdmission } from './recurring-admission.ts';
 export interface CoordinatedSchedulesOptions {
   readonly settings: ScheduleSettings;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
-  readonly producer: Pick<
-    InternalProducer,
-    'authorizeHeaders' | 'charge' | 'isThrottled' | 'check' | 'validate' | 'write'
-  >;
+  readonly producer: Pick<InternalProducer, 'charge' | 'isThrottled' | 'check' | 'validate' | 'write'>;
   readonly admission: RecurringAdmission;
   readonly isQueueTopic: (topicId: TopicId) => boolean;
   /** Memory for deliveries of all partitions. */

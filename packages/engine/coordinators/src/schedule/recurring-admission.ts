@@ -27,7 +27,7 @@ import { decodePayload, type RecurringPause, type RecurringRecord } from '@tidem
 export interface RecurringAdmissionOptions {
   readonly clock: Clock;
   readonly image: () => MetadataImage;
-  readonly producer: Pick<InternalProducer, 'authorizeHeaders' | 'charge' | 'check' | 'validate'>;
+  readonly producer: Pick<InternalProducer, 'charge' | 'check' | 'validate'>;
   /** For the process log. */
   readonly onPaused: (reason: Failure, message: string) => void;
 }
@@ -111,8 +111,6 @@ export class RecurringAdmission {
     // No setting changes this result, so the record is not read again.
     const invalid = checkHeaders(headers, nowMs, record.dueMs);
     if (invalid !== undefined) return { reason: invalid, scope: 'record', retryMs: Infinity };
-    const denied = record.owner && producer.authorizeHeaders(record.owner, headers);
-    if (denied !== undefined) return { reason: denied, scope: 'record', retryMs: RETRY_MS.content };
     const sizeBytes = validateRecurring(producer, topic, payload, { nowMs, dueMs: record.dueMs });
     if (isFailure(sizeBytes)) return { reason: sizeBytes, scope: 'record', retryMs: RETRY_MS.content };
     if (record.owner !== undefined) producer.charge(record.owner, sizeBytes);

@@ -99,10 +99,7 @@ export class BatchCleaner {
   }
 
   async #visitKeys(keys: BatchKeys, visit: Visit): Promise<void> {
-    await this.#budget.forEach(keyedRecords(keys), (record) => {
-      visit(record);
-      return true;
-    });
+    await this.#budget.forEach(keyedRecords(keys), visit);
   }
 }
 

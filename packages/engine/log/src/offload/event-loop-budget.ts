@@ -65,9 +65,8 @@ export class EventLoopBudget {
     return inflated.ok ? inflated.bytes : undefined;
   }
 
-  /** Visits the items, with pauses, until `visit` returns false. Resolves with the time worked in ms. */
-  async forEach<T>(items: Iterator<T>, visit: (item: T) => boolean): Promise<number> {
-    let workedMs = 0;
+  /** Calls `visit` for each item, and lets other work run whenever the budget is used up. */
+  async forEach<T>(items: Iterator<T>, visit: (item: T) => void): Promise<void> {
     for (let isDone = false; !isDone;) {
       // Callers that are already waiting go first.
       if (this.#pause !== undefined) await Promise.resolve();
@@ -76,10 +75,10 @@ export class EventLoopBudget {
       let count = 0;
       for (; count < ITEMS_PER_GROUP && !isDone; count++) {
         const next = items.next();
-        isDone = next.done === true || !visit(next.value);
+        if (next.done === true) isDone = true;
+        else visit(next.value);
       }
-      workedMs += this.spend(startedMs, count * ITEM_BYTES);
+      this.spend(startedMs, count * ITEM_BYTES);
     }
-    return workedMs;
   }
 }

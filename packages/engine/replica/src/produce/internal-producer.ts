@@ -14,7 +14,6 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import { requestKinds, defaultPeerRequestLimits } from '@tidemark/quorum';
-import type { RecordHeader } from '@tidemark/record';
 import { checkAccessMode } from '../access-mode.ts';
 import { batchedCalls, leaderOf, type BrokerCalls, type CallContext } from '../calls/index.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
@@ -32,8 +31,6 @@ export interface InternalProducerOptions extends CallContext {
 export interface OwnerPolicy {
   /** Returns undefined if the operation is allowed. */
   authorize(owner: Owner, operation: 'read' | 'write', topic: TopicName): Failure | undefined;
-  /** Returns undefined unless the header names a topic for replies that the owner may not use. */
-  authorizeHeader(owner: Owner, header: RecordHeader): Failure | undefined;
   /** Copies may use its reserve, because retention may wait for a dead letter before it frees space. */
   readonly storage?: StorageLimit | undefined;
   /** The time until `producer_byte_rate` allows the next write, in ms. */
@@ -127,11 +124,6 @@ export class InternalProducer {
       checkProducible(this.#options.image(), topic) ??
       this.#options.replicas.validate(topic, batch, addedBytes)
     );
-  }
-
-  /** The error with which Produce would reject these headers of the owner. Call `check` first. */
-  authorizeHeaders(owner: Owner, headers: readonly RecordHeader[]): Failure | undefined {
-    return headers.map((header) => this.#policy?.authorizeHeader(owner, header)).find(isFailure);
   }
 
   /** Unlike `check`, it does not depend on whether a topic accepts records. */

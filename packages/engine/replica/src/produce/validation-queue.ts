@@ -9,8 +9,6 @@ import {
   batchCompression,
   batchSizeBytes,
   BatchValidation,
-  uncheckedHeaders,
-  type BatchValidationError,
   type RejectedBatches,
   type ValidatedBatch,
   type ValidatedBatches,
@@ -104,28 +102,19 @@ export class ValidationQueue {
     validation: BatchValidation,
     header: ValidatedBatch,
   ): Promise<void> {
-    const { headerRule } = request.rules;
     // Functions cannot be sent to another thread.
-    const rules = { ...request.rules, codecs: undefined, headerRule: undefined };
+    const rules = { ...request.rules, codecs: undefined };
     const { result, workedMs } = await this.#worker.run({
       name: 'check',
       batch: bytesOf(header, request.bytes),
-      options: { header, rules, keyPrefix: headerRule?.keyPrefix },
+      options: { header, rules },
     });
     request.chargeTime?.(workedMs);
     if (!result.ok) {
       validation.finish(header, { error: result.error, text: `could not be validated. ${result.message}` });
       return;
     }
-    let denied: BatchValidationError | undefined;
-    if (headerRule !== undefined) {
-      const checkedMs = await this.#budget.forEach(uncheckedHeaders(result), (each) => {
-        denied = headerRule.check(each);
-        return denied === undefined;
-      });
-      request.chargeTime?.(checkedMs);
-    }
-    validation.finish(result.header, denied ?? result.fault);
+    validation.finish(result.header, result.fault);
   }
 }
 

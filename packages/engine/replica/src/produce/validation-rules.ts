@@ -1,6 +1,6 @@
 // The rules for the batches of a topic, from its settings and the limits of the broker.
 
-import { SCHEDULE_HEADER_PREFIX, type Codecs, type HeaderRule, type ValidationRules } from '@tidemark/record';
+import { SCHEDULE_HEADER_PREFIX, type Codecs, type ValidationRules } from '@tidemark/record';
 import type { TopicSettings } from '../topic-settings.ts';
 
 interface ProduceLimits {
@@ -22,12 +22,11 @@ interface RulesRequest {
   /** Bytes that the broker has added. They do not count against `max.message.bytes`. */
   readonly addedBytes: number;
   readonly nowMs: number;
-  readonly headerRule?: HeaderRule | undefined;
 }
 
 export function validationRules(
   { codecs, limits }: RulesOptions,
-  { settings, sizeBytes, addedBytes, nowMs, headerRule }: RulesRequest,
+  { settings, sizeBytes, addedBytes, nowMs }: RulesRequest,
 ): ValidationRules {
   const createTime = settings.timestampType === 'CreateTime';
   const { maxBatchBytes } = settings;
@@ -42,6 +41,5 @@ export function validationRules(
     earliestTimestampMs: createTime ? nowMs - settings.timestampBeforeMaxMs : undefined,
     latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
     markedHeader: SCHEDULE_HEADER_PREFIX,
-    headerRule,
   };
 }

@@ -72,10 +72,6 @@ export const securitySpecs = {
   'allow.everyone.if.no.acl.found': boolean(false, {
     doc: 'Whether everyone can access a resource that has no ACLs.',
   }),
-  'reply.topic.keywords': list(['reply', 'replies'], {
-    own: true,
-    doc: 'A topic is meant for replies if the first or last word of its name is one of these, in any case. Words are separated by `-`, `.`, `_` or a capital letter. Choose words that no topic with other data has. With an authorizer, a request can name such a topic in its header `kafka_replyTopic` if its producer may read it. For any other topic, the producer needs permission to write to it, so that it cannot use the permissions of the worker that replies.',
-  }),
   'ssl.reload.interval.ms': long(10_000, {
     own: true,
     min: 10,

@@ -2376,7 +2376,6 @@ export interface FetchStreamRequest {
   'maxWaitMs'?: (number);
   'probe'?: (boolean);
   'isolationLevel'?: (IsolationLevel);
-  'readerId'?: (string);
   'groupId'?: (string);
   'inlineBindings'?: (InlineBindings | null);
   'rackId'?: (string);
@@ -2393,7 +2392,6 @@ export interface FetchStreamRequestOutput {
   'maxWaitMs': (number);
   'probe': (boolean);
   'isolationLevel': (IsolationLevelOutput);
-  'readerId': (string);
   'groupId'?: (string);
   'inlineBindings': (InlineBindingsOutput | null);
   'rackId'?: (string);

@@ -1,6 +1,5 @@
 // Follows a record from its producer to its replicas and to the groups that read it.
 import type { ReplicaInfo } from '@tidemark/client/admin';
-import { exchangeOf } from '@tidemark/client/internal';
 import { undefinedOnError, type OperationContext } from '../operation-context.ts';
 import type { RecordAddress } from '../partitions/partition-names.ts';
 import { groupProgress, type GroupProgress, type TraceGap } from './group-progress.ts';
@@ -19,11 +18,6 @@ export interface RecordTrace extends RecordAddress {
     | { readonly producerId: number; readonly producerEpoch: number; readonly sequence: number }
     | undefined;
   readonly transaction: RecordTransaction | undefined;
-  /** Set if the record is a request that expects a reply, or a reply. */
-  readonly exchange:
-    | { readonly kind: 'request'; readonly replyTopic: string; readonly expiresAtMs: number | undefined }
-    | { readonly kind: 'reply' }
-    | undefined;
   readonly replicas: readonly {
     readonly brokerId: number;
     readonly inSync: boolean;
@@ -71,15 +65,7 @@ function originOf(
     timestampType: batch.timestampType,
     leaderEpoch: batch.partitionLeaderEpoch,
     producer: producerId < 0 ? undefined : { producerId, producerEpoch, sequence },
-    exchange: exchangeIn(record),
   };
-}
-
-function exchangeIn({ headers }: RecordView): RecordTrace['exchange'] {
-  const exchange = exchangeOf(headers);
-  if (exchange?.kind !== 'request') return exchange;
-  const { topic: replyTopic, expiresAtMs } = exchange.replyTo;
-  return { kind: 'request', replyTopic, expiresAtMs };
 }
 
 const copyOf =

@@ -1,6 +1,5 @@
 // Writes a single record, which may be the copy of another one.
 import { Producer, type Receipt } from '@tidemark/client';
-import { REPLY_TOPIC_HEADER } from '@tidemark/core';
 import { DEAD_LETTER_HEADER_PREFIX } from '@tidemark/record';
 import type { OperationContext } from '../operation-context.ts';
 import { invalidInputError, OperationError } from '../operation-error.ts';
@@ -14,6 +13,9 @@ const PRODUCER_CONFIG = {
   'delivery.timeout.ms': 10_000,
   'max.request.size': 2 * 1024 * 1024,
 };
+
+/** Applications that use Spring for Apache Kafka send their reply to the topic in this header. */
+const REPLY_TOPIC_HEADER = 'kafka_replyTopic';
 
 /** With the other headers, a copy would be dropped as a duplicate job, expire with the original, reply to its caller, or count as a dead letter. */
 export const isCopiedHeader = ({ key }: HeaderView): boolean =>

@@ -16,7 +16,6 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
-import { registerReader } from '../log/fetch-stream.ts';
 import { watchStalledReader } from '../log/stalled-reader.ts';
 import { jobEventResultMessage, parseJobEventQuery } from './job-event-messages.ts';
 
@@ -88,7 +87,7 @@ class JobEventStream implements StreamHandler {
     const { topicId } = partition as Partition;
     this.#queue = { name: this.#queue!.name, topicId };
     this.#session = session;
-    if (readerId !== '') this.#unregister = registerReader(context, readerId);
+    if (readerId !== '') this.#unregister = context.eventReaders.opened(readerId);
     const quota = new ReadQuota(context.quotas.of(stream.caller));
     const beforeRead = () => (quota.waitMs > 0 ? quota.ready(() => stream.isClosed) : undefined);
     for (;;) {

@@ -28,7 +28,6 @@ import { readerLocationOf } from './reader-location.ts';
 import { watchStalledReader } from './stalled-reader.ts';
 
 const DEFAULT_PUSH_BYTES = 1024 * 1024;
-const MAX_READER_ID_LENGTH = 64;
 
 interface Push {
   readonly results: readonly FetchPartitionResponse[];
@@ -42,22 +41,15 @@ export const fetchStream = defineStream({
     const permission = topicPermission(context, stream.caller, 'read');
     const quota = new ReadQuota(context.quotas.of(stream.caller));
     const filterOf = streamFilter(context, stream, quota);
-    let closed: (() => void) | undefined;
     stream.onMessage((message) => {
       const location = readerLocationOf(stream.caller, message.rackId);
       instruct(context, session, message, permission, filterOf(message), location);
-      if (message.readerId !== '') closed ??= registerReader(context, message.readerId);
       // Data that is already being sent serves the probe as well as an empty message.
       if (message.probe && !stream.isBehind) stream.send({ results: [] });
     });
     // When the reader half-closes the stream, it can grant no more credit. The remaining credit is still used until the reader cancels.
     push(context, session, stream, permission, quota).catch((thrown: unknown) => stream.fail(thrown));
-    return {
-      close: () => {
-        session.close();
-        closed?.();
-      },
-    };
+    return { close: () => session.close() };
   },
 });
 
@@ -78,15 +70,6 @@ function streamFilter(context: BrokerContext, { caller }: Stream, quota: ReadQuo
     }
     return filter;
   };
-}
-
-/** Returns the function to call when the stream is closed. Throws `MalformedRequest`. */
-export function registerReader({ fetchReaders }: BrokerContext, readerId: string): () => void {
-  const { length } = readerId;
-  if (length <= MAX_READER_ID_LENGTH) return fetchReaders.opened(readerId);
-  throw new MalformedRequest(
-    `reader_id has ${length} characters, above the limit of ${MAX_READER_ID_LENGTH}`,
-  );
 }
 
 /** Applies one message from the reader. */

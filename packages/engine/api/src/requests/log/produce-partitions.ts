@@ -165,7 +165,6 @@ export function startProduce(
         charge: (bytes) => void arrival.quota.use('producer_byte_rate', bytes),
         chargeTime: (workedMs) => void arrival.quota.use('request_percentage', workedMs),
         supportsJoin: !partitionsAdded,
-        headerRule: permission.headerRule(),
         resendAgeMs: arrival.resendAgeMs,
         trace,
         traffic: arrival.traffic,

@@ -1,17 +1,14 @@
-// What a producer must be allowed to do: write to the topics and to its transactional ID, and use the topics that its records name for replies.
+// What a producer must be allowed to do: write to the topics and to its transactional ID.
 
 import { failure, type Failure } from '@tidemark/core';
-import type { HeaderRule } from '@tidemark/record';
 import { authorizationErrorMessage } from '../../access/authorization-messages.ts';
 import type { Caller } from '../../access/caller.ts';
-import { replyPermission } from '../../access/reply-permission.ts';
 import { topicPermission, type TopicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
 
 export interface ProducePermission {
   readonly principal: string;
   readonly topic: TopicPermission;
-  readonly headerRule: () => HeaderRule | undefined;
   /** Returns undefined if the request has no transactional ID (''). */
   readonly transactionalId: (id: string) => Failure | undefined;
   /** Whether the caller may process the jobs of this queue, and the queue exists. */
@@ -23,7 +20,6 @@ export function producePermission(context: BrokerContext, caller: Caller): Produ
   return {
     principal: caller.principal,
     topic: topicPermission(context, caller, 'write'),
-    headerRule: () => replyPermission(context, caller),
     isWorker: (queue) =>
       context.metadata.image.queue(queue) !== undefined && authorizer.allows(caller, 'read', 'group', queue),
     transactionalId: (id) => {

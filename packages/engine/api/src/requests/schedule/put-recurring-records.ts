@@ -6,7 +6,6 @@ import type { PutRecurringRecordsRequestOutput, PutRecurringRecordsResponse } fr
 import { checkScheduledSize, CronSchedule } from '@tidemark/schedule';
 import { onTopics } from '../../access/access-rule.ts';
 import { callerAsOwner } from '../../access/owner-policy.ts';
-import { replyPermission } from '../../access/reply-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -40,10 +39,6 @@ export const putRecurringRecords = defineRequest({
         if (name.length === 0 || name.length > MAX_RECURRING_NAME_LENGTH) {
           const message = `the name of a recurring record has ${name.length} characters: use 1 to ${MAX_RECURRING_NAME_LENGTH}`;
           return failure('INVALID_REQUEST', message);
-        }
-        for (const { key, value = null } of content?.headers ?? []) {
-          const fault = replyPermission(context, call.caller)?.check({ key, value });
-          if (fault !== undefined) return failure(fault.error, `The record ${fault.text}`);
         }
         const payload = encodeScheduleContent(content ?? {});
         const tooLarge = checkScheduledSize(payload);

@@ -37,7 +37,7 @@ export function replaceRecords(
 
 function rulesFor(
   options: RulesOptions,
-  { request, entry, partition, nowMs }: PendingAppend,
+  { entry, partition, nowMs }: PendingAppend,
   bytes: Uint8Array,
 ): ValidationRules {
   return validationRules(options, {
@@ -45,7 +45,6 @@ function rulesFor(
     sizeBytes: bytes.length,
     addedBytes: Math.max(0, bytes.length - entry.bytes.length),
     nowMs,
-    headerRule: request.headerRule,
   });
 }
 

@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import { FetchReaders } from '@tidemark/api';
+import { EventReaders } from '@tidemark/api';
 import { SimClock } from '@tidemark/simulation';
 
-describe('FetchReaders', () => {
+describe('EventReaders', () => {
   const clock = new SimClock();
-  const readers = new FetchReaders(clock);
+  const readers = new EventReaders(clock);
 
   it('are gone when all their streams have been closed for 5 s', async () => {
     const [one, other] = [readers.opened('a'), readers.opened('a')];

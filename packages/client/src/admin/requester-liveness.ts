@@ -1,8 +1,8 @@
-// Asks the brokers whether requesters still read their replies.
-import type { Clock } from '@tidemark/core';
+// Asks the brokers whether the caller of `Queue.request` is still connected. If it is not, a worker keeps the
+// failed request as a dead job, because the error would otherwise go unnoticed.
+import { jobEventsTopicName, type Clock } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import type { ReplyAddress } from './request-headers.ts';
 
 interface Response {
   readonly requestedMs: number;
@@ -25,17 +25,17 @@ export class RequesterLiveness {
     this.#calls = calls;
   }
 
-  /** Never rejects. False if no broker has responded, and for requesters of other clients. */
-  isGone({
-    topic,
-    partition,
-    requesterId,
-  }: Pick<ReplyAddress, 'partition' | 'requesterId' | 'topic'>): Promise<boolean> {
-    if (!requesterId || partition === undefined) return Promise.resolve(false);
+  /** Never rejects. If no broker responds in time, the caller counts as connected. */
+  isGone(queue: string, requesterId: string): Promise<boolean> {
+    if (requesterId === '') return Promise.resolve(false);
     const known = this.#responses.get(requesterId);
     const nowMs = this.#clock.monotonicMs();
     if (known !== undefined && nowMs - known.requestedMs < FRESH_MS) return known.isGone;
-    const isGone = this.#send({ topic, partition, readerIds: [requesterId] }).catch(() => false);
+    const isGone = this.#send({
+      topic: jobEventsTopicName(queue),
+      partition: 0,
+      readerIds: [requesterId],
+    }).catch(() => false);
     this.#responses.delete(requesterId);
     this.#responses.set(requesterId, { requestedMs: nowMs, isGone });
     if (this.#responses.size > MAX_RESPONSES) {

@@ -1,4 +1,4 @@
-// LogService.DescribeReaders: see fetch-readers.ts. Only the leader responds, because readers have their streams there.
+// LogService.DescribeReaders: see event-readers.ts. Only the leader responds, because readers have their streams there.
 
 import { failure, isFailure } from '@tidemark/core';
 import {
@@ -17,7 +17,7 @@ export const describeReaders = defineRequest({
   name: 'DescribeReaders',
   allow: onTopics('partitions', 'describe'),
   async handle(
-    { replicas, fetchReaders }: BrokerContext,
+    { replicas, eventReaders }: BrokerContext,
     { partitions }: DescribeReadersRequestOutput,
   ): Promise<DescribeReadersResponse> {
     const results = await handlePartitions(
@@ -31,7 +31,7 @@ export const describeReaders = defineRequest({
         accepted.map(({ address, readerIds }) => {
           const partition = replicas.findPartition(address);
           if (isFailure(partition)) return partition;
-          return partition.checkLeader(undefined) ?? readerIds.filter((id) => fetchReaders.isGone(id));
+          return partition.checkLeader(undefined) ?? readerIds.filter((id) => eventReaders.isGone(id));
         }),
       ({ topic, topicId, partition }, gone) =>
         isFailure(gone)

@@ -1,15 +1,17 @@
-// The readers that gave their fetch streams an ID, so that others can check whether they are gone.
+// Tracks the clients that read job events from this broker, so that a worker can ask whether the caller of a request is gone.
 //
 // Contract: a reader is gone if it has had no stream for `READER_EXPIRY_MS`, because clients connect again after errors. For an unknown reader, such as
 // one of an earlier leader, the time begins with the first question. The oldest absent readers are forgotten above `MAX_ABSENT`.
 
 import type { Clock } from '@tidemark/core';
+import { MalformedRequest } from '@tidemark/messages';
 
 export const READER_EXPIRY_MS = 5_000;
-/** About 2 MB. */
+const MAX_READER_ID_LENGTH = 64;
+/** This many absent readers take about 2 MB. */
 const MAX_ABSENT = 10_000;
 
-export class FetchReaders {
+export class EventReaders {
   readonly #clock: Clock;
   /** Number of streams by reader. */
   readonly #streams = new Map<string, number>();
@@ -20,8 +22,13 @@ export class FetchReaders {
     this.#clock = clock;
   }
 
-  /** Returns a function to be called once, when the stream is closed. */
+  /** Returns a function to be called once, when the stream is closed. Throws `MalformedRequest` for a long ID. */
   opened(readerId: string): () => void {
+    if (readerId.length > MAX_READER_ID_LENGTH) {
+      throw new MalformedRequest(
+        `reader_id has ${readerId.length} characters, above the limit of ${MAX_READER_ID_LENGTH}`,
+      );
+    }
     this.#absentSinceMs.delete(readerId);
     this.#streams.set(readerId, (this.#streams.get(readerId) ?? 0) + 1);
     return () => {
