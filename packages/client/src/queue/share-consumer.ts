@@ -193,16 +193,16 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     this.#unknown = new UnknownTopics({ metadata, requestTimeoutMs, reportError: this.#onError });
   }
 
-  /** Same as `jobs()`. */
+  /** Same as `records()`. */
   [Symbol.asyncIterator](): AsyncIterableIterator<ShareRecord<K, V>> {
-    return this.jobs();
+    return this.records();
   }
 
   /**
-   * Iterates over jobs until `break`, `close()` or abort. Acknowledge each of them. Several iterations can run at the same time. Throws errors
+   * Iterates over records until `break`, `close()` or abort. Acknowledge each of them. Several iterations can run at the same time. Throws errors
    * that concern the whole consumer, such as GROUP_AUTHORIZATION_FAILED; the next iteration tries again.
    */
-  async *jobs({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<
+  async *records({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<
     ShareRecord<K, V>,
     void,
     undefined

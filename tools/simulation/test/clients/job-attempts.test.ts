@@ -88,7 +88,7 @@ describe('a clean shutdown', () => {
       for (const cause of ['signal', 'exception', 'crash']) {
         const { options } = fixture.process(cause);
         const consumer = new ShareConsumer({ ...options, groupId: 'jobs', topics: ['jobs'] });
-        const jobs = consumer.jobs();
+        const jobs = consumer.records();
         const { value: job } = await jobs.next();
         expect(job!.deliveryCount, cause).to.equal(cause === 'crash' ? 2 : 1);
         await fixture.pause(500);

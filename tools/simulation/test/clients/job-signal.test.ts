@@ -33,7 +33,7 @@ function worker(
 }
 
 async function take(consumer: ShareConsumer): Promise<AnyJob> {
-  const { value } = await consumer.jobs().next();
+  const { value } = await consumer.records().next();
   return value!;
 }
 

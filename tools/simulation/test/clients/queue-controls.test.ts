@@ -194,7 +194,7 @@ describe('a queue with one attempt @extended', () => {
       await queueIn(fixture, 'producer').add(3);
       await addTo(fixture, [1]);
       const prefetching = fixture.process('prefetching');
-      await new ShareConsumer({ ...prefetching.options, groupId: 'jobs', topics: ['jobs'] }).jobs().next();
+      await new ShareConsumer({ ...prefetching.options, groupId: 'jobs', topics: ['jobs'] }).records().next();
       await fixture.pause(300);
       prefetching.kill();
       queueIn(fixture, 'next').process(({ data }) => started.push(data));

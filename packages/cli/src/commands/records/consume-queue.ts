@@ -43,7 +43,7 @@ export async function consumeQueue(
   let count = 0;
   try {
     await writeWithBackpressure(stdout, style.before);
-    for await (const job of queue.jobs({ signal: context.interruption.signal })) {
+    for await (const job of queue.records({ signal: context.interruption.signal })) {
       if (!(await print(context, job, count === 0 ? '' : style.between, style))) {
         await job.release();
         break;
