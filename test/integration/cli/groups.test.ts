@@ -128,27 +128,31 @@ describe('tidemark group and consume -g @extended', () => {
     expect(shown.copy).to.include({ topic: 'orders-dead', value: 'v4' });
     const topics = await json<readonly Row[]>(['dlq', 'list']);
     expect(topics).to.deep.equal([{ groupId: 'packers', topic: 'orders-dead', records: 1 }]);
-    const mistyped = await cli(['dlq', 'resend', 'packers', 'orders:0:4', 'orders:0:3']);
-    expect(mistyped).to.include({ code: 4, stdout: 'resent 1 dead letter of packers\n' });
+    const mistyped = await cli(['dlq', 'redeliver', 'packers', 'orders:0:4', 'orders:0:3']);
+    expect(mistyped).to.include({ code: 4, stdout: 'redelivered 1 dead letter of packers\n' });
     expect(mistyped.stderr).to.include(
-      'not a dead letter of packers, or already resent or discarded: orders:0:3\n',
+      'not a dead letter of packers, or already redelivered or discarded: orders:0:3\n',
     );
     const again = await cli(['consume', 'orders', '-q', 'packers', '-n', '1', '-f', '%v\n']);
     expect(again.stdout).to.equal('v4\n');
-    expect((await cli(['dlq', 'resend', 'packers', 'orders:0:4'])).stderr).to.include('already resent');
-    const forced = await cli(['dlq', 'resend', 'packers', 'orders:0:3', '--force']);
-    expect(forced).to.include({ code: 0, stdout: 'resent 1 record of packers\n' });
+    expect((await cli(['dlq', 'redeliver', 'packers', 'orders:0:4'])).stderr).to.include(
+      'already redelivered',
+    );
+    const forced = await cli(['dlq', 'redeliver', 'packers', 'orders:0:3', '--force']);
+    expect(forced).to.include({ code: 0, stdout: 'redelivered 1 record of packers\n' });
     expect((await cli(['consume', 'orders', '-q', 'packers', '-n', '1', '-f', '%v'])).stdout).to.equal('v3');
-    expect((await cli(['dlq', 'resend', 'packers', 'orders:4'])).stderr).to.include('TOPIC:PARTITION:OFFSET');
-    const missing = await cli(['dlq', 'resend', 'packers', 'orders:0:999', '--force']);
+    expect((await cli(['dlq', 'redeliver', 'packers', 'orders:4'])).stderr).to.include(
+      'TOPIC:PARTITION:OFFSET',
+    );
+    const missing = await cli(['dlq', 'redeliver', 'packers', 'orders:0:999', '--force']);
     expect(missing).to.include({ code: 4 });
     expect(missing.stderr).to.include('record orders:0:999 does not exist, or group packers');
-    const unread = await cli(['dlq', 'resend', 'strangers', 'orders:0:4', '--force']);
+    const unread = await cli(['dlq', 'redeliver', 'strangers', 'orders:0:4', '--force']);
     expect(unread).to.include({ code: 4 });
     expect(unread.stderr).to.include('no share group strangers reads orders:0');
   });
 
-  it('does not resend a record of a topic that was deleted and created again @extended', async () => {
+  it('does not redeliver a record of a topic that was deleted and created again @extended', async () => {
     const produce = (): Promise<unknown> => cli(['produce', 'tasks'], 'task\n');
     await admin.topics.create({ name: 'tasks-dead' });
     await admin.topics.create({ name: 'tasks', partitions: 1 });
@@ -165,7 +169,7 @@ describe('tidemark group and consume -g @extended', () => {
     await admin.topics.create({ name: 'tasks', partitions: 1 });
     await produce();
     await cli(['consume', 'tasks', '-q', 'doers', '-n', '1']);
-    const resent = await cli(['dlq', 'resend', 'doers', 'tasks:0:0']);
+    const resent = await cli(['dlq', 'redeliver', 'doers', 'tasks:0:0']);
     expect(resent).to.include({ code: 1 });
     expect(resent.stderr).to.include('stays open: its topic tasks was deleted');
     expect(await json(['dlq', 'discard', 'doers', 'tasks:0:0'])).to.deep.equal({

@@ -236,7 +236,7 @@ describe('users of namespaces, without ACLs @extended', () => {
       'queue list',
       'queue describe jobs',
       'message trace jobs:0:0',
-      'dlq resend jobs jobs:0:0',
+      'dlq redeliver jobs jobs:0:0',
     ]) {
       expect(await cli(line), line).to.include('jobs');
     }

@@ -8,7 +8,7 @@ const loadClose = () => import('../commands/dlq/close.ts');
 export function declareDlqCommands(host: ProgramHost, program: Command): void {
   const letters = program
     .command('dlq')
-    .description('Inspect, resend and discard the dead letters of share groups');
+    .description('Inspect, redeliver and discard the dead letters of share groups');
 
   setLazyAction(
     host,
@@ -38,27 +38,27 @@ A group keeps dead letters if it has a topic for them:
   );
   setLazyAction(
     host,
-    withClusterOptions(letters.command('resend'))
+    withClusterOptions(letters.command('redeliver'))
       .description('Deliver records again that a share group has given up; other groups do not get them')
       .addArgument(new Argument('<group>', 'ID of a share group'))
       .addArgument(new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of the original records, as listed'))
       .addOption(new Option('--all', 'all open dead letters').conflicts('force'))
       .option(
         '--force',
-        'also resend records without an open dead letter, even if the group has accepted them',
+        'also redeliver records without an open dead letter, even if the group has accepted them',
       )
       .addHelpText(
         'after',
         `
 The attempts are counted anew. The dead letters stay in their topic, but are not open any more. Records that are no longer in their topic, have
-expired or do not match the filter of the group cannot be resent, and their dead letters stay open.`,
+expired or do not match the filter of the group cannot be redelivered, and their dead letters stay open.`,
       ),
-    async () => (await loadClose()).resendDeadLetters,
+    async () => (await loadClose()).redeliverDeadLetters,
   );
   setLazyAction(
     host,
     withClusterOptions(letters.command('discard'))
-      .description('Close dead letters without resending their records')
+      .description('Close dead letters without redelivering their records')
       .addArgument(new Argument('<group>', 'ID of a share group'))
       .addArgument(new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of the original records, as listed'))
       .option('--all', 'all open dead letters'),

@@ -115,10 +115,10 @@ export function testGroups(test: ConsoleTest): void {
     await ui.open('group', { name, state: 'dead' });
     await ui.click('Discard', ui.row('Oslo'));
     expect(await runShownCommand(fixture)).to.include('discarded 1 dead letter');
-    await ui.click('Resend', ui.row('Lyon'));
-    expect(await ui.submit('Resend')).to.equal(`tidemark dlq resend ${name} ${topic}:0:1`);
-    await ui.click('Resend all');
-    expect(await runShownCommand(fixture)).to.include('resent 2 dead letters');
+    await ui.click('Redeliver', ui.row('Lyon'));
+    expect(await ui.submit('Redeliver')).to.equal(`tidemark dlq redeliver ${name} ${topic}:0:1`);
+    await ui.click('Redeliver all');
+    expect(await runShownCommand(fixture)).to.include('redelivered 2 dead letters');
     expect((await admin.queues.countJobsIn(name, { topic, partition: 0 })).waiting).to.equal(3);
     expect((await admin.topics.listOffsets([{ topic, partition: 0, spec: 'end' }]))[0]!.offset).to.equal(4);
 

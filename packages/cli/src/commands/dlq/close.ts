@@ -1,4 +1,5 @@
-// Implements `resend` and `discard` of `tidemark dlq` and `tidemark queue`. A queue gets copies of its dead jobs, and a share group the original records.
+// Implements the commands that close dead letters. `queue resend` appends copies of dead jobs, `dlq redeliver`
+// delivers the original records to one share group again, and `discard` of both gives them up.
 import type { Admin, DeadLetterAction, DeadLetterReference } from '@tidemark/client/admin';
 import { findDeadPredecessors } from '@tidemark/client/internal';
 import { deadLetterTopicName } from '@tidemark/core';
@@ -24,11 +25,13 @@ interface CloseOptions {
 }
 
 type Kind = 'group' | 'queue';
+type Verb = 'discard' | 'redeliver' | 'resend';
 
+const PAST_TENSE = { discard: 'discarded', redeliver: 'redelivered', resend: 'resent' } as const;
 const NOUNS = { group: 'dead letter', queue: 'dead job' } as const;
 
 const command =
-  (kind: Kind, verb: 'discard' | 'resend') =>
+  (kind: Kind, verb: Verb) =>
   async (
     context: CommandContext,
     [name = '', ...named]: readonly string[],
@@ -50,9 +53,7 @@ const command =
       if (kind === 'queue') await requireQueue(admin, name);
       else if (all) await requireDeadLetterTopic(admin, name);
       const { found, missingIds } = await findDeadJobs(admin, name, ids, verb);
-      const resend: DeadLetterAction =
-        kind === 'queue' ? { mode: 'copy', topic: name } : { mode: 'redeliver' };
-      const action = verb === 'resend' ? resend : ({ mode: 'discard' } as const);
+      const action: DeadLetterAction = verb === 'resend' ? { mode: 'copy', topic: name } : { mode: verb };
       const known = kind === 'queue' ? { deadLetterTopic: deadLetterTopicName(name) } : {};
       const closed = await admin.groups.closeDeadLetters(
         name,
@@ -66,7 +67,7 @@ const command =
       return { count: closed.count + closed.notOpen.length, notOpen: [] };
     });
 
-    const done = verb === 'resend' ? 'resent' : 'discarded';
+    const done = PAST_TENSE[verb];
     const text = `${done} ${count} ${force ? 'record' : noun}${count === 1 ? '' : 's'} of ${name}\n`;
     const document = { [kind]: name, [done]: count };
     await writeWithBackpressure(
@@ -75,23 +76,20 @@ const command =
     );
     if (notOpen.length === 0) return undefined;
     throw new CommandFailure(
-      `not a ${noun} of ${name}, or already resent or discarded: ${notOpen.join(', ')}`,
+      `not a ${noun} of ${name}, or already ${kind === 'queue' ? 'resent' : 'redelivered'} or discarded: ${notOpen.join(', ')}`,
       {
         exitCode: exitCodes.notFound,
-        hint:
-          kind === 'group' && verb === 'resend'
-            ? `${hint}, or use --force to resend even accepted records`
-            : hint,
+        hint: verb === 'redeliver' ? `${hint}, or use --force to redeliver even accepted records` : hint,
       },
     );
   };
 
-export const resendDeadLetters = command('group', 'resend');
+export const redeliverDeadLetters = command('group', 'redeliver');
 export const discardDeadLetters = command('group', 'discard');
 export const resendDeadJobs = command('queue', 'resend');
 export const discardDeadJobs = command('queue', 'discard');
 
-async function findDeadJobs(admin: Admin, queue: string, ids: readonly string[], verb: 'discard' | 'resend') {
+async function findDeadJobs(admin: Admin, queue: string, ids: readonly string[], verb: Verb) {
   const found: DeadLetterReference[] = [];
   const missingIds: string[] = [];
   for (const id of new Set(ids)) {

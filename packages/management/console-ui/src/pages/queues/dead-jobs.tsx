@@ -1,4 +1,4 @@
-// Resends or discards one dead job, or all.
+// Discards one dead job or all, or runs them again: a queue resends them, and a share group redelivers them.
 
 import { post, type Output } from '../../api.ts';
 import { Action, ActionForm } from '../../components/action.tsx';
@@ -16,11 +16,15 @@ interface Selection {
   isInRow?: boolean;
 }
 
-const WORDS = { resend: ['Resend', 'Resent'], discard: ['Discard', 'Discarded'] } as const;
+const WORDS = {
+  resend: ['Resend', 'Resent'],
+  redeliver: ['Redeliver', 'Redelivered'],
+  discard: ['Discard', 'Discarded'],
+} as const;
 
 export const DeadJobActions = (selection: Selection) => (
   <>
-    <Close action="resend" {...selection} />
+    <Close action={selection.group.kind === 'queue' ? 'resend' : 'redeliver'} {...selection} />
     <Close action="discard" {...selection} />
   </>
 );
@@ -34,19 +38,19 @@ function effectOnParents({ group, job }: Selection): string {
 }
 
 function effectOf(action: keyof typeof WORDS, selection: Selection): string {
-  const { kind, groupId } = selection.group;
+  const { groupId } = selection.group;
   if (action === 'discard')
     return `A discarded job does not run again.${effectOnParents(selection)} This cannot be undone.`;
-  return kind === 'queue'
+  return action === 'resend'
     ? `A resent job is added to the queue again, with new attempts. Other groups get it only if they read the topic ${groupId}.`
-    : `A resent job gets new attempts in ${groupId}. Other groups do not get it again.`;
+    : `A redelivered job gets new attempts in ${groupId}. Other groups do not get it again.`;
 }
 
 function Close({ action, group, job, isInRow = job !== 'all' }: Selection & { action: keyof typeof WORDS }) {
   const [name, isQueue, isAll] = [group.groupId, group.kind === 'queue', job === 'all'];
   const [verb, done] = WORDS[action];
   const label = isAll ? `${verb} all` : verb;
-  const mode = action === 'discard' ? action : isQueue ? 'copy' : 'redeliver';
+  const mode = action === 'resend' ? 'copy' : action;
   // The command line lists the dead letters of a queue, and the original records of a share group.
   const listed = job === 'all' ? '--all' : formatAddress(isQueue ? job.record : job.origin!);
   const run = async (): Promise<string> => {
