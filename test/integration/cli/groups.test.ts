@@ -285,7 +285,11 @@ describe('tidemark group and consume -g @extended', () => {
 
   it('describes members without a client.id, and when their sessions end', async () => {
     const brokers = [server.address];
-    const config = { 'auto.offset.reset': 'earliest', 'session.timeout.ms': 40_000 } as const;
+    const config = {
+      'auto.offset.reset': 'earliest',
+      'group.protocol': 'classic',
+      'session.timeout.ms': 40_000,
+    } as const;
     const consumer = new Consumer({ brokers, groupId: 'nameless', config });
     try {
       consumer.subscribe(['orders']);

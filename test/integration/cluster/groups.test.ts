@@ -56,6 +56,7 @@ describe('consumer groups in a cluster', function () {
           brokers: cluster.addresses(),
           groupId: 'followers',
           config: {
+            'group.protocol': 'classic',
             'partition.assignment.strategy': 'cooperative-sticky',
             'heartbeat.interval.ms': 200,
             'metadata.max.age.ms': 600_000,

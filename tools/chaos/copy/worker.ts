@@ -15,6 +15,7 @@ const consumer = new Consumer({
     'isolation.level': 'read_committed',
     'enable.auto.commit': false,
     'auto.offset.reset': 'earliest',
+    'group.protocol': 'classic',
     'session.timeout.ms': 6_000,
   },
 });

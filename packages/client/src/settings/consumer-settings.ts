@@ -1,12 +1,6 @@
 // The consumer's settings, validated by the config table in core.
 import type { BackoffRange } from '@tidemark/async';
-import {
-  consumerConfigs,
-  groupProtocolOf,
-  parseOffsetReset,
-  type ConsumerConfig,
-  type OffsetReset,
-} from '@tidemark/config';
+import { consumerConfigs, parseOffsetReset, type ConsumerConfig, type OffsetReset } from '@tidemark/config';
 import { invariant, TidemarkError, type IsolationLevel } from '@tidemark/core';
 import type { ConsumerConfigOptions } from '../generated/client-config.ts';
 import { resolveClientConfig } from './config-values.ts';
@@ -111,7 +105,7 @@ function groupSettings(config: ConsumerConfig): GroupSettings {
     groupId: config.get('group.id'),
     instanceId: instanceId === '' ? undefined : instanceId,
     clientId: config.get('client.id'),
-    protocol: groupProtocolOf(config),
+    protocol: config.get('group.protocol'),
     remoteAssignor: config.get('group.remote.assignor') || undefined,
     rack: config.get('client.rack') || undefined,
     sessionTimeoutMs: config.getInt('session.timeout.ms'),

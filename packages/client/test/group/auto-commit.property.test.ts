@@ -46,6 +46,7 @@ describe('auto-commit', () => {
         async (steps, eager) => {
           const groupId = `g-${group++}`;
           const config = {
+            'group.protocol': 'classic',
             'partition.assignment.strategy': eager ? 'range' : 'cooperative-sticky',
             'max.poll.interval.ms': 1_000_000,
           };

@@ -110,7 +110,7 @@ describe('consumer group member', () => {
   for (const strategy of ['range', 'cooperative-sticky']) {
     it(`reads a recreated topic from the start, without commits from the old one (${strategy})`, async () => {
       scenario.place(0, ...numbered(10, 'old'));
-      const one = scenario.member({ 'partition.assignment.strategy': strategy });
+      const one = scenario.member({ 'group.protocol': 'classic', 'partition.assignment.strategy': strategy });
       one.subscribe(['orders']);
       expect(await scenario.read(one, 10)).to.have.length(10);
       const { cluster, coordinator } = fixture;

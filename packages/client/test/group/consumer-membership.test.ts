@@ -171,8 +171,9 @@ describe('a consumer that uses the consumer protocol', () => {
     one.subscribe(['orders']);
     await scenario.settles(one);
     expect(fixture.coordinator.describe('billing')).to.include({ protocol: 'range' });
-    const create = () =>
-      Promise.resolve().then(() => scenario.member({ ...consumer, 'session.timeout.ms': 9_000 }));
-    expect((await rejection(create())).message).to.match(/session.timeout.ms.* has no effect/);
+    const create = () => Promise.resolve().then(() => scenario.member({ 'session.timeout.ms': 9_000 }));
+    expect((await rejection(create())).message).to.match(
+      /session.timeout.ms.* has no effect.* set group.protocol=classic/,
+    );
   });
 });

@@ -13,7 +13,10 @@ import type { Fixture } from '../fixture.ts';
 
 export type Member = Consumer<Uint8Array, string> & { events: GroupEvent[] };
 
-export const cooperative = { 'partition.assignment.strategy': 'cooperative-sticky' };
+export const cooperative = {
+  'group.protocol': 'classic',
+  'partition.assignment.strategy': 'cooperative-sticky',
+};
 
 export class GroupScenario {
   readonly #fixture: Fixture;

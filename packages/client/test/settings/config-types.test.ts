@@ -32,6 +32,7 @@ describe('types of client settings', () => {
       'client.id': undefined,
     };
     const consumer: ConsumerConfigOptions = {
+      'group.protocol': 'classic',
       'partition.assignment.strategy': ['range', 'sticky'],
       'enable.auto.commit': false,
       'fetch.max.bytes': '8MiB',

@@ -658,7 +658,11 @@ describe('consumer groups over the Kafka protocol', () => {
         brokers: [`127.0.0.1:${broker.port}`],
         groupId,
         valueDeserializer: stringDeserializer,
-        config: { 'auto.offset.reset': 'earliest', 'heartbeat.interval.ms': 100 },
+        config: {
+          'auto.offset.reset': 'earliest',
+          'group.protocol': 'classic',
+          'heartbeat.interval.ms': 100,
+        },
       });
       consumer.subscribe(['orders']);
       const values = new Set<string | null>();

@@ -31,7 +31,11 @@ class Member {
     this.consumer = new Consumer({
       brokers: cluster.addresses(),
       groupId,
-      config: { 'partition.assignment.strategy': strategy, 'auto.offset.reset': 'latest' },
+      config: {
+        'group.protocol': 'classic',
+        'partition.assignment.strategy': strategy,
+        'auto.offset.reset': 'latest',
+      },
       onGroupEvent: (event) => {
         if (event.type === 'joined') this.generation = event.generation;
       },

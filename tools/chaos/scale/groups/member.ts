@@ -13,6 +13,7 @@ const list = (partitions: readonly { readonly partition: number }[]): string =>
 const config: ConfigOptions = {
   'auto.offset.reset': 'earliest',
   'auto.commit.interval.ms': '500',
+  'group.protocol': 'classic',
   'partition.assignment.strategy': strategy!,
   'session.timeout.ms': sessionTimeoutMs!,
   'heartbeat.interval.ms': '500',

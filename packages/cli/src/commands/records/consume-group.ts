@@ -15,6 +15,12 @@ import {
   type ConsumeOptions,
 } from './record-printer.ts';
 
+/** The command joins with this protocol by default, so that it does not convert an application's classic group. */
+const CLASSIC_PROTOCOL = {
+  'group.protocol': 'classic',
+  'partition.assignment.strategy': 'cooperative-sticky',
+};
+
 /** The group's start position if it has no committed offset. */
 function resetOf(from: string): 'earliest' | 'latest' {
   if (from === 'start' || from === 'earliest' || from === 'beginning') return 'earliest';
@@ -54,7 +60,7 @@ export async function consumeInGroup(
   const consumer: ByteConsumer = new Consumer({
     ...clientOptions(context.cluster, {
       'auto.offset.reset': reset,
-      'partition.assignment.strategy': 'cooperative-sticky',
+      ...(context.cluster.clientConfig['group.protocol'] === 'consumer' ? {} : CLASSIC_PROTOCOL),
       ...(options.commitInterval === undefined ? {} : { 'auto.commit.interval.ms': options.commitInterval }),
     }),
     groupId: options.group!,

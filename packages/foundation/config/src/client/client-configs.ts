@@ -314,7 +314,7 @@ const consumerSpecs = {
   }),
   'group.protocol': oneOf(['classic', 'consumer'], 'consumer', {
     scope,
-    doc: 'The group protocol. With `consumer` (KIP-848), the coordinator assigns the partitions, and a rebalance interrupts only the partitions that move. The brokers then define the timeouts (group.consumer.session.timeout.ms and group.consumer.heartbeat.interval.ms), and group.remote.assignor replaces partition.assignment.strategy. If this is not set, but session.timeout.ms, heartbeat.interval.ms or partition.assignment.strategy is, the protocol is `classic`.',
+    doc: 'The group protocol. With `consumer` (KIP-848), the coordinator assigns the partitions, and a rebalance interrupts only the partitions that move. The brokers then define the timeouts (group.consumer.session.timeout.ms and group.consumer.heartbeat.interval.ms), and group.remote.assignor replaces partition.assignment.strategy. The settings session.timeout.ms, heartbeat.interval.ms and partition.assignment.strategy are accepted only with `classic`.',
   }),
   'group.remote.assignor': oneOf(['', 'uniform', 'range'], '', {
     scope,
@@ -368,12 +368,6 @@ const classicSettings = [
   'partition.assignment.strategy',
 ] as const;
 
-/** `group.protocol`, or `classic` if it is not set, but settings are that only the classic protocol has. */
-export function groupProtocolOf(config: ConsumerConfig): 'classic' | 'consumer' {
-  const isClassic = !config.isSet('group.protocol') && classicSettings.some((name) => config.isSet(name));
-  return isClassic ? 'classic' : config.get('group.protocol');
-}
-
 export const consumerConfigs = configTable<ConsumerSpecs>({
   title: 'consumer',
   specs: consumerSpecs,
@@ -406,15 +400,15 @@ export const consumerConfigs = configTable<ConsumerSpecs>({
         ? []
         : [config.problem('group.instance.id', 'is set, but group.id is not', 'Set group.id too.')],
     (config) =>
-      groupProtocolOf(config) === 'classic'
+      config.get('group.protocol') === 'classic'
         ? []
         : classicSettings
             .filter((name) => config.isSet(name))
             .map((name) =>
               config.problem(
                 name,
-                'has no effect with group.protocol=consumer',
-                'Remove one of the two settings.',
+                'has no effect with group.protocol=consumer, which is the default',
+                'Remove it, or set group.protocol=classic.',
               ),
             ),
     (config) =>
