@@ -67,7 +67,11 @@ export const scenario = defineScenario({
     const failed = new Set(
       rows.filter((row) => !meetsTarget(row, options.maxPauseMs)).map((row) => row.step),
     );
-    return { passed: failed.size === 0, detail: failed.size === 0 ? undefined : [...failed].join(', ') };
+    if (failed.size > 0) return { passed: false, detail: [...failed].join(', ') };
+    const acknowledged = rows.reduce((sum, row) => sum + row.acknowledged, 0);
+    const pauses = rows.filter((row) => row.step !== 'reinstall').map((row) => row.pauseMs);
+    const longest = `longest pause outside the reinstallation ${Math.round(Math.max(0, ...pauses))} ms`;
+    return { passed: true, detail: `${acknowledged} records, none lost or duplicated, ${longest}` };
   },
 });
 

@@ -1,6 +1,6 @@
 // `make suite NAME=fuzz`: decodes damaged requests and prints their number. Stops at the first one that is not handled as it should be.
 
-import { defineScenario, option } from '@tidemark/harness';
+import { defineScenario, option, type Verdict } from '@tidemark/harness';
 import { SeededPrng } from '../../../state-machines/raft/test/seeded-prng.ts';
 import { DamagedRequests } from './damaged-requests.ts';
 
@@ -19,7 +19,7 @@ async function run({
 }: {
   minutes: number;
   seed: number | undefined;
-}): Promise<void> {
+}): Promise<Verdict> {
   const requests = new DamagedRequests(new SeededPrng(seed));
   const endMs = performance.now() + minutes * 60_000;
   process.stdout.write(`seed ${seed}\n`);
@@ -30,7 +30,8 @@ async function run({
   }
   const { decoded, rejected, slowestMs } = requests;
   const memory = Math.round(process.memoryUsage.rss() / 2 ** 20);
-  process.stdout.write(
-    `${decoded + rejected} requests in ${minutes} min: ${decoded} decoded, ${rejected} rejected; the slowest took ${slowestMs.toFixed(1)} ms; ${memory} MiB\n`,
-  );
+  return {
+    passed: true,
+    detail: `${decoded + rejected} requests in ${minutes} min: ${decoded} decoded, ${rejected} rejected; the slowest took ${slowestMs.toFixed(1)} ms; ${memory} MiB`,
+  };
 }
