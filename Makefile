@@ -1,6 +1,6 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
 .DEFAULT_GOAL := help
-.PHONY: help build format generate docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures pack publish clean
+.PHONY: help build format generate docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures release-check pack publish clean
 # The steps of `verify` and `test`, which run in parallel.
 .PHONY: check-format check-build check-lint check-types run-tests
 BIN := node_modules/.bin
@@ -122,6 +122,9 @@ demo: build ## Send a file through a cluster and kill a leader halfway, or NAME=
 
 fixtures: build ## Write the data, bucket and API of this unreleased version, which later versions must read
 	$(TSX) test/compatibility/write-fixtures.ts
+
+release-check: build ## Run all release checks on a commit, or continue them, and write their table
+	$(TSX) tools/release/check/main.ts $(or $(NAME),run) $(ARGS)
 
 pack: build ## Write the npm packages to dist/*.tgz
 	rm -rf dist

@@ -201,7 +201,7 @@ export default {
       return { files: [`**/${folderOf(name)}/src/**/*.{ts,tsx}`], rules };
     }),
     {
-      files: ['**/test/**/*.ts', '**/tools/{build,chaos}/**/*.ts'],
+      files: ['**/test/**/*.ts', '**/tools/{build,chaos,release}/**/*.ts'],
       rules: {
         'max-lines': ['error', { max: 900, skipBlankLines: true, skipComments: true }],
         'max-lines-per-function': 'off',

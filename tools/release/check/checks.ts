@@ -1,0 +1,135 @@
+// The list of release checks, in the order in which they run.
+import { delimiter, join } from 'node:path';
+import type { Check, CheckContext } from './check.ts';
+import { requireLine, scenarioFigures, testFigures } from './outputs.ts';
+import { mutants, seeds } from './simulation-checks.ts';
+
+export interface KubernetesOptions {
+  /** A shell command that copies the image in its last argument from the Docker engine to the cluster. */
+  readonly kubernetesLoad?: string | undefined;
+  /** A shell command that runs its arguments where the node ports of the cluster are reachable. */
+  readonly kubernetesExec?: string | undefined;
+  /** Further options of the suite. The table shows them, because they can make the check easier. */
+  readonly kubernetesArgs?: string | undefined;
+}
+
+const programs = (...names: readonly string[]): Record<string, string> =>
+  Object.fromEntries(names.map((name) => [name, `command -v ${name}`]));
+
+const DOCKER = { 'a Docker engine with compose': 'docker info && docker compose version' };
+const GRPC_TOOLS = {
+  ...programs('protoc', 'grpc_python_plugin'),
+  'gRPC for Python (see .ci/run)': '/usr/bin/python3 -c "import grpc, google.protobuf"',
+  'gRPC for Go (see .ci/run)': 'GOPROXY=off go -C test/clients/go list -deps tool google.golang.org/grpc',
+};
+
+const testAll = (major: number): Check => ({
+  name: `node-${major}`,
+  title: `\`make test-all\` on Node ${major}`,
+  needs: {
+    ...programs('chromium', 'helm', 'kcat', 'minio', 'ps'),
+    ...GRPC_TOOLS,
+    'kafka-python': '/usr/bin/python3 -c "import kafka"',
+  },
+  async run(context) {
+    const version = await useNode(major, context);
+    return `${testFigures(await context.run('make', 'test-all'))}; Node ${version}`;
+  },
+});
+
+/** Installs Node from the npm registry unless the PATH has this major version. Returns the exact version. */
+async function useNode(major: number, { run, environment }: CheckContext): Promise<string> {
+  if (!(await run('node', '--version')).startsWith(`v${major}.`)) {
+    const prefix = (await run('mktemp', '-d')).trim();
+    const name = `node-linux-${process.arch}`;
+    await run('npm', 'install', '--prefix', prefix, '--ignore-scripts', '--no-audit', `${name}@${major}`);
+    environment['PATH'] = [join(prefix, 'node_modules', name, 'bin'), environment['PATH']].join(delimiter);
+  }
+  return requireLine(await run('node', '--version'), new RegExp(`^v(${major}\\..*)`));
+}
+
+/** `figures` match the text of the suite's output that belongs in the table. */
+const suite = (name: string, needs: Record<string, string> = {}, ...figures: readonly RegExp[]): Check => ({
+  name,
+  title: `\`make suite NAME=${name}\``,
+  needs,
+  run: async ({ run }) => scenarioFigures(await run('make', 'suite', `NAME=${name}`), ...figures),
+});
+
+const kubernetes = ({
+  kubernetesLoad = '',
+  kubernetesExec = '',
+  kubernetesArgs = '',
+}: KubernetesOptions): Check => ({
+  name: 'kubernetes',
+  title: '`make test-kubernetes`',
+  needs: {
+    ...DOCKER,
+    ...programs('helm', 'kcat'),
+    'a cluster in KUBECONFIG': 'test -n "$KUBECONFIG" && kubectl get nodes --request-timeout=20s',
+    'the option --kubernetes-load': kubernetesLoad === '' ? 'false' : 'true',
+  },
+  async run({ commit, run }) {
+    const runWith = (prefix: string, ...args: string[]) =>
+      run('sh', '-c', `exec ${prefix} "$@"`, 'sh', ...args);
+    const image = `tidemark:check-${commit}`;
+    // The build comes first, because the npm registry may not be reachable from the network of the cluster.
+    await run('make', 'build');
+    await run('docker', 'build', '--file', 'deploy/Dockerfile', '--tag', image, '.');
+    await runWith(kubernetesLoad, image);
+    const output = await runWith(
+      kubernetesExec,
+      'make',
+      'test-kubernetes',
+      `ARGS=--image ${image} ${kubernetesArgs}`,
+    );
+    return scenarioFigures(output) + (kubernetesArgs === '' ? '' : `; with ${kubernetesArgs}`);
+  },
+});
+
+const publish: Check = {
+  name: 'publish',
+  title: '`make publish ARGS=--dry-run`',
+  async run({ run }) {
+    const output = await run('make', 'publish', 'ARGS=--dry-run');
+    const packages = output.match(/(?<=^\+ )\S+@\S+$/gm);
+    if (packages === null || output.includes('is published already'))
+      throw new Error('the dry run has left out a package; is this version published already?');
+    return packages.join(', ');
+  },
+};
+
+const soak: Check = {
+  name: 'soak',
+  title: '`make chaos NAME=soak MINUTES=60`',
+  // Without a C compiler, the soak test would leave out the fault in which a disk hangs.
+  needs: programs('minio', 'gnuplot', 'cc'),
+  isExclusive: true,
+  run: async ({ run, folder }) =>
+    scenarioFigures(await run('make', 'chaos', 'NAME=soak', 'MINUTES=60', `ARGS=--output "${folder}"`)),
+};
+
+/** These suites need many more programs of other projects, so they run only on request. */
+const OPTIONAL = [
+  suite('clients', { ...GRPC_TOOLS, ...programs('java', 'mvn') }),
+  suite('differential', programs('java', 'mvn')),
+  suite('follower-reads', programs('java', 'go', 'python3')),
+  suite('monitoring', programs('prometheus', 'promtool')),
+  suite('proxies', programs('nginx', 'haproxy', 'traefik', 'envoy')),
+];
+
+export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
+  publish,
+  ...[20, 22, 24, 26].map(testAll),
+  suite('compose', { ...DOCKER, ...programs('grpcurl') }, /\d+ of \d+ sent, no client errors/),
+  suite('hosts', { ...DOCKER, ...programs('curl') }, /\d+ orders are stored once/),
+  suite('upgrade', {}, /\d+ plain records/, /slowest acknowledgement \d+ ms/),
+  kubernetes(options),
+  suite('grpc-pipeline', { ...DOCKER, ...GRPC_TOOLS, ...programs('haproxy') }),
+  suite('rolling-restart', {}, /\d+ of \d+ sent/, /slowest acknowledgement [\d.]+ s/),
+  suite('fuzz'),
+  ...OPTIONAL.map((check) => ({ ...check, isOptional: true })),
+  seeds,
+  mutants,
+  soak,
+];

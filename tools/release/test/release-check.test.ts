@@ -1,0 +1,170 @@
+// Runs `make release-check` with fake checks in a small repository.
+import { execFileSync } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { messageOf } from '@tidemark/harness';
+import { expect } from 'chai';
+import { eventually } from '../../../test/eventually.ts';
+import { needs } from '../../../test/requirements.ts';
+import type { Check } from '../check/check.ts';
+import { releaseChecks } from '../check/checks.ts';
+import { scenarioFigures, testFigures } from '../check/outputs.ts';
+import { runChecks, type Invocation } from '../check/run-checks.ts';
+import { BEGIN, END, PAGE } from '../check/table.ts';
+
+describe('the release checks', () => {
+  const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
+
+  it('include every suite, and have a place for their table', () => {
+    const suites = read('test/suites.js').match(/[\w-]+(?='?: \(\) => import)/g)!;
+    expect(suites).to.include('grpc-pipeline');
+    expect(releaseChecks().map(({ name }) => name)).to.include.members(suites);
+    expect(read(PAGE)).to.include(BEGIN).and.include(END);
+  });
+
+  it('do not count skipped or missing tests as passed', () => {
+    expect(testFigures('5 passed, 0 failed\n2 passed, 0 failed\n')).to.equal('7 tests, none skipped');
+    expect(() => testFigures('5 passed, 0 failed\n2 passed, 0 failed, 1 skipped\n')).to.throw('1 skipped');
+    expect(() => testFigures('5 passed, 0 failed\n')).to.throw('2 tiers');
+    expect(scenarioFigures('1 sent\n9 sent\nPASSED: 3 faults\n', /\d+ sent/)).to.equal('3 faults; 9 sent');
+    expect(() => scenarioFigures('skipped: helm is not installed\n')).to.throw('helm');
+    expect(() => scenarioFigures('java: skipped, because\nPASSED\n')).to.throw('java');
+    expect(() => scenarioFigures('')).to.throw('PASSED');
+  });
+});
+
+describe('make release-check @extended', () => {
+  let scratch: string;
+  let repository: string;
+  let ran: string[];
+
+  const git = (...args: string[]): string =>
+    execFileSync('git', ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', ...args], {
+      cwd: repository,
+      encoding: 'utf8',
+    });
+  const page = (): string => readFileSync(join(repository, PAGE), 'utf8').replace(/ +/g, ' ');
+  const fake = (name: string, work: Check['run'] = ({ run }) => run('cat', 'content')): Check => ({
+    name,
+    title: name,
+    run(context) {
+      ran.push(name);
+      return work(context);
+    },
+  });
+  const invoke = (checks: Check[], options: Partial<Invocation> = {}) =>
+    runChecks({
+      repository,
+      scratch,
+      checks,
+      commit: 'HEAD',
+      environment: process.env,
+      signal: new AbortController().signal,
+      say: () => undefined,
+      ...options,
+    });
+
+  function commit(content: string): string {
+    writeFileSync(join(repository, 'content'), content);
+    git('add', 'content');
+    git('commit', '--quiet', '--no-gpg-sign', '--message', content);
+    return git('rev-parse', 'HEAD').slice(0, 8);
+  }
+
+  before(function () {
+    needs(this, 'linux', process.platform === 'linux');
+  });
+
+  beforeEach(() => {
+    scratch = mkdtempSync(join(tmpdir(), 'tidemark-release-'));
+    repository = join(scratch, 'repository');
+    ran = [];
+    mkdirSync(dirname(join(repository, PAGE)), { recursive: true });
+    writeFileSync(join(repository, PAGE), `before\n${BEGIN}\n${END}\nafter\n`);
+    git('init', '--quiet');
+    commit('first');
+  });
+
+  afterEach(() => rmSync(scratch, { recursive: true }));
+
+  it('checks the committed files, repeats only failed checks, and remembers the failure', async () => {
+    const hash = commit('committed');
+    writeFileSync(join(repository, 'content'), 'uncommitted');
+    const failing = fake('a', ({ run }) => run('sh', '-c', 'echo broken; exit 1'));
+    expect(await invoke([failing, fake('b')])).to.deep.equal({ passed: false, detail: 'a' });
+    expect(page()).to.include(`| a | ${hash} | **failed**: broken |`).and.include('| passed: committed |');
+    expect(await invoke([fake('a'), fake('b')])).to.include({ passed: true });
+    expect(ran).to.deep.equal(['a', 'b', 'a']);
+    expect(page())
+      .to.include('passed (failed runs before: 1)')
+      .and.match(/^before\n[^]*\nafter\n$/);
+  });
+
+  it('counts the results of another commit only on request, and marks them', async () => {
+    const checks = [fake('a'), fake('b')];
+    const old = commit('old');
+    await invoke(checks);
+    const fixed = commit('fixed');
+    await invoke(checks, { only: ['a'] });
+    expect(page()).to.include('| b | | **not run** |');
+    await invoke(checks, { only: ['a'], carryOver: old });
+    expect(page()).to.include(`1 of 2 checks passed on commit ${fixed}. Another 1`);
+    expect(page()).to.include(`| b | ${old} (earlier) | passed: old |`);
+    await invoke(checks, { only: ['b'], carryOver: old });
+    expect(page()).to.include('2 of 2 checks').and.not.include(old);
+  });
+
+  it('names missing prerequisites before it runs anything', async () => {
+    const checks = [fake('a'), { ...fake('b'), needs: { helm: 'false', sh: 'true' } }];
+    expect(await invoke(checks).catch(messageOf)).to.match(/:\n {2}helm, for b$/);
+    expect(ran).to.deep.equal([]);
+  });
+
+  it('ends the processes of an interrupted check, and continues after its completed parts', async () => {
+    const pidFile = join(scratch, 'pid');
+    const long = (script: string): Check =>
+      fake('long', async ({ part, run }) => {
+        const first = await part('first', () => Promise.resolve(`run ${ran.length}`));
+        await part('second', () => run('sh', '-c', script, pidFile));
+        return first;
+      });
+    const stop = new AbortController();
+    const stubborn = long(`(trap '' TERM; exec sleep 600) & echo $! >"$0.new"; mv "$0.new" "$0"; wait`);
+    const interrupted = invoke([stubborn], { signal: stop.signal }).catch(messageOf);
+    const pid = await eventually('the child', () => Number(readFileSync(pidFile, 'utf8')));
+    stop.abort(new Error('interrupted'));
+    expect(await interrupted).to.equal('interrupted');
+    await eventually('the end of the child', () => expect(existsSync(`/proc/${pid}/cwd`)).to.equal(false));
+    await invoke([long('true')]);
+    expect(page()).to.include('| passed: run 1 |');
+  });
+
+  for (const [first, second, order] of [
+    ['a', 'b', ['a', 'b', 'released']],
+    ['a', 'a', ['a', 'released']],
+    ['a', 'soak', ['a', 'released', 'soak']],
+    ['soak', 'a', ['soak', 'released', 'a']],
+  ] as const) {
+    it(`runs ${order.join(', ')} if one invocation asks for ${second} while another runs ${first}`, async () => {
+      const events = new EventEmitter();
+      const hold = (): Promise<string> => {
+        events.emit('started');
+        return once(events, 'release').then(() => '');
+      };
+      const checks = ['a', 'b', 'soak'].map((name) => ({
+        ...fake(name, name === first ? hold : undefined),
+        isExclusive: name === 'soak',
+      }));
+      const holding = invoke(checks, { only: [first] });
+      await once(events, 'started');
+      const other = invoke(checks, { only: [second], say: (line) => events.emit(line.split(' ')[0]!) });
+      await Promise.race([other, once(events, 'waiting')]);
+      ran.push('released');
+      events.emit('release');
+      await Promise.all([holding, other]);
+      expect(ran).to.deep.equal(order);
+    });
+  }
+});
