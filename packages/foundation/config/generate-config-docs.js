@@ -18,6 +18,7 @@ import {
   topicConfigs,
 } from './dist/index.js';
 import { clientConfigTypes } from './client-config-types.js';
+import { mainSettings } from './main-settings.js';
 
 const page = fileURLToPath(new URL('../../../docs/reference/configuration.md', import.meta.url));
 const types = fileURLToPath(new URL('../../client/src/generated/client-config.ts', import.meta.url));
@@ -66,10 +67,32 @@ function section(title, introduction, table, withEnvironment = false) {
   return `## ${title}\n\n${introduction}\n\n${entries.join('\n')}`;
 }
 
+function mainSection([task, reasons]) {
+  const rows = Object.entries(reasons).map(([name, reason]) => {
+    const descriptor = configDescriptors(brokerConfigs).find((each) => each.name === name);
+    if (descriptor === undefined) throw new Error(`main-settings.js names ${name}, which is not a setting`);
+    const perTopic =
+      descriptor.topicOverride === undefined ? '' : ` Topic setting: ${code(descriptor.topicOverride)}.`;
+    return `- ${code(name)} (${defaultText(descriptor)}): ${reason}${perTopic}`;
+  });
+  return `### ${task}\n\n${rows.join('\n')}\n`;
+}
+
 const client = 'Set them in the `config` option of the client, or with `-X name=value` on the command line.';
 const text = `# Configuration
 
 <!-- Generated from packages/foundation/config/src by packages/foundation/config/generate-config-docs.js; do not edit. -->
+
+Most clusters need only the main settings below. The complete lists follow, for a [node](#node), [topic](#topic), [group](#group),
+[producer](#producer), [consumer](#consumer), [share consumer](#share-consumer) and [admin client](#admin-client).
+
+## Main settings
+
+These are settings of a node. A producer also chooses \`acks\`; the guide to [durability](../guides/durability.md) explains how both work together.
+The compose files, the Helm chart and \`tidemark cluster init\` already contain the settings that form a cluster.
+
+${Object.entries(mainSettings).map(mainSection).join('\n')}
+## How to set them
 
 Most settings have the same names, values and defaults as in Kafka. Settings that Kafka does not have are marked "Tidemark only".
 The defaults of \`default.replication.factor\`, \`min.insync.replicas\`, \`flush.policy\` and \`auto.create.topics.enable\` differ,

@@ -83,7 +83,6 @@ describe('the health of misconfigured nodes @extended', () => {
         ...ONLY_KILLS_FAIL_OVER,
         'listener.security.protocol.map': 'CLIENT:PLAINTEXT,KAFKA:SSL,PEER:PLAINTEXT',
         'ssl.client.auth': 'required',
-        'ssl.reload.interval.ms': '100',
       },
     });
     await expectFindings(/^$/);

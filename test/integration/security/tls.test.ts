@@ -114,7 +114,6 @@ describe('a cluster with TLS @extended', () => {
         'ssl.truststore.location': authority.file,
         'ssl.client.auth': 'required',
         'node.principals': 'User:CN=node-*',
-        'ssl.reload.interval.ms': '50',
       },
       credentials: credentialsOf(authority, client),
       hasHttp: true,

@@ -168,8 +168,13 @@ describe('reassigning a partition (rule 18, KIP-455)', () => {
   });
 
   it('handles 10,000 partitions per request and returns OPERATION_NOT_ATTEMPTED for the rest', () => {
-    const cluster = TestCluster.withBrokers(2, { file: 'max.partitions.per.request=10002' });
-    cluster.create({ name: 'a', partitionCount: 10_002, replicationFactor: 1 });
+    const cluster = TestCluster.withBrokers(2);
+    cluster.create({ name: 'a', partitionCount: 10_000, replicationFactor: 1 });
+    cluster.must({
+      type: 'createPartitions',
+      topics: [{ name: 'a', totalCount: 10_002, assignments: [] }],
+      validateOnly: false,
+    });
     const partitions = Array.from({ length: 10_002 }, (_, partition) => {
       return { topic: 'a', partition, replicas: [1, 2] };
     });

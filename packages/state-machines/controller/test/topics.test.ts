@@ -112,12 +112,12 @@ describe('creating topics', () => {
     expect(cluster.records).to.deep.equal([]);
   });
 
-  it('enforces max.partitions.per.request and max.cluster.partitions', () => {
-    const file = 'max.partitions.per.request=10\nmax.cluster.partitions=15';
+  it('enforces the limit of partitions per request and max.cluster.partitions', () => {
+    const file = 'max.cluster.partitions=10005';
     const cluster = TestCluster.withBrokers(1, { file });
     expect(
       cluster.createErrors(
-        { name: 'a', partitionCount: 6 },
+        { name: 'a', partitionCount: 9_996 },
         { name: 'b', partitionCount: 5 },
         { name: 'c', partitionCount: 4 },
         { name: 'd', partitionCount: 2 ** 31 - 1 },
@@ -128,7 +128,7 @@ describe('creating topics', () => {
   });
 
   it('does not count rejected topics towards the limits', () => {
-    const cluster = TestCluster.withBrokers(1, { file: 'max.partitions.per.request=10' });
+    const cluster = TestCluster.withBrokers(1, { file: 'max.cluster.partitions=10' });
     const bad = configs({ 'retention.ms': 'soon' });
     expect(
       cluster.createErrors({ name: 'a', partitionCount: 9, configs: bad }, { name: 'b', partitionCount: 9 }),
@@ -304,11 +304,11 @@ describe('adding partitions', () => {
   });
 
   it('rejects fewer partitions, too many partitions, unknown topics and invalid assignments', () => {
-    const cluster = TestCluster.withBrokers(2, { file: 'max.partitions.per.request=10' });
+    const cluster = TestCluster.withBrokers(2);
     cluster.create({ name: 'a', partitionCount: 3 });
     expect(add(cluster, 'a', 3)).to.equal('INVALID_PARTITIONS');
     expect(add(cluster, 'a', 2)).to.equal('INVALID_PARTITIONS');
-    expect(add(cluster, 'a', 14)).to.equal('POLICY_VIOLATION');
+    expect(add(cluster, 'a', 10_004)).to.equal('POLICY_VIOLATION');
     expect(add(cluster, 'none', 4)).to.equal('UNKNOWN_TOPIC_OR_PARTITION');
     expect(add(cluster, 'a', 5, [[1, 2]])).to.equal('INVALID_REPLICA_ASSIGNMENT');
     expect(add(cluster, 'a', 4, [[1]])).to.equal('INVALID_REPLICA_ASSIGNMENT');

@@ -7,6 +7,10 @@ import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
 
 /** Key, value and headers of a record are stored with a few more bytes. */
 const OVERHEAD_BYTES = 1_048_576;
+/** With two copies, a stored schedule survives the loss of a broker. */
+const MIN_IN_SYNC_REPLICAS = 2;
+/** The active segment is not compacted, and a new coordinator must read it before it delivers records. */
+const SEGMENT_BYTES = 100 * 1024 * 1024;
 
 export function schedulesTopicSettings(config: BrokerConfig): InternalTopicSettings {
   const replicationFactorSetting = 'schedules.topic.replication.factor';
@@ -20,8 +24,8 @@ export function schedulesTopicSettings(config: BrokerConfig): InternalTopicSetti
       'cleanup.policy': 'compact',
       'compression.type': 'producer',
       'max.message.bytes': String(MAX_SCHEDULED_BYTES + OVERHEAD_BYTES),
-      'min.insync.replicas': String(Math.min(replicationFactor, config.get('schedules.topic.min.isr'))),
-      'segment.bytes': String(config.get('schedules.topic.segment.bytes')),
+      'min.insync.replicas': String(Math.min(replicationFactor, MIN_IN_SYNC_REPLICAS)),
+      'segment.bytes': String(SEGMENT_BYTES),
     },
   };
 }

@@ -96,11 +96,6 @@ const topicDefaultSpecs = {
     derivedDefault: '`false`, or `true` as in Kafka if the listeners have Kafka’s names',
     doc: 'Whether producing to a topic that does not exist creates it. Disabled by default, so that a misspelled topic name causes an error.',
   }),
-  'max.partitions.per.request': int(10_000, {
-    min: 1,
-    own: true,
-    doc: 'The maximum number of partitions that one CreateTopics or CreatePartitions request can create.',
-  }),
   'max.cluster.partitions': int(100_000, {
     min: 1,
     own: true,

@@ -160,7 +160,6 @@ export const brokerConfigs = configTable<BrokerSpecs>({
     // A configuration of Kafka cannot name this topic, and may have fewer than three brokers.
     'schedules.topic.replication.factor': (config) =>
       isKafkaConfig(config) ? config.get('offsets.topic.replication.factor') : oneIfAlone(3)(config),
-    'schedules.topic.min.isr': oneIfAlone(2),
     'min.insync.replicas': (config) => (config.get('default.replication.factor') >= 3 ? 2 : 1),
   },
   rules,

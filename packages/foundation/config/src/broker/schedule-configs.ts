@@ -2,8 +2,6 @@
 
 import { int } from '../descriptor.ts';
 
-const MIB = 1_048_576;
-
 export const scheduleSpecs = {
   'schedules.topic.num.partitions': int(16, {
     own: true,
@@ -18,12 +16,6 @@ export const scheduleSpecs = {
       '3, but on the only voter at most the number of hosts; offsets.topic.replication.factor if the listeners have Kafka’s names',
     doc: 'The replication factor of `__schedules`. It applies when the topic is created. Scheduled records are rejected until the cluster has this many brokers.',
   }),
-  'schedules.topic.min.isr': int(2, {
-    own: true,
-    min: 1,
-    derivedDefault: '2, or 1 in a single-node cluster',
-    doc: 'The min.insync.replicas of `__schedules`, limited to its replication factor. It applies when the topic is created.',
-  }),
   'schedules.max.recurring.per.user': int(10_000, {
     own: true,
     min: 0,
@@ -33,12 +25,6 @@ export const scheduleSpecs = {
     own: true,
     min: 0,
     doc: 'How many scheduled records of one authenticated user can wait for a partition. Keep it below `schedules.max.records.per.partition`, so that one user cannot keep others from scheduling records. Produce requests that would exceed the limit are rejected with POLICY_VIOLATION.',
-  }),
-  'schedules.topic.segment.bytes': int(100 * MIB, {
-    own: true,
-    min: MIB,
-    unit: 'bytes',
-    doc: 'The segment size of `__schedules`. A new coordinator reads everything that is not yet compacted before it delivers records.',
   }),
   'schedules.max.records.per.partition': int(10_000_000, {
     own: true,

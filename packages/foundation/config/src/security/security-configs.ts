@@ -1,4 +1,4 @@
-// Security settings of a node: listener protocols, TLS, SASL and ACLs. All `ssl.` settings except ssl.reload.interval.ms can be set for a
+// Security settings of a node: listener protocols, TLS, SASL and ACLs. All `ssl.` settings can be set for a
 // single listener, with the prefix `listener.name.<listener name in lower case>.` (KIP-103).
 
 import { scramMechanisms, type ScramMechanism } from '@tidemark/core';
@@ -71,12 +71,6 @@ export const securitySpecs = {
   }),
   'allow.everyone.if.no.acl.found': boolean(false, {
     doc: 'Whether everyone can access a resource that has no ACLs.',
-  }),
-  'ssl.reload.interval.ms': long(10_000, {
-    own: true,
-    min: 10,
-    unit: 'ms',
-    doc: 'How often to check the certificate and key files for changes. New files apply to new connections. If a file cannot be read, the old certificates stay in use.',
   }),
 };
 

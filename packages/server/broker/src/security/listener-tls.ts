@@ -5,6 +5,9 @@ import { TlsMaterialError, type TlsFiles } from '@tidemark/net';
 import { StartupError } from '@tidemark/node';
 import { ReloadingTls, type ReloadingTlsOptions } from './reloading-tls.ts';
 
+/** How often a listener checks whether its certificate files were replaced. */
+const RELOAD_INTERVAL_MS = 5_000;
+
 function filesOf(config: BrokerConfig, listener: string): TlsFiles {
   return {
     keystore: listenerConfig(config, listener, 'ssl.keystore.location'),
@@ -25,7 +28,7 @@ export function openListenerTls(
     return new ReloadingTls({
       ...rest,
       files: filesOf(config, rest.listener),
-      intervalMs: config.get('ssl.reload.interval.ms'),
+      intervalMs: RELOAD_INTERVAL_MS,
     });
   } catch (thrown) {
     if (!(thrown instanceof TlsMaterialError)) throw thrown;

@@ -1,4 +1,4 @@
-// Enforces `max.partitions.per.request`, `max.cluster.partitions` and the limits of namespaces. Counts all topics of a request together, so that
+// Enforces the limit of partitions per request, `max.cluster.partitions` and the limits of namespaces. Counts all topics of a request together, so that
 // many small topics have the same limit as a large one (see KIP-599).
 
 import { failure, type Failure } from '@tidemark/core';
@@ -6,8 +6,10 @@ import type { CommandContext } from '../commands/command.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import { partitionCountOf, topicsInNamespace } from '../namespaces/namespace-rules.ts';
 
+/** A request becomes one entry of the metadata log, whose size this limits. Kafka's controller has the same limit. */
+const MAX_PARTITIONS_PER_REQUEST = 10_000;
+
 export class PartitionQuota {
-  readonly #perRequest: number;
   readonly #ofCluster: number;
   readonly #existing: number;
   readonly #image: MetadataImage;
@@ -16,7 +18,6 @@ export class PartitionQuota {
   #taken = 0;
 
   constructor({ image, config }: CommandContext) {
-    this.#perRequest = config.get('max.partitions.per.request');
     this.#ofCluster = config.get('max.cluster.partitions');
     this.#existing = image.partitionCount;
     this.#image = image;
@@ -25,10 +26,10 @@ export class PartitionQuota {
   /** Returns an error if `count` more partitions would exceed a limit. */
   checkLimit(topic: string, count: number): Failure | undefined {
     const taken = this.#taken + count;
-    if (taken > this.#perRequest) {
+    if (taken > MAX_PARTITIONS_PER_REQUEST) {
       return failure(
         'POLICY_VIOLATION',
-        `The request would create ${taken} partitions, above the limit of ${this.#perRequest} (max.partitions.per.request).`,
+        `The request would create ${taken} partitions, above the limit of ${MAX_PARTITIONS_PER_REQUEST} per request. Create fewer, and add the rest with another request.`,
       );
     }
     const namespace = this.#image.namespaceOf(topic);
