@@ -1,4 +1,5 @@
-// What a member says about the records that it has received, and the checks before any of it is applied.
+// Defines the acknowledgements that a member sends for its records, and validates a whole request before any
+// part of it is applied.
 
 import { failure, type Failure } from '@tidemark/core';
 import type { OffsetRange } from './acquisition.ts';
@@ -25,30 +26,48 @@ export interface JobTransaction {
 export interface Acknowledgement extends OffsetRange {
   /** One type for all records, or one for each. */
   readonly types: readonly AcknowledgeType[];
-  /** For `fail` and `release`: the delay until the next delivery in ms, instead of the usual one. */
+  /** With `fail` or `release`, the delay until the next delivery in ms. It overrides the retry policy. */
   readonly retryDelayMs?: number | undefined;
-  /** With `renew`, the lock lasts this long instead of the usual time. */
+  /** With `renew`, the new lock duration in ms. It overrides the group's lock duration. */
   readonly lockMs?: number | undefined;
-  /** With `renew`, the job has succeeded, but its result is not stored yet. `reason` can say what blocks it. */
+  /**
+   * With `renew`, reports that the job has succeeded but its result is not stored yet. `reason` can name the
+   * error that blocks the result.
+   */
   readonly hasSucceeded?: boolean | undefined;
-  /** The delivery that is acknowledged, if the member specifies it. It may have received the records again since. */
+  /**
+   * Identifies which delivery is acknowledged, because the member may have received the same records again
+   * since. Kafka's clients do not send it.
+   */
   readonly deliveryCount?: number | undefined;
-  /** The leader epoch in the batch that the member has received. The leader compares it with its log. */
+  /**
+   * The leader epoch of the record batch that the member received. The leader compares it with its own log to
+   * detect that the offset now belongs to a different record.
+   */
   readonly recordEpoch?: number | undefined;
   /**
-   * For `fail` and `reject`: why, for the dead letter. It is forgotten if the leader changes before that is written.
-   * With `accept`, the job has failed and is discarded at once, like a request whose caller gets the error.
+   * With `fail` or `reject`, the error message for the dead letter. The stored state does not include the
+   * message, so a leader change before the dead letter is written can lose it.
+   *
+   * With `accept`, a reason means that the job has failed and is discarded without a retry or a dead letter.
+   * Requests use this when their caller receives the error.
    */
   readonly reason?: string | undefined;
-  /** The following fields are for the event log of a queue. */
+  /** The name of the worker. This field and the next four are only copied to the event log of a queue. */
   readonly worker?: string | undefined;
   readonly stack?: string | undefined;
   readonly result?: Uint8Array | undefined;
   readonly progress?: Uint8Array | undefined;
   readonly logs?: readonly string[] | undefined;
-  /** For `accept` of a single record: pins it, until `SharePartition.unpin` reports the end of this transaction. */
+  /**
+   * With `accept` of a single record, the transaction that completes the job. The record stays locked
+   * (pinned) until `SharePartition.unpin` reports a commit or an abort.
+   */
   readonly transaction?: JobTransaction | undefined;
-  /** The IDs of the jobs in that transaction that may follow this one. The one with its ID is its successor. */
+  /**
+   * The IDs of follow-up jobs that `transaction` adds. If the list contains the ID of the accepted job, that
+   * follow-up job is its successor and takes over the ID.
+   */
   readonly successorIds?: readonly string[] | undefined;
 }
 
@@ -62,7 +81,10 @@ export interface AcknowledgementContext {
   readonly isHeld: (run: StateRun, acknowledgement: Acknowledgement) => boolean;
 }
 
-/** `acknowledgements` are in the order of their offsets. */
+/**
+ * Returns the first error in a request, or undefined if all of it can be applied. `acknowledgements` must be
+ * sorted by offset.
+ */
 export function checkAcknowledgements(
   acknowledgements: readonly Acknowledgement[],
   context: AcknowledgementContext,
@@ -81,7 +103,7 @@ export function checkAcknowledgements(
   return undefined;
 }
 
-/** The same error as in Kafka. */
+/** Kafka returns the same error code when renewals are disabled. */
 const NO_RENEWAL = failure(
   'INVALID_RECORD_STATE',
   'the group does not let its members renew locks (share.renew.acknowledge.enable)',

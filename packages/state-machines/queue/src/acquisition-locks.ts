@@ -1,28 +1,37 @@
-// Records that cannot be delivered until a deadline: a member has locked them, or they have failed and wait for their next delivery. A hold
-// contains many records, so that millions of them need few objects.
+// Tracks the locks and retry delays of a share partition. Both keep records from being delivered until a
+// deadline, so they share one type. One lock or delay covers many records, so millions of records need few
+// objects.
 //
-// Contract: the records themselves refer to their hold (`StateRun.hold`). The ranges of a hold may contain records that have left it.
+// Each record stores the ID of its lock or delay in its `StateRun`, and that ID is authoritative. The
+// `ranges` of a lock or delay can still list records that have left it.
 
 import { DeadlineQueue, invariant } from '@tidemark/core';
 
 export interface AcquisitionLock {
   readonly id: number;
-  /** Undefined if the records wait for their next delivery. */
+  /** The member that holds the lock, or undefined if this is a retry delay. */
   readonly member: string | undefined;
   readonly deadlineMs: number;
-  /** A transaction is completing its record. Neither the deadline nor the departure of the member ends it. */
+  /**
+   * Whether an open transaction is completing the record. A pinned lock ends neither at its deadline nor when
+   * the member leaves.
+   */
   readonly isPinned: boolean;
-  /** The hold comes from the stored state, so an earlier leader has created it. */
+  /**
+   * Whether an earlier leader created this lock or delay, and this leader loaded it from the stored state.
+   */
   isInherited: boolean;
-  /** The first and last offsets of all ranges, one after the other. */
+  /** The offset ranges that were added, as a flat list: first, last, first, last and so on. */
   readonly ranges: number[];
-  /** Number of records that have not left. */
+  /** Number of records that still belong to this lock or delay. */
   size: number;
 }
 
-/** Records whose delays end within this time are delivered together, in ms. */
+/**
+ * Retry deadlines are rounded up to a multiple of this time, so records that fail together share one delay.
+ */
 const RETRY_STEP_MS = 10;
-/** The memory of a hold, with its entries in the maps and the queue. */
+/** Estimated memory of one lock or delay, including its entries in the maps and the deadline queue. */
 const HOLD_BYTES = 400;
 const MAX_ID = 2 ** 32 - 1;
 
@@ -30,7 +39,7 @@ export class AcquisitionLocks {
   readonly #byId = new Map<number, AcquisitionLock>();
   readonly #byMember = new Map<string, Set<AcquisitionLock>>();
   readonly #pins = new Set<AcquisitionLock>();
-  /** Holds without a member, by deadline. */
+  /** Map from deadline to the retry delay that ends at that time. */
   readonly #retries = new Map<number, AcquisitionLock>();
   readonly #deadlines = new DeadlineQueue();
   #lastId = 0;
@@ -39,12 +48,18 @@ export class AcquisitionLocks {
     return this.#deadlines.nextDeadlineMs;
   }
 
-  /** Without the ranges, which `maxStoredBatches` limits. */
+  /**
+   * Estimated memory of the locks and delays. Their `ranges` are not counted, because `maxStoredBatches`
+   * limits them.
+   */
   get sizeBytes(): number {
     return this.#byId.size * HOLD_BYTES;
   }
 
-  /** A new lock of a member. Records must be added to it at once. */
+  /**
+   * Creates an empty lock for a member. The caller must `add` records at once, because a lock is only removed
+   * when its last record leaves.
+   */
   lock(member: string, deadlineMs: number): AcquisitionLock {
     const hold = this.#open(member, deadlineMs);
     const known = this.#byMember.get(member);
@@ -53,12 +68,18 @@ export class AcquisitionLocks {
     return hold;
   }
 
-  /** A record must be added to it at once. `deadlineMs` applies again if the transaction is aborted. */
+  /**
+   * Creates a lock that does not expire, for a record that a transaction is completing. The caller must `add`
+   * the record at once. `deadlineMs` is remembered in case the transaction aborts.
+   */
   pin(member: string, deadlineMs: number): AcquisitionLock {
     return this.#open(member, deadlineMs, true);
   }
 
-  /** The hold for records that can be delivered again at this time. Records must be added to it at once. */
+  /**
+   * Returns the retry delay that ends at about `atMs`, creating it if necessary. The caller must `add`
+   * records at once.
+   */
   retry(atMs: number): AcquisitionLock {
     const deadlineMs = Math.ceil(atMs / RETRY_STEP_MS) * RETRY_STEP_MS;
     const known = this.#retries.get(deadlineMs);
@@ -81,7 +102,7 @@ export class AcquisitionLocks {
     return hold;
   }
 
-  /** Called when records leave the hold. */
+  /** Removes `count` records from a lock or delay, and deletes it when no record is left. */
   leave(id: number, count: number): void {
     const hold = this.get(id);
     hold.size -= count;
@@ -98,19 +119,22 @@ export class AcquisitionLocks {
     if (ofMember?.size === 0) this.#byMember.delete(hold.member);
   }
 
-  /** The locks of a member. */
+  /** Returns the locks of a member, except those that a transaction has pinned. */
   ofMember(member: string): readonly AcquisitionLock[] {
     return [...(this.#byMember.get(member) ?? [])];
   }
 
-  /** Returns the locks of all members that pass the test, including pinned ones. */
+  /** Returns the locks of all members that match `isSelected`, including pinned locks. */
   select(isSelected: (member: string) => boolean): readonly AcquisitionLock[] {
     const members = [...this.#byMember.keys()].filter(isSelected);
     const pins = [...this.#pins].filter(({ member }) => isSelected(member!));
     return [...members.flatMap((member) => this.ofMember(member)), ...pins];
   }
 
-  /** The next hold whose deadline has passed. Its records must leave it at once. */
+  /**
+   * Returns the next lock or delay whose deadline has passed. It is returned only once, so the caller must
+   * move all its records to another state at once.
+   */
   takeDue(nowMs: number): AcquisitionLock | undefined {
     const id = this.#deadlines.takeDue(nowMs);
     return id === undefined ? undefined : this.get(Number(id));

@@ -1,6 +1,9 @@
-// Chooses the records of a delivery. Batches are delivered as a whole, as on Kafka, so that clients can acknowledge them as a range. A batch
-// that keeps failing is delivered in smaller and smaller parts, and at last record by record, so that one bad record does not exhaust the
-// deliveries of its neighbors. A member that does not report when it starts a record gets suspects one by one.
+// Chooses which records a fetch delivers to a member.
+//
+// Batches are normally delivered whole, as on Kafka, so that clients can acknowledge them as a range. A batch
+// that keeps failing is delivered in ever smaller parts, and finally record by record, so that one bad record
+// does not use up the attempts of its neighbors. Suspects (records whose lock was lost, perhaps because they
+// crashed a member) go one by one to members that do not report when they start a record.
 
 import type { RecordPolicies } from './record-policies.ts';
 import { ACQUIRED, AVAILABLE, LOCK_LOST_MARK, type RecordStates, type StateRun } from './record-states.ts';
@@ -17,63 +20,86 @@ export function countRecords(ranges: readonly OffsetRange[]): number {
 }
 
 /**
- * When a member acknowledges a record with `start`.
- * - `report`: at any time after it has started the record. A record that is soon finished needs no report.
- * - `confirm`: before it starts the record, and it waits for the response. The record is a suspect.
- * - `alone`: the same, and it processes only one such record at a time. The suspect has failed repeatedly, or has its last attempt.
+ * Tells a member when to send the `start` acknowledgement for a record. After `start`, a crash uses up an
+ * attempt.
+ * - `report`: at any time after processing has begun. A record that finishes quickly needs no report.
+ * - `confirm`: before processing, and the member waits for the response. This applies to a suspect, which is
+ *   a record whose previous lock was lost.
+ * - `alone`: like `confirm`, and the member processes only one `alone` record at a time. This applies to a
+ *   suspect from its third attempt on, and on its last attempt.
  */
 export type StartReportMode = 'report' | 'confirm' | 'alone';
 
 /** Records that were delivered to a member. */
 export interface AcquiredRange extends OffsetRange {
-  /** 1 for the first delivery. */
+  /** The number of this delivery, starting at 1. */
   readonly deliveryCount: number;
-  /** Undefined for members that do not report starts. Their suspects are `alone`: the response must contain nothing else. */
+  /**
+   * When the member must report the start of these records. For a member that does not report starts, this is
+   * undefined, or `alone` for a suspect, in which case the response must contain no other record.
+   */
   readonly start?: StartReportMode | undefined;
 }
 
 export interface DeliverableBatch extends OffsetRange {
-  /** A transaction marker. It is delivered only once, so that it cannot become a dead letter by running out of deliveries. */
+  /**
+   * Whether the batch is a transaction marker. A marker is delivered only once, so that it cannot become a
+   * dead letter by running out of deliveries.
+   */
   readonly isMarker?: boolean;
 }
 
 /** What the caller has read from the log. */
 export interface ReadRecords {
-  /** The `nextOffset` at which it began. */
+  /** The offset at which the read began, which was `window.nextOffset` at that time. */
   readonly firstOffset: number;
   /** The offset after everything that was read. */
   readonly endOffset: number;
-  /** The batches with records that can be delivered, in offset order. Nothing in between can be. */
+  /**
+   * The deliverable batches, in offset order. Offsets between them have nothing to deliver and are finished.
+   */
   readonly batches: readonly DeliverableBatch[];
-  /** At least one batch is delivered, even if it has more records. */
+  /**
+   * Soft limit on the records to acquire. Unless `isExact` is set, the last batch is delivered whole and can
+   * exceed it.
+   */
   readonly maxRecords: number;
-  /** True: never more than `maxRecords`, even if that divides a batch (`share.acquireRecords.mode=record_limit`). */
+  /** Makes `maxRecords` a hard limit, even if that splits a batch (`share.acquire.mode=record_limit`). */
   readonly isExact: boolean;
-  /** The member follows the `StartReportMode` of its records. */
+  /** Whether the member reports when it starts a record, as {@link StartReportMode} describes. */
   readonly reportsStarts?: boolean;
-  /** The response contains records of other partitions already. */
+  /** Whether the response already contains records of other partitions. */
   readonly hasOthers?: boolean;
 }
 
 export interface AcquisitionEffects {
   lock(run: StateRun): void;
-  /** The records have been delivered as often as possible: the limit is lower than before. */
+  /**
+   * Called for available records that have no attempt left, which happens after the delivery limit was
+   * lowered.
+   */
   exhausted(run: StateRun): void;
-  /** There are no records with these offsets. */
+  /** Called for a range of offsets at which the log has nothing to deliver. */
   absent(first: number, last: number): void;
 }
 
 export interface AcquisitionLimits {
   readonly policies: Pick<RecordPolicies, 'deliveryLimit' | 'evenPart'>;
   readonly maxLocks: number;
-  /** No more records than this are locked, even if that divides a batch. */
+  /** Hard limit on the records that one call locks, even if that splits a batch. */
   readonly maxRecords: number;
 }
 
-/** From this delivery on, suspects are processed alone. Earlier, a single crash would make a member process all its long jobs one by one. */
+/**
+ * From this attempt on, a member processes suspects (records whose lock was lost) one at a time. With a lower
+ * value, a single crash would force all long jobs of the crashed member to run one by one.
+ */
 const ALONE_FROM = 3;
 
-/** `isWanted` leaves available records for later deliveries. */
+/**
+ * Locks available records from the batches in `read`, and returns their ranges. Records for which `isWanted`
+ * returns false stay available for a later delivery.
+ */
 export function acquireRecords(
   states: RecordStates,
   limits: AcquisitionLimits,
@@ -99,7 +125,8 @@ export function acquireRecords(
       const run = found.state === AVAILABLE ? limits.policies.evenPart(found) : found;
       at = run.last + 1;
       if (run.state !== AVAILABLE || isWanted?.(run.first) === false) {
-        // Behind a record whose retry is due, thousands of others may wait.
+        // Jump to the first available record instead of visiting each run: a record whose retry is due can be
+        // followed by thousands that still wait.
         at = Math.max(at, Math.min(lastOffset + 1, states.firstAvailable ?? Infinity));
         continue;
       }
@@ -113,7 +140,7 @@ export function acquireRecords(
       if (isSingle && read.hasOthers === true) return acquired;
       const part = isSingle ? 1 : partSize(run.count, deliveryLimit, lastOffset + 1 - firstOffset);
       const isPart = part !== Infinity;
-      // Delivered alone, with the next request.
+      // A part of a failing batch must be delivered without other records, so leave it for the next request.
       if (isPart && acquired.length > 0) return acquired;
       const size = Math.min(run.last + 1 - run.first, part, hardLeft);
       const taken = { ...run, last: run.first + size - 1 };
@@ -143,7 +170,7 @@ function startRule(
   return reportsStarts && count + 1 < Math.min(ALONE_FROM, deliveryLimit) ? 'confirm' : 'alone';
 }
 
-/** The first records of an available run, as far as they are all wanted or all not. */
+/** Returns the longest prefix of an available run for which `isWanted` gives the same answer. */
 function evenPart(run: StateRun, isWanted: ((offset: number) => boolean) | undefined): StateRun {
   if (isWanted === undefined || run.state !== AVAILABLE) return run;
   const isFirstWanted = isWanted(run.first);
@@ -152,7 +179,11 @@ function evenPart(run: StateRun, isWanted: ((offset: number) => boolean) | undef
   return { ...run, last };
 }
 
-/** How many records of a batch are delivered together. From half of the deliveries on, it is halved each time. The last delivery is alone. */
+/**
+ * Returns how many records of a batch may be delivered together after `count` deliveries. Once half of the
+ * attempts are used, the size is halved for each further attempt, and the last attempt delivers a single
+ * record.
+ */
 function partSize(count: number, deliveryLimit: number, batchSize: number): number {
   const half = Math.max(2, Math.ceil(deliveryLimit / 2));
   if (count < half) return Infinity;

@@ -1,11 +1,13 @@
-// The locked jobs that have succeeded, but whose results a limit of the cluster holds back.
+// Tracks locked jobs that have succeeded, but whose results cannot be stored yet because a limit of the
+// cluster is reached.
 //
-// Contract: the reasons are only in memory, and end with the lock. Workers repeat them for the next leader.
+// The reasons exist only in memory and are removed when the lock ends. Workers report them again to a new
+// leader.
 
 import type { StateRun } from './record-states.ts';
 
 export class BlockedResults {
-  /** The key is the offset of the job. */
+  /** Map from a job's offset to the error that blocks its result. */
   readonly #reasons = new Map<number, string>();
 
   get count(): number {

@@ -1,7 +1,8 @@
-// Records that were cancelled while a member had locked them. The member may still be working, so such a record keeps its lock, and with it its slot
-// and its turn among the records with its key. However that lock ends, the record is finished.
+// Tracks records that were cancelled while locked. The member may still be working, so the record keeps its
+// lock. It therefore still counts against the limit on active records, and still blocks later records with
+// the same key. When the lock ends for any reason, the record is finished.
 //
-// Contract: nothing is stored here. The caller of `SharePartition.cancel` repeats it after loading the state.
+// This set is not persisted. A new leader calls `SharePartition.cancel` again after loading the state.
 
 import type { AcquisitionLocks } from './acquisition-locks.ts';
 import type { RecordStates, StateRun } from './record-states.ts';
@@ -24,7 +25,7 @@ export class CancelledLocks {
     return this.#offsets.has(offset);
   }
 
-  /** The run must be locked. */
+  /** Marks the records of a run as cancelled. They must be locked. */
   add({ first, last }: StateRun): void {
     for (let offset = first; offset <= last; offset++) this.#offsets.add(offset);
   }

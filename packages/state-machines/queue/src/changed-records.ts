@@ -1,4 +1,4 @@
-// Collects what has changed since the state was stored last.
+// Collects the offsets whose state has changed since the last write, and converts them to the stored format.
 
 import type { ShardTime } from '@tidemark/core';
 import type { AcquisitionLocks } from './acquisition-locks.ts';
@@ -18,18 +18,24 @@ import {
 } from './record-states.ts';
 import { appendStateBatch, type ShareStateChange, type StateBatch } from './state/share-state.ts';
 
-/** Deadlines are stored in steps of this size, in ms, so that neighbors that are delivered or fail together are one batch. */
+/**
+ * Stored deadlines are rounded up to a multiple of this time, so that consecutive records that are delivered
+ * or fail together fit into one state batch.
+ */
 const STEP_MS = 10;
 const stepped = (ms: number): number => Math.ceil(ms / STEP_MS) * STEP_MS;
 
-/** Clients choose their IDs. A member with a longer one cannot acknowledge its records at the next leader. */
+/**
+ * Clients choose their member IDs, so stored IDs are truncated to this length. A member with a longer ID
+ * cannot acknowledge its records after a leader change.
+ */
 const MAX_MEMBER_LENGTH = 64;
 
 export class ChangedRecords {
   readonly #states: RecordStates;
   readonly #locks: AcquisitionLocks;
   readonly #inspection: Pick<RecordInspection, 'storedRuns'>;
-  /** In the order of the changes. May overlap. */
+  /** The changed offset ranges, in the order in which they changed. Ranges may overlap. */
   #ranges: { first: number; last: number }[] = [];
   #storedStart: number;
 
@@ -50,7 +56,7 @@ export class ChangedRecords {
     else this.#ranges.push({ first, last });
   }
 
-  /** Returns undefined if nothing has changed. */
+  /** Returns the changes since the last call, or undefined if there are none. */
   take(time: ShardTime): ShareStateChange | undefined {
     const { start, end } = this.#states;
     if (this.#ranges.length === 0 && start === this.#storedStart) return undefined;

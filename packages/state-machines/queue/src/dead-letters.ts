@@ -1,4 +1,4 @@
-// Records that are not delivered again, until their dead letters are stored.
+// Queues the records that the group has given up on, until the caller takes them to write their dead letters.
 
 import type { OffsetRange } from './acquisition.ts';
 import type { StateRun } from './record-states.ts';
@@ -7,11 +7,11 @@ import { deadLetterReasons, type DeadLetterReason } from './state/share-state.ts
 export interface DeadLetter extends OffsetRange {
   readonly cause: DeadLetterReason;
   readonly deliveryCount: number;
-  /** What the member said. */
+  /** The error message for the dead letter, usually from the member's acknowledgement. */
   readonly reason: string | undefined;
 }
 
-/** The memory of a dead letter without its reason. */
+/** Estimated memory of a queued dead letter, excluding its `reason` string. */
 const LETTER_BYTES = 80;
 
 export class DeadLetters {
@@ -29,9 +29,12 @@ export class DeadLetters {
     return this.#droppedCount;
   }
 
-  /** Returns the number of the cause, which the state of the records keeps. */
+  /**
+   * Queues a dead letter for the run. Returns the numeric code of `cause`, which the caller keeps in the
+   * records' state.
+   */
   add({ first, last, count }: StateRun, cause: DeadLetterReason, reason: string | undefined): number {
-    // Neighbors with the same reason share its memory.
+    // Consecutive dead letters with an equal reason share one string, so its size is counted once.
     if (reason !== this.#lastReason) {
       this.#lastReason = reason;
       this.#sizeBytes += reason?.length ?? 0;
@@ -47,12 +50,15 @@ export class DeadLetters {
     return deadLetterReasons.indexOf(cause);
   }
 
-  /** The records of a run are finished. `leftCount` others still wait for their dead letters. */
+  /**
+   * Lowers the memory estimate proportionally when the dead records of a run are finished. `leftCount` is the
+   * number of records that still wait for their dead letters.
+   */
   finished({ first, last }: StateRun, leftCount: number): void {
     this.#sizeBytes *= leftCount / (leftCount + last + 1 - first);
   }
 
-  /** The group keeps no dead letters. */
+  /** Counts records that were given up without a dead letter, because the group keeps no dead letters. */
   drop({ first, last }: StateRun): void {
     this.#droppedCount += last + 1 - first;
   }

@@ -1,5 +1,5 @@
-// Records that expire at a time of their own. Records that no member holds are archived then. A member that has received a record can still accept
-// it, but it is not delivered again.
+// Tracks records that have an expiration time. An unlocked record is archived when it expires. A locked
+// record can still be accepted by its member, but is not delivered again.
 
 import type { ShardTime } from '@tidemark/core';
 import {
@@ -15,12 +15,15 @@ import { SparseOffsetMap } from './sparse-offset-map.ts';
 /** Records that expire. */
 export interface ExpiringRecords {
   readonly offsets: readonly number[];
-  /** When each of them expires, in ms since the Unix epoch. */
+  /** The expiration time of the record at the same index of `offsets`, in ms since the Unix epoch. */
   readonly timestampsMs: readonly number[];
 }
 
 interface Block {
-  /** Not after the first time that needs attention. */
+  /**
+   * When to scan this block for expired records, in monotonic ms. The time may be too early, but never too
+   * late.
+   */
   nextMs: number;
 }
 
@@ -28,10 +31,12 @@ export class Expirations {
   readonly #states: RecordStates;
   /** When each unfinished record expires, in monotonic ms. */
   readonly #times = new SparseOffsetMap();
-  /** The blocks with such records, in the order of their offsets. */
+  /** Map from block index to block, in offset order, for the blocks that contain expiring records. */
   readonly #blocks = new Map<number, Block>();
   #nextMs = Infinity;
-  /** Whether the last call of `expire` has left expired records. */
+  /**
+   * Whether the last call of `expire` stopped at its `endOffset` before it had archived all expired records.
+   */
   #isBehind = false;
 
   constructor(states: RecordStates) {
@@ -47,7 +52,10 @@ export class Expirations {
     return this.#times.sizeBytes;
   }
 
-  /** Adds records after all earlier ones. They must be in the window. */
+  /**
+   * Registers expiration times. The records must be in the window, and follow all records that were added
+   * before.
+   */
   add({ offsets, timestampsMs }: ExpiringRecords, { nowMs, timestampMs }: ShardTime): void {
     for (let at = 0; at < offsets.length; at++) {
       const offset = offsets[at]!;
@@ -58,18 +66,24 @@ export class Expirations {
     }
   }
 
-  /** A member does not hold these records any more, but they are not finished. */
+  /**
+   * Schedules the expiration of records that were unlocked without being finished. `expire` skipped them
+   * while they were locked.
+   */
   returned(first: number, last: number): void {
     for (let offset = first; offset <= last; offset++) this.#wake(offset);
   }
 
-  /** The records of a run will not be delivered again. */
+  /** Forgets the expiration times of a run of records that will not be delivered again. */
   finished(first: number, last: number): void {
     for (let offset = first; offset <= last; offset++) this.#times.take(offset);
     if (!this.#times.hasBlock(blockOf(first))) this.#blocks.delete(blockOf(first));
   }
 
-  /** Calls `archive` for expired records that no member holds. Those in blocks from `endOffset` on are left for a later call. */
+  /**
+   * Calls `archive` for the expired records that are not locked. Blocks that begin at or after `endOffset()`
+   * are left for a later call.
+   */
   expire(nowMs: number, endOffset: () => number, archive: (run: StateRun) => void): void {
     if (nowMs < this.#nextMs && !this.#isBehind) return;
     this.#nextMs = Infinity;

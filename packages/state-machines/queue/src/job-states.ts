@@ -1,6 +1,7 @@
-// The unfinished records of a share partition, in the states that the users of a job queue know. Changes nothing.
+// A read-only view of a share partition that presents its unfinished records as jobs, with the state names
+// that users of a queue see.
 //
-// Contract: offsets from `endOffset` on have not been read. They are waiting if the log has a record there.
+// Offsets from `endOffset` on have not been read yet. They count as waiting if the log has a record there.
 
 import { OffsetSet, type OffsetInterval } from '@tidemark/core';
 import { AcquisitionLocks } from './acquisition-locks.ts';
@@ -20,7 +21,10 @@ import {
 } from './record-states.ts';
 import { includesOffset } from './state/share-state.ts';
 
-/** `postponed`: a worker has released the job with a delay, which has not ended. `dead`: the dead letter is not stored yet. */
+/**
+ * The state of an unfinished job. `postponed` means that a worker released the job with a delay that has not
+ * ended. `dead` covers only jobs whose dead letter is not stored yet.
+ */
 export type JobState = 'waiting' | 'active' | 'postponed' | 'retrying' | 'dead';
 
 export interface JobDescription {
@@ -31,7 +35,10 @@ export interface JobDescription {
   /** When the delay of a retrying or postponed job ends, in monotonic ms. */
   readonly retryAtMs?: number | undefined;
   readonly lastError?: string | undefined;
-  /** The job has succeeded, and this error holds its result back. */
+  /**
+   * Set if the job has succeeded but its result cannot be stored yet. The value is the error that prevents
+   * storing it.
+   */
   readonly blockedBy?: string | undefined;
 }
 
@@ -44,7 +51,7 @@ export class JobStates {
   readonly #errors: LastErrors;
   readonly #cancelled: readonly OffsetRange[];
 
-  /** `cancelled`: the ranges that the group will skip when it reads them, in ascending order. */
+  /** @param cancelled The cancelled ranges that the group has not read yet, in ascending order. */
   constructor(
     states: RecordStates,
     locks: AcquisitionLocks,
@@ -57,13 +64,18 @@ export class JobStates {
     this.#errors = errors;
   }
 
-  /** For a partition that the group has never read. */
+  /**
+   * Creates the view for a partition that the group has never read. All jobs that are not cancelled are
+   * waiting.
+   */
   static unread(startOffset: number, cancelled: readonly OffsetRange[] = []): JobStates {
     const states = new RecordStates(startOffset);
     return new JobStates(states, new AcquisitionLocks(), new LastErrors(states), cancelled);
   }
 
-  /** The number of records from `endOffset` on that do not wait, because they were cancelled. */
+  /**
+   * The number of cancelled records from `endOffset` on. These unread records must not be counted as waiting.
+   */
   get cancelledCount(): number {
     const { endOffset } = this;
     return this.#cancelled.reduce(
@@ -77,7 +89,10 @@ export class JobStates {
     return this.#states.end;
   }
 
-  /** Of the records before `endOffset`. The time depends on the number of records that were delivered and are not finished. */
+  /**
+   * Counts the jobs before `endOffset` by state. The cost grows with the number of delivered but unfinished
+   * records.
+   */
   count(): Readonly<Record<JobState, number>> {
     const states = this.#states;
     let [due, postponed] = [0, 0];
@@ -95,7 +110,10 @@ export class JobStates {
     };
   }
 
-  /** The first offset from `from` on with this state, or with any if it is undefined. Infinity if there is none. */
+  /**
+   * Returns the first offset at or after `from` whose job is in `state`, or Infinity if there is none. An
+   * undefined `state` matches every unfinished job.
+   */
   next(state: JobState | undefined, from: number): number {
     const includesUnread = state === undefined || state === 'waiting';
     for (const run of this.#states.runsFrom(from, !includesUnread)) {
@@ -113,7 +131,7 @@ export class JobStates {
     return OffsetSet.fromRanges(ranges);
   }
 
-  /** Undefined for a finished record. */
+  /** Describes the job at `offset`, or returns undefined if the job is finished. */
   describe(offset: number): JobDescription | undefined {
     if (offset < this.#states.start) return undefined;
     if (offset >= this.endOffset) return includesOffset(this.#cancelled, offset) ? undefined : UNREAD;

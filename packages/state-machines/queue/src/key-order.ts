@@ -1,8 +1,10 @@
-// Order per key: only the first unfinished record of each key can be delivered. Later ones are blocked, wherever they are in the partition.
+// Enforces order per key: only the first unfinished record of each key can be delivered, and later records
+// with that key are blocked.
 //
-// The unfinished records of a key form a chain, in the order of their offsets. A later one can be held already if an earlier one is delivered again, or if
-// the group has got its order only now. Keys are compared by their hashes, so two keys with the same hash also wait for each other. A chain takes
-// 16 bytes per record and about 64 per key.
+// The unfinished records of a key form a chain (a doubly linked list) in offset order. A later record of a
+// chain can already be locked if an earlier record is redelivered, or if ordering was just enabled. Keys are
+// compared by hash, so two keys with the same hash also wait for each other. Chains take 16 bytes per record
+// and about 64 bytes per key.
 
 import { AVAILABLE, BLOCKED, isTerminal, type RecordStates, type StateRun } from './record-states.ts';
 import { SparseOffsetMap } from './sparse-offset-map.ts';
@@ -19,11 +21,17 @@ const KEY_BYTES = 64;
 export class KeyOrder {
   readonly #states: RecordStates;
   readonly #onChanged: (run: StateRun, state: typeof AVAILABLE | typeof BLOCKED) => void;
-  /** For each record but the first one of its chain: the one before it. */
+  /**
+   * Map from an offset to the previous unfinished offset with the same key. The first record of a key has no
+   * entry.
+   */
   readonly #previous = new SparseOffsetMap();
-  /** For each record: the next one of its chain. The last one has the negated hash instead. */
+  /**
+   * Map from an offset to the next unfinished offset with the same key. The last record of a key maps to the
+   * negated key hash instead, which leads to its entry in `#last`.
+   */
   readonly #next = new SparseOffsetMap();
-  /** The last record of each chain, by hash. */
+  /** Map from a key hash to the offset of the last unfinished record with that key. */
   readonly #last = new Map<number, number>();
 
   /** `onChanged` is called after an available run was blocked, or a blocked one has become available. */
@@ -39,14 +47,20 @@ export class KeyOrder {
     return this.#previous.sizeBytes + this.#next.sizeBytes + this.#last.size * KEY_BYTES;
   }
 
-  /** Adds records after all earlier ones, and blocks those that have to wait. They must be in the window. */
+  /**
+   * Adds records, and blocks each one whose key has an earlier unfinished record. The records must be in the
+   * window, and follow all records that were added before.
+   */
   add({ offsets, hashes }: KeyedRecords): void {
     for (let at = 0; at < offsets.length; at++) {
       if (offsets[at]! >= this.#states.start) this.#add(offsets[at]!, hashes[at]!);
     }
   }
 
-  /** The records will not be delivered again. Unblocks records that have waited only for them. */
+  /**
+   * Removes records that will not be delivered again, and unblocks each record that becomes the first of its
+   * key.
+   */
   finished(first: number, last: number): void {
     for (let offset = first; offset <= last; offset++) {
       const next = this.#next.take(offset);
@@ -64,7 +78,9 @@ export class KeyOrder {
     }
   }
 
-  /** The records have become available. Blocks the records that have to wait. */
+  /**
+   * Called when records become available again. Blocks each one whose key has an earlier unfinished record.
+   */
   returned(first: number, last: number): void {
     for (let offset = first; offset <= last; offset++) {
       if (this.#previous.get(offset) !== undefined) this.#change(offset, BLOCKED);

@@ -1,12 +1,13 @@
-// Why the last attempts of unfinished records have failed, for operators.
+// Remembers the latest error of each unfinished record, so that operators can see why a job is retrying.
 //
-// Contract: only in memory, and limited in bytes. At the limit, the errors of finished records are removed first, then the oldest ones. Records that
-// succeed cost nothing.
+// The errors exist only in memory, up to `MAX_BYTES`. At that limit, the errors of finished records are
+// evicted first, and then the oldest errors. Nothing is removed when a record succeeds, so successes cost
+// nothing here.
 
 import { isTerminal, type RecordStates, type StateRun } from './record-states.ts';
 
 export interface LastError {
-  /** The member that had the record. */
+  /** The member whose attempt failed. */
   readonly member: string | undefined;
   readonly message: string;
 }
@@ -19,7 +20,7 @@ const sizeOf = ({ member = '', message }: LastError): number =>
 
 export class LastErrors {
   readonly #states: RecordStates;
-  /** By offset, the oldest error first. */
+  /** Map from offset to the record's latest error, ordered from the oldest error to the newest. */
   readonly #errors = new Map<number, LastError>();
   #sizeBytes = 0;
 
@@ -31,7 +32,7 @@ export class LastErrors {
     return this.#errors.get(offset);
   }
 
-  /** Without a message, the earlier errors of the records are only removed. */
+  /** Replaces the latest error of each record in the run. An undefined `message` clears the error. */
   set({ first, last }: StateRun, member: string | undefined, message: string | undefined): void {
     if (message === undefined && this.#errors.size === 0) return;
     for (let offset = first; offset <= last; offset++) {
@@ -44,7 +45,7 @@ export class LastErrors {
     }
   }
 
-  /** Frees at least a quarter, so that this happens rarely. */
+  /** Evicts errors until a quarter of `MAX_BYTES` is free, so that this full scan is rarely needed. */
   #shrink(): void {
     const states = this.#states;
     for (const offset of this.#errors.keys()) {

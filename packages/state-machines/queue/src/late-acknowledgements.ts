@@ -1,34 +1,42 @@
-// Acknowledgements that arrive after the lock was lost. The member gets its lock back if no other member holds the record and no later attempt
-// has been counted. The acknowledgement is then applied like any other.
+// Handles acknowledgements that arrive after the lock was lost. The member regains its lock if no other
+// member holds the record and no later attempt has been counted. The acknowledgement is then applied as
+// usual.
 //
-// The state does not say who has lost the lock, and need not: the delivery count identifies the attempt. So the rule also holds for the next leader.
+// The state does not record which member lost the lock, because the delivery count identifies the attempt.
+// The count is persisted, so the rule also works after a leader change.
 
 import type { Acknowledgement } from './acknowledgement.ts';
 import { ACQUIRED, AVAILABLE, LOCK_LOST_MARK, UNSTARTED_MARK, type StateRun } from './record-states.ts';
 import type { SharePartitionSettings } from './share-partition-settings.ts';
 
 /**
- * A dead letter cannot be taken back, so the lock of a last attempt lasts this much longer than its member is told, in ms. No other member waits
- * for the record.
+ * The lock of a last attempt lasts this much longer than the member is told. When that lock expires, the
+ * record becomes a dead letter, which a late acknowledgement cannot undo. The extra time delays no retry,
+ * because no attempt follows.
  */
 export const LAST_ATTEMPT_GRACE_MS = 15_000;
 
-/** Kafka's clients name no delivery. Outside of queues, they expect that a lock is over when it expires. */
+/**
+ * Whether an acknowledgement may still be applied after its lock was lost. Kafka's clients, which send no
+ * delivery count, expect an expired lock to be final, so they get this leniency only in queues.
+ */
 export const mayBeLate = (
   { deliveryCount }: Pick<Acknowledgement, 'deliveryCount'>,
   { isQueue = false }: SharePartitionSettings,
 ): boolean => isQueue || deliveryCount !== undefined;
 
 /**
- * The count and the marks with which the records are locked again, or undefined if the acknowledgement is too late. `isOwn`: the member has
- * locked the records, with another delivery.
+ * Returns the delivery count and flags with which a late acknowledgement locks the records again, or
+ * undefined if it is too late. `isOwn` says that the same member currently holds the records through a
+ * different delivery.
  */
 export function regainedLock(
   { state, count, marks }: StateRun,
   { deliveryCount, types }: Acknowledgement,
   isOwn: boolean,
 ): Pick<StateRun, 'count' | 'marks'> | undefined {
-  // A start that was overtaken by its release would count an attempt that nothing ends.
+  // Only a lost lock can be regained, and never by `start` or `report`. A delayed `start` could arrive after
+  // the member has released the record, and would then count an attempt that no member is running.
   if ((marks & LOCK_LOST_MARK) === 0 || types.includes('start') || types.includes('report')) return undefined;
   const isOnlyFetched = state === ACQUIRED && isOwn && (marks & UNSTARTED_MARK) !== 0;
   if (state !== AVAILABLE && !isOnlyFetched) return undefined;

@@ -1,17 +1,27 @@
-// Keeps the stored state of a group with priorities small. Its members finish urgent records all over the backlog, and each of them would be a
-// batch of the state. So neighbors are stored as one batch if a priority separates the acknowledged ones from records that were never delivered.
-// The next leader finds out which ones these are when it inspects the records.
+// Keeps the stored state of a group with priorities small.
+//
+// Members finish urgent records all over the backlog, and each of these records would need its own state
+// batch. Instead, a range is stored as one merged batch that says "records from priority N up are
+// acknowledged, and the rest were never delivered". The next leader reads the priorities from the log to tell
+// the two kinds apart.
 
 import { DEFAULT_PRIORITY, type PrioritizedRecords } from './prioritized-records.ts';
 import { ACKNOWLEDGED, AVAILABLE, BLOCKED, type RecordStates, type StateRun } from './record-states.ts';
 import type { StateBatch } from './state/share-state.ts';
 
 export interface MergedRun extends StateRun {
-  /** See `StateBatch`. */
+  /**
+   * If set, records of the run with at least this priority are acknowledged, and the rest were never
+   * delivered.
+   */
   readonly acknowledgedPriority?: number | undefined;
 }
 
-/** The records from `first` to `last`, in few runs. `levelOf` returns undefined for offsets without a record, which fit into any run. */
+/**
+ * Describes the records from `first` to `last` in few runs, by merging ranges in which a priority threshold
+ * separates acknowledged from undelivered records. `levelOf` returns a record's priority, or undefined for an
+ * offset without a record, which fits into any run.
+ */
 export function mergeRuns(
   states: RecordStates,
   first: number,
@@ -55,10 +65,13 @@ export function mergeRuns(
   return runs;
 }
 
-/** Joined batches of the state that was loaded, as far as their records have not been inspected. Until then, they all look available. */
+/**
+ * The merged batches of the loaded state whose priorities this leader has not read yet. Until `resolve` gets
+ * the priorities, all records of these batches appear available, even the acknowledged ones.
+ */
 export class MergedStateBatches {
   readonly #states: RecordStates;
-  /** In offset order. */
+  /** The unresolved batches, in offset order. */
   readonly #batches: StateBatch[] = [];
 
   constructor(states: RecordStates) {
@@ -69,17 +82,22 @@ export class MergedStateBatches {
     return this.#batches.length === 0;
   }
 
-  /** Whether only the priority of this record shows if it is finished. */
+  /**
+   * Whether the record is in an unresolved batch, so that it is still unknown whether the record is finished.
+   */
   includes(offset: number): boolean {
     return this.#batches.some(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset);
   }
 
-  /** Adds a batch with `acknowledgedPriority`, after all earlier ones. */
+  /** Adds a batch that has an `acknowledgedPriority`. Batches must be added in offset order. */
   add(batch: StateBatch): void {
     this.#batches.push(batch);
   }
 
-  /** Finishes the acknowledged records among those before `endOffset`, which have just been inspected. */
+  /**
+   * Takes the priorities of the records before `endOffset`, and acknowledges each record that reaches the
+   * `acknowledgedPriority` of its batch.
+   */
   resolve(endOffset: number, { offsets, levels }: PrioritizedRecords): void {
     const states = this.#states;
     let listed = 0;

@@ -1,7 +1,10 @@
-// The dead letters of one group in one partition of its dead-letter topic that were neither resent nor discarded.
+// Indexes the open dead letters of one group in one partition of its dead-letter topic. A dead letter is open
+// until it is closed by being resent or discarded.
 //
-// Contract: the caller reports dead letters and closures in the order of the log, from `rewind` on again. A record has at most one open dead letter, the
-// latest, because brokers can write one twice. The earlier ones stand for it until it is closed. At the limit, later dead letters are only counted, until earlier ones are closed.
+// The caller calls `add` and `close` in log order. Brokers can write the dead letter of a record twice. Only
+// the latest copy then counts as open, and earlier copies are aliases for it. When the index is full, further
+// dead letters are only counted. Once there is space again, `rewind` tells the caller where to read them
+// again.
 
 import { OffsetSet, type OffsetInterval } from '@tidemark/core';
 
@@ -23,13 +26,19 @@ interface SourceLetters {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
-  /** The offsets of the dead letters in ascending order, by the offsets of their records. */
+  /**
+   * Map from the offset of a dead record to the offset of its latest dead letter, ordered by dead-letter
+   * offset.
+   */
   readonly letters: Map<number, number>;
-  /** For records with several dead letters since their last closure: the offset of the first. */
+  /**
+   * Map from the offset of a dead record to the offset of its first dead letter. Only records that got
+   * several dead letters since they were last closed have an entry.
+   */
   readonly firsts: Map<number, number>;
 }
 
-/** A source takes about as much memory as this number of dead letters. */
+/** One `SourceLetters` entry takes about as much memory as this number of indexed dead letters. */
 const SOURCE_SIZE = 16;
 
 export const deadLetterSourceKey = ({ topic, topicId, partition, leaderEpoch }: DeadLetterSource): string =>
@@ -43,22 +52,28 @@ export class OpenDeadLetters {
   #unindexedFrom = Infinity;
   #unindexedCount = 0;
 
-  /** A dead letter takes up to 60 bytes. */
+  /** @param maxSize The maximum number of dead letters to index. Each takes up to 60 bytes of memory. */
   constructor(maxSize: number) {
     this.#maxSize = maxSize;
   }
 
-  /** Without `unindexedCount`. */
+  /** The number of open dead letters in the index. It excludes `unindexedCount`. */
   get count(): number {
     return this.#count;
   }
 
-  /** Number of dead letters beyond the limit. Some of them may be closed. */
+  /**
+   * The number of dead letters that did not fit into the index. Some may have been resent or discarded
+   * already.
+   */
   get unindexedCount(): number {
     return this.#unindexedCount;
   }
 
-  /** The first dead letter that is open, stands for an open one, or was only counted. Infinity if there is none. */
+  /**
+   * The lowest offset of a dead letter that is open, is an earlier copy of an open one, or did not fit into
+   * the index. Infinity if there is none.
+   */
   get firstOffset(): number {
     let first = this.#unindexedFrom;
     for (const { letters, firsts } of this.#sources.values()) {
@@ -69,7 +84,10 @@ export class OpenDeadLetters {
     return first;
   }
 
-  /** The offsets from which a reader of the log finds the same open dead letters. They begin at `firstOffset`. */
+  /**
+   * Returns the offsets of the dead-letter partition that a reader needs to rebuild this index. The lowest is
+   * `firstOffset`.
+   */
   offsets(): OffsetSet {
     const ranges: OffsetInterval[] = [[this.#unindexedFrom, Infinity]];
     for (const { letters, firsts } of this.#sources.values())
@@ -103,7 +121,10 @@ export class OpenDeadLetters {
     source.letters.set(record.offset, offset);
   }
 
-  /** Closes the dead letters of these records, unless they are at `endOffset` or later. */
+  /**
+   * Closes the dead letters of the records at `recordOffsets`. A dead letter at or after `endOffset` of the
+   * dead-letter partition stays open.
+   */
   close(source: DeadLetterSource, recordOffsets: readonly number[], endOffset: number): void {
     const key = deadLetterSourceKey(source);
     const { letters, firsts } = this.#sources.get(key) ?? {};
@@ -115,7 +136,7 @@ export class OpenDeadLetters {
     if (letters.size === 0) this.#sources.delete(key);
   }
 
-  /** Dead letters before this offset were deleted from the log. */
+  /** Forgets the dead letters before `startOffset`, which were deleted from the log. */
   logStartMoved(startOffset: number): void {
     if (startOffset <= this.#startOffset) return;
     this.#startOffset = startOffset;
@@ -130,7 +151,10 @@ export class OpenDeadLetters {
     }
   }
 
-  /** If there is space for dead letters that were only counted: the offset from which the caller has to read again. Otherwise Infinity. */
+  /**
+   * Returns the offset from which the caller must read again to index the dead letters that did not fit
+   * earlier. Returns Infinity if there are none, or if the index is still more than half full.
+   */
   rewind(): number {
     if (2 * this.#size > this.#maxSize) return Infinity;
     const from = this.#unindexedFrom;
@@ -138,7 +162,10 @@ export class OpenDeadLetters {
     return from;
   }
 
-  /** Whether the dead letter at `offset` is open, or stands for an open one before `endOffset`. */
+  /**
+   * Whether the dead letter at `offset` is the record's open dead letter or an earlier copy of it. The result
+   * is false if the open dead letter is at or after `endOffset`.
+   */
   isOpen(record: DeadRecord, offset: number, endOffset = Infinity): boolean {
     const source = this.#sources.get(deadLetterSourceKey(record));
     const latest = source?.letters.get(record.offset);
@@ -146,7 +173,10 @@ export class OpenDeadLetters {
     return (source!.firsts.get(record.offset) ?? latest) <= offset && offset <= latest;
   }
 
-  /** The offset of the latest open dead letter from this position. If there is none, that of an earlier topic with the same name. */
+  /**
+   * Returns the offset of a record's open dead letter. If none matches the topic ID, a dead letter from an
+   * earlier topic with the same name is accepted.
+   */
   find(record: Omit<DeadRecord, 'leaderEpoch'>): number | undefined {
     const sources = [...this.#sources.values()].filter(
       ({ topic, partition, letters }) =>
@@ -157,7 +187,7 @@ export class OpenDeadLetters {
     );
   }
 
-  /** The offsets of dead letters from `from` on, in ascending order. */
+  /** Returns up to `maxCount` offsets of open dead letters at or after `from`, in ascending order. */
   list(from: number, maxCount: number): readonly number[] {
     const found: number[] = [];
     for (const { letters } of this.#sources.values()) {

@@ -1,4 +1,4 @@
-// What the caller of a share partition finds out about the priorities of records.
+// The record priorities that the caller reads from the log and reports to a share partition.
 
 import type { OffsetRange } from './acquisition.ts';
 
@@ -8,13 +8,25 @@ export const PRIORITY_LEVELS = 10;
 export const DEFAULT_PRIORITY = 4;
 
 export interface PrioritizedRecords {
-  /** In ascending order. Records that are not listed have the default priority. */
+  /**
+   * The offsets of the records that have a priority, in ascending order. `levels` holds the priority at the
+   * same index. Other records have the default priority.
+   */
   readonly offsets: readonly number[];
   readonly levels: readonly number[];
-  /** The skipped offsets that no filter would deliver: gaps, transaction markers and aborted records. */
+  /**
+   * Offsets that hold no deliverable record regardless of the group's filter: gaps, transaction markers and
+   * aborted records.
+   */
   readonly absent: readonly OffsetRange[];
-  /** When the first of the inspected records was written, in ms since the Unix epoch. -1: there is none. */
+  /**
+   * When the first inspected record was written, in ms since the Unix epoch, or -1 if the range had no
+   * record.
+   */
   readonly timestampMs: number;
-  /** How much older a record counts for each level, in ms. Infinity: a higher level is always first. */
+  /**
+   * The waiting time in ms that is worth one priority level, so that old records eventually overtake urgent
+   * ones. With Infinity, a higher priority always goes first.
+   */
   readonly agingMs: number;
 }

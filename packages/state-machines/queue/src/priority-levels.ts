@@ -1,7 +1,9 @@
-// Finds the available record with the highest priority without looking at each record. Counts by level and block of offsets lead to it.
+// Finds the available record with the highest priority. To avoid scanning all records, the index counts the
+// available records for each priority level and block of offsets.
 //
-// With aging, a record counts as older by a fixed time for each level, and the oldest one is first. So a record with a low priority waits only
-// for records that arrive during a limited time. The age is known for blocks of 1024 offsets, not for each record.
+// With aging, each priority level makes a record count as older by a fixed time, and the oldest record goes
+// first. A record with a low priority can therefore be overtaken only for a limited time. Age is tracked per
+// block of 1,024 offsets, not per record.
 
 import { mergeRuns, type MergedRun } from './merged-runs.ts';
 import { DEFAULT_PRIORITY, PRIORITY_LEVELS, type PrioritizedRecords } from './prioritized-records.ts';
@@ -16,34 +18,53 @@ import {
 
 interface Block {
   readonly index: number;
-  /** The level of each record, plus 1. 0: not inspected, or there is no record. */
+  /**
+   * The priority of each record plus 1. An entry is 0 if the offset has not been inspected or has no record.
+   */
   levels: Uint8Array;
   /** Number of available records by level. */
   readonly available: number[];
-  /** When the first record was written. -1: no record yet. */
+  /**
+   * When the block's first record was written, in ms since the Unix epoch, or -1 if the block has no record
+   * yet.
+   */
   timestampMs: number;
-  /** The number of its batches in the stored state, when they were last counted. */
+  /** Cached number of batches that this block takes in the stored state. */
   batches: number;
-  /** Whether its records differ in their levels. Otherwise, joining runs would not make them fewer. */
+  /**
+   * Whether the block's records have different priorities. Only then can `mergeRuns` reduce the number of
+   * runs.
+   */
   isMixed: boolean;
 }
 
-/** The objects of a block, here and in `RecordStates`. */
+/**
+ * Estimated memory of the objects for one block, in this index and in `RecordStates`, excluding typed arrays.
+ */
 const BLOCK_BYTES = 320;
-/** Levels and states of a block with several priorities. Other blocks have states of their own only while they are being delivered. */
+/**
+ * Estimated memory of the priority and state arrays of a block with several priorities. A block with one
+ * priority uses shared arrays, except while its records are being delivered.
+ */
 const MIXED_BYTES = 2 * OFFSETS_PER_BLOCK + 400;
-/** Never written. Complete blocks with only one level share these. */
+/**
+ * One read-only `levels` array for each priority, shared by all full blocks whose records have only that
+ * priority.
+ */
 const UNIFORM: readonly Uint8Array[] = Array.from({ length: PRIORITY_LEVELS }, (_, level) =>
   new Uint8Array(OFFSETS_PER_BLOCK).fill(level + 1),
 );
 
 export class PriorityLevels {
   readonly #states: RecordStates;
-  /** In the order of their offsets. Blocks with only acknowledged records are left out. */
+  /** Map from block index to block, in offset order. Blocks with only acknowledged records are left out. */
   readonly #blocks = new Map<number, Block>();
   /** Number of available records by level. */
   readonly #available = Array.from({ length: PRIORITY_LEVELS }, () => 0);
-  /** By level: no earlier block has available records. */
+  /**
+   * For each priority, the block index at which a search starts. No earlier block has an available record of
+   * that priority.
+   */
   readonly #firstBlocks = Array.from({ length: PRIORITY_LEVELS }, () => Infinity);
   /** Blocks whose `batches` are outdated. */
   readonly #uncounted = new Set<Block>();
@@ -52,7 +73,7 @@ export class PriorityLevels {
   /** The offset after the last record that was added. */
   #end = 0;
   #agingMs = Infinity;
-  /** The result of `firstAvailable` since the last change. */
+  /** Caches the result of `firstAvailable` until the next change. */
   #first: { readonly offset: number | undefined } | undefined;
 
   constructor(states: RecordStates) {
@@ -63,7 +84,10 @@ export class PriorityLevels {
     return this.#blocks.size * BLOCK_BYTES + this.#mixedBlocks * MIXED_BYTES;
   }
 
-  /** Adds the records from `first` to `last`, after all earlier ones. They must be in the window. */
+  /**
+   * Indexes the records from `first` to `last`. They must be in the window, and follow all records that were
+   * added before.
+   */
   add(
     first: number,
     last: number,
@@ -75,7 +99,8 @@ export class PriorityLevels {
     this.#end = last + 1;
     const blocks: Block[] = [];
     for (let at = first; at <= last; at = (blockOf(at) + 1) * OFFSETS_PER_BLOCK) {
-      // Retention can leave a gap of a billion offsets behind an old job, which must not take memory.
+      // Create no block for fully acknowledged offsets. Retention can leave a gap of a billion offsets after
+      // an old job, and that gap must not take memory.
       if (this.#states.isBlockAcknowledged(at) && this.#blockOf(at) === undefined) continue;
       const block = this.#open(at, timestampMs);
       block.levels.fill(
@@ -93,7 +118,8 @@ export class PriorityLevels {
     }
     for (const { firstOffset, lastOffset } of absent) {
       for (const run of this.#runs(Math.max(first, firstOffset), lastOffset)) {
-        // Others were delivered before they were removed from the log.
+        // An absent offset that is not acknowledged was delivered before its record was removed from the log,
+        // so it keeps a priority.
         if (run.state !== ACKNOWLEDGED) continue;
         this.#blockOf(run.first)?.levels.fill(
           0,
@@ -141,13 +167,17 @@ export class PriorityLevels {
     return this.levelOf(offset)! + Math.floor(ageMs / this.#agingMs);
   }
 
-  /** How to store the inspected records around this one, which is in the window. Undefined if each run is stored as it is. */
+  /**
+   * Returns the merged runs to persist for the block that contains `offset`, which must be in the window.
+   * Returns undefined if the offset is not indexed or the block has only one priority, so that runs are
+   * stored unmerged.
+   */
   joinedAround(offset: number): readonly MergedRun[] | undefined {
     const block = offset < this.#end ? this.#blockOf(offset) : undefined;
     return block?.isMixed === true ? this.#joined(block) : undefined;
   }
 
-  /** About the number of batches that the inspected records take in the stored state, but not less. */
+  /** Returns an upper bound on the number of batches that the inspected records take in the stored state. */
   countBatches(): number {
     for (const block of this.#uncounted) {
       if (block.isMixed) this.#joined(block);
@@ -156,7 +186,7 @@ export class PriorityLevels {
     return this.#batches;
   }
 
-  /** Drops what belongs to records before the window. */
+  /** Frees the blocks before the start of the window. */
   advance(): void {
     const first = blockOf(this.#states.start);
     for (const [index, block] of this.#blocks) {
@@ -202,7 +232,10 @@ export class PriorityLevels {
     return block;
   }
 
-  /** Compares the levels of added records with that of the record before them. */
+  /**
+   * Sets `isMixed` if the records just added to a block differ in priority from each other or from the
+   * preceding record.
+   */
   #checkMixed(index: number, first: number, last: number): void {
     const block = this.#blocks.get(index)!;
     const base = index * OFFSETS_PER_BLOCK;
@@ -213,7 +246,10 @@ export class PriorityLevels {
     block.isMixed ||= added.some((level) => level !== added[0]);
   }
 
-  /** The block is complete. */
+  /**
+   * Saves memory for a full block whose records all have one priority, by replacing its array with the shared
+   * one.
+   */
   #share(block: Block): void {
     const [first = 0] = block.levels;
     if (first === 0 || block.levels.some((level) => level !== first)) return;
@@ -252,7 +288,10 @@ export class PriorityLevels {
     this.#uncounted.delete(block);
   }
 
-  /** The records of a run are in one block. */
+  /**
+   * Adds the records of a run to the counts of available records, or subtracts them. A run never spans
+   * blocks.
+   */
   #count({ first, last }: StateRun, change: 1 | -1): void {
     const block = this.#blockOf(first)!;
     this.#first = undefined;
@@ -276,7 +315,10 @@ export class PriorityLevels {
     return best && this.#findIn(best.block, best.level);
   }
 
-  /** Within a level, the first block has the oldest record. */
+  /**
+   * Returns the first block with an available record of this priority, which is the oldest record of that
+   * priority.
+   */
   #firstBlockWith(level: number): Block | undefined {
     if (this.#available[level] === 0) {
       this.#firstBlocks[level] = Infinity;

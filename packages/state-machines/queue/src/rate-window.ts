@@ -1,26 +1,35 @@
-// The sliding window of a share group's rate limit. A permit is granted for one record. It is then returned unused, or its record starts, and it is free
-// again one window later. So no window has more starts than the limit, however long the records take to reach their members.
+// The sliding window of a share group's rate limit.
 //
-// Contract: times are monotonic and never decrease. Permits without a report count as started at the deadline of their grant.
+// The coordinator grants permits to partition leaders, one for each record. A leader either returns a permit
+// unused or reports that its record has started. A used permit becomes free one window after the start. So no
+// window contains more starts than the limit, however long records take to reach their members.
+//
+// Times are monotonic. A permit that is never reported counts as started at the deadline of its grant.
 
 import type { ShardTime } from '@tidemark/core';
 import type { StoredRateWindow } from './state/rate-window-record.ts';
 
 export interface RateLimit {
-  /** `share.rate.limit.max` */
+  /** The maximum number of records that may start within one window (`share.rate.limit.max`). */
   readonly max: number;
-  /** `share.rate.limit.window.ms` */
+  /** The length of the sliding window (`share.rate.limit.window.ms`). */
   readonly windowMs: number;
 }
 
-/** Starts that are close together. They all count as late as the last one. */
+/**
+ * Counts record starts that are close in time. All count as having started at `lastMs`, so no permit is freed
+ * early.
+ */
 interface Bucket {
   readonly firstMs: number;
   lastMs: number;
   count: number;
 }
 
-/** The records of a grant start within this time, or not at all. */
+/**
+ * A leader must start a record within this time after its permit was granted. After that, the permit is
+ * invalid.
+ */
 export const PERMIT_TTL_MS = 5_000;
 /** The number of buckets per window, in memory and in the stored state. */
 const BUCKETS = 1_000;
@@ -28,14 +37,17 @@ const STORED_BUCKETS = 50;
 
 export class RateWindow {
   limit: RateLimit;
-  /** The oldest first. */
+  /** The recent starts, oldest bucket first. */
   readonly #buckets: Bucket[] = [];
-  /** In the order of their deadlines. */
+  /** Map from grant ID to the permits that the leader has not reported on yet, in deadline order. */
   readonly #grants = new Map<string, { count: number; readonly deadlineMs: number }>();
-  /** Permits that are granted or in a bucket. */
+  /** Number of permits that are not free: outstanding grants plus the starts within the window. */
   #usedCount = 0;
 
-  /** `stored` is the last state of the previous coordinator. Its age is measured with the wall clocks of both. */
+  /**
+   * `stored` is the window that the previous coordinator persisted. Its age is the difference between that
+   * coordinator's wall clock and this broker's.
+   */
   constructor(limit: RateLimit, stored: StoredRateWindow | undefined, time: ShardTime) {
     this.limit = limit;
     if (stored === undefined) return;
@@ -51,7 +63,7 @@ export class RateWindow {
     return this.#usedCount === 0;
   }
 
-  /** Whether a report can free permits at any time. */
+  /** Whether grants are outstanding. A leader could then return unused permits before `nextDeadlineMs`. */
   get hasGrants(): boolean {
     return this.#grants.size > 0;
   }
@@ -74,7 +86,10 @@ export class RateWindow {
     this.#usedCount += count;
   }
 
-  /** Permits of a grant were used for records that have started by now, or will not be used. Ignores grants that have ended. */
+  /**
+   * Applies a leader's report on a grant: `startedCount` permits were used, and `returnedCount` are returned
+   * unused. A report on an expired grant is ignored.
+   */
   report(id: string, startedCount: number, returnedCount: number, nowMs: number): void {
     this.#endGrants(nowMs);
     const grant = this.#grants.get(id);
@@ -85,7 +100,10 @@ export class RateWindow {
     if (startedCount > 0) addStarts(this.#buckets, nowMs, startedCount, this.limit.windowMs / BUCKETS);
   }
 
-  /** Must be stored before a grant is used. */
+  /**
+   * Returns the window in its stored form. The coordinator must persist it before a leader may use a new
+   * grant.
+   */
   stored({ nowMs, timestampMs }: ShardTime): StoredRateWindow {
     const buckets: Bucket[] = [];
     let grantedCount = this.#usedCount;
@@ -97,7 +115,10 @@ export class RateWindow {
     return { timestampMs, starts, grantedCount };
   }
 
-  /** A window includes both of its ends, hence the additional millisecond. */
+  /**
+   * When the permits of the oldest bucket become free. A window includes both its ends, hence the extra
+   * millisecond.
+   */
   get #firstFreeMs(): number {
     return (this.#buckets[0]?.lastMs ?? Infinity) + this.limit.windowMs + 1;
   }

@@ -14,7 +14,10 @@ import {
 } from './record-states.ts';
 import type { LockedRange } from './revoked-locks.ts';
 
-/** `passed`: before the start offset of the group. Acknowledged, archived, or written before the group began. */
+/**
+ * The state of a record as shown to operators. `passed` means that the record is before the group's start
+ * offset: it was acknowledged, archived, or written before the group began.
+ */
 export type DescribedRecordState =
   | 'available'
   | 'acquired'
@@ -26,7 +29,7 @@ export type DescribedRecordState =
 
 export interface RecordDescription {
   readonly state: DescribedRecordState;
-  /** 0 for finished records. */
+  /** How often the record was delivered. Finished records do not keep their count and report 0. */
   readonly deliveryCount: number;
   /** The member that has locked the record. */
   readonly member?: string | undefined;

@@ -1,6 +1,8 @@
-// What the caller finds out about records before they are delivered, for groups with a filter, an order,
-// expiring records or priorities. Records are inspected in the order of their
-// offsets, and again when another broker becomes the leader.
+// Inspection means that the caller reads the keys and headers of records before they are delivered. Groups
+// with a filter, key order, expiration, priorities or per-job policies need it.
+//
+// Records are inspected in offset order. The indexes built from the results are not persisted, so a new
+// leader inspects the records again.
 
 import { invariant, type ShardTime } from '@tidemark/core';
 import type { OffsetRange, ReadRecords } from './acquisition.ts';
@@ -21,27 +23,40 @@ import {
 } from './record-states.ts';
 
 export interface InspectedRecords {
-  /** What the records were inspected for. See `SharePartitionSettings`. */
+  /**
+   * The value of `SharePartitionSettings.inspection` when the read began. It is used to detect outdated
+   * results.
+   */
   readonly inspection: string;
   /** The offset after the records that were inspected. */
   readonly endOffset: number;
-  /** There is nothing to deliver at these offsets. In offset order. */
+  /** The ranges with nothing to deliver, such as gaps and filtered records, in offset order. */
   readonly skipped: readonly OffsetRange[];
-  /** All records with a key, also skipped ones, because a member may hold them. Undefined if the group has no order. */
+  /**
+   * All records that have a key, or undefined if the group does not order by key. Skipped records are
+   * included, because a member may still hold one.
+   */
   readonly keyed?: KeyedRecords | undefined;
   readonly expiring?: ExpiringRecords | undefined;
-  /** Undefined if the group delivers records in the order of their offsets. */
+  /** The priorities of the records, or undefined if the group delivers records in offset order. */
   readonly prioritized?: PrioritizedRecords | undefined;
-  /** Undefined if records cannot have policies. */
+  /**
+   * The records that override the group's retry settings, or undefined if the group does not allow overrides.
+   */
   readonly withPolicies?: RecordsWithPolicies | undefined;
 }
 
-/** What is known about the records in the window. */
+/**
+ * Owns the indexes of keys, expiration times and priorities, and keeps them in step with the record states.
+ */
 export class RecordInspection {
   readonly joined: MergedStateBatches;
   readonly #states: RecordStates;
   readonly #policies: RecordPolicies;
-  /** Records from here on are not delivered until they have been inspected. Infinity if the group does not need that. */
+  /**
+   * The first offset that has not been inspected. Records from here on cannot be delivered yet. The value is
+   * Infinity if the group needs no inspection.
+   */
   #endOffset: number;
   #order: KeyOrder | undefined;
   #expirations: Expirations | undefined;
@@ -75,19 +90,23 @@ export class RecordInspection {
     return this.#levels !== undefined;
   }
 
-  /** About the number of batches in the stored state, but not less. */
+  /** Returns an upper bound on the number of batches in the stored state. */
   countBatches(): number {
     const states = this.#states;
     if (this.#levels === undefined) return states.countRuns();
     return this.#levels.countBatches() + states.countRunsFrom(this.#endOffset);
   }
 
-  /** The runs to store after a record in the window has changed: at least its own, up to `last`, and maybe others before and after it. */
+  /**
+   * Returns the runs to persist after the record at `first` has changed. This is the record's own run, up to
+   * `last`, or the runs of its whole block if the block is stored in merged form.
+   */
   storedRuns(first: number, last: number): readonly MergedRun[] {
     const states = this.#states;
     if (!states.isBlockAcknowledged(first))
       return this.#levels?.joinedAround(first) ?? [states.runAt(first, last)];
-    // All of it, because its other records may be stored in a joined batch.
+    // Store the whole acknowledged block, because its other records may so far be stored in a batch merged by
+    // priority.
     const base = blockOf(first) * OFFSETS_PER_BLOCK;
     return [states.runAt(Math.max(base, states.start), base + OFFSETS_PER_BLOCK - 1)];
   }
@@ -97,12 +116,18 @@ export class RecordInspection {
     return this.#levels === undefined ? this.#states.firstAvailable : this.#levels.firstAvailable;
   }
 
-  /** See `PriorityLevels.urgency`. */
+  /**
+   * Returns the priority of the next record including its gain by aging, or undefined if there is no
+   * prioritized record.
+   */
   urgency(nowMs: number): number | undefined {
     return this.#levels?.urgency(nowMs);
   }
 
-  /** Whether a record can be delivered together with `firstAvailable`. Undefined: all of them can. */
+  /**
+   * A predicate for the records that may be delivered together with `firstAvailable`, which are the records
+   * with at least its priority. Undefined means that there is no restriction.
+   */
   get isWanted(): ((offset: number) => boolean) | undefined {
     const levels = this.#levels;
     const first = levels?.firstAvailable;
@@ -111,7 +136,10 @@ export class RecordInspection {
     return (offset) => (levels.levelOf(offset) ?? 0) >= least;
   }
 
-  /** Forgets everything. The records have to be inspected again if the group needs that. */
+  /**
+   * Discards the indexes of keys, expiration times and priorities. If `isNeeded`, inspection restarts at the
+   * first unfinished record.
+   */
   restart(isNeeded: boolean): void {
     this.#order?.clear();
     this.#order = undefined;
@@ -120,7 +148,7 @@ export class RecordInspection {
     this.#endOffset = isNeeded ? this.#states.start : Infinity;
   }
 
-  /** The records must be in the window. */
+  /** Adds the results of an inspection to the indexes. The records must be in the window already. */
   add({ endOffset, keyed, expiring, prioritized, withPolicies }: InspectedRecords, time: ShardTime): void {
     const states = this.#states;
     if (!this.joined.isEmpty) {
@@ -140,7 +168,7 @@ export class RecordInspection {
     this.#endOffset = Math.max(this.#endOffset, endOffset);
   }
 
-  /** See `Expirations.expire`. */
+  /** Calls `archive` for the expired records that are not locked. See {@link Expirations.expire}. */
   expire(nowMs: number, endOffset: () => number, archive: (run: StateRun) => void): void {
     this.#expirations?.expire(nowMs, endOffset, archive);
   }
@@ -160,13 +188,14 @@ export class RecordInspection {
   /** Called after the start of the window has moved. */
   advance(): void {
     this.#levels?.advance();
-    // A new leader does not read the finished records behind an unfinished one again.
+    // Skip fully acknowledged blocks, so that a new leader need not read all finished records after an old
+    // unfinished one.
     while (this.#states.isBlockAcknowledged(this.#endOffset))
       this.#endOffset = (blockOf(this.#endOffset) + 1) * OFFSETS_PER_BLOCK;
   }
 }
 
-/** The part of a read before an offset. */
+/** Returns `read` truncated to the offsets before `endOffset`. */
 export function recordsBefore(endOffset: number, read: ReadRecords): ReadRecords {
   if (read.endOffset <= endOffset) return read;
   const batches = read.batches

@@ -1,6 +1,8 @@
-// How often each record is delivered, how long it waits after a failure, and how long an attempt may take. A job of a queue can have values of its
-// own, which the caller finds when it inspects the record. They are not stored, so a new leader does not know them at first. Until it does, the
-// record is not delivered and does not run out of deliveries.
+// Tracks the policy of each record: its delivery limit, retry delays and timeout.
+//
+// A job can override the settings of its queue in its record, and the caller reports the overrides when it
+// inspects the record. Policies are not part of the stored state, so a new leader does not know them at
+// first. Until its policy is known, a record is neither delivered nor declared out of attempts.
 
 import { DeadlineQueue } from '@tidemark/core';
 import { ACQUIRED, isTerminal, type RecordStates, type StateRun } from './record-states.ts';
@@ -10,11 +12,11 @@ import { SparseOffsetMap } from './sparse-offset-map.ts';
 export interface RecordPolicy extends Partial<
   Pick<SharePartitionSettings, 'deliveryLimit' | 'retryDelayMs' | 'jitter'>
 > {
-  /** Equal for equal policies, which share their memory. */
+  /** A string that is equal for equal policies. Records with the same policy key share one policy object. */
   readonly key: string;
   /** How long a member can hold the record, however often it renews the lock, in ms. */
   readonly timeoutMs?: number;
-  /** The record becomes a dead letter with this reason, without a delivery. */
+  /** If set, the record is never delivered, and becomes a dead letter with this reason. */
   readonly rejection?: string;
 }
 
@@ -29,20 +31,23 @@ interface SharedPolicy {
   recordCount: number;
 }
 
-/** The memory of a policy without its key and its delays. */
+/** Estimated fixed memory of a policy, excluding its key and its list of delays. */
 const POLICY_BYTES = 400;
 const UNKNOWN = -1;
 
 export class RecordPolicies {
   readonly #states: RecordStates;
   readonly #settings: () => SharePartitionSettings;
-  /** Of the unfinished records with a policy. */
+  /** Map from offset to policy ID, for the unfinished records that have their own policy. */
   readonly #ids = new SparseOffsetMap();
   readonly #byId = new Map<number, SharedPolicy>();
   readonly #byKey = new Map<string, SharedPolicy>();
-  /** Of locked records, by offset. */
+  /** The deadlines at which running attempts time out, keyed by the offset of the locked record. */
   readonly #timeouts = new DeadlineQueue();
-  /** Records from `knownTo` on that the caller has read ahead of the others. */
+  /**
+   * Offsets at or after `knownTo` whose policies are known, because the caller read them out of order for an
+   * acknowledgement.
+   */
   readonly #knownAhead = new Set<number>();
   #knownTo: number;
   #lastId = 0;
@@ -71,13 +76,16 @@ export class RecordPolicies {
     return offset < this.knownTo || this.#knownAhead.has(offset);
   }
 
-  /** Infinity while the policy is not known. */
+  /**
+   * Returns the record's maximum number of deliveries. While its policy is unknown, the limit is Infinity, so
+   * that the record cannot become a dead letter too early.
+   */
   deliveryLimit(offset: number): number {
     if (!this.isKnown(offset)) return Infinity;
     return this.#of(offset)?.deliveryLimit ?? this.#settings().deliveryLimit;
   }
 
-  /** Without jitter. */
+  /** Returns the record's retry delay after this number of failures, before jitter is applied. */
   retryDelayMs(offset: number, failures: number): number {
     return (this.#of(offset)?.retryDelayMs ?? this.#settings().retryDelayMs)(failures);
   }
@@ -86,7 +94,7 @@ export class RecordPolicies {
     return this.#of(offset)?.jitter ?? this.#settings().jitter ?? 0;
   }
 
-  /** The first records of a run, as far as they have the same policy. */
+  /** Returns the longest prefix of the run whose records all have the same policy. */
   evenPart(run: StateRun): StateRun {
     if (this.#byId.size === 0 && run.last < this.knownTo) return run;
     const id = this.#idAt(run.first);
@@ -95,7 +103,9 @@ export class RecordPolicies {
     return last === run.last ? run : { ...run, last };
   }
 
-  /** Like `RecordStates.eachRun`, with runs that have one policy. */
+  /**
+   * Like `RecordStates.eachRun`, but splits runs so that all records of a visited run have the same policy.
+   */
   eachRun(first: number, last: number, visit: (run: StateRun) => void): void {
     this.#states.eachRun(first, last, (run) => {
       for (let rest = run; ;) {
@@ -107,14 +117,20 @@ export class RecordPolicies {
     });
   }
 
-  /** `found` has all policies before `endOffset` that were not reported earlier. */
+  /**
+   * Registers policies and advances `knownTo`. `found` must contain every policy before `endOffset` that was
+   * not reported earlier.
+   */
   addUpTo(endOffset: number, found: RecordsWithPolicies, nowMs: number): void {
     this.#add(found, nowMs);
     this.#knownTo = Math.max(this.#knownTo, endOffset);
     if (this.#knownTo >= this.#states.end) this.#knownAhead.clear();
   }
 
-  /** `found` has the policies of these records. */
+  /**
+   * Registers the policies of records that the caller read out of order. An offset that is in `offsets` but
+   * not in `found` uses the group's settings.
+   */
   addAhead(offsets: readonly number[], found: RecordsWithPolicies, nowMs: number): void {
     this.#add(found, nowMs);
     for (const offset of offsets) if (offset >= this.#knownTo) this.#knownAhead.add(offset);
@@ -129,7 +145,7 @@ export class RecordPolicies {
     }
   }
 
-  /** The handler of a locked record has returned in time. */
+  /** Cancels the timeout of a locked record, because its handler has returned in time. */
   endTimeout(offset: number): void {
     this.#timeouts.set(`${offset}`, Infinity);
   }
@@ -160,7 +176,8 @@ export class RecordPolicies {
       const shared = this.#share(policies[at]!);
       shared.recordCount += 1;
       this.#ids.set(offset, shared.id);
-      // When the attempt has begun is not stored, so it gets its whole time again.
+      // The record was locked before this leader knew its policy. The start time of an attempt is not
+      // persisted, so the attempt gets its full timeout again.
       if (state === ACQUIRED) this.locked({ first: offset, last: offset }, nowMs);
     }
   }
@@ -194,7 +211,10 @@ export class RecordPolicies {
 
 const bytesOf = ({ key }: RecordPolicy): number => POLICY_BYTES + 5 * key.length;
 
-/** Shortens a delay by a part of up to `jitter`. The part is a hash of the offset and the time, because this package has no randomness. */
+/**
+ * Shortens a delay by a pseudo-random fraction between 0 and `jitter`. The fraction is a hash of the offset
+ * and the time, because this pure package has no source of randomness.
+ */
 export function withJitter(delayMs: number, jitter: number, offset: number, nowMs: number): number {
   let hash = Math.imul(offset | 0, 0x9e3779b1) ^ (nowMs | 0);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);

@@ -1,22 +1,23 @@
-// The state of each record in the window of a share partition: from the first unfinished record to the last one that was delivered.
+// Tracks the state of each record in the window of a share partition. The window is the range of offsets from
+// the first unfinished record to the last record that the leader has read.
 //
-// The states are in blocks of typed arrays, 7 bytes per record, so that millions of records can wait. A range is changed by filling a part of
-// each array. Arrays that contain only zeros share their memory. Blocks with only acknowledged records take none, and do not count as runs,
-// so any number of them can follow an unfinished record.
+// States are kept in blocks of typed arrays, at 7 bytes per record, so that the window can hold millions of
+// records. Arrays that contain only zeros are shared between blocks. A block whose records are all
+// acknowledged is freed, so any number of finished records can follow one unfinished record.
 
 import { invariant } from '@tidemark/core';
 
-/** Can be delivered. */
+/** The record can be delivered. */
 export const AVAILABLE = 0;
-/** Delivered to a member, which has locked it. */
+/** The record was delivered to a member, which holds its lock. */
 export const ACQUIRED = 1;
 /** Finished by the application, or there is nothing to deliver at this offset. */
 export const ACKNOWLEDGED = 2;
-/** Failed or was postponed, and waits for its next delivery. */
+/** The record has failed or was postponed, and waits for a delay to end before its next delivery. */
 export const WAITING = 3;
-/** Finished without success. */
+/** The record is finished without having succeeded, for example because it became a dead letter. */
 export const ARCHIVED = 4;
-/** Will not be delivered again. Its dead letter is not stored yet. */
+/** The record will not be delivered again, but stays unfinished until its dead letter is stored. */
 export const DEAD = 5;
 
 /** Cannot be delivered until an earlier record with the same key is finished. */
@@ -26,31 +27,43 @@ export type RecordState = 0 | 1 | 2 | 3 | 4 | 5 | 6;
 
 export const isFinished = (state: RecordState): boolean => state === ACKNOWLEDGED || state === ARCHIVED;
 
-/** The record will not be delivered again. */
+/**
+ * Whether a record in this state will never be delivered again. Unlike `isFinished`, this includes `DEAD`.
+ */
 export const isTerminal = (state: RecordState): boolean => state === DEAD || isFinished(state);
 
-/** Mark of a record whose lock was lost, until an attempt ends with a result. It may be the one that crashes its members. */
+/**
+ * Flags a suspect: a record whose lock expired or whose member disappeared. The record may be what crashed
+ * the member, so later deliveries are tracked more strictly. The flag stays until an attempt reports a
+ * result.
+ */
 export const LOCK_LOST_MARK = 1;
 /**
- * Marks a locked record whose delivery does not count if the lock is lost. Its member may only have fetched it
- * ahead, or has reported that it has succeeded.
+ * Flags a locked record whose delivery does not use up an attempt if the lock is lost. Either the member may
+ * only have prefetched the record, or the member has reported that the job succeeded.
  */
 export const UNSTARTED_MARK = 2;
-/** Mark of a record that has failed before, but whose latest delivery was postponed. It affects only how the job is shown and drained. */
+/**
+ * Flags a record that has failed before, but whose latest delivery was postponed. The flag makes the job
+ * count as postponed instead of retrying when jobs are listed or drained.
+ */
 export const POSTPONED_MARK = 4;
-/** The marks are kept in the bits above the count. */
+/** Each entry of `Block.counts` holds the delivery count in this many low bits, and the flags above them. */
 const COUNT_BITS = 13;
 
-/** Neighboring records with the same state. */
+/** A run: consecutive records with the same state, delivery count, lock and flags. `last` is inclusive. */
 export interface StateRun {
   readonly first: number;
   readonly last: number;
   readonly state: RecordState;
   /** How often the records were delivered. 0 for finished ones. */
   readonly count: number;
-  /** The hold that the records belong to, or 0. See `AcquisitionLocks`. */
+  /**
+   * The ID of the records' lock or retry delay in `AcquisitionLocks`, or 0 if they have neither. For `DEAD`
+   * records, the field holds the code of the dead-letter cause instead.
+   */
   readonly hold: number;
-  /** `LOCK_LOST_MARK`, `UNSTARTED_MARK` and `POSTPONED_MARK`. 0 for finished records. */
+  /** A bit set of `LOCK_LOST_MARK`, `UNSTARTED_MARK` and `POSTPONED_MARK`. It is 0 for finished records. */
   readonly marks: number;
 }
 
@@ -63,18 +76,24 @@ interface Block {
   locks: Uint32Array;
   available: number;
   finished: number;
-  /** Number of records with a count, a mark or a hold. */
+  /** Number of records with a non-zero entry in `counts` or `locks`. At 0, the block releases both arrays. */
   delivered: number;
-  /** Number of runs. Undefined after a change. */
+  /** Cached number of runs in the block. A change of the block resets the cache to undefined. */
   runs: number | undefined;
 }
 
-/** Never written. With priorities, most records of a long window have not been delivered. */
+/**
+ * Read-only arrays of zeros that all blocks share until their first change. This saves memory in groups with
+ * priorities, where most records of a long window have not been delivered.
+ */
 const ALL_AVAILABLE = new Uint8Array(OFFSETS_PER_BLOCK);
 const NO_COUNTS = new Uint16Array(OFFSETS_PER_BLOCK);
 const NO_HOLDS = new Uint32Array(OFFSETS_PER_BLOCK);
 
-/** The memory of a block with states of its own, and what its counts and holds add. */
+/**
+ * Estimated memory of a block with its own `states` array. `DELIVERED_BYTES` is the additional memory of its
+ * own `counts` and `locks` arrays.
+ */
 export const BLOCK_BYTES = OFFSETS_PER_BLOCK + 400;
 const DELIVERED_BYTES = 6 * OFFSETS_PER_BLOCK + 400;
 
@@ -88,14 +107,14 @@ const emptyBlock = (): Block => ({
   runs: undefined,
 });
 
-/** Stands for the missing blocks. */
+/** Read-only stand-in for every block that was freed because all its records are acknowledged. */
 const ALL_ACKNOWLEDGED = emptyBlock();
 ALL_ACKNOWLEDGED.states = new Uint8Array(OFFSETS_PER_BLOCK).fill(ACKNOWLEDGED);
 ALL_ACKNOWLEDGED.finished = OFFSETS_PER_BLOCK;
 
 /**
- * Arrays of zeros that a block has given back. In a queue without a backlog, each job has a new block, and
- * allocating its arrays would cost more than all other changes of the job's state.
+ * Zeroed arrays that a block has released, kept for reuse. In a queue without a backlog, each job creates a
+ * new block, and allocating its arrays would cost more than all other changes of the job's state.
  */
 interface SpareArrays {
   states: Uint8Array | undefined;
@@ -103,26 +122,34 @@ interface SpareArrays {
   locks: Uint32Array | undefined;
 }
 
-/** Called before the change. */
+/** Receives each change of record states just before the change is applied. */
 export interface StateObserver {
   changed(run: StateRun, state: RecordState): void;
-  /** Records behind the window are finished without having been in it. */
+  /** Reports that records beyond the end of the window were finished without ever entering the window. */
   skipped(first: number, last: number): void;
 }
 
 export class RecordStates {
   observer: StateObserver | undefined;
-  /** Blocks of the window that are missing here have only acknowledged records. */
+  /**
+   * Map from block index to block. If a block of the window is missing here, all its records are
+   * acknowledged.
+   */
   readonly #blocks = new Map<number, Block>();
-  /** Blocks that have had archived records. */
+  /** Indexes of the blocks that may contain archived records. `mergeFinished` visits only these blocks. */
   readonly #withArchived = new Set<number>();
   readonly #totals = [0, 0, 0, 0, 0, 0, 0];
   readonly #spare: SpareArrays = { states: undefined, counts: undefined, locks: undefined };
   #start: number;
   #end: number;
-  /** No block before this one has available records. */
+  /**
+   * Block index at which the search for an available record starts. Earlier blocks have no available records.
+   */
   #firstAvailableBlock: number;
-  /** What each block has added to `#runs`, and the blocks for which that is outdated. A window can have thousands of blocks. */
+  /**
+   * Map from block index to the number of runs that the block contributes to `#runs`. `#uncounted` lists the
+   * blocks whose entry is outdated, so `countRuns` need not visit thousands of unchanged blocks.
+   */
   readonly #counted = new Map<number, number>();
   readonly #uncounted = new Set<number>();
   #runs = 0;
@@ -134,7 +161,7 @@ export class RecordStates {
     this.#firstAvailableBlock = blockOf(startOffset);
   }
 
-  /** The first unfinished record. */
+  /** The offset of the first unfinished record. */
   get start(): number {
     return this.#start;
   }
@@ -149,7 +176,10 @@ export class RecordStates {
     return this.#end - this.#start;
   }
 
-  /** Without blocks whose records have never changed. */
+  /**
+   * Estimated memory of the blocks. A block whose records have never changed shares its arrays and counts as
+   * 0.
+   */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -210,12 +240,15 @@ export class RecordStates {
     return offset >= this.#start && offset < this.#end && !this.#blocks.has(blockOf(offset));
   }
 
-  /** The record must be in the window. */
+  /** Returns the state of the record at `offset`, which must be in the window. */
   stateAt(offset: number): RecordState {
     return this.#block(offset).states[offset % OFFSETS_PER_BLOCK] as RecordState;
   }
 
-  /** The run that begins at `first`, up to `last`. It may end before a neighbor with the same state. */
+  /**
+   * Returns the run of records with equal state that begins at `first` and ends at `last` at the latest. A
+   * run also ends at a block boundary, even if the next record has the same state.
+   */
   runAt(first: number, last: number): StateRun {
     invariant(first >= this.#start && last < this.#end, 'a record is in the window', { first, last });
     const { states, counts, locks } = this.#block(first);
@@ -230,7 +263,10 @@ export class RecordStates {
     return { first, last: first + at - 1 - from, state, count: count - (marks << COUNT_BITS), hold, marks };
   }
 
-  /** Calls `visit` for the runs of a range, as far as it is in the window. It may change the run. */
+  /**
+   * Calls `visit` for each run from `first` to `last` that is in the window. `visit` may change the run's
+   * state.
+   */
   eachRun(first: number, last: number, visit: (run: StateRun) => void): void {
     const end = Math.min(last + 1, this.#end);
     for (let at = Math.max(first, this.#start); at < end;) {
@@ -240,7 +276,11 @@ export class RecordStates {
     }
   }
 
-  /** The runs from `first` on. `isSparse`: may leave out records without a count or a hold, which is faster. The states must not change meanwhile. */
+  /**
+   * Yields the runs from `first` to the end of the window. With `isSparse`, the iteration is faster because
+   * it skips blocks in which no record has a delivery count, flag, lock or delay. The caller must not change
+   * any state while iterating.
+   */
   *runsFrom(first: number, isSparse: boolean): Generator<StateRun> {
     for (let at = Math.max(first, this.#start); at < this.#end;) {
       if (isSparse && this.#block(at).delivered === 0) at = (blockOf(at) + 1) * OFFSETS_PER_BLOCK;
@@ -252,7 +292,7 @@ export class RecordStates {
     }
   }
 
-  /** Changes all records of a run that `runAt` has returned, or of a part of it. */
+  /** Sets the state of all records in `run`, which must be a current result of `runAt` or a part of one. */
   change(run: StateRun, state: RecordState, count: number, hold = 0, marks = run.marks): void {
     const { first, last, state: before } = run;
     invariant(!isFinished(before), 'a finished record does not change', { first, last });
@@ -316,7 +356,8 @@ export class RecordStates {
       invariant(index * OFFSETS_PER_BLOCK < this.#end, 'an available record is in a block');
       const block = this.#block(index * OFFSETS_PER_BLOCK);
       this.#firstAvailableBlock = index;
-      // Records after the end look available, too, but come last.
+      // Unused entries beyond the end of the window also read as AVAILABLE, but `indexOf` finds a real record
+      // first.
       if (block.available > 0)
         return index * OFFSETS_PER_BLOCK + block.states.indexOf(AVAILABLE, this.#skipped(index));
     }
@@ -339,7 +380,10 @@ export class RecordStates {
     }
   }
 
-  /** About the number of runs in the window, but not less. The time depends on the changes since the last call. */
+  /**
+   * Returns an upper bound on the number of runs in the window. Only blocks that have changed since the last
+   * call are counted again.
+   */
   countRuns(): number {
     for (const index of this.#uncounted) {
       const runs = this.#runsAddedBy(index);
@@ -350,7 +394,7 @@ export class RecordStates {
     return this.#runs;
   }
 
-  /** Like `countRuns`, from the offset `first` on. The time depends on the number of blocks with unfinished records. */
+  /** Like `countRuns`, but only for offsets from `first` on. The call visits every block in memory. */
   countRunsFrom(first: number): number {
     if (first <= this.#start) return this.countRuns();
     if (first >= this.#end) return 0;
@@ -365,7 +409,11 @@ export class RecordStates {
     return isUntouched(block) ? 0 : (block.runs ??= runsIn(block));
   }
 
-  /** Neighboring blocks without a change are one run. So are acknowledged ones, which count for the block before them. */
+  /**
+   * Returns the number of runs that a block contributes to the total. Consecutive blocks that have never
+   * changed count as one run. Consecutive freed (acknowledged) blocks also count as one run, which is charged
+   * to the block before them.
+   */
   #runsAddedBy(index: number): number {
     const block = this.#block(index * OFFSETS_PER_BLOCK);
     const following = this.isBlockAcknowledged((index + 1) * OFFSETS_PER_BLOCK) ? 1 : 0;
@@ -400,7 +448,10 @@ export class RecordStates {
     if (finished === OFFSETS_PER_BLOCK && !this.#withArchived.has(index)) this.#remove(index);
   }
 
-  /** Records of the block before the start. They may look available. */
+  /**
+   * Returns the number of entries in the block that lie before the start of the window. A search must skip
+   * these entries, because they may read as AVAILABLE.
+   */
   #skipped(index: number): number {
     return Math.max(0, this.#start - index * OFFSETS_PER_BLOCK);
   }
@@ -418,7 +469,10 @@ const isUntouched = (block: Block | undefined): boolean =>
 const bytesOf = ({ states, counts }: Block): number =>
   (states === ALL_AVAILABLE ? 0 : BLOCK_BYTES) + (counts === NO_COUNTS ? 0 : DELIVERED_BYTES);
 
-/** The records have the same state before. */
+/**
+ * Overwrites `size` entries of the block, which must all belong to one run. The block gets its own arrays on
+ * the first write, and releases `counts` and `locks` when they are all zeros again.
+ */
 function fill(
   block: Block,
   spare: SpareArrays,
@@ -453,7 +507,10 @@ function fill(
   block.locks.fill(hold, from, from + size);
 }
 
-/** Blocked records are stored as available ones, so they do not divide a run. */
+/**
+ * Counts the runs in a block. Blocked records are persisted as available, so `% BLOCKED` treats the two
+ * states as equal.
+ */
 function runsIn({ states, counts, locks }: Block, from = 0): number {
   let runs = 1;
   for (let at = from + 1; at < OFFSETS_PER_BLOCK; at++) {

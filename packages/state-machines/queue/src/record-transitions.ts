@@ -34,10 +34,11 @@ import type { SharePartitionSettings } from './share-partition-settings.ts';
 import type { DeadLetterReason, StateBatch, StoredAcquisitionLock } from './state/share-state.ts';
 
 /**
- * How a member has gone.
- * - `lost`: it may have crashed. Only deliveries that it has started count, and its records become suspects. An expired lock has the same effect.
- * - `closed`: it has closed its session, or has given up what it got from an earlier leader. In a queue, its deliveries do not count. In other
- *   groups, they all do, as on Kafka.
+ * Why a member's locks end.
+ * - `lost`: the member may have crashed, or its lock expired. Only the records that it had started use an
+ *   attempt. Its records become suspects (see `LOCK_LOST_MARK`).
+ * - `closed`: the member closed its session, or gave up the records from an earlier leader. In a queue, this
+ *   uses no attempt. In other groups, every delivery counts, as on Kafka.
  */
 export type MemberLeaveReason = 'lost' | 'closed';
 
@@ -57,7 +58,7 @@ export interface RecordTransitionsOptions {
 
 type FailureCause = Pick<Acknowledgement, 'reason' | 'stack' | 'worker'>;
 
-/** These marks stay when a record becomes available without a failed attempt. */
+/** The flags that a record keeps when it becomes available without a failed attempt. */
 const KEPT_MARKS = LOCK_LOST_MARK | POSTPONED_MARK;
 const LOCK_LOST = 'the lock has expired, or the worker has left the group';
 const TIMED_OUT = 'the attempt took longer than the timeout of the job';
@@ -112,22 +113,27 @@ export class RecordTransitions {
         this.#states.change(run, member === undefined ? WAITING : ACQUIRED, deliveryCount, held.id, marks);
         this.#locks.add(held, run.first, run.last);
       } else if (deliveryCount >= this.#policies.deliveryLimit(run.first)) {
-        // The limit is lower than before.
+        // The delivery limit was lowered after this state was stored, so the records have no attempt left.
         this.deadLetter({ ...run, count: deliveryCount }, 'deliveries exhausted');
       } else this.#states.change(run, AVAILABLE, deliveryCount, 0, marks & KEPT_MARKS);
     });
   }
 
-  /** `renewedLock` returns the member's lock for renewed records. */
+  /**
+   * Applies one validated acknowledgement. `renewedLock` returns the new lock that all renewed records of the
+   * request share.
+   */
   acknowledge(acknowledgement: Acknowledgement, time: ShardTime, renewedLock: () => AcquisitionLock): void {
     const { firstOffset, lastOffset, types, retryDelayMs, lockMs, progress, logs } = acknowledgement;
     const allowsLate = mayBeLate(acknowledgement, this.#settings());
     const apply = (type: AcknowledgeType, first: number, last: number): void => {
       if (!keepsLock(type)) this.endCancelled(first, last);
       (type === 'accept' ? this.#states : this.#policies).eachRun(first, last, (run) => {
-        // The record was cancelled.
+        // Validation found the record locked, so it can only be unlocked here if `endCancelled` has just
+        // finished it.
         if (run.state !== ACQUIRED) return;
-        // The final event of a pinned or cancelled job can be in the event log already.
+        // Drop the progress and logs of a job that is cancelled or being completed by a transaction. They
+        // could otherwise follow the job's final event in the event log.
         if ((progress ?? logs) !== undefined && !this.isPinned(run) && !this.#cancelledLocks.has(run.first))
           this.#outcomes.add(run, { type: 'report', progress, logs: logs ?? [], isLast: !keepsLock(type) });
         if (type === 'report') return;
@@ -156,7 +162,9 @@ export class RecordTransitions {
     }
   }
 
-  /** The deadline of a hold has passed, or its member has gone. */
+  /**
+   * Ends a lock or retry delay for all its records, because its deadline has passed or its member has left.
+   */
   endHold({ id, ranges }: AcquisitionLock, departure: MemberLeaveReason): void {
     for (let at = 0; at < ranges.length; at += 2) {
       this.endCancelled(ranges[at]!, ranges[at + 1]!, (run) => run.hold === id);
@@ -167,14 +175,21 @@ export class RecordTransitions {
     }
   }
 
-  /** Gives locked records to another member. Their deadline, their timeout and their pin stay as they are. */
+  /**
+   * Moves locked records to another member. The lock deadline, the job timeout and any pin by a transaction
+   * are unchanged.
+   */
   transfer(run: StateRun, member: string): void {
     const { deadlineMs, isPinned } = this.#locks.get(run.hold);
     const hold = isPinned ? this.#locks.pin(member, deadlineMs) : this.#locks.lock(member, deadlineMs);
     this.lock(run, hold, run.count, run.marks);
   }
 
-  /** The attempt of a locked record has taken too long. If its member may only have fetched it, it becomes a suspect instead of failing. */
+  /**
+   * Handles a job that has exceeded its timeout. A started job fails. A job that the member may only have
+   * prefetched loses its lock without using an attempt. If a transaction is completing the job, the lock
+   * expires as soon as the transaction aborts.
+   */
   timeOut({ first, last }: StateRun, nowMs: number): void {
     this.endCancelled(first, last);
     this.#states.eachRun(first, last, (run) => {
@@ -185,7 +200,10 @@ export class RecordTransitions {
     });
   }
 
-  /** Finishes the cancelled records of a range, whose locks are about to end. See `CancelledLocks`. */
+  /**
+   * Finishes the records in a range that were cancelled while locked. Call this just before their locks end.
+   * `isEnding` can restrict the call to certain locks.
+   */
   endCancelled(first: number, last: number, isEnding?: (run: StateRun) => boolean): void {
     if (this.#cancelledLocks.isEmpty) return;
     for (const offset of this.#cancelledLocks.within(first, last)) {
@@ -194,13 +212,16 @@ export class RecordTransitions {
     }
   }
 
-  /** Makes records available that wait for their next delivery. */
+  /** Ends the retry delay of a waiting run early, which makes its records available. */
   endDelay(run: StateRun): void {
     this.#move(run, AVAILABLE, run.count, 0, run.marks);
     this.#changed.add(run);
   }
 
-  /** Archives the available records of a range that have no delivery left, which is known only once their policies are. */
+  /**
+   * Turns the available records of a range that have no attempt left into dead letters. A new leader can
+   * check this only after it has read the records' policies.
+   */
   archiveExhausted(first: number, last: number): void {
     this.#policies.eachRun(first, last, (run) => {
       if (run.state === AVAILABLE && run.count >= this.#policies.deliveryLimit(run.first))
@@ -219,8 +240,8 @@ export class RecordTransitions {
   }
 
   /**
-   * Applies an event that an earlier leader has written, if the state does not reflect it yet. `isOpen`: its transaction has not ended. Returns
-   * whether it had an effect.
+   * Applies an event that an earlier leader wrote, unless the state reflects it already. `isOpen` says that
+   * the event's transaction has not ended. Returns whether the state changed.
    */
   replay(run: StateRun, event: JobEvent, isOpen: boolean, { nowMs, timestampMs }: ShardTime): boolean {
     if (event.type !== 'failed' && !isFinalJobEvent(event.type)) return false;
@@ -230,7 +251,11 @@ export class RecordTransitions {
     if (event.type === 'dead') this.#archive(counted, event.cause, event.error || undefined);
     else if (event.type === 'failed') {
       const isLost = event.error === LOCK_LOST;
-      // A late acknowledgement may have got the lock of this attempt back.
+      // A locked record normally means that the failure is not applied yet. The exception:
+      // 1. The lock expires, which writes this event and flags the record.
+      // 2. A late acknowledgement regains the lock for the same attempt.
+      //
+      // Replaying the event would then wrongly end the regained lock.
       const isRunning = run.state === ACQUIRED && !(isLost && (run.marks & LOCK_LOST_MARK) !== 0);
       if (this.isPinned(run) || run.count > event.attempt || (run.count === event.attempt && !isRunning))
         return false;
@@ -246,14 +271,20 @@ export class RecordTransitions {
     return run.state === ACQUIRED && this.#locks.get(run.hold).isPinned;
   }
 
-  /** After an abort, the member has its lock again, and the attempt continues. */
+  /**
+   * Handles the end of the transaction that was completing the record. A commit finishes the record. After an
+   * abort, the member holds an ordinary lock again and the attempt continues.
+   */
   unpin(run: StateRun, isCommitted: boolean): void {
     const { member, deadlineMs } = this.#locks.get(run.hold);
     if (isCommitted) this.finish(run, ACKNOWLEDGED);
     else this.lock(run, this.#locks.lock(member!, deadlineMs), run.count, run.marks);
   }
 
-  /** Nothing is stored: the next leader finds the event. */
+  /**
+   * Pins a record, so that its lock cannot end while a transaction is completing it. The pin is not
+   * persisted, because the next leader restores it from the transaction's event in the event log.
+   */
   #pin(run: StateRun, deadlineMs?: number): void {
     const held = run.state === ACQUIRED ? this.#locks.get(run.hold) : undefined;
     const pin = this.#locks.pin(held?.member ?? '', deadlineMs ?? held!.deadlineMs);
@@ -261,11 +292,15 @@ export class RecordTransitions {
     this.#move(run, ACQUIRED, run.count, pin.id, run.marks & (LOCK_LOST_MARK | UNSTARTED_MARK));
   }
 
-  /** The handlers of these jobs have returned, so their timeouts end. The first `reason` becomes a log line. */
+  /**
+   * Handles jobs that have succeeded but whose results are not stored yet. Their timeouts are cancelled.
+   * `reason` says what blocks the result, and is added to the job's log the first time it is reported.
+   */
   #succeeded(run: StateRun, reason: string | undefined): void {
     for (let offset = run.first; offset <= run.last; offset++) {
       this.#policies.endTimeout(offset);
-      // The final event of a pinned or cancelled job can be in the event log already.
+      // Log nothing for a job that is cancelled or being completed by a transaction. The line could otherwise
+      // follow the job's final event in the event log.
       if (reason === undefined || this.isPinned(run) || this.#cancelledLocks.has(offset)) continue;
       if (!this.#blocked.block(offset, reason)) continue;
       const logs = [`The job has succeeded, and its result waits: ${reason}`];
@@ -306,7 +341,8 @@ export class RecordTransitions {
       return;
     }
     const deliveryLimit = this.#policies.deliveryLimit(run.first);
-    // A member that closes must not use up the only attempt of records that it has not started.
+    // With a delivery limit of 1, a closed session is treated like a lost lock. Otherwise, closing would use
+    // up the only attempt of records that the member never started.
     const isLost = run.state === ACQUIRED && (departure === 'lost' || deliveryLimit === 1);
     const count = isLost && (run.marks & UNSTARTED_MARK) !== 0 ? run.count - 1 : run.count;
     if (run.state === ACQUIRED && count === run.count)
@@ -314,11 +350,15 @@ export class RecordTransitions {
     if (count >= deliveryLimit) this.deadLetter(run, 'deliveries exhausted');
     else if (run.state === WAITING) this.#move(run, AVAILABLE, count, 0, run.marks);
     else this.#move(run, AVAILABLE, count, 0, isLost ? LOCK_LOST_MARK : run.marks & LOCK_LOST_MARK);
-    // Otherwise, the next leader would keep the lock.
+    // Persist the end of a lock, or the next leader would restore it. The end of a delay follows from its
+    // stored time.
     if (run.state === ACQUIRED) this.#changed.add(run);
   }
 
-  /** The records must have one policy. `chosenMs`: the delay that the member has chosen, which gets no jitter. */
+  /**
+   * Fails an attempt: schedules a retry, or creates a dead letter after the last attempt. All records of the
+   * run must have the same policy. `chosenMs` is a delay that the member requested, which gets no jitter.
+   */
   #fail(run: StateRun, chosenMs: number | undefined, nowMs: number, cause: FailureCause): void {
     const policies = this.#policies;
     const { first, last, count } = run;
@@ -352,7 +392,10 @@ export class RecordTransitions {
     this.#changed.add(run);
   }
 
-  /** `allowsLate`: see `mayBeLate`. */
+  /**
+   * Records that the member has started the run, so that losing the lock now uses an attempt. If the member
+   * may acknowledge late (`allowsLate`), the lock of a last attempt is extended by a grace period.
+   */
   start(run: StateRun, allowsLate: boolean): void {
     if ((run.marks & UNSTARTED_MARK) === 0) return;
     const marks = run.marks & LOCK_LOST_MARK;
@@ -428,7 +471,11 @@ export class RecordTransitions {
   }
 }
 
-/** How long a new leader keeps a hold. It does not trust the clocks of two brokers to end a lock, which would give the record to a second member. */
+/**
+ * Returns how long a new leader keeps a stored lock or retry delay. A delay ends at its wall-clock time. A
+ * lock gets its whole stored duration again, because clock skew between brokers could otherwise end it early
+ * and give the record to a second member.
+ */
 function leftMs(hold: StoredAcquisitionLock | undefined, { timestampMs }: ShardTime): number {
   if (hold === undefined) return 0;
   return hold.member === undefined ? Math.min(hold.waitMs, hold.timestampMs - timestampMs) : hold.waitMs;

@@ -20,10 +20,16 @@ import type { RecordTransitionsOptions } from './record-transitions.ts';
 import { checkRedeliverySize } from './redelivery-size.ts';
 import type { SharePartitionSettings } from './share-partition-settings.ts';
 
-/** The number of records at the start of the window that can change however large the stored state is, so that the window always moves on. */
+/**
+ * This many records at the start of the window can always be delivered, however large the stored state is.
+ * That guarantees progress when the state is at its limit.
+ */
 const FRONT_RECORDS = 1_024;
 
-/** While this many records are available, further ones are inspected only within a part of `maxIndexBytes`. The rest is for records that wait. */
+/**
+ * While at least `records` records are available, reading further ahead may use only the fraction `part` of
+ * `maxIndexBytes`. The remaining memory is reserved for reading past blocked or delayed records.
+ */
 const LOOK_AHEAD = { records: 50_000, part: 1 / 8 };
 
 export class RecordWindow {
@@ -48,13 +54,17 @@ export class RecordWindow {
     const states = this.#states;
     if (states.total(ACQUIRED) >= this.#settings().maxLocks || this.lockableCount <= 0) return undefined;
     const { endOffset } = this.#inspection;
-    // The order of the offsets closes the gaps that urgent records have left.
+    // When the stored state is full, ignore priorities and deliver in offset order. That finishes the records
+    // between the acknowledged urgent ones, so the state shrinks.
     const { firstAvailable = Infinity } = this.isStateFull ? states : this.#inspection;
     if (firstAvailable < endOffset) return firstAvailable < this.changeableTo ? firstAvailable : undefined;
     return endOffset === Infinity ? this.#nextUnread : this.inspectFrom;
   }
 
-  /** The first record to inspect. Undefined if the group does not need that, or while a limit is reached. */
+  /**
+   * The next offset that the caller should inspect. Undefined if the group needs no inspection, or while a
+   * limit is reached.
+   */
   get inspectFrom(): number | undefined {
     const { start, end } = this.#states;
     const { endOffset } = this.#inspection;
@@ -63,12 +73,18 @@ export class RecordWindow {
     return endOffset < this.changeableTo ? Math.max(endOffset, start) : undefined;
   }
 
-  /** Whether to inspect records only so that they expire in time. That may use a quarter of each limit. */
+  /**
+   * Whether the caller may inspect more records just to find the expired ones, without a fetch asking for
+   * them. This may use a quarter of the limits on state batches and index memory.
+   */
   get canInspectAhead(): boolean {
     return !this.#usesBatchPart(1 / 4) && !this.#usesIndexPart(1 / 4);
   }
 
-  /** True at a limit on unfinished records. No further records are read then. */
+  /**
+   * Whether the stored state, the indexes or the record states have reached their size limit. No new records
+   * are read while this is true.
+   */
   get isFull(): boolean {
     const { maxIndexBytes, maxStateBytes } = this.#settings();
     return (
@@ -81,14 +97,19 @@ export class RecordWindow {
   }
 
   /**
-   * Records from this offset on are not inspected, delivered or archived as expired. Each of these changes can divide a batch of the stored state,
-   * and a state that does not fit into a record would stop the partition for ever.
+   * Records from this offset on must not be inspected, delivered or expired. The offset is Infinity unless
+   * the stored state is a third above its limit. Each of these changes can split a state batch, and would let
+   * the stored state grow without bound.
    */
   get changeableTo(): number {
     return this.#usesBatchPart(4 / 3) ? this.#states.start + FRONT_RECORDS : Infinity;
   }
 
-  /** Acknowledgements cannot be rejected for their size, and can make a batch of the stored state out of each locked record. */
+  /**
+   * How many more records may be locked. Each locked record can become its own batch of the stored state when
+   * it is acknowledged. Acknowledgements cannot be rejected for lack of space, so the space is reserved when
+   * locking.
+   */
   get lockableCount(): number {
     const { maxStoredBatches } = this.#settings();
     const { length } = this.#states;
@@ -101,7 +122,10 @@ export class RecordWindow {
     return this.#states.sizeBytes + this.#locks.sizeBytes + this.#dead.sizeBytes;
   }
 
-  /** POLICY_VIOLATION if `cancel` must not divide the stored state any further. */
+  /**
+   * Returns POLICY_VIOLATION if the stored state is full, because a cancellation can split a state batch and
+   * enlarge it.
+   */
   checkCancellation(): Failure | undefined {
     if (!this.isStateFull) return undefined;
     return failure(
@@ -110,15 +134,19 @@ export class RecordWindow {
     );
   }
 
-  /** OFFSET_NOT_AVAILABLE if the record looks available, but may be finished. See `SharePartition.needsPriorities`. */
+  /**
+   * Returns OFFSET_NOT_AVAILABLE if the record appears available but may be finished, because this leader has
+   * not read its priority yet. See `SharePartition.needsPriorities`.
+   */
   checkKnown(offset: number): Failure | undefined {
     if (offset < this.#states.start || !this.#inspection.joined.includes(offset)) return undefined;
     return failure('OFFSET_NOT_AVAILABLE', `the leader has not loaded the state of record ${offset} yet`);
   }
 
   /**
-   * Whether the caller may store these records as available again. POLICY_VIOLATION if the stored state would become too large. The retriable
-   * OFFSET_NOT_AVAILABLE if a record is neither finished nor certain to be delivered.
+   * Checks whether these records can be made available again. Returns POLICY_VIOLATION if the state would
+   * become too large. Returns the retriable OFFSET_NOT_AVAILABLE if a record's dead letter is still being
+   * written, or its state is not known yet.
    */
   checkRedelivery(offsets: readonly number[]): Failure | undefined {
     const states = this.#states;
@@ -152,7 +180,8 @@ export class RecordWindow {
     if (states.total(ARCHIVED) === 0) return;
     const { maxIndexBytes, maxStateBytes } = this.#settings();
     const isSmall = 16 * inspection.sizeBytes < maxIndexBytes && 16 * states.sizeBytes < maxStateBytes;
-    // How records were finished is only of interest to operators. It must not fill the state behind an unfinished record.
+    // Only operators care whether a finished record was archived or acknowledged. Once the state grows, drop
+    // that distinction, so that the finished records after an unfinished one collapse into one batch.
     if (isSmall && !this.#usesBatchPart(1 / 4)) return;
     states.mergeFinished((run) => {
       inspection.changed(run, ACKNOWLEDGED);
@@ -171,13 +200,14 @@ export class RecordWindow {
 
   get #nextUnread(): number | undefined {
     const inspection = this.#inspection;
-    // Otherwise, reading ahead would fill the state, and so switch priorities off.
+    // With priorities, stop reading ahead at half of the batch limit while there are records to deliver.
+    // Reading on would fill the stored state, and a full state disables priorities.
     const keepsPriorities =
       inspection.hasPriorities && this.#states.total(AVAILABLE) > 0 && this.#usesBatchPart(1 / 2);
     return keepsPriorities || this.isFull || this.#usesIndexPart(1) ? undefined : this.#states.end;
   }
 
-  /** Whether the indexes take this part of the memory that they may use for looking ahead. */
+  /** Whether the indexes use at least the fraction `part` of the memory allowed for reading ahead. */
   #usesIndexPart(part: number): boolean {
     const isFarAhead = this.#states.total(AVAILABLE) >= LOOK_AHEAD.records;
     return (
@@ -185,7 +215,10 @@ export class RecordWindow {
     );
   }
 
-  /** Whether the stored state has this part of `maxStoredBatches`. A batch has at least one record, so those of a short window are not counted. */
+  /**
+   * Whether the stored state has reached the fraction `part` of `maxStoredBatches`. There cannot be more
+   * batches than records, so a short window skips the cost of counting.
+   */
   #usesBatchPart(part: number): boolean {
     const limit = part * this.#settings().maxStoredBatches;
     return this.#states.length >= limit && this.#inspection.countBatches() >= limit;

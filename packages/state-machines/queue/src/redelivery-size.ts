@@ -4,7 +4,10 @@ import { failure, type Failure } from '@tidemark/core';
 import { BLOCK_BYTES, blockOf } from './record-states.ts';
 import type { SharePartitionSettings } from './share-partition-settings.ts';
 
-/** `finished` is in ascending order. The state has `stored` batches now, and takes `stateBytes` of memory. */
+/**
+ * Returns POLICY_VIOLATION if redelivering the offsets in `finished` (ascending) would exceed a limit on the
+ * state. `stored` is the current number of state batches, and `stateBytes` the current memory.
+ */
 export function checkRedeliverySize(
   finished: readonly number[],
   stored: number,

@@ -1,5 +1,8 @@
-// The locks that a seek has taken from members. A member cannot know that, and still sends its results. They are ignored, because an error
-// would also reject the results of the other records in the request. Renewals do fail, which tells the member to stop.
+// Remembers the locks that a seek has taken away from members.
+//
+// A member does not know about the seek, and still acknowledges its records. These results are silently
+// dropped, because an error would also reject the other acknowledgements in the request. Renewals do fail,
+// which tells the member to stop working on the record.
 
 import type { Acknowledgement } from './acknowledgement.ts';
 import type { OffsetRange } from './acquisition.ts';
@@ -8,15 +11,23 @@ export interface LockedRange extends OffsetRange {
   readonly member: string;
 }
 
-/** Results for older ranges fail as they do after a lock has expired. */
+/**
+ * Only this many revoked ranges are remembered. Acknowledgements for older ranges fail as if the lock had
+ * expired.
+ */
 const MAX_RANGES = 2_000;
-/** Limits the work for one request. */
+/**
+ * Limits the CPU time of `filter`. A request that would need more records checked is passed on unfiltered.
+ */
 const MAX_CHECKED_RECORDS = 100_000;
 
 export class RevokedLocks {
   #ranges: readonly (LockedRange & { readonly untilMs: number })[] = [];
 
-  /** `untilMs`: when the locks would have expired at the latest, on the monotonic clock. */
+  /**
+   * Remembers revoked locks until `untilMs`, the monotonic time at which they would have expired at the
+   * latest.
+   */
   add(ranges: readonly LockedRange[], untilMs: number): void {
     this.#ranges = [...this.#ranges, ...ranges.map((range) => ({ ...range, untilMs }))].slice(-MAX_RANGES);
   }

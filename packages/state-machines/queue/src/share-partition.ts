@@ -1,7 +1,9 @@
-// The records of one partition for one share group: which ones can be delivered, who has locked them, and which are finished (KIP-932).
+// The state of one partition for one share group (KIP-932): which records can be delivered, which member has
+// locked which records, and which records are finished.
 //
-// Contract: the caller reads records from `window.nextOffset` and passes what it has read to `acquireRecords`. Before it responds to a request, it stores
-// what `takeChanges` returns. It calls `tick` at `nextDeadlineMs`. After each call, `window.nextOffset` may have changed.
+// The caller reads the log from `window.nextOffset` and passes the batches to `acquire`. Before responding to
+// a request, the caller persists the result of `takeChanges`. It also calls `tick` at `nextDeadlineMs`. Any
+// call can change `window.nextOffset`.
 
 import type { Failure, ShardTime } from '@tidemark/core';
 import { checkAcknowledgements, type Acknowledgement } from './acknowledgement.ts';
@@ -42,7 +44,7 @@ import { allStateBatches, type PagedState } from './state/paged-state.ts';
 import type { ShareStateChange } from './state/share-state.ts';
 import { unreceivedRecords } from './unreceived-records.ts';
 
-/** Numbers of records. */
+/** The number of unfinished records in each state. */
 export interface SharePartitionStatus {
   readonly available: number;
   readonly locked: number;
@@ -54,7 +56,7 @@ export interface SharePartitionStatus {
 
 export class SharePartition {
   readonly jobs: JobStates;
-  /** Empty unless the caller fills it. */
+  /** Index for enforcing a backlog limit. It stays empty unless the caller adds records to it. */
   readonly backlog: BacklogIndex;
   readonly cancelledLocks: CancelledLocks;
   readonly window: RecordWindow;
@@ -72,7 +74,10 @@ export class SharePartition {
   readonly #policies: RecordPolicies;
   readonly #transitions: RecordTransitions;
 
-  /** `state.startOffset` must be decided. */
+  /**
+   * Restores a partition from its stored state. `state.startOffset` must be a real offset, not -1
+   * (undecided).
+   */
   constructor(state: PagedState, settings: SharePartitionSettings, time: ShardTime) {
     this.#settings = settings;
     this.#states = new RecordStates(state.startOffset);
@@ -116,7 +121,7 @@ export class SharePartition {
     if (settings.inspection !== before) this.#inspection.restart(settings.inspection !== undefined);
   }
 
-  /** The first unfinished record. */
+  /** The offset of the first unfinished record. */
   get startOffset(): number {
     return this.#states.start;
   }
@@ -138,14 +143,18 @@ export class SharePartition {
   }
 
   /**
-   * Whether the caller has to inspect the priorities of records, also if the group does not use them any more. The state that was loaded needs
-   * them to determine which records are finished.
+   * Whether the caller must report the priorities of records, even if the group no longer uses priorities.
+   * The loaded state can say "in this range, all records from priority N up are acknowledged", and only the
+   * priorities reveal which records those are.
    */
   get needsPriorities(): boolean {
     return !this.#inspection.joined.isEmpty;
   }
 
-  /** False while finished records, or offsets without a record, can look available before `endOffset`. Inspecting them changes that. */
+  /**
+   * Whether the caller has inspected every record before `endOffset`. Until then, finished records and
+   * offsets without a record can wrongly appear as available.
+   */
   get isInspected(): boolean {
     return Math.max(this.#inspection.endOffset, this.#states.start) >= this.#states.end;
   }
@@ -155,7 +164,10 @@ export class SharePartition {
     return this.#dead.droppedCount;
   }
 
-  /** Number of records that were deleted from the log before they were finished. Includes offsets without a record that were not read yet. */
+  /**
+   * Number of records that were deleted from the log before they were finished. The count can be too high,
+   * because every unread offset counts, even one that had no record.
+   */
   get deletedCount(): number {
     return this.#deletedCount;
   }
@@ -169,7 +181,10 @@ export class SharePartition {
     );
   }
 
-  /** False if all records before this offset were read and none is available. Unlike `nextOffset`, it does not evaluate the limits. */
+  /**
+   * Whether any record is available, or records before `endOffset` still have to be read. Unlike
+   * `window.nextOffset`, this check ignores the limits on locks and memory.
+   */
   hasWorkBefore(endOffset: number): boolean {
     return this.#states.total(AVAILABLE) > 0 || this.hasUninspectedBefore(endOffset);
   }
@@ -179,19 +194,23 @@ export class SharePartition {
     return Math.min(this.#inspection.endOffset, this.#states.end) < endOffset;
   }
 
-  /** Orders the partitions of a group with priorities: the highest has the record to deliver first. Undefined if no record is known to be available. */
+  /**
+   * Returns a score for choosing among the partitions of a group with priorities: the partition with the
+   * highest score delivers first. Returns undefined if no record is known to be available.
+   */
   urgency({ timestampMs }: ShardTime): number | undefined {
     return this.#inspection.urgency(timestampMs);
   }
 
-  /** About the memory in use. */
+  /** Estimated memory of the record states and all indexes. */
   get sizeBytes(): number {
     return this.window.stateBytes + this.#inspection.sizeBytes + this.backlog.sizeBytes;
   }
 
   /**
-   * Reports what the caller has found out about records from `inspectFrom` on. Returns false if it is outdated, because the group has to inspect
-   * its records for something else now.
+   * Takes the keys, priorities, expiration times, policies and filter results that the caller has read from
+   * `window.inspectFrom` on. Returns false and ignores them if the group's `inspection` setting has changed
+   * since the read began.
    */
   inspected(found: InspectedRecords, time: ShardTime): boolean {
     if (found.inspection !== this.#settings.inspection) return false;
@@ -209,14 +228,18 @@ export class SharePartition {
     return true;
   }
 
-  /** The records, in ascending order, whose policies the caller has to report with `policiesFound` before it applies these acknowledgements. */
+  /**
+   * Returns the offsets, in ascending order, whose retry policies these acknowledgements need but this leader
+   * has not read yet. The caller must read those records and call `policiesFound` before `acknowledge`.
+   */
   unknownPolicies(acknowledgements: readonly Acknowledgement[]): readonly number[] {
     const { knownTo } = this.#policies;
     if (knownTo >= this.#states.end) return [];
     const unknown = new Set<number>();
     for (const { firstOffset, lastOffset, types } of acknowledgements) {
       if (!types.some((type) => type === 'fail' || type === 'renew' || type === 'start')) continue;
-      // The range is not validated yet, and can be far larger than the number of locks.
+      // Cap the loop: the member's range is not validated yet, and can be far larger than the number of
+      // locks.
       const last = Math.min(lastOffset, firstOffset + this.#settings.maxLocks);
       this.#states.eachRun(Math.max(firstOffset, knownTo), last, (run) => {
         if (run.state !== ACQUIRED && run.marks === 0) return;
@@ -230,7 +253,10 @@ export class SharePartition {
     this.#policies.addAhead(offsets, found, nowMs);
   }
 
-  /** Makes those of the records available that wait for their next delivery. */
+  /**
+   * Ends the retry delays of the given records, which makes them available. Records in other states are
+   * ignored.
+   */
   endDelays(offsets: readonly number[]): void {
     for (const offset of offsets) {
       this.#states.eachRun(offset, offset, (run) => {
@@ -239,7 +265,10 @@ export class SharePartition {
     }
   }
 
-  /** Locks records for a member, out of those that the caller has read. None if others were faster. */
+  /**
+   * Locks records for a member, choosing among the batches in `read`. The result can be empty, for example if
+   * other members acquired the records while the caller was reading.
+   */
   acquire(member: string, read: ReadRecords, time: ShardTime): readonly AcquiredRange[] {
     const { lockMs, maxLocks } = this.#settings;
     this.#expire(time.nowMs);
@@ -264,7 +293,8 @@ export class SharePartition {
     const [only] = acquired;
     const isSingle =
       acquired.length === 1 && only!.firstOffset === only!.lastOffset && read.hasOthers !== true;
-    // Such a member is assumed to start a record if it gets no other one.
+    // This member does not report when it starts a record. If its response contains only one record, the
+    // member is assumed to start that record at once, so a crash will count as an attempt.
     if (isSingle && read.reportsStarts !== true)
       this.#transitions.start(
         this.#states.runAt(only!.firstOffset, only!.lastOffset),
@@ -275,8 +305,13 @@ export class SharePartition {
   }
 
   /**
-   * Applies acknowledgements of a member, or none of them: INVALID_RECORD_STATE if the member has lost the lock of a record and cannot get it back,
-   * or must not renew it, INVALID_REQUEST if a record was never delivered or the request is malformed. Renewals get at most `freeCount` lost locks back.
+   * Applies all acknowledgements of a member, or none of them. Late renewals can regain at most `freeCount`
+   * lost locks.
+   *
+   * Errors:
+   * - INVALID_RECORD_STATE: the member has lost a lock and cannot regain it, or the group forbids renewals.
+   * - INVALID_REQUEST: a record was never delivered, or the request is malformed.
+   * - CONCURRENT_TRANSACTIONS: an open transaction is completing one of the records.
    */
   acknowledge(
     member: string,
@@ -316,7 +351,10 @@ export class SharePartition {
     return undefined;
   }
 
-  /** Whether a transaction is completing the record. Nothing else ends its lock then. */
+  /**
+   * Whether the record is pinned: an open transaction is completing it, and its lock cannot end before that
+   * transaction does.
+   */
   isPinned(offset: number): boolean {
     const states = this.#states;
     return (
@@ -326,13 +364,20 @@ export class SharePartition {
     );
   }
 
-  /** The transaction of a pinned record has ended. */
+  /**
+   * Reports the end of the transaction that was completing the record. A commit finishes the record, and an
+   * abort returns the lock to the member.
+   */
   unpin(offset: number, isCommitted: boolean): void {
     if (this.isPinned(offset)) this.#transitions.unpin(this.#states.runAt(offset, offset), isCommitted);
     this.window.advance();
   }
 
-  /** Call this after loading, for the events that the stored state may not reflect. See `RecordTransitions.replay`. */
+  /**
+   * Applies an event from the queue's event log that the stored state may not reflect yet. A new leader calls
+   * this after loading. `isOpen` says that the event's transaction has not ended. Returns whether the state
+   * changed.
+   */
   replay(event: JobEvent, isOpen: boolean, time: ShardTime): boolean {
     const { offset } = event;
     if (offset < this.#states.start) return false;
@@ -342,10 +387,14 @@ export class SharePartition {
     return isApplied;
   }
 
-  /** Undoes deliveries that the member has not received, as far as it still holds the records. They are not counted. */
+  /**
+   * Releases records that were locked for the member but never reached it. These deliveries use no attempt.
+   * Records that the member no longer holds are ignored.
+   */
   takeBack(member: string, ranges: readonly AcquiredRange[]): void {
     for (const { firstOffset, lastOffset, deliveryCount } of ranges) {
-      // The lock may have expired, and another request of the member may have received the records since.
+      // Compare the delivery count too: the lock may have expired, and another request of the same member may
+      // have acquired the records again.
       const isHeld = ({ count, state, hold }: StateRun): boolean =>
         count === deliveryCount && state === ACQUIRED && this.#locks.get(hold).member === member;
       this.#transitions.endCancelled(firstOffset, lastOffset, isHeld);
@@ -356,12 +405,15 @@ export class SharePartition {
     this.window.advance();
   }
 
-  /** Undoes the deliveries of earlier leaders that are not among the records that the member has. */
+  /**
+   * Releases the records that an earlier leader locked for the member but never sent. `held` lists the
+   * records that the member did receive.
+   */
   takeBackUnreceived(member: string, held: readonly OffsetRange[], { nowMs }: ShardTime): void {
     this.takeBack(member, unreceivedRecords(this.#states, this.#locks, member, held, nowMs));
   }
 
-  /** Returns the members that hold locks and pass the test. */
+  /** Returns the IDs of the members that hold locks and match `isSelected`. */
   lockHolders(isSelected: (member: string) => boolean): readonly string[] {
     return [...new Set(this.#locks.select(isSelected).map(({ member }) => member!))];
   }
@@ -373,13 +425,18 @@ export class SharePartition {
       this.#transitions.transfer(this.#states.runAt(offset, offset), to);
   }
 
-  /** The member has gone. Others can get its records at once. */
+  /**
+   * Ends the locks of a member that has left or crashed, so that other members can acquire its records at
+   * once.
+   */
   memberGone(member: string, departure: MemberLeaveReason): void {
     for (const hold of this.#locks.ofMember(member)) this.#transitions.endHold(hold, departure);
     this.window.advance();
   }
 
-  /** Ends attempts that take too long, expired locks and delays, and archives expired records. */
+  /**
+   * Handles all deadlines that have passed: job timeouts, lock expiry, retry delays and record expiration.
+   */
   tick({ nowMs }: Pick<ShardTime, 'nowMs'>): void {
     const policies = this.#policies;
     for (let at = policies.takeTimedOut(nowMs); at !== undefined; at = policies.takeTimedOut(nowMs))
@@ -391,7 +448,10 @@ export class SharePartition {
     this.window.advance();
   }
 
-  /** Records before this offset were deleted from the log. */
+  /**
+   * Reports that the records before `logStartOffset` were deleted from the log, and archives the unfinished
+   * ones.
+   */
   logStartMoved(logStartOffset: number): void {
     if (logStartOffset <= this.#deletedTo) return;
     this.#deletedTo = logStartOffset;
@@ -400,13 +460,17 @@ export class SharePartition {
       this.#deletedCount += run.last + 1 - run.first;
       this.#transitions.finish(run, ARCHIVED);
     });
-    // A new group that starts at the beginning of the log has the offset 0, also if the first records were deleted long ago.
+    // Deleted records that were never read count too, except for a new group. A new group that starts at the
+    // beginning of the log is at offset 0 even if the first records were deleted long before it existed.
     if (this.#states.end > 0) this.#deletedCount += Math.max(0, logStartOffset - this.#states.end);
     this.window.advance();
     this.#states.skipTo(logStartOffset);
   }
 
-  /** Turns the inspected records before `endOffset` into dead letters, unless a member holds them. Returns their number. */
+  /**
+   * Enforces a backlog limit: turns the inspected, unlocked records before `endOffset` into dead letters.
+   * Returns the number of new dead letters.
+   */
   overflow(endOffset: number): number {
     if (!this.#settings.hasDeadLetters) return 0;
     const before = this.#states.total(DEAD);
@@ -420,27 +484,33 @@ export class SharePartition {
     return this.#states.total(DEAD) - before;
   }
 
-  /** The records that were archived since the last call, or since the state was loaded. */
+  /**
+   * Returns the dead letters that the caller has to write. Each is returned once, including the pending ones
+   * from the loaded state.
+   */
   takeDeadLetters(): readonly DeadLetter[] {
     return this.#dead.take();
   }
 
-  /** The dead letters of these records are stored. */
+  /** Reports that the caller has written the dead letters of this range, which finishes the records. */
   deadLettersStored(firstOffset: number, lastOffset: number): void {
     this.#markDead(firstOffset, lastOffset, () => undefined);
   }
 
-  /** The group does not keep dead letters any more. */
+  /**
+   * Finishes the dead records of this range without dead letters, because the group no longer keeps dead
+   * letters.
+   */
   dropDeadLetters(firstOffset: number, lastOffset: number): void {
     this.#markDead(firstOffset, lastOffset, (run) => this.#dead.drop(run));
   }
 
-  /** See `SkippedRecords.cancel`. */
+  /** Cancels a range of records so that they are not delivered again. See {@link SkippedRecords.cancel}. */
   cancel(firstOffset: number, lastOffset: number): void {
     this.#skipped.cancel(firstOffset, lastOffset);
   }
 
-  /** See `SkippedRecords.skip`. */
+  /** Finishes the records that a seek passes over. See {@link SkippedRecords.skip}. */
   skip(seek: ShareSeek): Failure | undefined {
     return this.#skipped.skip(seek);
   }
@@ -450,7 +520,7 @@ export class SharePartition {
     return this.#skipped.isFinished(offset);
   }
 
-  /** See `RecordWindow.checkKnown`. */
+  /** Returns OFFSET_NOT_AVAILABLE if this leader cannot tell yet whether the record is finished. */
   checkKnown(offset: number): Failure | undefined {
     return this.window.checkKnown(offset);
   }
@@ -463,14 +533,20 @@ export class SharePartition {
     return describeRecord(this.#states, this.#locks, offset);
   }
 
-  /** The finished records, as in a change of the stored state. */
+  /**
+   * The group's progress: the offset of the first unfinished record, and the number of finished records after
+   * it.
+   */
   get completion(): Pick<ShareStateChange, 'startOffset' | 'completeCount'> {
     const states = this.#states;
     const completeCount = states.total(ACKNOWLEDGED) + states.total(ARCHIVED);
     return { startOffset: states.start, completeCount };
   }
 
-  /** What has to be stored before any response that depends on it is sent. Undefined if nothing has changed since the last call. */
+  /**
+   * Returns the changes since the last call, or undefined if there are none. The caller must persist the
+   * changes before it sends a response that depends on them.
+   */
   takeChanges(time: ShardTime): ShareStateChange | undefined {
     return this.#changed.take(time);
   }
@@ -479,7 +555,10 @@ export class SharePartition {
     return !this.#outcomes.isEmpty;
   }
 
-  /** What has to be in the event log of a queue before the result of `takeChanges` is stored. Call both in the same turn. */
+  /**
+   * Returns the job outcomes since the last call. They must reach the queue's event log no later than the
+   * result of `takeChanges`, so call both methods with no `await` in between.
+   */
   takeOutcomes(): readonly JobOutcome[] {
     return this.#outcomes.take();
   }

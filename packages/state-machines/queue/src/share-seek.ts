@@ -1,13 +1,20 @@
-// The rules by which an operator moves a share group while it has members.
+// The rules of a seek, by which an operator moves the position of a share group while its members are
+// running.
 
 import { failure, type Failure } from '@tidemark/core';
 import { AVAILABLE, type RecordStates } from './record-states.ts';
 import { mergeBatches, type ShareStateChange, type StateBatch } from './state/share-state.ts';
 
 export interface ShareSeek {
-  /** Earlier records are skipped. The others are delivered as if they were new. */
+  /**
+   * The target of the seek. Records before it are skipped, and records from it on are delivered as if they
+   * were new.
+   */
   readonly offset: number;
-  /** If set, the records from here to before `offset` are skipped, and all others keep their state. */
+  /**
+   * If set, only the records from `skipFrom` to `offset - 1` are skipped, and all other records keep their
+   * state.
+   */
   readonly skipFrom?: number | undefined;
   /** Records that members have locked are not skipped. */
   readonly keepsLocked: boolean;
@@ -17,7 +24,10 @@ export interface ShareSeek {
   readonly deadLetter?: boolean;
 }
 
-/** Skipping an unread record adds all records before it to the window, regardless of the limits on reading ahead. */
+/**
+ * Limits how many records may wait before a skipped range. Skipping an unread record adds all earlier records
+ * to the window, which bypasses the usual limits on reading ahead.
+ */
 const MAX_RECORDS_BEFORE_SKIP = 100_000;
 
 export function checkSkipDistance(states: RecordStates, skipFrom: number): Failure | undefined {
@@ -29,7 +39,10 @@ export function checkSkipDistance(states: RecordStates, skipFrom: number): Failu
   );
 }
 
-/** An offset that the group has not read may have no record for it, or an aborted one. */
+/**
+ * Checks a seek that turns the skipped record into a dead letter. The group must have read the record
+ * already, because an unread offset may hold a filtered or aborted record, or none at all.
+ */
 export function checkDeadLetterSkip(
   states: RecordStates,
   { offset, skipFrom }: ShareSeek,
@@ -49,7 +62,10 @@ export function checkDeadLetterSkip(
   );
 }
 
-/** Extends a change so that the records from `offset` to `endOffset`, the end of the window, have no history. */
+/**
+ * Extends a state change so that the records from `offset` to `endOffset`, the end of the window, become
+ * available as if they had never been delivered.
+ */
 export function rewindStateChange(
   { startOffset, formerStartOffset = startOffset, batches }: ShareStateChange,
   offset: number,
@@ -62,7 +78,7 @@ export function rewindStateChange(
     state: 'available',
     deliveryCount: 0,
   };
-  // The count is a lower bound until the next write.
+  // A `completeCount` of 0 may be too low. The next write corrects it.
   return {
     startOffset: firstOffset,
     formerStartOffset,
@@ -71,7 +87,10 @@ export function rewindStateChange(
   };
 }
 
-/** Whether the batch says no more than its absence would. After a rewind, such a batch can cover the whole log. */
+/**
+ * Whether the batch describes records that were never delivered, which is also what a missing batch means.
+ * Loading skips these batches, because after a rewind one of them can cover the whole log.
+ */
 export const hasNoHistory = ({
   state,
   deliveryCount,

@@ -25,7 +25,10 @@ import { includesOffset } from './state/share-state.ts';
 export interface SkippedRecordsOptions extends RecordTransitionsOptions {
   readonly transitions: RecordTransitions;
   readonly window: RecordWindow;
-  /** Cancelled records that the window has not reached, in ascending order. Extending it to them would bypass all limits on reading ahead. */
+  /**
+   * The cancelled ranges beyond the end of the window, in ascending order. They are kept separately, because
+   * extending the window to reach them would bypass the limits on reading ahead.
+   */
   readonly cancelled: OffsetRange[];
   readonly jobs: JobStates;
   readonly backlog: BacklogIndex;
@@ -57,8 +60,9 @@ export class SkippedRecords {
   }
 
   /**
-   * Finishes records without a delivery. Locked records are finished when their locks end. `takeChanges` has records only once they are read, so the caller
-   * repeats this call after loading the state.
+   * Finishes a range of records without delivering them. Locked records are finished when their locks end.
+   * The stored state reflects a cancellation only once the record is read and finished, so a new leader must
+   * repeat this call after loading.
    */
   cancel(firstOffset: number, lastOffset: number): void {
     const ranges = this.#cancelled;
@@ -114,7 +118,10 @@ export class SkippedRecords {
     return offset < start || isTerminal(this.#states.stateAt(offset)) || this.#cancelledLocks.has(offset);
   }
 
-  /** Call this before the window is extended to `endOffset`. */
+  /**
+   * Applies the pending cancellations that begin at or before `endOffset`. Call this before extending the
+   * window to that offset, so that cancelled records are never delivered.
+   */
   finishCancelled(endOffset: number): void {
     let count = 0;
     for (const { firstOffset, lastOffset } of this.#cancelled) {
@@ -129,7 +136,9 @@ export class SkippedRecords {
     if (count > 0) this.#cancelled.splice(0, count);
   }
 
-  /** There is nothing to deliver at these offsets, for example because of compaction or a filter. */
+  /**
+   * Finishes a range of offsets that has nothing to deliver, for example because of compaction or a filter.
+   */
   finishAbsent(first: number, last: number): void {
     this.#states.eachRun(first, last, (run) => {
       if (run.state === AVAILABLE || run.state === WAITING) this.#transitions.finish(run, ACKNOWLEDGED);
@@ -145,7 +154,10 @@ export class SkippedRecords {
     }
   }
 
-  /** Cancelled jobs have their final event already. */
+  /**
+   * Adds a `drained` outcome for the jobs in a range. Cancelled jobs are left out, because they already have
+   * a final event.
+   */
   #drained({ first, last, count }: Pick<StateRun, 'count' | 'first' | 'last'>): void {
     let from = first;
     for (const { firstOffset, lastOffset } of [

@@ -1,7 +1,11 @@
-// The slots of a share group's `share.max.active.records`, by partition. A leader locks a record only in a slot, and gives a slot back only after it
-// has stored the end of that lock. So a partition's slots cover the locks that its next leader finds, and they stay taken until that leader reports.
+// Divides a share group's limit on active records (`share.max.active.records`) among its partitions. A slot
+// is the permission to lock one record.
 //
-// Contract: a request replaces everything that its partition had, so messages can be lost, repeated or late.
+// A leader returns a slot only after it has persisted the end of the lock. So a partition's slots always
+// cover the locks that its next leader will load, and they stay taken until that leader reports.
+//
+// Each request states the partition's absolute number of slots, so lost, repeated and late messages do no
+// harm.
 
 /** Identifies a request of a partition's leader. */
 export interface SlotRequestId {
@@ -29,7 +33,10 @@ const compare = (one: SlotRequestId, other: SlotRequestId): number =>
   one.leaderEpoch - other.leaderEpoch || one.sequence - other.sequence;
 
 export class SlotTable {
-  /** Partitions without slots stay, so that their late requests are recognized. */
+  /**
+   * Map from partition to its slots and latest request. An entry stays even with no slots, so that outdated
+   * requests are still recognized.
+   */
   readonly #holders = new Map<string, Holder>();
 
   constructor(stored: readonly HeldSlots[]) {
@@ -37,14 +44,19 @@ export class SlotTable {
       this.#holders.set(partitionKey(id), { id, keptCount: 0, grantedCount: count });
   }
 
-  /** Can exceed the limit after that was lowered. */
+  /**
+   * The number of slots that all partitions hold together. It can exceed the group's limit after the limit
+   * was lowered.
+   */
   get takenCount(): number {
     let count = 0;
     for (const { keptCount, grantedCount } of this.#holders.values()) count += keptCount + grantedCount;
     return count;
   }
 
-  /** Must be stored before a request gets its response. */
+  /**
+   * The table in its stored form. The coordinator must persist it before responding to a request for slots.
+   */
   get stored(): readonly HeldSlots[] {
     return [...this.#holders.values()]
       .map(({ id, keptCount, grantedCount }) => ({ ...id, count: keptCount + grantedCount }))
@@ -60,13 +72,16 @@ export class SlotTable {
     return true;
   }
 
-  /** Lowers the `keptCount` of a request, unless another one has followed. */
+  /**
+   * Lowers the number of slots that the partition keeps. Does nothing unless `id` is the partition's latest
+   * request.
+   */
   lower(id: SlotRequestId, keptCount: number): void {
     const holder = this.#holders.get(partitionKey(id));
     if (this.isLatest(id)) holder!.keptCount = Math.min(holder!.keptCount, keptCount);
   }
 
-  /** The request must be the latest one. */
+  /** Gives `count` more slots to the partition. `id` must be the partition's latest request. */
   grant(id: SlotRequestId, count: number): void {
     this.#holders.get(partitionKey(id))!.grantedCount += count;
   }

@@ -1,10 +1,12 @@
-// A number for some of the records in a window. The memory depends on how many records have one, not on how far apart they are: a block of
-// offsets is an array while it has many entries, and a map otherwise.
+// A map from offset to number whose memory depends on the number of entries, not on how far apart they are.
+// Each block of offsets is a typed array while it has many entries, and a `Map` otherwise.
 
 import { OFFSETS_PER_BLOCK, blockOf } from './record-states.ts';
 
 interface Block {
-  /** By position in the block. NaN in the array: no entry. */
+  /**
+   * The values, indexed by position within the block. In the array form, NaN means that there is no entry.
+   */
   values: Float64Array | Map<number, number>;
   size: number;
 }
@@ -12,7 +14,7 @@ interface Block {
 const BLOCK_BYTES = 256;
 const ARRAY_BYTES = 8 * OFFSETS_PER_BLOCK;
 const ENTRY_BYTES = 48;
-/** A map becomes an array above this size, and a map again at half of it. */
+/** A block switches from a `Map` to an array above this number of entries, and back at half this number. */
 const MAX_MAP_SIZE = 128;
 
 export class SparseOffsetMap {

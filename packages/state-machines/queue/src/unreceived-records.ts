@@ -1,12 +1,17 @@
-// Finds the records that an earlier leader has locked for a member, but that the member does not have.
+// Finds the records that an earlier leader locked for a member but never sent, by comparing the locks with
+// the member's own list of its records.
 //
-// Contract: locks of this leader are never included, so a delayed inventory cannot end a later delivery.
+// Locks created by the current leader are never included, so a list that arrives late cannot end a newer
+// delivery.
 
 import type { AcquisitionLocks } from './acquisition-locks.ts';
 import type { AcquiredRange, OffsetRange } from './acquisition.ts';
 import { ACQUIRED, UNSTARTED_MARK, type RecordStates } from './record-states.ts';
 
-/** The `held` ranges may overlap, and be in any order. */
+/**
+ * Returns the member's inherited, unstarted locks that are missing from `held`. The `held` ranges may overlap
+ * and be in any order.
+ */
 export function unreceivedRecords(
   states: RecordStates,
   locks: AcquisitionLocks,
@@ -16,7 +21,8 @@ export function unreceivedRecords(
 ): readonly AcquiredRange[] {
   const inherited: AcquiredRange[] = [];
   for (const { id, ranges, isInherited, deadlineMs } of locks.ofMember(member)) {
-    // An expired lock makes its record a suspect, and allows a late acknowledgement. A release would prevent both.
+    // Leave an expired lock to `tick`, which flags its records as suspects and so allows a late
+    // acknowledgement. Releasing the records here would prevent both.
     if (!isInherited || deadlineMs <= nowMs) continue;
     for (let at = 0; at < ranges.length; at += 2) {
       states.eachRun(ranges[at]!, ranges[at + 1]!, ({ first, last, state, hold, count, marks }) => {

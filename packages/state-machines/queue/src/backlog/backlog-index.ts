@@ -1,6 +1,8 @@
-// The backlog of a share partition: the records that are still to be delivered and that no member holds, also those behind the window.
+// Tracks the backlog of a share partition: the records that still have to be delivered and are not locked,
+// including records beyond the end of the window.
 //
-// Contract: the caller adds the records that the group gets, in any order. The index follows their states by itself. It is not stored.
+// The caller adds every record that the group will receive, in any order. The index then observes their state
+// changes by itself. It exists only in memory.
 
 import type { OffsetRange } from '../acquisition.ts';
 import {
@@ -22,21 +24,29 @@ import {
   type BacklogSize,
 } from './backlog-limit.ts';
 
-/** A call visits at most this many of the oldest records, which takes a few milliseconds. */
+/**
+ * `samples` and `endBefore` visit at most this many of the oldest records, which limits a call to a few
+ * milliseconds.
+ */
 const MAX_VISITED = 16_384;
-/** The distance between samples grows by this factor, so there are at most 80. */
+/**
+ * Each sample is this factor further into the backlog than the previous one, which gives at most 80 samples.
+ */
 const SAMPLE_GROWTH = 1.125;
 
 export class BacklogIndex implements StateObserver {
   readonly #states: RecordStates;
   readonly #cancelled: readonly OffsetRange[];
-  /** Includes locked records, which can return to the backlog. */
+  /**
+   * Map from offset to record size in bytes. It includes locked records, because they can return to the
+   * backlog.
+   */
   #sizes = new SparseOffsetMap();
   #timestamps = new SparseOffsetMap();
   #records = 0;
   #bytes = 0;
 
-  /** `cancelled`: the ranges that the group will skip when it reads them, in ascending order. */
+  /** @param cancelled The cancelled ranges that the group has not read yet, in ascending order. */
   constructor(states: RecordStates, cancelled: readonly OffsetRange[]) {
     this.#states = states;
     this.#cancelled = cancelled;
@@ -46,12 +56,15 @@ export class BacklogIndex implements StateObserver {
     return { records: this.#records, bytes: this.#bytes };
   }
 
-  /** About the memory in use. */
+  /** Estimated memory of the index itself. */
   get sizeBytes(): number {
     return this.#sizes.sizeBytes + this.#timestamps.sizeBytes;
   }
 
-  /** Returns false if the record is known or finished. Only `samples` and `endBefore` need `timestampMs`. */
+  /**
+   * Adds a record to the index. Returns false if the record is already indexed, finished or cancelled.
+   * `timestampMs` can be omitted if the caller uses neither `samples` nor `endBefore`.
+   */
   add(offset: number, bytes: number, timestampMs?: number): boolean {
     if (offset < this.#states.start || this.#sizes.get(offset) !== undefined) return false;
     const state = this.#stateAt(offset);
@@ -79,14 +92,21 @@ export class BacklogIndex implements StateObserver {
     }
   }
 
-  /** The group will not get these records. Locked ones stay. */
+  /**
+   * Removes a range of records that the group will not receive. Locked records stay indexed until their locks
+   * end.
+   */
   skipped(first: number, last: number): void {
     for (const offset of this.#sizes.offsets(first, last)) {
       if (this.#stateAt(offset) !== ACQUIRED) this.#count(-1, this.#take(offset));
     }
   }
 
-  /** Samples of the oldest records, up to the first one behind `excess`. `size` is the part of the backlog that is certain to be delivered. */
+  /**
+   * Samples the oldest records, so that leaders can decide which records overflow the limit. Sampling stops
+   * once it has passed `excess`, the amount by which the backlog is too large. `size` is the part of this
+   * partition's backlog that is certain to be delivered.
+   */
   samples(size: BacklogSize, excess: BacklogSize): readonly BacklogSample[] {
     const samples: BacklogSample[] = [];
     const older = { records: 0, bytes: 0 };

@@ -1,5 +1,5 @@
-// The rules of a backlog limit, which applies to the sum over partitions with different leaders. Each leader decides alone, from reports of the
-// others that may be outdated.
+// The rules of a backlog limit. The limit applies to the sum over all partitions of a group, which can have
+// different leaders. Each leader decides on its own, using possibly outdated reports from the other leaders.
 
 export interface BacklogSize {
   readonly records: number;
@@ -24,8 +24,9 @@ export const reachesLimit = (size: BacklogSize, limit: BacklogSize): boolean =>
   size.records >= limit.records || size.bytes >= limit.bytes;
 
 /**
- * What is left of one leader's part of the free space. `total` includes `unreported`, which it has appended without the knowledge of the other
- * leaders. Each of them may have appended as much.
+ * Returns how much one leader may still append. The free space is divided equally among the leaders, because
+ * they all append concurrently. `unreported` is what this leader has appended since its last report to the
+ * other leaders. It is included in `total`, and is charged to this leader's share.
  */
 export function leaderAllowance(
   total: BacklogSize,
@@ -57,8 +58,11 @@ export const comparePositions = (one: BacklogPosition, other: BacklogPosition): 
   (one.key === other.key ? one.offset - other.offset : one.key < other.key ? -1 : 1);
 
 /**
- * The newest sample from which on the records fill the limit. All older records overflow. That depends only on newer records, so leaders that remove
- * records at the same time never remove too many. Missing samples only make the position older.
+ * Returns the position before which records overflow the limit, or undefined if the samples do not reach the
+ * limit. The function sums the backlog from newest to oldest, and stops at the sample that reaches the limit.
+ *
+ * The result depends only on newer records, so leaders that remove old records concurrently never remove too
+ * many. Missing samples only move the position back, so that fewer records are removed.
  */
 export function overflowPosition(
   partitions: readonly { readonly key: string; readonly samples: readonly BacklogSample[] }[],

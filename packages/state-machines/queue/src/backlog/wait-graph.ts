@@ -1,30 +1,33 @@
-// Records which queues have workers that wait for space in which other queues, to find deadlocks.
+// Detects deadlocks between full queues, by tracking which queue's workers wait for space in which other
+// queue:
+// 1. Queues A and B are both full.
+// 2. The workers of A wait to add a follow-up job to B, and the workers of B wait to add one to A.
+// 3. No worker takes another job, so neither queue ever gets space.
 //
-// 1. The queues A and B are full. 2. The workers of A wait to add the next step to B, and those of B to A. 3. No
-// worker takes another job, so neither queue ever gets space. A queue that adds to itself is the shortest such cycle.
+// A queue whose workers add jobs to that same queue is the shortest possible cycle.
 
 /** Workers retry about once a second, so a wait that is not reported again within this time has ended. */
 const WAIT_EXPIRY_MS = 5_000;
-/** At this number of waits, the oldest one is forgotten. */
+/** Limits the memory of the graph. Above this number of waits, the oldest wait is dropped. */
 const MAX_WAITS = 10_000;
 
 export interface QueueWait {
   /** The queue whose workers wait. */
   readonly source: string;
-  /** The full queue. */
+  /** The full queue to which the workers want to add jobs. */
   readonly target: string;
 }
 
-/** The name of a queue has no spaces. */
+/** A space is a safe separator, because queue names cannot contain one. */
 const waitKey = ({ source, target }: QueueWait): string => `${source} ${target}`;
 
 export class WaitGraph {
-  /** The oldest report comes first. */
+  /** Map from `waitKey` to the latest report of that wait, ordered from oldest to newest. */
   readonly #reports = new Map<string, { readonly wait: QueueWait; readonly atMs: number }>();
-  /** The targets of each source. */
+  /** Map from a queue to the full queues that its workers wait for. */
   readonly #targets = new Map<string, Set<string>>();
 
-  /** Returns -Infinity for an unknown wait. */
+  /** Returns when the wait was last reported, or -Infinity if it is unknown. */
   reportedAtMs(wait: QueueWait): number {
     return this.#reports.get(waitKey(wait))?.atMs ?? -Infinity;
   }
@@ -36,7 +39,10 @@ export class WaitGraph {
     this.#expire(nowMs);
   }
 
-  /** Whether the target is the source, or waits for it, also through other queues. */
+  /**
+   * Whether this wait would be a deadlock: `target` is `source` itself, or waits for `source` directly or
+   * through other queues.
+   */
   closesCycle({ source, target }: QueueWait, nowMs: number): boolean {
     this.#expire(nowMs);
     const reached = new Set([target]);

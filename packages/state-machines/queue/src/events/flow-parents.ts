@@ -1,24 +1,30 @@
-// The unfinished parents of one queue, as its event log describes them, and which of them need not wait any longer.
+// Tracks the unfinished parent jobs of one queue, and decides when each parent can stop waiting for its
+// children.
 //
-// Contract: the caller applies the committed events in their order. What it decides depends only on them, so every leader decides the same. A dead
-// child keeps its parent waiting, unless the flow says that it fails the parent. A cancelled child always makes its parent dead.
-// An optional child does neither: its first outcome is its last.
+// The caller applies the committed events of the queue's event log in order. Decisions depend only on these
+// events, so every leader decides alike:
+// - A dead child keeps its parent waiting, unless its failure policy is `fail`, which makes the parent dead.
+// - A cancelled child makes its parent dead.
+// - An optional child (policy `continue`) does neither. Its first outcome is final, whatever it is.
 
 import { encodeUtf8, type TopicId } from '@tidemark/core';
 import type { ChildOutcome, IdentifiedJobEvent, JobEvent } from './job-event.ts';
 
 export interface FlowParent {
   readonly id: string;
-  /** Of the events that it needs, in ascending order. The first one is its `parent` event. */
+  /**
+   * Offsets in the event log of the events needed to rebuild this parent, in ascending order. The first is
+   * the `parent` event.
+   */
   readonly eventOffsets: readonly number[];
-  /** Of those events. */
+  /** Total size of the events at `eventOffsets`. */
   readonly sizeBytes: number;
   readonly event: Omit<JobEvent<'parent'>, 'children'>;
-  /** Why it is to be dead instead of running. */
+  /** If set, the parent must become dead with this error message instead of running. */
   readonly rejection: string | undefined;
 }
 
-/** An event with its place in the log. */
+/** An event with its offset and size in the event log. */
 interface LoggedEvent extends IdentifiedJobEvent {
   readonly offset: number;
   readonly sizeBytes: number;
@@ -27,7 +33,11 @@ interface LoggedEvent extends IdentifiedJobEvent {
 interface OpenParent extends FlowParent {
   eventOffsets: number[];
   sizeBytes: number;
-  /** By child: a position in `queues`, a hash of its ID, and the marks below. */
+  /**
+   * This array and the next two are indexed by child. They hold the index of the child's queue in
+   * `event.queues`, a hash of the child's job ID, and the child's flags (`OPTIONAL`, `DEAD`, `ENDED`,
+   * `FAILS_PARENT`).
+   */
   readonly queues: Uint16Array;
   readonly idHashes: Int32Array;
   readonly marks: Uint8Array;
@@ -42,27 +52,32 @@ const DEAD = 2;
 const ENDED = 4;
 const FAILS_PARENT = 8;
 const POLICY_MARKS = { wait: 0, continue: OPTIONAL, fail: FAILS_PARENT } as const;
-/** A rejection becomes a header of the parent, and brokers ignore such a header above 2,048 bytes. */
+/**
+ * Limits the error message of a failed parent. The message travels in a record header, which brokers ignore
+ * if it exceeds 2,048 bytes.
+ */
 const MAX_REJECTION_BYTES = 2_000;
 
 /** The reason of a cancelled child whose queue is gone. */
 export const QUEUE_DELETED = 'deleted';
 
 export class FlowParents {
-  /** By token. */
+  /** Map from the token in a `parent` event, which identifies the parent, to the unfinished parent. */
   readonly #parents = new Map<string, OpenParent>();
-  /** The decided parents that `takeDecided` has not returned yet. */
+  /** Parents that are ready to run or to become dead, and that `takeDecided` has not returned yet. */
   readonly #decided = new Set<OpenParent>();
-  /** By event log: the parents that have children in its queue, and whose children have not all ended. */
+  /** Map from the topic ID of a queue's event log to the waiting parents that have children in that queue. */
   readonly #waitingFor = new Map<TopicId, Set<OpenParent>>();
   #sizeBytes = 0;
 
-  /** Of the events that the parents need. */
+  /** Total size of the events that the event log must retain for unfinished parents. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
 
-  /** The first event that an unfinished parent needs. Infinity if there is none. */
+  /**
+   * The offset of the oldest event that an unfinished parent needs, or Infinity if there is no such parent.
+   */
   get firstOffset(): number {
     let first = Infinity;
     for (const { eventOffsets } of this.#parents.values()) first = Math.min(first, eventOffsets[0]!);
@@ -85,7 +100,7 @@ export class FlowParents {
       .sort((one, other) => one.eventOffsets[0]! - other.eventOffsets[0]!);
   }
 
-  /** `token` is that of the job of the event. */
+  /** Applies one committed event. `token` identifies the parent job that the event belongs to. */
   apply(token: string, logged: LoggedEvent): void {
     const { id, event } = logged;
     const parent = this.#parents.get(token);
@@ -98,7 +113,10 @@ export class FlowParents {
       this.close(token);
   }
 
-  /** The events that the parent has needed before the first of these offsets were copied to them. */
+  /**
+   * Reports that the parent's events were copied to `offsets`, later in the event log. The parent no longer
+   * needs any event before the first copy.
+   */
   renewed(token: string, offsets: readonly number[]): void {
     const parent = this.#parents.get(token);
     if (parent === undefined) return;
@@ -106,7 +124,10 @@ export class FlowParents {
     parent.eventOffsets = [...new Set([...offsets, ...later])].sort((one, other) => one - other);
   }
 
-  /** The parent has ended. A dead one has not, because it needs the results of its children if it is resent. */
+  /**
+   * Forgets a parent that has completed or was cancelled. A dead parent is not closed, because it needs the
+   * results of its children if it is resent.
+   */
   close(token: string): void {
     const parent = this.#parents.get(token);
     if (parent === undefined) return;
@@ -116,7 +137,7 @@ export class FlowParents {
     this.#stopWaiting(parent);
   }
 
-  /** Returns each parent once. */
+  /** Returns the parents that have become ready to run, or must become dead, since the last call. */
   takeDecided(): readonly FlowParent[] {
     const decided = [...this.#decided];
     this.#decided.clear();
@@ -133,8 +154,9 @@ export class FlowParents {
   }
 
   /**
-   * A resent job runs at once. So a parent that a dead child can fail is resent only after all its children have ended.
-   * Otherwise, resending all dead jobs of a flow would run the parent without the results.
+   * Whether a dead parent may be resent now. A resent job runs at once, so a parent that has a child with the
+   * policy `fail` must wait until all its children have ended. Otherwise, resending all dead jobs of a flow
+   * would run the parent without its children's results.
    */
   mayResend(token: string): boolean {
     const parent = this.#parents.get(token);
@@ -145,7 +167,10 @@ export class FlowParents {
     );
   }
 
-  /** The outcomes of the unfinished children in a queue that was deleted. */
+  /**
+   * For the deleted queue with the event log `logId`, yields each affected parent with a `cancelled` outcome
+   * for each of its unfinished children in that queue.
+   */
   *lostWith(logId: TopicId): Generator<readonly [FlowParent, ChildOutcome[]]> {
     const result = new Uint8Array(0);
     for (const parent of this.#waitingFor.get(logId) ?? []) {
@@ -219,12 +244,13 @@ function rejectionText(queue: string, { id, type, reason }: ChildOutcome): strin
     return `the queue ${queue} was deleted, or restored without its jobs, while a child of this job was unfinished`;
   const text = `its child ${id} in the queue ${queue} ${type === 'dead' ? 'is dead:' : 'was'} ${reason}`;
   if (encodeUtf8(text).length <= MAX_REJECTION_BYTES) return text;
-  // Each level of a flow adds its child in front, so the original error is at the end. A code unit takes up to 3 bytes.
+  // Cut out the middle: each level of a flow prepends its child, so the original error is at the end. The
+  // limit is divided by 6 because there are two parts, and a UTF-16 code unit takes up to 3 bytes in UTF-8.
   const length = Math.floor(MAX_REJECTION_BYTES / 6) - 1;
   return `${text.slice(0, length)} ... ${text.slice(-length)}`;
 }
 
-/** FNV-1a */
+/** Returns the 32-bit FNV-1a hash of a job ID. */
 function hashOf(id: string): number {
   let hash = 0x81_1c_9d_c5;
   for (let at = 0; at < id.length; at++) hash = Math.imul(hash ^ id.charCodeAt(at), 0x01_00_01_93);

@@ -1,4 +1,5 @@
-// What has happened to the jobs of a queue since the state was stored last. The caller writes it to the event log before it stores the state.
+// Collects what has happened to the jobs of a queue since the last write. The caller appends these outcomes
+// to the event log before the state change that results from them.
 
 import type { JobTransaction } from '../acknowledgement.ts';
 import type { OffsetRange } from '../acquisition.ts';
@@ -11,7 +12,7 @@ export type JobOutcomeDetail =
       readonly member: string;
       readonly worker: string | undefined;
       readonly result: Uint8Array | undefined;
-      /** The job is pinned until this transaction has ended. */
+      /** The transaction that completes the job, if any. The job stays locked until the transaction ends. */
       readonly transaction: JobTransaction | undefined;
       readonly successorIds?: readonly string[] | undefined;
     }
@@ -21,7 +22,7 @@ export type JobOutcomeDetail =
       readonly worker?: string | undefined;
       readonly error: string | undefined;
       readonly stack?: string | undefined;
-      /** Undefined if no attempt follows. */
+      /** The delay until the next attempt, or undefined if no attempt follows. */
       readonly delayMs: number | undefined;
     }
   | {
@@ -31,7 +32,7 @@ export type JobOutcomeDetail =
       readonly isLast: boolean;
     }
   | { readonly type: 'dead'; readonly cause: DeadLetterReason; readonly error: string | undefined }
-  /** The range can have offsets without a job. */
+  /** The offset range of a cancellation can include offsets at which the log has no job. */
   | { readonly type: 'cancelled'; readonly reason: CancelReason };
 
 export interface JobOutcome extends OffsetRange {
@@ -59,7 +60,10 @@ export class JobOutcomes {
       this.#outcomes.push({ firstOffset: first, lastOffset: last, attempt: count, detail });
   }
 
-  /** The event log has the end of this job already. */
+  /**
+   * Drops the pending outcomes of the job at `offset`, because the event log already contains its final
+   * event.
+   */
   forget(offset: number): void {
     if (this.#outcomes.length === 0) return;
     this.#outcomes = this.#outcomes.flatMap((outcome) =>
@@ -70,7 +74,7 @@ export class JobOutcomes {
     );
   }
 
-  /** In the order in which they have happened. */
+  /** Returns the outcomes since the last call, oldest first. */
   take(): readonly JobOutcome[] {
     const outcomes = this.#outcomes;
     if (outcomes.length > 0) this.#outcomes = [];

@@ -1,6 +1,8 @@
-// The state records in a queue's event log. Each has one change of the state of a share partition.
+// The format of the state records in a queue's event log. Each record holds one change of a share partition's
+// state.
 //
-// Contract: a state record has no key, and its type is not that of any job event, so readers of events skip it.
+// A state record has no key, and its type byte differs from all job event types, so readers of job events
+// skip it.
 
 import {
   byteString,
@@ -17,11 +19,14 @@ import { failure, type Failure, type PartitionIndex, type TopicId } from '@tidem
 import type { ShareStateChange, StateBatch } from '../state/share-state.ts';
 import { buildStatePage, readPageBatches } from '../state/state-page.ts';
 
-/** Without `eventOffset`, the change reflects all events up to the end of its record batch. */
+/**
+ * A state change as written to the event log. If `eventOffset` is absent, the change reflects all events up
+ * to the end of the record batch that contains it.
+ */
 export interface LoggedChange extends Omit<ShareStateChange, 'formerStartOffset'> {
   readonly topicId: TopicId;
   readonly partition: PartitionIndex;
-  /** The leader epoch of the jobs' partition in which the record was written. */
+  /** The leader epoch of the partition with the jobs (not of the event log) when this change was written. */
   readonly leaderEpoch: number;
   readonly stateEpoch: number;
 }
@@ -56,7 +61,10 @@ export function encodeLoggedChange(change: LoggedChange, writer: FieldWriter): U
   return writer.since(from);
 }
 
-/** Returns undefined for the value of any other record. Errors: CORRUPT_MESSAGE. */
+/**
+ * Decodes a state record. Returns undefined for other kinds of record, and CORRUPT_MESSAGE for a malformed
+ * one.
+ */
 export function decodeLoggedChange(value: Uint8Array): LoggedChange | Failure | undefined {
   if (value[0] !== VERSION || value[1] !== TYPE) return undefined;
   try {

@@ -3,7 +3,11 @@
 import { allStateBatches, type PagedState } from './paged-state.ts';
 import { mergeBatches, type ShareStateChange, type StateBatch } from './share-state.ts';
 
-/** Returns what has to be stored before the state is used, if anything. Records from `keptEndOffset` on are newer than the state. */
+/**
+ * Returns the correction that a new leader must persist before it uses a loaded state, or undefined if none
+ * is needed. Records from `keptEndOffset` on were written after the state, so whatever the state says about
+ * these offsets is reset.
+ */
 export function stateChangeOnLoad(
   state: PagedState,
   highWatermark: number,
@@ -12,7 +16,10 @@ export function stateChangeOnLoad(
   return state.startOffset === -1 ? startingAt(highWatermark) : lostRecords(state, keptEndOffset);
 }
 
-/** For a group whose start is not decided, as with `share.auto.offset.reset=latest`. Stored, so that the next leader starts there, too. */
+/**
+ * Sets the start offset of a group that has none yet, as with `share.auto.offset.reset=latest`. The offset is
+ * persisted so that the next leader starts at the same place.
+ */
 const startingAt = (startOffset: number): ShareStateChange => ({
   startOffset,
   completeCount: 0,
@@ -20,8 +27,8 @@ const startingAt = (startOffset: number): ShareStateChange => ({
 });
 
 /**
- * After an unclean leader election, the log can lack records that the group has received. New records get their offsets, so the old
- * states must go.
+ * Resets the state of the offsets from `keptEndOffset` on. An unclean leader election can remove records that
+ * the group has received. New records then reuse those offsets, and must not inherit the old states.
  */
 function lostRecords(stored: PagedState, keptEndOffset: number): ShareStateChange | undefined {
   const { startOffset } = stored;
@@ -48,7 +55,10 @@ export function applyStateChange(state: PagedState, change: ShareStateChange | u
   };
 }
 
-/** Makes finished records available again. `offsets` are in ascending order. Those before the start offset move it back. */
+/**
+ * Extends a state change so that the finished records at `offsets` (ascending) become available again. The
+ * start offset moves back if one of them lies before it.
+ */
 export function redeliveryStateChange(
   { startOffset, completeCount, batches }: ShareStateChange,
   offsets: readonly number[],
@@ -57,7 +67,8 @@ export function redeliveryStateChange(
   const reopened: StateBatch[] = [];
   let next = firstOffset;
   for (const offset of [...offsets, Infinity]) {
-    // The others before the old start offset stay finished.
+    // The start offset moves back over records that are not redelivered, so store these explicitly as
+    // acknowledged.
     const finishedTo = Math.min(offset, startOffset) - 1;
     if (next <= finishedTo) {
       reopened.push({ firstOffset: next, lastOffset: finishedTo, state: 'acknowledged', deliveryCount: 0 });

@@ -8,10 +8,13 @@ const NONE: readonly StoredPage[] = [];
 
 export class PageTable {
   readonly #pages = new TimelineMap<StoredPage>();
-  /** Built when the pages of a state are first needed, and then kept up to date. */
+  /**
+   * Cache from a state's key to its pages in offset order. An entry is built on first use, and `set` keeps it
+   * up to date.
+   */
   readonly #sorted = new Map<string, StoredPage[]>();
 
-  /** The pages of a state, in offset order. `set` changes the list. */
+  /** Returns the pages of a state in offset order. The list is not a copy, so a later `set` modifies it. */
   of(key: string): readonly StoredPage[] {
     const pages = this.#pages.latest(key);
     if (pages.size === 0) return NONE;
@@ -23,7 +26,10 @@ export class PageTable {
     return sorted;
   }
 
-  /** `offset` is that of the record. Undefined removes the page. */
+  /**
+   * Stores a page, or removes it if `page` is undefined. `offset` is the position of the page's record in
+   * `__share_group_state`.
+   */
   set(offset: number, key: string, firstOffset: number, page: StoredPage | undefined): void {
     this.#pages.set(offset, key, String(firstOffset), page);
     const sorted = this.#sorted.get(key);
@@ -39,7 +45,7 @@ export class PageTable {
     this.#pages.commit(highWatermark);
   }
 
-  /** Returns the keys of the affected states. */
+  /** Undoes the uncommitted page records from `endOffset` on, and returns the keys of the affected states. */
   revertTo(endOffset: number): ReadonlySet<string> {
     const keys = this.#pages.revertTo(endOffset);
     for (const key of keys) this.#sorted.delete(key);

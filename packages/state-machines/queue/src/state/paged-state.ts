@@ -1,11 +1,12 @@
-// A large state consists of pages and of the batches that have changed since these were written. The batches replace what the pages say about
-// their records. As in the leaves of a B-tree, pages are split and joined, so the cost of a change does not depend on the size of the state.
+// A large state is stored as pages, each with a few hundred state batches, plus the batches that have changed
+// since the pages were written. The changed batches override the pages. Pages are split and merged like the
+// leaves of a B-tree, so the cost of a change does not depend on the size of the state.
 
 import { mergeBatches, type ShareState, type StateBatch } from './share-state.ts';
 import { readPageBatches, buildStatePage, type StatePage } from './state-page.ts';
 
 export interface PagedState extends ShareState {
-  /** In offset order, without overlaps. */
+  /** The pages of the state, in offset order and without overlaps. A small state has none. */
   readonly pages?: readonly StatePage[] | undefined;
 }
 
@@ -20,13 +21,16 @@ export function* allStateBatches(state: PagedState, firstOffset = state.startOff
 }
 
 export interface PageChanges {
-  /** By first offset. Undefined: the page is removed. */
+  /** Map from a page's first offset to its new content, or to undefined if the page is removed. */
   readonly pages: ReadonlyMap<number, StatePage | undefined>;
   /** The batches that stay outside the pages. */
   readonly batches: readonly StateBatch[];
 }
 
-/** Moves the first batches of a state to its pages, until the changed pages have `maxBytes`. Each of these counts with `keyBytes` more. */
+/**
+ * Moves a state's batches into its pages, in offset order, and stops once the changed pages total `maxBytes`.
+ * Each changed page is charged an extra `keyBytes` for the key of its record.
+ */
 export function moveToPages(
   state: PagedState,
   { pageBatches, maxBytes, keyBytes }: Readonly<Record<'keyBytes' | 'maxBytes' | 'pageBatches', number>>,
@@ -72,18 +76,18 @@ function evenParts(batches: readonly StateBatch[], maxLength: number): (readonly
   return Array.from({ length: count }, (_, part) => batches.slice(startOf(part), startOf(part + 1)));
 }
 
-/** Takes batches in offset order, and divides them where necessary. */
+/** A cursor over sorted state batches. It splits a batch if a read ends in the middle of it. */
 class BatchReader {
   readonly #batches: readonly StateBatch[];
   #at = 0;
-  /** Records before this offset were taken. */
+  /** `takeBefore` has already returned the records before this offset. */
   #takenTo = 0;
 
   constructor(batches: readonly StateBatch[]) {
     this.#batches = batches;
   }
 
-  /** Infinity after the last batch. */
+  /** The first offset that has not been taken yet, or Infinity after the last batch. */
   get nextOffset(): number {
     return Math.max(this.#takenTo, this.#batches[this.#at]?.firstOffset ?? Infinity);
   }

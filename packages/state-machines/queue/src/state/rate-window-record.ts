@@ -1,4 +1,5 @@
-// The record of `__share_group_state` with the recent starts of a group that has a rate limit. Kafka does not have it.
+// The record in `__share_group_state` that persists a group's rate limit window: how many records started
+// when. Kafka has no such record type.
 
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import type { EncodedRecord } from '@tidemark/core';
@@ -6,11 +7,11 @@ import type { EncodedRecord } from '@tidemark/core';
 const { array, int64, string, struct } = storedTypes;
 
 export interface StoredRateWindow {
-  /** When they were stored, in ms since the Unix epoch. */
+  /** When the window was stored, in ms since the Unix epoch. */
   readonly timestampMs: number;
-  /** The oldest first. */
+  /** How many records started how long before `timestampMs`, oldest first. */
   readonly starts: readonly { readonly ageMs: number; readonly count: number }[];
-  /** Permits whose records had not started yet. */
+  /** Number of permits that were granted to leaders, but whose records had not started yet. */
   readonly grantedCount: number;
 }
 
@@ -21,7 +22,7 @@ export interface RateWindowRecord {
   readonly value: StoredRateWindow | undefined;
 }
 
-/** The type of the key, far from those of Kafka. */
+/** The type code in the record's key. It is far above Kafka's codes to avoid collisions. */
 export const RATE_WINDOW_KEY = 10_100;
 const VALUE_VERSION = 0;
 
@@ -42,7 +43,7 @@ export function encodeRateWindowRecord({ groupId, value }: RateWindowRecord): En
   };
 }
 
-/** Throws `MalformedRecord`. */
+/** Decodes the record. Throws `MalformedRecord` for invalid bytes or an unknown version. */
 export function decodeRateWindowRecord(key: Uint8Array, value: Uint8Array | null): RateWindowRecord {
   const version = value === null ? VALUE_VERSION : versionOf(value);
   if (version !== VALUE_VERSION) throw new MalformedRecord(`has starts of the unknown version ${version}`);

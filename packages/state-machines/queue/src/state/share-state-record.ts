@@ -1,5 +1,5 @@
-// Records of `__share_group_state`, in Kafka's format: ShareSnapshotKey, ShareSnapshotValue, ShareUpdateKey and ShareUpdateValue v0. Kafka
-// does not have pages. Returns UNSUPPORTED_VERSION for other versions, and CORRUPT_MESSAGE for malformed records.
+// Encodes and decodes the records of `__share_group_state`. Snapshots and updates use version 0 of Kafka's
+// ShareSnapshot and ShareUpdate formats. Page records are Tidemark's own addition.
 
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import {
@@ -27,14 +27,22 @@ export interface SharePartitionId {
 interface StoredState {
   /** Number of the snapshot. An update belongs to the snapshot with the same number. */
   readonly snapshotEpoch: number;
-  /** Leader epoch of the partition's leader, which is the only one to write. */
+  /**
+   * The epoch of the consumed partition's latest known leader. Writes with a lower leader epoch are fenced.
+   */
   readonly leaderEpoch: number;
   readonly startOffset: number;
-  /** Number of finished records after the start offset. -1: unknown. */
+  /** Number of finished records after the start offset, or -1 if it is unknown. */
   readonly completeCount: number;
-  /** See `ShareStateChange`. Kafka does not have this field. */
+  /**
+   * For a queue, the state reflects all events before this offset of the event log. Kafka does not have this
+   * field.
+   */
   readonly eventOffset?: number | undefined;
-  /** The leader epoch of the last change, which tells to which records the offsets refer. Kafka does not have it either. */
+  /**
+   * The leader epoch in which the state was last changed. After an unclean election has reused offsets, this
+   * epoch tells which records the state refers to. Kafka does not have this field.
+   */
   readonly writerEpoch?: number | undefined;
   readonly batches: readonly StateBatch[];
 }
@@ -48,12 +56,15 @@ export interface ShareSnapshot extends StoredState {
 }
 
 /**
- * All changes since the snapshot. In Kafka, an update contains those since the previous update. Here, compaction keeps the last one, which is
- * enough.
+ * All changes since the latest snapshot. Updates are cumulative, so compaction only needs to keep the last
+ * one. In Kafka, an update contains only the changes since the previous update.
  */
 export type ShareUpdate = StoredState;
 
-/** A page with the identity of its state. It can outlast that state for a short time. */
+/**
+ * A page together with the identity of the state that it belongs to. The identity is needed because the pages
+ * of a deleted or replaced state are removed a little later.
+ */
 export interface StoredPage extends StatePage, Pick<ShareSnapshot, 'createTimestampMs' | 'stateEpoch'> {
   readonly id: SharePartitionId;
 }
@@ -66,7 +77,7 @@ export type ShareStateRecord = { readonly id: SharePartitionId } & (
 );
 
 const TYPES = ['snapshot', 'update'] as const;
-/** Far from Kafka's types. */
+/** The type code in the key of a page record. It is far above Kafka's codes to avoid collisions. */
 const PAGE_TYPE = 10_000;
 const VALUE_VERSION = 0;
 
@@ -81,7 +92,8 @@ const holder = string.map<string | undefined>(
   (member) => member ?? '',
 );
 const deadLetterReasonCodec = int8.map<(typeof deadLetterReasons)[number]>(
-  // A cause of a later version is still a reason for a dead letter.
+  // An unknown code comes from a newer version. Read it as `rejected`, so that the dead letter is still
+  // written.
   (code) => deadLetterReasons[code] ?? 'rejected',
   (cause) => deadLetterReasons.indexOf(cause),
 );
@@ -163,11 +175,14 @@ const pageValue = new StoredFormat(
   { flexibleSince: 0, isExtensible: true },
 );
 
-/** Every negative count means that it is unknown, and is not stored. */
+/** Normalizes any negative `completeCount` to -1, which means unknown and is omitted from the encoding. */
 const withKnownCount = <State extends StoredState>(state: State | undefined): State | undefined =>
   state !== undefined && state.completeCount < -1 ? { ...state, completeCount: -1 } : state;
 
-/** Only the states of queues have `eventOffset`, and only those that a leader has changed have `writerEpoch`. */
+/**
+ * Removes `eventOffset` and `writerEpoch` from a decoded state if they are undefined. Only queues have an
+ * `eventOffset`, and only states that a leader has changed have a `writerEpoch`.
+ */
 function withoutAbsentTags<State extends StoredState>(state: State | undefined): State | undefined {
   if (state === undefined) return undefined;
   const { eventOffset: offset, writerEpoch: epoch, ...others } = state;
@@ -190,7 +205,10 @@ export function encodeShareStateRecord(record: ShareStateRecord): EncodedRecord 
   };
 }
 
-/** Keeps no reference to the bytes. */
+/**
+ * Decodes a record without keeping a reference to the input buffers. Returns UNSUPPORTED_VERSION for an
+ * unknown type or version of a state record, and CORRUPT_MESSAGE for malformed bytes.
+ */
 export function decodeShareStateRecord(
   key: Uint8Array,
   value: Uint8Array | null,

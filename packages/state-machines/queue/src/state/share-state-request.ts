@@ -16,7 +16,9 @@ export interface InitializeShareState {
   readonly requestId: RequestId;
   readonly id: SharePartitionId;
   readonly stateEpoch: number;
-  /** -1: the leader of the partition decides by `share.auto.offset.reset`. */
+  /**
+   * The first offset to deliver, or -1 to let the partition's leader choose it by `share.auto.offset.reset`.
+   */
   readonly startOffset: number;
 }
 
@@ -32,20 +34,28 @@ export interface ReadShareState {
 }
 
 /**
- * The change has at most `MAX_WRITTEN_BATCHES`. Errors: RESOURCE_NOT_FOUND, FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH if the state has been replaced,
- * COORDINATOR_LOAD_IN_PROGRESS while too many earlier changes are not in pages yet.
+ * Persists a state change of at most `MAX_WRITTEN_BATCHES` batches.
+ *
+ * Errors:
+ * - RESOURCE_NOT_FOUND: the state does not exist.
+ * - FENCED_LEADER_EPOCH: a newer leader has read the state.
+ * - FENCED_STATE_EPOCH: the state has been replaced.
+ * - COORDINATOR_LOAD_IN_PROGRESS: too many earlier changes still have to be moved to pages.
  */
 export interface WriteShareState {
   readonly type: 'write';
   readonly requestId: RequestId;
   readonly id: SharePartitionId;
-  /** The state that the leader has read. Its epoch alone would not distinguish it from that of a new group with the same name. */
+  /**
+   * Identifies the state that the leader has read. The creation time is included because a group that was
+   * deleted and recreated can have the same state epoch.
+   */
   readonly state: Pick<ShareSnapshot, 'stateEpoch' | 'createTimestampMs'>;
   readonly leaderEpoch: number;
   readonly change: ShareStateChange;
 }
 
-/** Succeeds also without a state. */
+/** Deletes the state of a share partition. The request also succeeds if the state does not exist. */
 export interface DeleteShareState {
   readonly type: 'delete';
   readonly requestId: RequestId;
@@ -54,7 +64,7 @@ export interface DeleteShareState {
 
 export type ShareStateRequest = InitializeShareState | ReadShareState | WriteShareState | DeleteShareState;
 
-/** Replaces the recent starts of a group, or deletes them. */
+/** Replaces the stored rate limit window of a group. An undefined `value` deletes it. */
 export interface WriteRateWindow {
   readonly type: 'writeStarts';
   readonly requestId: RequestId;
@@ -62,7 +72,7 @@ export interface WriteRateWindow {
   readonly value: StoredRateWindow | undefined;
 }
 
-/** Replaces the taken slots of a group, or deletes them. */
+/** Replaces the stored `SlotTable` of a group. An undefined `value` deletes it. */
 export interface WriteSlots {
   readonly type: 'writeSlots';
   readonly requestId: RequestId;
@@ -77,6 +87,8 @@ export type ReadShareStateResponse =
 export interface ShareStateReply {
   readonly type: ShareStateRequest['type'] | WriteRateWindow['type'] | WriteSlots['type'];
   readonly requestId: RequestId;
-  /** A success of `read` has the fields of `ReadShareStateResponse`. */
+  /**
+   * The response to a successful `read` includes the state. Other requests only report success or failure.
+   */
   readonly response: { readonly ok: true } | ReadShareStateResponse;
 }

@@ -1,7 +1,9 @@
-// The states of share partitions in one partition of `__share_group_state`, while this broker leads it.
+// Coordinates the share partition states in one partition of `__share_group_state` while this broker leads
+// it. The class follows the contract of `Shard`.
 //
-// Contract: that of `Shard`. The leader of the consumed partition reads the state once and then writes its changes. Epochs fence earlier
-// leaders and outdated states. Requests write only snapshots and updates. `tick` keeps these small by moving their batches to pages.
+// The leader of a consumed partition reads its state once and then writes changes. Epochs fence earlier
+// leaders and outdated states. Requests write only snapshots and updates, and `tick` keeps those records
+// small by moving their batches to pages.
 
 import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
 import {
@@ -49,7 +51,10 @@ export interface ShareStateShardTypes {
 export type ShareStateOutput = ShardOutput<ShareStateShardTypes>;
 
 export interface PagingOptions {
-  /** A page has up to this number of batches. Those of a snapshot are moved to pages when it has more than half as many. */
+  /**
+   * The maximum number of batches in a page. A snapshot's batches are moved to pages once they exceed half
+   * this number.
+   */
   readonly pageBatches: number;
 }
 
@@ -62,11 +67,14 @@ interface KnownState extends ShareSnapshot {
   readonly changed: readonly StateBatch[];
 }
 
-/** States with fewer batches are written as a whole. */
+/** A state with at most this many batches is always written as a snapshot instead of an update. */
 const SMALL = 16;
-/** The size of the pages in one write. It can be exceeded by a few pages. */
+/** Soft limit on the total size of the pages in one write. A write can exceed it by a few pages. */
 const MAX_PAGES_BYTES = 64 * 1024;
-/** The only key in the timeline of a share partition. */
+/**
+ * `TimelineMap` has two levels of keys. Each share partition or group has only one value here, so this
+ * constant is the inner key.
+ */
 const STATE = '';
 
 /** Kafka's key of a share partition. Its hash selects the partition of `__share_group_state`. */
@@ -74,16 +82,19 @@ export const shareStateKey = ({ groupId, topicId, partition }: SharePartitionId)
   `${groupId}:${topicId}:${partition}`;
 
 export class ShareStateShard implements Shard<ShareStateShardTypes> {
-  /** A large state has many updates, and each contains the changes of the earlier ones. */
+  /**
+   * Lets loading skip records that a later record with the same key replaces. A large state has many updates,
+   * and each one includes the changes of the earlier ones.
+   */
   readonly skipsReplaced = true;
   readonly decode = decodeShareStateRecord;
   readonly #states = new TimelineMap<KnownState>();
-  /** By group. */
+  /** Map from group ID to the group's stored rate limit window. */
   readonly #starts = new TimelineMap<StoredRateWindow>();
   readonly #slots = new TimelineMap<StoredSlots>();
   readonly #pages = new PageTable();
   readonly #paging: PagingOptions;
-  /** The states whose pages may have to be written or removed, in the order of their turns. */
+  /** The keys of the states whose pages may have to be written or removed. `tick` serves them round-robin. */
   readonly #due = new Set<string>();
   #serving: 'loading' | 'active' | 'resigned' = 'loading';
 
@@ -126,7 +137,8 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
       return;
     }
     const state = this.#latest(key);
-    // Compaction keeps the last update, even if there is a newer snapshot.
+    // Ignore an update of an older snapshot. Updates have their own key, so compaction keeps the last one
+    // even after a newer snapshot.
     if (record.value === undefined || state?.snapshotEpoch !== record.value.snapshotEpoch) return;
     const { batches: changed, startOffset, ...fields } = record.value;
     const batches = mergeBatches(state.batches, changed, startOffset);
@@ -183,7 +195,8 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
           time,
         );
         const pages = [...this.#pagesOf(key, state!)];
-        // The record is also written if the epoch is the same: the response must not be sent before everything in it is committed.
+        // Write a record even if the leader epoch is unchanged. The response waits for that record to commit,
+        // so it never reveals uncommitted state.
         return this.#onResponse(request, { ok: true, state: { ...state!, pages } }, [record]);
       }
       case 'write': {
@@ -199,7 +212,7 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
     }
   }
 
-  /** Serves one state. The next tick follows when its records are committed. */
+  /** Writes or removes the pages of one state. The next tick follows when these records are committed. */
   tick(time: ShardTime): ShareStateOutput {
     for (const key of this.#due) {
       this.#due.delete(key);
@@ -216,12 +229,12 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
     return NO_OUTPUT;
   }
 
-  /** The committed state without its pages, for the offsets of the group. */
+  /** Returns the committed state without its pages, which is enough to report the group's offsets. */
   describe(id: SharePartitionId): ShareSnapshot | undefined {
     return this.#states.committed(shareStateKey(id)).get(STATE);
   }
 
-  /** All committed states. Their pages can be newer. */
+  /** Yields all committed states. The attached pages are the latest ones, and may not be committed yet. */
   *states(): Generator<PagedState & ShareSnapshot & { readonly id: SharePartitionId }> {
     for (const key of this.#states.committedOwners()) {
       const state = this.#states.committed(key).get(STATE)!;
@@ -230,13 +243,13 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
     }
   }
 
-  /** The committed starts, by group. */
+  /** Yields each group ID with its committed rate limit window. */
   *starts(): Generator<readonly [string, StoredRateWindow]> {
     for (const groupId of this.#starts.committedOwners())
       yield [groupId, this.#starts.committed(groupId).get(STATE)!];
   }
 
-  /** The committed slots, by group. */
+  /** Yields each group ID with its committed `SlotTable` entries. */
   *slots(): Generator<readonly [string, StoredSlots]> {
     for (const groupId of this.#slots.committedOwners())
       yield [groupId, this.#slots.committed(groupId).get(STATE)!];
@@ -262,7 +275,10 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
     return this.#due.size === 0 ? NO_OUTPUT : { records: [], replies: [], nextDeadlineMs: nowMs };
   }
 
-  /** Pages are written only when there are no obsolete ones, so all of them belong to the same state. */
+  /**
+   * Returns the pages of `state`, ignoring pages left over from a replaced state. Checking the first page is
+   * enough, because new pages are written only after all obsolete ones are removed.
+   */
   #pagesOf(key: string, state: KnownState): readonly StoredPage[] {
     const pages = this.#pages.of(key);
     return pages.length === 0 || isSameState(pages[0]!, state) ? pages : [];
@@ -286,7 +302,10 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
       .map(({ id, firstOffset }) => ({ id, type: 'page', firstOffset, value: undefined }));
   }
 
-  /** The changed pages, and a snapshot without the batches that they now contain. */
+  /**
+   * Returns the records that move a state's batches to pages: the changed pages, and a snapshot without the
+   * moved batches.
+   */
   #paged(key: string, { timestampMs }: ShardTime): readonly ShareStateRecord[] {
     const state = this.#latest(key)!;
     const { id, stateEpoch, createTimestampMs, startOffset } = state;
@@ -352,7 +371,7 @@ const isSameState = (one: StateIdentity, other: StateIdentity): boolean =>
 const isObsolete = (page: StoredPage, state: KnownState | undefined): boolean =>
   state === undefined || !isSameState(page, state) || page.lastOffset < state.startOffset;
 
-/** The largest size of a key, including the frame of its record. */
+/** Returns an upper bound on the size of a page's key plus the overhead of its record. */
 const maxKeyBytes = ({ groupId }: SharePartitionId): number => 64 + 3 * groupId.length;
 
 const fencedState = (epoch: number, current: number): Failure =>
@@ -361,7 +380,7 @@ const fencedState = (epoch: number, current: number): Failure =>
     `the state of the share group was replaced: its epoch is ${current}, and the request has ${epoch}`,
   );
 
-/** Compaction removes the records of both types. */
+/** Snapshots and updates have different keys, so deleting a state needs a tombstone for each. */
 const tombstones = (id: SharePartitionId): readonly ShareStateRecord[] => [
   { id, type: 'snapshot', value: undefined },
   { id, type: 'update', value: undefined },
@@ -378,7 +397,8 @@ function initialized(
   state: KnownState | undefined,
   { timestampMs }: ShardTime,
 ): ShareStateRecord {
-  // Repeated, so that the response waits until the state is committed.
+  // For a retried request, write the unchanged state again, so that the response waits until the state is
+  // committed.
   if (state?.stateEpoch === stateEpoch) return snapshot(state, timestampMs);
   const value: ShareSnapshot = {
     stateEpoch,
@@ -386,7 +406,7 @@ function initialized(
     completeCount: 0,
     batches: [],
     snapshotEpoch: (state?.snapshotEpoch ?? -1) + 1,
-    // The next leader to read the state is at least as new.
+    // Keep the leader epoch of the replaced state. The next leader to read the state has at least this epoch.
     leaderEpoch: state?.leaderEpoch ?? 0,
     createTimestampMs: timestampMs,
     writeTimestampMs: timestampMs,
@@ -394,7 +414,10 @@ function initialized(
   return { id, type: 'snapshot', value };
 }
 
-/** Writes the smaller record: the changes since the last snapshot, or a new snapshot. */
+/**
+ * Returns the record that persists a change. It is an update, unless the state is small or more than half of
+ * it has changed since the last snapshot. Then it is a new snapshot.
+ */
 function changed(
   state: KnownState,
   { leaderEpoch, writerEpoch }: Pick<ShareSnapshot, 'leaderEpoch' | 'writerEpoch'>,

@@ -1,23 +1,29 @@
-// What is stored about a share partition, with Kafka's meaning (KIP-932): the start offset, and the states of the records after it. Locks are
-// stored, too, so that members keep their records when the leader changes. In Kafka, others get them at once.
+// The stored state of a share partition, as in KIP-932: the start offset, and the states of the records after
+// it. Unlike Kafka, Tidemark also stores locks, so members keep their records when the leader changes.
 
-/** Why a record is not delivered again. Their positions are stored. */
+/** Why a record became a dead letter. The array index is persisted, so do not reorder the list. */
 export const deadLetterReasons = ['rejected', 'deliveries exhausted', 'expired', 'overflow'] as const;
 export type DeadLetterReason = (typeof deadLetterReasons)[number];
 
 export type StoredRecordState = 'available' | 'acknowledged' | 'archived';
 
-/** Until when records cannot be delivered: a member has locked them, or they wait for their next delivery. */
+/** The stored form of a member's lock or of a retry delay. The records cannot be delivered until it ends. */
 export interface StoredAcquisitionLock {
-  /** In ms since the Unix epoch. */
+  /** When the lock or delay ends, in ms since the Unix epoch. */
   readonly timestampMs: number;
-  /** How long the hold still lasted when the state was stored, in ms. A later leader does not wait longer, even if its clock is behind. */
+  /**
+   * The remaining duration of the lock or delay when it was stored. A later leader never waits longer than
+   * this, even if its clock is behind.
+   */
   readonly waitMs: number;
-  /** Undefined if the records wait for their next delivery. */
+  /** The member that holds the lock, or undefined if this is a retry delay. */
   readonly member: string | undefined;
 }
 
-/** Neighboring records with the same state. */
+/**
+ * A range of consecutive records with the same stored state. It is unrelated to the record batches of the
+ * log.
+ */
 export interface StateBatch {
   readonly firstOffset: number;
   readonly lastOffset: number;
@@ -28,18 +34,19 @@ export interface StateBatch {
   /** Set for archived records whose dead letters are not stored yet. */
   readonly deadLetterReason?: DeadLetterReason | undefined;
   /**
-   * Only for available records that were never delivered: those with this priority or a higher one are acknowledged. Otherwise, each urgent
-   * record in a backlog would need a batch of its own.
+   * If set on an `available` batch, its records with at least this priority are in fact acknowledged, and the
+   * rest were never delivered. Without this field, each finished urgent record in a backlog would need its
+   * own batch.
    */
   readonly acknowledgedPriority?: number | undefined;
-  /** Only for available records: the marks of `StateRun`. */
+  /** The flags of the records, as in `StateRun`. Only batches in the state `available` have flags. */
   readonly marks?: number | undefined;
 }
 
 export interface ShareState {
-  /** The first unfinished record. -1: not decided yet. */
+  /** The offset of the first unfinished record, or -1 if the leader has not chosen where the group starts. */
   readonly startOffset: number;
-  /** In offset order. Records between and after the batches were never delivered. */
+  /** The record states, in offset order. Records that no batch covers were never delivered. */
   readonly batches: readonly StateBatch[];
 }
 
@@ -49,11 +56,17 @@ export interface ShareStateChange extends ShareState {
   readonly completeCount: number;
   /** For a queue: the state reflects the events before this offset of its event log. Undefined keeps the stored offset. */
   readonly eventOffset?: number | undefined;
-  /** Set if the start offset moves back. The batches then contain all records up to the former one. Not stored. */
+  /**
+   * The previous start offset, set if this change moves the start back. `batches` then covers every record
+   * between the new and the previous start. This field is not persisted.
+   */
   readonly formerStartOffset?: number | undefined;
 }
 
-/** With up to 110 bytes each, they fit into a record four times. */
+/**
+ * The maximum number of state batches in one write. At up to 110 bytes per batch, four full writes fit into
+ * one record.
+ */
 export const MAX_WRITTEN_BATCHES = 2_048;
 
 /**
@@ -84,7 +97,8 @@ export function mergeChanges(
   changes: readonly (ShareStateChange | undefined)[],
 ): ShareStateChange | undefined {
   if (changes.length <= 1) return changes[0];
-  // Merging one after the other would copy the batches of a growing state once for each change.
+  // Merge by halves. Merging the changes one by one would copy the growing list of batches once for each
+  // change.
   const half = changes.length >> 1;
   const [earlier, later] = [mergeChanges(changes.slice(0, half)), mergeChanges(changes.slice(half))];
   if (earlier === undefined || later === undefined) return earlier ?? later;
@@ -93,7 +107,10 @@ export function mergeChanges(
   return { ...later, batches: mergeBatches(earlier.batches, later.batches, startOffset) };
 }
 
-/** The batches with changed ones, from `startOffset` on. Both lists are in offset order without overlaps, and so is the result. */
+/**
+ * Overlays `changed` on `batches`, and drops everything before `startOffset`. Both lists must be in offset
+ * order without overlaps, and so is the result.
+ */
 export function mergeBatches(
   batches: readonly StateBatch[],
   changed: readonly StateBatch[],
@@ -109,7 +126,8 @@ export function mergeBatches(
         appendStateBatch(merged, { ...batch, firstOffset, lastOffset: change.firstOffset - 1 }, startOffset);
       }
       firstOffset = Math.max(firstOffset, change.lastOffset + 1);
-      // It may cover the next batch, too.
+      // This change extends beyond the current batch and may cover the next batch too, so do not consume it
+      // yet.
       if (change.lastOffset > batch.lastOffset) break;
       appendStateBatch(merged, change, startOffset);
       next++;
@@ -120,7 +138,9 @@ export function mergeBatches(
   return merged;
 }
 
-/** The batches are in offset order. */
+/**
+ * Whether one of the batches contains `offset`. The batches must be in offset order, for the binary search.
+ */
 export function includesOffset(
   batches: readonly Pick<StateBatch, 'firstOffset' | 'lastOffset'>[],
   offset: number,

@@ -1,4 +1,5 @@
-// The record of `__share_group_state` with the taken slots of a group that has `share.max.active.records`. Kafka does not have it.
+// The record in `__share_group_state` that persists how a group's `share.max.active.records` is divided among
+// its partitions. Kafka has no such record type.
 
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import type { EncodedRecord } from '@tidemark/core';
@@ -17,7 +18,7 @@ export interface SlotsRecord {
   readonly value: StoredSlots | undefined;
 }
 
-/** The type of the key, far from those of Kafka. */
+/** The type code in the record's key. It is far above Kafka's codes to avoid collisions. */
 export const SLOTS_KEY = 10_110;
 const VALUE_VERSION = 0;
 
@@ -38,7 +39,7 @@ export function encodeSlotsRecord({ groupId, value }: SlotsRecord): EncodedRecor
   return { key: keyFormat.encode(groupId, SLOTS_KEY), value: valueFormat.encodeValue(value, VALUE_VERSION) };
 }
 
-/** Throws `MalformedRecord`. */
+/** Decodes the record. Throws `MalformedRecord` for invalid bytes or an unknown version. */
 export function decodeSlotsRecord(key: Uint8Array, value: Uint8Array | null): SlotsRecord {
   const version = value === null ? VALUE_VERSION : versionOf(value);
   if (version !== VALUE_VERSION) throw new MalformedRecord(`has slots of the unknown version ${version}`);

@@ -1,5 +1,6 @@
-// A page: some hundred neighboring batches of a large state, in a few bytes each. Offsets and times are stored as differences to the previous batch.
-// Pages stay in this form in memory. Malformed bytes throw `MalformedRecord`.
+// The format of a page, which holds a few hundred consecutive batches of a large state in a few bytes each.
+// Offsets and times are delta-encoded. Pages stay encoded in memory, and decoding malformed bytes throws
+// `MalformedRecord`.
 
 import { FieldReader, FieldWriter, MalformedRecord, text } from '@tidemark/codec';
 import {
@@ -18,13 +19,18 @@ export interface StatePage {
   readonly bytes: Uint8Array;
 }
 
-/** A batch begins with the position of its state in this list, plus a flag for each optional field that follows its length. */
+/**
+ * An encoded batch begins with a header. Its two low bits are an index into this list, and the other bits say
+ * which optional fields follow the batch's length.
+ */
 const STATES: readonly StoredRecordState[] = ['available', 'acknowledged', 'archived'];
 const STATE_MASK = 3;
 const GAP = 4;
 const COUNT = 8;
 const HOLD = 16;
-/** Instead of `HOLD`: that of the last batch that had one. */
+/**
+ * Says that the batch has the same lock or delay as the last batch that had one, so it is not encoded again.
+ */
 const SAME_HOLD = 32;
 const DEAD_LETTER_REASON = 64;
 const PRIORITY = 128;
@@ -33,10 +39,13 @@ const ALL_FLAGS = 511;
 
 const NO_HOLD: StoredAcquisitionLock = { timestampMs: 0, waitMs: 0, member: undefined };
 
-/** `batches` are in offset order, and at least one. */
+/** Encodes a page. `batches` must be in offset order and not empty. */
 export function buildStatePage(batches: readonly StateBatch[]): StatePage {
   const writer = new FieldWriter(4 * batches.length);
-  /** Each member is written once, and later by its position from 1. */
+  /**
+   * Map from member ID to its number, starting at 1. A page spells out each ID once, and then refers to it by
+   * number.
+   */
   const members = new Map<string, number>();
   let previous = NO_HOLD;
   let next = 0;
@@ -65,7 +74,7 @@ export function buildStatePage(batches: readonly StateBatch[]): StatePage {
   return summarized(batches, writer.finish());
 }
 
-/** Keeps no reference to the bytes. */
+/** Validates an encoded page and computes its summary fields. The page gets its own copy of `bytes`. */
 export function decodePage(bytes: Uint8Array): StatePage {
   const batches = readPageBatches({ bytes });
   if (batches.length === 0) throw new MalformedRecord('has an empty page');
@@ -92,7 +101,8 @@ export function readPageBatches({ bytes }: Pick<StatePage, 'bytes'>): readonly S
       state,
       deliveryCount,
       hold: flags & (HOLD | SAME_HOLD) ? hold : undefined,
-      // A cause of a later version is still a reason for a dead letter.
+      // An unknown code comes from a newer version. Read it as `rejected`, so that the dead letter is still
+      // written.
       deadLetterReason:
         flags & DEAD_LETTER_REASON ? (deadLetterReasons[reader.unsigned()] ?? 'rejected') : undefined,
       acknowledgedPriority: flags & PRIORITY ? reader.unsigned() : undefined,

@@ -7,9 +7,12 @@ import type { LoggedChange } from '../events/logged-change.ts';
 import { mergeChanges, type ShareStateChange } from './share-state.ts';
 
 export class StateRecovery<Event extends { readonly eventOffset: number }> {
-  /** All state records as one change. Its `eventOffset` is always set. */
+  /** All state records read so far, merged into one change. The change always has an `eventOffset`. */
   change: ShareStateChange | undefined;
-  /** The events that `change` may not reflect, because a job is pinned or a write was interrupted. */
+  /**
+   * The events that `change` may not reflect, because a transaction was still completing a job or a write was
+   * interrupted.
+   */
   events: readonly Event[] = [];
   /** The highest leader epoch among the state records, or -1. */
   writerEpoch = -1;

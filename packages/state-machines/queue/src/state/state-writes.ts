@@ -14,43 +14,55 @@ import { rewindStateChange } from '../share-seek.ts';
 import { redeliveryStateChange } from './loaded-state.ts';
 import { mergeChanges, type ShareStateChange } from './share-state.ts';
 
-/** Records that are to be delivered again. */
+/** A request to deliver records again, from a redelivery or a backward seek. */
 export interface Reopening {
-  /** The offsets of finished records. */
+  /** The offsets of the finished records to deliver again. */
   readonly offsets: readonly number[];
-  /** The records from this offset on lose their history. */
+  /** If set, all records from this offset on become available as if they had never been delivered. */
   readonly rewindOffset?: number | undefined;
 }
 
 export interface StateAppend<Waiter> {
   readonly outcomes: readonly JobOutcome[];
   readonly change: ShareStateChange | undefined;
-  /** The next checkpoint ends the locks from this offset on. */
+  /** Set if the next checkpoint rewinds the group to this offset, which revokes the locks from there on. */
   readonly rewindOffset: number | undefined;
   readonly waiters: readonly Waiter[];
 }
 
 export interface StateCheckpoint<Waiter> {
-  /** Undefined if the stored checkpoint is up to date. */
+  /** The change to write, or undefined if the stored checkpoint is up to date. */
   readonly change: ShareStateChange | undefined;
-  /** The checkpoint reopens records, so the owner has to load the state again. */
+  /**
+   * Whether this checkpoint makes finished records available again. The state in memory is then outdated, so
+   * no write follows and the owner must reload the state.
+   */
   readonly isLast: boolean;
   readonly waiters: readonly Waiter[];
 }
 
 /** A checkpoint is due after this time or this growth of the event log. That limits a new leader's replay. */
 export const CHECKPOINT_AFTER = { ms: 5_000, offsets: 5_000 } as const;
-/** This many changes are merged into one, so that a stalled checkpoint takes no more memory than the state. */
+/**
+ * When this many changes wait for a checkpoint, they are merged into one. That bounds their memory while
+ * checkpoints are stalled.
+ */
 const MAX_UNMERGED_CHANGES = 1_024;
 
 export class StateWrites<Waiter> {
   readonly #records: SharePartition;
   readonly #hasLog: boolean;
-  /** After `reopening`, only the last checkpoint follows. */
+  /**
+   * In the phase `reopening`, records are being made available again. No further append begins, and a final
+   * checkpoint follows.
+   */
   #phase: 'open' | 'reopening' | 'closed' = 'open';
   #requested = noRequests<Waiter>();
   #reopening: (Reopening & { readonly waiters: readonly Waiter[] }) | undefined;
-  /** What the running append passes on to the next checkpoint. */
+  /**
+   * The change and the waiters that the append in flight hands to the next checkpoint. Undefined if no append
+   * is in flight.
+   */
   #appending:
     | { readonly change: ShareStateChange; readonly hasChanged: boolean; readonly waiters: Waiter[] }
     | undefined;
@@ -59,7 +71,10 @@ export class StateWrites<Waiter> {
   /** The `eventOffset` of the latest change that was passed on to a checkpoint. */
   #eventOffset: number | undefined;
 
-  /** `eventOffset` is that of the stored checkpoint, or undefined for a group without an event log. */
+  /**
+   * @param eventOffset The event log offset in the stored checkpoint, or undefined for a group without an
+   * event log.
+   */
   constructor(records: SharePartition, eventOffset: number | undefined) {
     this.#records = records;
     this.#hasLog = eventOffset !== undefined;
@@ -77,24 +92,33 @@ export class StateWrites<Waiter> {
     return this.#isCheckpointing || this.#phase === 'closed' ? Infinity : this.#appended.dueMs;
   }
 
-  /** The records that wait to be reopened. No job may be pinned meanwhile, or they could wait for ever. */
+  /**
+   * The pending request to deliver records again. It waits until no transaction pins a job, so the owner must
+   * allow no new pins meanwhile, or the request could starve.
+   */
   get reopening(): Reopening | undefined {
     return this.#reopening;
   }
 
-  /** `waiter` needs all changes so far to be durable. Their write can wait for others until `dueMs`. */
+  /**
+   * Requests that all changes so far become durable before `waiter` is answered. The write may be delayed
+   * until `dueMs`, to batch it with later changes.
+   */
   store(waiter: Waiter, dueMs: number): void {
     this.#request(dueMs)[this.#hasLog ? 'append' : 'checkpoint'].push(waiter);
   }
 
-  /** `waiter` needs all changes so far in the checkpoint. */
+  /**
+   * Requests that all changes so far are checkpointed in `__share_group_state` before `waiter` is answered.
+   */
   checkpoint(waiter: Waiter, nowMs: number): void {
     this.#request(nowMs).checkpoint.push(waiter);
   }
 
   /**
-   * Only a checkpoint reopens records. Retention deletes the records that the checkpoint calls finished, so
-   * the event log must never contradict it.
+   * Requests that finished records be delivered again. This change is written only to the checkpoint, never
+   * to the event log. Retention deletes the records that the checkpoint calls finished, so it would not
+   * protect a record that only the event log had reopened.
    */
   reopen(waiter: Waiter, { offsets, rewindOffset }: Reopening, nowMs: number): void {
     const earlier = this.#reopening;
@@ -107,8 +131,11 @@ export class StateWrites<Waiter> {
   }
 
   /**
-   * The next leader finds the pinned jobs in the events from `pinnedFrom` on. It is undefined if no job is
-   * pinned. The owner calls `store` when a pin ends.
+   * Takes the pending outcomes and changes for the next append.
+   *
+   * `pinnedFrom` is the event log offset from which the next leader must replay to find the pinned jobs (jobs
+   * that an open transaction is completing), or undefined if there are none. The owner calls `store` when a
+   * pin ends.
    */
   beginAppend(time: ShardTime, pinnedFrom: number | undefined): StateAppend<Waiter> {
     invariant(this.appendDueMs <= time.nowMs, 'an append begins only when it is due');
@@ -119,7 +146,8 @@ export class StateWrites<Waiter> {
     const taken = records.takeChanges(time);
     const { startOffset, completeCount } = taken ?? records.completion;
     const change = { startOffset, completeCount, batches: taken?.batches ?? [], eventOffset: pinnedFrom };
-    // A reopening waits for the pins, because a replay from `pinnedFrom` on would finish its records again.
+    // Reopen records only when no job is pinned. Otherwise, the next leader would replay the events from
+    // `pinnedFrom` on, and old completion events would finish the reopened records again.
     const reopening = pinnedFrom === undefined ? this.#reopening : undefined;
     if (reopening === undefined)
       this.#appending = { change, hasChanged: taken !== undefined, waiters: checkpoint };
@@ -135,7 +163,10 @@ export class StateWrites<Waiter> {
     return { outcomes, change: taken && change, rewindOffset: reopening?.rewindOffset, waiters };
   }
 
-  /** The append is committed. The event log, if there is one, has all appends before `endOffset`. */
+  /**
+   * Reports that the append in flight is committed. `endOffset` is the event log offset after all appends so
+   * far, or undefined for a group without an event log.
+   */
   endAppend(endOffset: number | undefined, nowMs: number): void {
     invariant(this.#appending !== undefined, 'only a running append ends');
     invariant((endOffset !== undefined) === this.#hasLog, 'only the appends of a queue have an offset');
@@ -159,7 +190,10 @@ export class StateWrites<Waiter> {
       appended.dueMs = nowMs;
   }
 
-  /** A checkpoint has only changes whose append is committed, so it is never ahead of the event log. */
+  /**
+   * Takes the changes for the next checkpoint. Only changes whose append is committed are included, so a
+   * checkpoint is never ahead of the event log.
+   */
   beginCheckpoint(nowMs: number): StateCheckpoint<Waiter> {
     invariant(this.checkpointDueMs <= nowMs, 'a checkpoint begins only when it is due');
     const { changes, waiters } = this.#appended;
@@ -179,7 +213,10 @@ export class StateWrites<Waiter> {
     this.#isCheckpointing = false;
   }
 
-  /** Returns the waiters that no running write will answer. */
+  /**
+   * Stops all further writes. Returns the waiters that no write in flight will answer, so that the owner can
+   * fail them.
+   */
   close(): readonly Waiter[] {
     invariant(this.#phase !== 'closed', 'the writes are closed once');
     this.#phase = 'closed';
@@ -195,17 +232,23 @@ export class StateWrites<Waiter> {
   }
 }
 
-/** The callers whose changes the next append takes, by the step that answers them. */
+/**
+ * The waiters whose changes go into the next append, grouped by whether the append or the following
+ * checkpoint answers them.
+ */
 interface Requested<Waiter> {
   dueMs: number;
   readonly append: Waiter[];
   readonly checkpoint: Waiter[];
 }
 
-/** What the next checkpoint takes. */
+/** The changes that are appended but not yet checkpointed, and the waiters for their checkpoint. */
 interface Appended<Waiter> {
   dueMs: number;
-  /** The end of the event log after the first of the changes. */
+  /**
+   * The end offset of the event log after the first of `changes`. The growth of the log is measured from
+   * here.
+   */
   firstOffset: number;
   changes: ShareStateChange[];
   readonly waiters: Waiter[];
