@@ -1,5 +1,8 @@
-// The evidence in the bucket of who owns the objects of a partition. Copies of a cluster have the same identity and cannot reach each other,
-// so each marks its commits in `PARTITION/commits/`, and then lists that folder. Of two that do so, at least one sees the other.
+// Commit markers are small objects in the bucket that show which cluster writes the objects of a partition.
+// Copies of a cluster have the same identity and cannot reach each other. So each copy writes a marker for
+// each of its commits to `PARTITION/commits/`, and then lists that folder. If two copies do this, at least
+// one sees the other's marker.
+//
 // Contract: a marker is written only after its commit. Functions reject with ObjectStoreError.
 
 import { ownedPrefixesOf, type RemoteCommit, type RemoteTopic } from '@tidemark/controller';
@@ -18,7 +21,10 @@ export interface Markers {
   readonly conflictKey: string | undefined;
 }
 
-/** Above all commits, so that the source of a take-over finds itself outdated if it ever runs again. */
+/**
+ * Version of the marker that a restored topic writes when it takes over the objects of its source. It is
+ * higher than the version of any commit, so the source finds itself outdated if it ever runs again.
+ */
 const TAKE_OVER_VERSION = 9_999_999_999;
 const CONFLICT = 'conflict';
 const NAME = /^(\d{10})\.([\w-]+)$/;
@@ -43,7 +49,10 @@ export const conflictKey = (prefix: string, partition: number): string =>
 
 export const putMarker = (store: ObjectStore, key: string): Promise<void> => store.put(key, [CONTENT]);
 
-/** A marker that proves a commit of another cluster: it is at least as new as the first of the `own` commits, but none of them. */
+/**
+ * Returns a marker that proves a commit by another cluster: a marker whose version is at least that of
+ * `own[0]`, but that matches none of the `own` commits.
+ */
 export function findRival({ commits }: Markers, own: readonly RemoteCommit[]): CommitMarker | undefined {
   return commits.find(
     ({ version, commitId }) =>
@@ -52,7 +61,10 @@ export function findRival({ commits }: Markers, own: readonly RemoteCommit[]): C
   );
 }
 
-/** The markers that a topic accepts below its adopted prefixes: its own one, and then those of the earlier owners. */
+/**
+ * Returns the markers that do not count as rivals below the prefixes that a topic has taken over: first the
+ * topic's own take-over marker, then the markers of the earlier owners.
+ */
 export const takeOverCommits = (
   topic: Pick<RemoteTopic, 'adoptedPrefixes' | 'prefix'>,
 ): readonly RemoteCommit[] =>

@@ -48,11 +48,13 @@ export interface RemoteLogManagerOptions {
   readonly onFatal: (cause: unknown) => void;
 }
 
-/** The uploads of a led partition. */
+/** Upload progress and problems of a partition that this broker leads. */
 export interface UploadStatus {
-  /** An estimate of the records that are only on the disks. */
+  /** Estimated size of the records that are not uploaded yet. */
   readonly lagBytes: number;
-  /** For how long the oldest of them below the last stable offset has waited for this leader. */
+  /**
+   * How long the oldest record below the last stable offset has been waiting for this leader to upload it.
+   */
   readonly lagMs: number;
   /** The part of `lagMs` beyond `remote.upload.interval.ms`. 0 while uploads are disabled. */
   readonly overdueMs: number;
@@ -80,11 +82,14 @@ interface LedLog {
 const CONCURRENT_ROUNDS = 16;
 const CONCURRENT_COLLECTIONS = 4;
 const BUFFERED_OBJECTS = 2;
-/** Time for an upload that is due, in ms. */
+/** How long a due upload may take before it is reported as overdue, in ms. */
 const UPLOAD_GRACE_MS = 60_000;
-/** One part in this many of the cache is for manifests, pages and indexes. */
+/** Manifests, pages and indexes get 1/8 of the cache. The rest is for record blocks. */
 const CATALOG_SHARE = 8;
-/** The limits of one download. */
+/**
+ * One download (a run) is limited to the size of BLOCKS_PER_RUN blocks, and must be small enough that
+ * MIN_CACHED_RUNS runs fit into the cache.
+ */
 const BLOCKS_PER_RUN = 8;
 const MIN_CACHED_RUNS = 8;
 /** An outage fails all partitions at once, so each kind of error is logged once in this time, in ms. */
@@ -101,11 +106,17 @@ export class RemoteLogManager implements LeadershipListener {
   readonly #rounds = new Semaphore(CONCURRENT_ROUNDS);
   readonly #collections = new Semaphore(CONCURRENT_COLLECTIONS);
   readonly #evictions = new Semaphore(CONCURRENT_ROUNDS);
-  /** Separate, because the tasks that use the store can hold all their slots while it hangs. */
+  /**
+   * Concurrency limit for the deletion of expired records. It has its own semaphore, because the tasks that
+   * use the object store can occupy all their slots while the store hangs.
+   */
   readonly #expiries = new Semaphore(CONCURRENT_ROUNDS);
   readonly #remover: PrefixRemover;
   readonly #removal: RetriedTask;
-  /** Undefined for a partition that is not tiered. */
+  /**
+   * Map from each partition that this broker leads to its writer and tasks. The value stays undefined for a
+   * partition that is not tiered.
+   */
   readonly #led = new Map<Partition, LedLog | undefined>();
   readonly #loggedAtMs = new Map<string, number>();
   #timer: Timer | undefined;
@@ -230,7 +241,7 @@ export class RemoteLogManager implements LeadershipListener {
     return this.#led.get(partition)?.tasks[0].persistentError !== undefined;
   }
 
-  /** Of all tiered partitions that this broker leads. */
+  /** Yields the upload status of every tiered partition that this broker leads. */
   *uploadStatuses(): Iterable<readonly [Partition, UploadStatus]> {
     for (const partition of this.#led.keys()) {
       const status = this.uploadStatus(partition);
@@ -246,7 +257,8 @@ export class RemoteLogManager implements LeadershipListener {
       const [{ conflict, isOutdated }, missing] = [writer.ownership, writer.missing.problem];
       if (conflict !== undefined) yield { activity: 'ownership', topic, cause: conflict };
       if (missing !== undefined) yield { activity: 'inventory', topic, cause: missing };
-      // All tasks of an outdated partition fail with its conflict.
+      // If the bucket has a commit that the metadata lacks, all tasks of the partition fail with the conflict
+      // that was reported above. Do not report it again for each task.
       if (isOutdated) continue;
       if (isOverdue)
         yield {
@@ -322,7 +334,8 @@ export class RemoteLogManager implements LeadershipListener {
         (nowMs) => eviction.isDue(nowMs),
         () =>
           eviction.run().catch((cause: unknown) => {
-            // An object that was cut short fails like an outage. Only a listing shows its size.
+            // Reading a truncated object fails with the same error as an outage. Schedule a sweep, because
+            // only its listing shows that the object has the wrong size.
             collector.sweepLater();
             throw cause;
           }),

@@ -3,10 +3,10 @@
 import type { BrokerConfig } from '@tidemark/config';
 
 export interface TieredStorageSettings {
-  /** A segment exceeds it by less than one batch. */
+  /** Target size of an uploaded segment. A segment can exceed it by less than one batch. */
   readonly objectBytes: number;
   readonly blockBytes: number;
-  /** At least 2. */
+  /** Number of manifest entries that are moved into one page object. Must be at least 2. */
   readonly extentsPerPage: number;
   readonly cacheBytes: number;
   readonly taskIntervalMs: number;

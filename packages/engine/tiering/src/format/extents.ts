@@ -28,8 +28,9 @@ export function joinRanges(
 }
 
 /**
- * The position of `count` consecutive extents of one level, which can move to a page; -1 if there are none. The first `count` extents stay
- * in the manifest, because retention would soon open their page again.
+ * Returns the index of the first run of `count` consecutive extents of the same level, which can be moved
+ * into a page, or -1 if there is no such run. The first `count` extents always stay in the manifest, because
+ * retention would soon have to unpack their page again.
  */
 export function findPageRun(extents: readonly Extent[], count: number): number {
   for (let from = count, at = count; at < extents.length; at++) {

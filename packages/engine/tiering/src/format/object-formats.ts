@@ -38,7 +38,10 @@ const extent = struct({
   level: unsigned,
   /** The size of the page, or of the index after the `sizeBytes` of batches. */
   indexBytes: unsigned,
-  /** For retention. Records without a timestamp count from their upload. */
+  /**
+   * Time from which retention measures the age of the extent: the newest record timestamp. For records
+   * without a timestamp, the upload time is used.
+   */
   newestMs: unsigned,
 });
 /** A range of offsets, and the object through which its batches are found. */
@@ -47,9 +50,12 @@ export type Extent = CodecValue<typeof extent>;
 const block = struct({
   ...range,
   position: unsigned,
-  /** Also covers the offsets and leader epochs of the batches, unlike their own CRCs. */
+  /** CRC32C of the whole block. Unlike the CRC of a batch, it also covers offsets and leader epochs. */
   crc: unsigned,
-  /** Complete, because only records below the last stable offset are uploaded. */
+  /**
+   * The aborted transactions that overlap the block. The list is final, because only records below the last
+   * stable offset are uploaded.
+   */
   aborted: listOf(
     struct({ producerId: unsigned, firstOffset: unsigned, lastOffset: unsigned, lastStableOffset: unsigned }),
   ),
@@ -64,9 +70,12 @@ export const topicDescriptionCodec = struct({
   replicationFactor: unsigned,
   /** The overrides of the topic. */
   configs: textMap,
-  /** `retention.ms` and `retention.bytes` as they applied. The defaults of another cluster could delete records. */
+  /**
+   * The effective values of `retention.ms` and `retention.bytes`. A restore applies them, because the
+   * defaults of the restoring cluster could be lower and delete records.
+   */
   retention: textMap,
-  /** The prefix of the topic, and then its adopted ones. */
+  /** The key prefix that the topic writes to, followed by the prefixes that it has taken over. */
   prefixes: listOf(text),
   /** A restored topic also lists objects below these prefixes, which it does not own. */
   borrowedPrefixes: listOf(text),
@@ -74,13 +83,19 @@ export const topicDescriptionCodec = struct({
 /** What a restore needs to create the topic. */
 export type TopicDescription = CodecValue<typeof topicDescriptionCodec>;
 
-/** `offset` is that of the marker. */
+/** The commit of a transaction. `offset` is the offset of the commit marker. */
 const commit = { producerId: unsigned, decidedMs: unsigned, offset: unsigned };
 
 const transactionSummary = struct({
-  /** The partition has all its records of the transactions that were decided until then. */
+  /**
+   * Latest decision time of a commit in this partition. No transaction that was decided up to this time lacks
+   * records in this partition.
+   */
   latestMs: timestamp,
-  /** For each partition that has shared a transaction with this one, the latest such commit. */
+  /**
+   * For each partition that took part in a transaction together with this partition, the latest commit that
+   * they have in common.
+   */
   shared: listOf(struct({ ...commit, topicId: uuid<TopicId>(), topic: text, partitions: partitionSetCodec })),
   /** The latest commit whose partitions are not known. */
   unknown: optional(struct(commit)),
@@ -96,7 +111,7 @@ export const manifestCodec = struct({
   version: unsigned,
   leaderEpoch: unsigned,
   writtenMs: unsigned,
-  /** The high watermark at that time. */
+  /** The high watermark of the partition when the manifest was written. */
   highWatermark: unsigned,
   startOffset: unsigned,
   endOffset: unsigned,
@@ -109,7 +124,7 @@ export const manifestCodec = struct({
   thinningCount: unsigned,
   /** The end of the segments that thinning has replaced; 0 if there are none. */
   thinnedEnd: unsigned,
-  /** The first one is a segment. */
+  /** The segments and pages in offset order. The first extent is always a segment. */
   extents: listOf(extent),
 });
 export type Manifest = CodecValue<typeof manifestCodec>;

@@ -15,16 +15,16 @@ export interface OffsetRange {
 export interface ObjectName {
   readonly version: number;
   readonly leaderEpoch: number;
-  /** Counts the objects of a leadership. */
+  /** Counter of the objects that the leader has stored during its leadership. */
   readonly sequence: number;
-  /** Only for a segment. */
+  /** The offsets of the records in a segment. Undefined for manifests and pages. */
   readonly offsets?: OffsetRange | undefined;
 }
 
 const DIGITS = 10;
 const NAME = /\/(\d{10,})-(\d{10,})-(\d{10,})-[\w-]+(?:\.(\d+)-(\d+))?$/;
 
-/** `prefix` is that of the topic. */
+/** Returns the folder for one kind of object of a partition. `prefix` is the key prefix of the topic. */
 export const folderOf = (prefix: string, partition: number, kind: ObjectKind | 'commits'): string =>
   `${prefix}${partition}/${kind}/`;
 
@@ -45,7 +45,10 @@ export function objectKey(
     : `${folder}${name}.${offsets.baseOffset}-${offsets.endOffset}`;
 }
 
-/** Undefined for a marker, or an object of another program. */
+/**
+ * Parses a key made by {@link objectKey}. Returns undefined for other keys, such as those of commit markers
+ * or of another program's objects.
+ */
 export function parseObjectKey(key: string): ObjectName | undefined {
   const match = NAME.exec(key);
   if (match === null) return undefined;

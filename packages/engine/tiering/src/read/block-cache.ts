@@ -20,7 +20,10 @@ interface Run extends Pick<LocatedBlock, 'baseOffset' | 'endOffset' | 'key' | 'p
 }
 
 export interface LoadedRun extends Run, Pick<Block, 'aborted'> {
-  /** From the pool. Invalid once `isEvicted`, which another reader can cause between `load` and its continuation. */
+  /**
+   * Pooled buffer with the downloaded blocks. It must not be read once `isEvicted` is true. Another reader
+   * can evict the run before the caller of `load` resumes, so check the flag after the `await`.
+   */
   readonly bytes: Uint8Array;
   isEvicted: boolean;
   hasPrefetched: boolean;
@@ -37,9 +40,12 @@ export const CONCURRENT_DOWNLOADS = 16;
 const HOLD_MS = 2_000;
 /** After this further time, in ms, an unread run counts as abandoned, and downloads in advance may evict it, too. */
 const ABANDONED_MS = 30_000;
-/** A new run takes the buffer of an older finished one. Filling the cache with new buffers would cause full garbage collections. */
+/**
+ * Size of the fully read runs that stay cached. Older ones are evicted even if the cache has room, so that
+ * new runs reuse their buffers. Filling the cache with new buffers would cause full garbage collections.
+ */
 const MAX_FINISHED_BYTES = 16 * 1024 * 1024;
-/** Bounds the linear searches. */
+/** Maximum number of cached runs. Runs are found by linear search, so this bounds the cost of a lookup. */
 const MAX_RUNS = 2_048;
 
 interface Watcher {
@@ -127,7 +133,10 @@ export class BlockCache {
     };
   }
 
-  /** Whether a download may be made in advance. Half of the cache is left for readers that have nothing else to read. */
+  /**
+   * Returns whether a prefetch of this size may start. Prefetches leave half of the cache to readers that
+   * have nothing else to read.
+   */
   hasRoomFor(sizeBytes: number): boolean {
     return this.#cache.unreleasedBytes(ABANDONED_MS) + sizeBytes <= this.#maxBytes / 2;
   }
@@ -192,7 +201,7 @@ export class BlockCache {
   }
 }
 
-/** `bytes` begin with the block. */
+/** Throws DamagedObjectError if the block, which is at the start of `bytes`, does not match its CRC. */
 export function checkBlock(
   { key, baseOffset, endOffset, sizeBytes, crc }: LocatedBlock,
   bytes: Uint8Array,

@@ -5,7 +5,10 @@ import type { CommittedBatches, ReadOptions } from '@tidemark/log';
 import { batchLastOffset, batchSizeBytes } from '@tidemark/record';
 import type { LoadedRun } from './block-cache.ts';
 
-/** Batches that are less than one part in this many of their run are copied, because a response keeps all of it in memory. */
+/**
+ * Batches that make up less than 1/8 of their run's buffer are copied. Otherwise a small response would keep
+ * the whole buffer in memory.
+ */
 const MAX_SHARED_FRACTION = 8;
 
 export const emptyRead = (offset: Offset): CommittedBatches => ({

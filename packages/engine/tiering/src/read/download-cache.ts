@@ -17,7 +17,10 @@ interface Entry<V> {
   readonly sizeBytes: number;
   readonly loading: Promise<V>;
   value: V | undefined;
-  /** Monotonic. Infinity until the download has ended. */
+  /**
+   * Monotonic time until which the entry cannot be evicted. Infinity until the download has ended, and
+   * -Infinity after `release`.
+   */
   heldUntilMs: number;
 }
 
@@ -30,7 +33,7 @@ export class DownloadCache<V> {
   readonly #entries = new Map<string, Entry<V>>();
   readonly #waiting: { readonly sizeBytes: number; readonly start: () => void }[] = [];
   #usedBytes = 0;
-  /** Monotonic. */
+  /** Monotonic time at which a download last had to wait for room. */
   #lastWaitMs = -Infinity;
   #timer: Timer | undefined;
   #isClosed = false;
@@ -122,7 +125,10 @@ export class DownloadCache<V> {
     if (this.#waiting.length > 0 && holdMs > 0) this.#timer = clock.setTimer(holdMs / 4, () => this.#admit());
   }
 
-  /** Returns whether the bytes fit afterwards. Released entries go first. */
+  /**
+   * Evicts entries to make room for `sizeBytes`, released entries first. Returns whether there is enough
+   * room.
+   */
   #evictFor(sizeBytes: number): boolean {
     const { clock, maxBytes } = this.#options;
     this.#trimReleased();

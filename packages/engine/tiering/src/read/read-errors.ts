@@ -17,7 +17,10 @@ const EXPLANATIONS = {
 
 type ReadErrorReason = keyof typeof EXPLANATIONS;
 
-/** For how long an error is reported, in ms. Only another reader could tell that it has ended. */
+/**
+ * How long an error stays in the health report, in ms. It expires by time, because only another read could
+ * show that the problem is over.
+ */
 const REPORTED_MS = 60_000;
 
 function reasonOf(cause: ObjectStoreError): ReadErrorReason {
@@ -41,7 +44,10 @@ export class ReadErrors {
     this.#clock = clock;
   }
 
-  /** Ignores a single `unavailable`, because stores fail a request from time to time. */
+  /**
+   * The message of the latest error in the last minute. An isolated `unavailable` error is ignored, because
+   * object stores fail a request from time to time.
+   */
   get recent(): string | undefined {
     return this.#isRecent(this.#reported?.atMs) ? this.#reported!.message : undefined;
   }

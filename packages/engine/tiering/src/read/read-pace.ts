@@ -9,7 +9,10 @@ const FORGOTTEN_MS = 10 * DECAY_MS;
 
 export class ReadPace {
   readonly #clock: Clock;
-  /** By log, least recently read first. Times are monotonic. */
+  /**
+   * Map from log ID to the decaying byte count and the monotonic time of the last read. The least recently
+   * read log comes first.
+   */
   readonly #logs = new Map<string, { readonly bytes: number; readonly atMs: number }>();
 
   constructor(clock: Clock) {

@@ -41,7 +41,7 @@ export class RemoteCatalog {
     return this.#cache.usedBytes;
   }
 
-  /** Whether lookups compete for room in the cache. A further one would delay them. */
+  /** Whether lookups have recently had to wait for room in the cache, so that a prefetch would delay them. */
   get isContended(): boolean {
     return this.#cache.isContended;
   }
@@ -50,12 +50,15 @@ export class RemoteCatalog {
     return this.#load(manifestCodec, key, 0, sizeBytes);
   }
 
-  /** Undefined if it would have to be downloaded. */
+  /** Returns the manifest if it is in the cache. Never starts a download. */
   cachedManifest({ key }: ObjectReference): Manifest | undefined {
     return this.#cache.peek(key) as Manifest | undefined;
   }
 
-  /** Saves the download of a manifest that this broker has written. It replaces the one with the key `previous`. */
+  /**
+   * Caches a manifest that this broker has written, so that it need not be downloaded. The manifest with the
+   * key `previous` is released for eviction.
+   */
   remember({ key, sizeBytes }: ObjectReference, manifest: Manifest, previous: string | undefined): void {
     if (previous !== undefined) this.#cache.release(previous);
     this.#cache.get(key, heapBytes(sizeBytes), () => Promise.resolve(manifest)).catch(ignoreStoreError);
@@ -77,7 +80,10 @@ export class RemoteCatalog {
     }
   }
 
-  /** Like `walk`, down to the blocks. Yields the wanted ones of each segment that has any. */
+  /**
+   * Walks the manifest like `walk`, and also loads the segment indexes. Yields the blocks that `isWanted`
+   * accepts, as one non-empty array per segment.
+   */
   async *blocks(
     manifest: ObjectReference,
     isWanted: (range: Block | Extent) => boolean,
@@ -109,7 +115,10 @@ export class RemoteCatalog {
   }
 }
 
-/** For downloads without a reader. A reader that needs the data repeats them, and gets the error. */
+/**
+ * Error handler for downloads that no reader awaits, such as prefetches. Store errors can be ignored, because
+ * a reader that needs the data repeats the download and gets the error itself.
+ */
 export function ignoreStoreError(cause: unknown): void {
   if (!(cause instanceof ObjectStoreError)) throw cause;
 }

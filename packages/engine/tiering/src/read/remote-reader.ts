@@ -48,13 +48,13 @@ export interface RemoteReaderOptions {
 
 /** An error is held back for this long, in ms, because several clients retry without a pause. */
 const ERROR_DELAY_MS = 500;
-/** How long an error waits for the next fetch of its reader, in ms. */
+/** How long the error of a failed download is kept for the reader's next fetch, in ms. */
 const ERROR_LIFETIME_MS = 2_000;
-/** Below the request timeouts of clients, in ms. */
+/** How long a read waits for a download, in ms. This is less than the request timeouts of clients. */
 const MAX_WAIT_MS = 10_000;
-/** Further reads fail. */
+/** Maximum number of reads that wait for the object store. Further reads fail with KAFKA_STORAGE_ERROR. */
 const MAX_PENDING_READS = 10_000;
-/** Downloads in advance begin within this many of the largest runs. */
+/** How far ahead of a reader a prefetch may begin, in multiples of `maxRunBytes`. */
 const PREFETCHED_RUNS = 3;
 
 const storageFailure = (message: string): Failure => failure('KAFKA_STORAGE_ERROR', message);
@@ -75,7 +75,10 @@ export class RemoteReader {
   /** The downloads of `tryRead` and their errors, by log and offset. */
   readonly #deferred = new Map<string, Promise<void> | Failure>();
   readonly #pace: ReadPace;
-  /** The logs in which `#prefetch` is looking for blocks. More walks through one log would take the catalog's cache from its readers. */
+  /**
+   * IDs of the logs for which `#prefetch` is running. Only one runs per log, because more would compete with
+   * readers for the catalog's cache.
+   */
   readonly #prefetching = new Set<string>();
   #pendingReads = 0;
 
@@ -104,7 +107,8 @@ export class RemoteReader {
     if (run !== undefined) return this.#serve(log, run, offset, options);
     const { earlierDownloads = 0, maxBytes } = options;
     const runBytes = this.#runBytes(logId, maxBytes);
-    // A slow reader of many partitions would not come back for all their downloads before the cache evicts them.
+    // Limit the downloads that one fetch starts. A slow reader of many partitions would not come back for all
+    // of them before the cache evicts them.
     const mayDownload =
       earlierDownloads === 0 ||
       this.#deferred.has(deferredKey(logId, offset)) ||
@@ -153,7 +157,8 @@ export class RemoteReader {
     if (startOffset >= upTo || maxTimestampMs < minMs) return Promise.resolve(undefined);
     return this.#lookUp(async () => {
       let largest = minMs - 1;
-      // Only the two blocks at the ends can have records that do not count.
+      // For a range that lies wholly between `startOffset` and `upTo`, the stored maximum is enough. Only the
+      // first and the last block can contain records outside these bounds, and may have to be downloaded.
       const mustOpen = (range: Block | Extent): boolean => {
         if (range.baseOffset >= startOffset && range.endOffset <= upTo)
           largest = Math.max(largest, range.maxTimestampMs);
@@ -171,7 +176,10 @@ export class RemoteReader {
     return `${this.#options.image().remoteTopic(topicId)?.prefix ?? topicId}${partition}/${state.thinningCount}`;
   }
 
-  /** The size of a download for a read of `maxBytes`, which can be just the rest of a response. */
+  /**
+   * Returns how many bytes to download for a read. The result can exceed `maxBytes`, which may be only the
+   * space that is left in a response.
+   */
   #runBytes(logId: string, maxBytes: number): number {
     const { maxRunBytes } = this.#options;
     return Math.min(Math.max(maxBytes, this.#pace.recentBytes(logId), maxRunBytes / 4), maxRunBytes);
@@ -180,10 +188,12 @@ export class RemoteReader {
   #serve(log: RemotePartition, run: LoadedRun, offset: Offset, options: UnifiedReadOptions): CommittedResult {
     const { blocks, catalog, maxRunBytes, onFatal } = this.#options;
     const read = readRun(run, offset, options, blocks.buffers);
-    // Without this read, so that a reader that comes rarely, or only looks at a few records, causes no further downloads.
+    // Measure the pace before counting this read, so that a reader that fetches rarely, or only looks at a
+    // few records, triggers no prefetch.
     const aheadBytes = Math.min(this.#pace.recentBytes(run.logId), PREFETCHED_RUNS * maxRunBytes);
     this.#pace.add(run.logId, read.sizeBytes);
-    // Otherwise, this partition would keep its turn while others of the reader wait for theirs.
+    // Do not prefetch if earlier partitions of this fetch already wait for the maximum number of downloads.
+    // This partition would otherwise keep being served while they wait.
     const mayPrefetch = !run.hasPrefetched && (options.earlierDownloads ?? 0) < CONCURRENT_DOWNLOADS;
     const isFast = aheadBytes >= Math.min(run.sizeBytes, maxRunBytes) / 2;
     if (mayPrefetch && isFast && !catalog.isContended && !this.#prefetching.has(run.logId)) {
@@ -259,7 +269,10 @@ export class RemoteReader {
     }
   }
 
-  /** The download that is running or is started for the offset, or its error. */
+  /**
+   * Returns an empty read with a promise for the download of `offset`, and starts that download if necessary.
+   * If the previous download has failed, returns its error, once.
+   */
   #deferredRead(logId: string, offset: Offset, load: DeferredLoad): PendingRead | Failure {
     const key = deferredKey(logId, offset);
     const download = this.#deferred.get(key) ?? this.#defer(key, logId, offset, load);

@@ -15,7 +15,7 @@ export interface StoredManifest {
 /** Far above the size of any manifest or page. */
 const MAX_OBJECT_BYTES = 4 * 1024 * 1024;
 
-/** Newest first. */
+/** Lists the manifests of a partition, newest first. */
 export async function listManifests(
   store: ObjectStore,
   prefix: string,
@@ -27,7 +27,10 @@ export async function listManifests(
   return found.sort((one, other) => (one.key < other.key ? 1 : -1));
 }
 
-/** The first intact one. It may be uncommitted, but has only committed records even then. */
+/**
+ * Returns the first intact manifest in `listed`. The controller may never have committed that manifest, but
+ * even then it lists only committed records.
+ */
 export async function firstValidManifest(
   store: ObjectStore,
   listed: readonly ObjectReference[],
@@ -56,8 +59,9 @@ export async function manifestProblem(
 }
 
 /**
- * Undefined if the object is missing or damaged. An outage is never taken for that, and neither is a newer format: callers would use an
- * older manifest, or delete objects that the newer one needs.
+ * Downloads and decodes an object. Resolves with undefined if the object is missing or damaged. An outage or
+ * a newer format causes a rejection instead. If they counted as damage, callers would fall back to an older
+ * manifest, or delete objects that the newer manifest needs.
  */
 export async function readIfIntact<T>(
   store: ObjectStore,

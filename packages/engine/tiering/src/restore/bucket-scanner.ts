@@ -15,7 +15,7 @@ export interface Generation {
   readonly topic: TopicDescription;
   readonly writtenMs: number;
   readonly partitionCount: number;
-  /** Changes with each new manifest. */
+  /** Checksum of the keys of each partition's newest manifest. It changes whenever a manifest is written. */
   readonly fingerprint: number;
   readonly transactionEnds: ReadonlyMap<number, TransactionEnd>;
 }
@@ -37,7 +37,10 @@ export class BucketScanner {
     return (await listFolderNames(this.store, folder)).map((name) => `${folder}${name}/`);
   }
 
-  /** Latest first, without prefixes that have no valid manifest. */
+  /**
+   * Reads the generation below each prefix, and returns them latest first. Prefixes without a valid manifest
+   * are left out.
+   */
   async generations(prefixes: readonly string[]): Promise<readonly Generation[]> {
     const found: Generation[] = [];
     for (const prefix of prefixes) {
@@ -73,7 +76,8 @@ export class BucketScanner {
     const transactionEnds = new Map<number, TransactionEnd>();
     const keys = await this.mapManifests(prefix, async (listed, partition) => {
       const manifest = (await firstValidManifest(this.store, listed))?.manifest;
-      // The keys in a folder that was moved within the bucket still name the old place.
+      // Ignore a manifest that names another prefix. Its folder was moved within the bucket, so the keys in
+      // the manifest still point to the old location.
       if (manifest?.topic.prefixes[0] === prefix) {
         const { topic, writtenMs, transactions } = manifest;
         transactionEnds.set(partition, { latestMs: transactions.latestMs, open: transactions.open });

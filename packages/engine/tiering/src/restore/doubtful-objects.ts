@@ -147,7 +147,8 @@ function rivalsOf(
 async function findFolders(context: RestoreContext, name: string): Promise<readonly Folder[]> {
   const { scanner } = context;
   const stored = await scanner.prefixes(clusterFolderOf(context.metadata.image.clusterId), name);
-  // After the listing, so that it has the topic of every prefix that this cluster has written.
+  // Get the metadata after the listing, so that it includes the topic of every listed prefix that this
+  // cluster has written.
   const image = await currentImage(context);
   const topicId = image.topicByName(name)?.id;
   const owner = topicId && image.remoteTopic(topicId);
@@ -184,7 +185,8 @@ async function readContents(context: RestoreContext, folder: Folder): Promise<Co
       if (name !== undefined) objects.push({ ...name, key, sizeBytes });
     }
   }
-  // After the listings, so that an object of this cluster is committed, obsolete, or named after the next version.
+  // Get the metadata after the listings. Each listed object of this cluster is then either committed,
+  // obsolete, or named after the next manifest version.
   const image = await currentImage(context);
   if (owner === undefined) {
     const markerKeys = [...markers.commits.map(({ key }) => key), ...conflict];
@@ -203,7 +205,8 @@ async function readContents(context: RestoreContext, folder: Folder): Promise<Co
     version === state.version + 1 &&
     leaderEpoch === partitions[partition]?.leaderEpoch;
   return {
-    // A leader with a rival uploads nothing, so objects that look like its own can have the records of that rival.
+    // Pending uploads are left out only if there is no marker of another cluster (a rival). A leader with a
+    // rival uploads nothing, so objects that look like its pending uploads can hold the rival's records.
     objects: objects.filter((each) => !listed.has(each.key) && (rivals.length > 0 || !isPending(each))),
     markerKeys: [...rivals.map(({ key }) => key), ...conflict],
     startOffset: state.startOffset,
@@ -215,7 +218,10 @@ async function readContents(context: RestoreContext, folder: Folder): Promise<Co
   };
 }
 
-/** `unreadable` is the key of a manifest or page whose content is not known. */
+/**
+ * Returns the keys of the committed manifest and of all objects that it lists. If the manifest or a page
+ * cannot be read, `unreadable` is its key, and the set is incomplete.
+ */
 async function listedKeys(
   store: ObjectStore,
   { manifest: reference }: RemoteLogState,
@@ -234,8 +240,12 @@ async function listedKeys(
 }
 
 /**
- * Covers the segments and the markers. A partition with a conflict goes on, so the ID leaves out its manifests and pages, and the segments
- * that retention has dropped since the listing, when its start was `listedStart`.
+ * Returns the ID with which an operator confirms the deletion of a folder. The ID includes a checksum of the
+ * segment and marker keys, so it becomes invalid when they change.
+ *
+ * A partition with a conflict keeps uploading and expiring records. So the checksum leaves out manifests,
+ * pages, and the segments that retention has dropped since the operator's listing. `listedStart` is the start
+ * offset of the partition at the time of that listing.
  */
 function idOf(
   { prefix, partition }: Folder,

@@ -6,7 +6,8 @@ import type { Generation } from './bucket-scanner.ts';
 
 /** `generations` is not empty, and has the latest first. */
 export function chooseGeneration(generations: readonly Generation[]): Generation | Failure {
-  // A take-over counts more than the clocks of two clusters.
+  // Skip generations that another generation has taken over, even if their timestamp is later. Timestamps can
+  // come from the clocks of different clusters.
   const adopted = new Set(generations.flatMap(({ topic }) => topic.prefixes.slice(1)));
   const current = generations.filter(({ prefix }) => !adopted.has(prefix));
   const latest = current[0] ?? generations[0]!;

@@ -5,10 +5,17 @@
 
 import type { TransactionSummary } from '../format/object-formats.ts';
 
-/** How far the transactions of a partition reach. */
+/**
+ * The state of transactions at the end of a stored partition: the decision time of its latest commit, and the
+ * committed transactions whose marker was not uploaded.
+ */
 export type TransactionEnd = Pick<TransactionSummary, 'latestMs' | 'open'>;
 
-/** The partitions of a topic that have a manifest, or the reason why nothing can be said about them. */
+/**
+ * A topic that shares transactions with the restored topic, as a map with an entry for each partition that
+ * has a manifest. 'absent' means that the topic is not in the bucket, and 'changed' that its manifests have
+ * changed since this cluster restored it.
+ */
 export type PartnerTopic = ReadonlyMap<number, TransactionEnd> | 'absent' | 'changed';
 
 export interface RestoredTransactions {
@@ -22,7 +29,11 @@ const MAX_NAMED_PARTITIONS = 8;
 
 const timeText = (ms: number): string => new Date(ms).toISOString();
 
-/** `partners` has every topic that the summaries name. The restore of a `growing` one can still add segments. Returns warnings, the certain ones first. */
+/**
+ * Returns warnings about transactions that are incomplete, followed by those that may be. `partners` must
+ * contain every topic that the summaries name. `growing` names the topics whose restore can still add
+ * segments.
+ */
 export function describeIncompleteTransactions(
   partitions: readonly RestoredTransactions[],
   partners: ReadonlyMap<string, PartnerTopic>,

@@ -4,7 +4,7 @@ import type { OffsetRange } from '../format/object-keys.ts';
 
 const MAX_NAMED_RANGES = 8;
 
-/** Sorted, and without ranges that overlap or touch. */
+/** Sorts the ranges, and merges ranges that overlap or touch. */
 export function mergeRanges(ranges: readonly OffsetRange[]): OffsetRange[] {
   const merged: OffsetRange[] = [];
   for (const { baseOffset, endOffset } of ranges.toSorted(
@@ -17,7 +17,10 @@ export function mergeRanges(ranges: readonly OffsetRange[]): OffsetRange[] {
   return merged;
 }
 
-/** A few ranges that include all offsets. The last one also has the gaps between the remaining ones. */
+/**
+ * Returns at most MAX_NAMED_RANGES ranges that cover all given offsets. If there are more, the last range
+ * spans all the remaining ranges, including the gaps between them.
+ */
 export function summarizeRanges(ranges: readonly OffsetRange[]): OffsetRange[] {
   const merged = mergeRanges(ranges);
   const rest = merged.splice(MAX_NAMED_RANGES - 1);

@@ -9,7 +9,7 @@ import { listSizes } from '../store-listing.ts';
 import type { PartitionReport } from './restore-types.ts';
 
 export interface InspectedPartition {
-  /** Above the epochs of all records. */
+  /** The leader epoch for the restored partition. It is higher than the epoch of any stored record. */
   readonly leaderEpoch: LeaderEpoch;
   readonly state: RemoteLogState;
   readonly report: PartitionReport;
@@ -29,7 +29,10 @@ const WITHOUT_MANIFEST: Omit<PartitionReport, 'partition'> = {
   damage: 'there is no valid manifest',
 };
 
-/** Retention deletes segments that are older than `expiryMs`. Rejects with ObjectStoreError. */
+/**
+ * Reports what a restore of the partition would contain. Segments older than the wall-clock time `expiryMs`
+ * count as expired. Rejects with ObjectStoreError.
+ */
 export async function inspectPartition(
   store: ObjectStore,
   prefix: string,
@@ -57,7 +60,8 @@ export async function inspectPartition(
     if (isIntact) continue;
     unreadableOffsets += extent.endOffset - from;
     damage = `${extent.key}, with offsets ${from} to ${extent.endOffset - 1}, is missing or damaged`;
-    // Skipping a later gap would delete the intact records before it.
+    // Skip a missing extent only at the start of the log. Moving the start offset past a later gap would
+    // delete the intact records before the gap.
     if (from === startOffset) startOffset = extent.endOffset;
   }
   const state = { ...remoteLogStateOf(manifest, reference), startOffset };

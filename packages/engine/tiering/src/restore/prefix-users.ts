@@ -5,7 +5,10 @@ import { firstValidManifest, listManifests } from '../read/stored-manifests.ts';
 import { listFolderNames, listPartitions } from '../store-listing.ts';
 import type { BucketScanner } from './bucket-scanner.ts';
 
-/** For each of `prefixes` that is in use, the prefix of one such topic. `name` limits the search. Rejects with ObjectStoreError. */
+/**
+ * Returns a map from each of `prefixes` that another topic has adopted or borrowed to the prefix of one such
+ * topic. If `name` is given, only topics with that name are searched. Rejects with ObjectStoreError.
+ */
 export async function findPrefixUsers(
   scanner: BucketScanner,
   prefixes: ReadonlySet<string>,

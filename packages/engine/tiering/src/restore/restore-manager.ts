@@ -45,7 +45,10 @@ export class RestoreManager {
     this.#reviews = new RepeatedRequests(clock, 'searches for doubtful objects');
   }
 
-  /** An empty `cluster` selects the only possible source. Some stores still list a topic whose objects are all deleted. */
+  /**
+   * Lists one page of the topics that `cluster` has stored in the bucket. `cluster` may be empty if there is
+   * only one possible source. Some stores still list a topic whose objects are all deleted.
+   */
   listTopics(cluster: string, token: string): Promise<StoredTopicPage | Failure> {
     return this.#listTopics(cluster, token).catch(toFailure);
   }
@@ -121,7 +124,11 @@ export class RestoreManager {
     };
   }
 
-  /** The uploads of this cluster do not make a second run ambiguous. Its folder counts if a predecessor had the same ID. */
+  /**
+   * Returns the cluster folders that a restore could read from. This cluster's own folder is left out, so
+   * that its uploads do not make the source of a second restore ambiguous. The folder does count if it is the
+   * only one, or if an earlier cluster with the same ID has written to it.
+   */
   async #possibleSources(clusters: readonly string[]): Promise<readonly string[]> {
     const {
       scanner,

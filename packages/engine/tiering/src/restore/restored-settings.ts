@@ -87,7 +87,10 @@ export function checkRepeatedJobs(
   return failure('POLICY_VIOLATION', message);
 }
 
-/** The limits that the overrides of a topic set. Infinite without one. */
+/**
+ * Returns the retention limits that the topic overrides in `configs` set. A limit without an override is
+ * Infinity.
+ */
 export function retentionOf(configs: ReadonlyMap<string, string>): {
   readonly retentionMs: number;
   readonly retentionBytes: number;

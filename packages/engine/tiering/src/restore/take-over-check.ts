@@ -1,5 +1,8 @@
-// Decides whether a restored topic may take over the objects of its source. Contract: it refuses whatever can destroy records, and names
-// them, until the request has the ID of exactly that loss. Rejects with ObjectStoreError or TidemarkError.
+// Decides whether a restored topic may take over the objects of its source, which allows it to delete them.
+//
+// Contract: a take-over that can destroy records is refused. The error names these records and gives an ID
+// for exactly this loss, which the operator must send back to proceed. Rejects with ObjectStoreError or
+// TidemarkError.
 
 import { checkNotOwned, type RestoreSource } from '@tidemark/controller';
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
@@ -30,7 +33,8 @@ export async function checkTakeOver(
     throw new TidemarkError('POLICY_VIOLATION', message);
   }
 
-  // An idle source leaves no trace in the bucket. If it wakes up, it finds the markers of the take-over.
+  // A changed fingerprint shows that the source has written manifests since the restore. A source that is
+  // running but idle cannot be detected, but it finds the take-over markers when it becomes active.
   const current = generations.find((each) => each.prefix === prefix)?.fingerprint ?? 0;
   const [unlisted, expired] = [unusedOffsetsText(unused, 'unlisted'), unusedOffsetsText(unused, 'expired')];
   const losses: string[] = [];
@@ -44,7 +48,8 @@ export async function checkTakeOver(
     losses.push(
       `A topic with the generation ${adopter} has already taken over ${prefix}, and may still need its objects.`,
     );
-  // The controller protects the topics of this cluster.
+  // Find topics of other clusters that were restored from the same objects. Topics of this cluster are
+  // skipped, because the controller protects them.
   const borrowers = generations
     .filter(({ topic }) => topic.borrowedPrefixes.some((each) => prefixes.includes(each)))
     .map((each) => each.prefix)

@@ -31,7 +31,10 @@ import {
   type UnusedRecords,
 } from './unused-records.ts';
 
-/** For all partitions together, because they share one metadata batch. Each keeps its latest ones. */
+/**
+ * Maximum number of leader epoch entries for all partitions together, because they are written in one
+ * metadata batch. Each partition keeps its latest epochs.
+ */
 const MAX_EPOCHS = 65_536;
 
 /** Whether the source has created this topic after the backup from which this cluster was restored. */
@@ -59,7 +62,8 @@ export class TopicRestore {
     if (detach) return this.#detach(remote);
     if (existing === undefined) {
       const generation = await this.#findGeneration();
-      // A copy with another name is for the operator, who wants to see all records.
+      // Transactions after the backup are rolled back only if the topic keeps its name. A copy with another
+      // name is meant for the operator, who wants to see all records.
       const isRepeated = topic === storedTopic && (await this.#isAfterBackup(generation));
       return this.#create(await this.#finishUploads(generation), isRepeated);
     }
@@ -105,7 +109,10 @@ export class TopicRestore {
     return chosen;
   }
 
-  /** A topic whose manifests cannot be read must not pass for a deleted one, which the command skips. */
+  /**
+   * Rejects if a prefix has a manifest that exists but cannot be read. Otherwise the topic would look like a
+   * deleted topic, which the restore command skips.
+   */
   async #assertReadable(prefixes: readonly string[]): Promise<void> {
     const { scanner } = this.#context;
     for (const prefix of prefixes) {
@@ -127,7 +134,11 @@ export class TopicRestore {
     return (await scanner.generations([prefix]))[0] ?? generation;
   }
 
-  /** `isRepeated`: the cluster was restored to a moment before the first record, and does the work since then again. */
+  /**
+   * Checks a stored generation and creates the topic from it. `isRepeated` means that the cluster was
+   * restored from a backup older than the topic, and repeats the work since then. The topic's transactions
+   * are then rolled back.
+   */
   async #create(
     { prefix, topic, partitionCount, fingerprint }: Generation,
     isRepeated: boolean,
@@ -155,7 +166,8 @@ export class TopicRestore {
     const source = { prefixes: topic.prefixes, borrowedPrefixes: topic.borrowedPrefixes, fingerprint };
     const unused = await this.#findUnused(source, configs, (partition) => inspected[partition]?.state).catch(
       (cause: unknown) => {
-        // A running source replaces its manifests, which does not stop a drill.
+        // A running source may have replaced the manifest in the meantime. That must not fail a restore
+        // without a take-over, such as a recovery drill, which needs the result only for warnings.
         if (takeOver || !(cause instanceof TidemarkError)) throw cause;
         return [];
       },
@@ -199,7 +211,10 @@ export class TopicRestore {
     this.#warnings.push(...describeIncompleteTransactions(partitions, partners, growing));
   }
 
-  /** The generation that this cluster has restored under that name, or else the latest. */
+  /**
+   * Looks up a topic that shares transactions with the restored topic. Uses the generation that this cluster
+   * has already restored under `name`, or else the latest generation in the bucket.
+   */
   async #findPartner(name: string): Promise<PartnerTopic> {
     const { scanner, metadata } = this.#context;
     const found = await scanner.generations(await scanner.prefixes(this.#request.sourceCluster, name));
@@ -228,7 +243,10 @@ export class TopicRestore {
     });
   }
 
-  /** Without a take-over, these records stay in the bucket. */
+  /**
+   * Warns about stored records that the restored topic will not contain. Without a take-over, they stay in
+   * the bucket.
+   */
   #warnOfUnused(unused: readonly UnusedRecords[]): void {
     const [unlisted, expired] = [unusedOffsetsText(unused, 'unlisted'), unusedOffsetsText(unused, 'expired')];
     const remedy = this.#request.validateOnly ? 'add' : 'restore the topic again with --as NAME and';
@@ -249,7 +267,8 @@ export class TopicRestore {
     const found = await this.#findUnused({ prefixes }, configs, stateOf).then(
       (unused) => unusedOffsetsText(unused, 'unlisted'),
       (cause: unknown) => {
-        // A newer history has deleted the manifest of the topic.
+        // The records cannot be compared, because a cluster with newer metadata has deleted the manifest that
+        // this topic refers to.
         if (cause instanceof TidemarkError) return 'see the report of that command';
         throw cause;
       },
@@ -262,7 +281,8 @@ export class TopicRestore {
 
   async #takeOver(image: MetadataImage, topicId: TopicId, source: RestoreSource): Promise<void> {
     const { validateOnly } = this.#request;
-    // A topic that another one keeps from taking over must not ask for a loss first.
+    // Validate with the controller first, so that the operator is not asked to accept a loss for a take-over
+    // that another topic blocks anyway.
     await this.#submit({ type: 'takeOverSource', topicId, validateOnly: true });
     const unused = await this.#findUnused(source, image.topicById(topicId)!.configs, (partition) =>
       this.#context.metadata.image.remoteLog(topicId, partition),
@@ -272,7 +292,10 @@ export class TopicRestore {
     await this.#removeConflicts(source);
   }
 
-  /** The operator has settled them with the take-over. A cluster that is still running objects again. */
+  /**
+   * Deletes the conflict markers of the source, because the operator has resolved the conflicts with the
+   * take-over. A competing cluster that is still running writes its marker again.
+   */
   async #removeConflicts({ prefixes }: RestoreSource): Promise<void> {
     if (this.#request.validateOnly) return;
     const { store } = this.#context.scanner;
@@ -305,7 +328,8 @@ export class TopicRestore {
         partition,
       }),
     );
-    // After the listings, so that the commits of this cluster do not look like those of another one.
+    // Get the metadata after the listings, so that recent commits of this cluster are not mistaken for
+    // commits of another cluster.
     const image = await currentImage(this.#context);
     const isContested = listings.some(
       ({ markers, partition }) =>
@@ -323,7 +347,8 @@ export class TopicRestore {
 
   async #submit(command: ControllerCommand): Promise<void> {
     orThrow(await this.#context.metadata.submit(command, CONTROLLER_TIMEOUT_MS));
-    // The change is committed, even if the metadata of this broker is late.
+    // Wait for this broker's metadata to show the change. A timeout is ignored, because the change is already
+    // committed.
     await this.#context.metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
   }
 
@@ -339,7 +364,10 @@ export class TopicRestore {
   }
 }
 
-/** A partition that was empty at the moment of the backup. */
+/**
+ * Describes a partition that was empty at the moment of the backup, so that all its records belong to the
+ * tail after the backup.
+ */
 const onlyTail = (endOffset: number, scheduledEndOffset: number): RestoredPartition => ({
   minEndOffset: 0,
   tails: [{ fromOffset: 0, cutOffset: 0, endOffset, undecided: [], isProgress: false, scheduledEndOffset }],

@@ -1,5 +1,8 @@
-// Writes the manifest that a lost source no longer wrote for its last segments, so that a restore has their records.
-// Contract: to the source, it is the manifest of a failed round. Segments have only committed records, with or without a manifest.
+// A source cluster can be lost after it has uploaded segments, but before it has written their manifest. This
+// file writes that manifest, so that a restore includes their records.
+//
+// Contract: to the source, the new manifest looks like the leftover of a failed upload round. Segments
+// contain only committed records, whether or not a manifest lists them.
 
 import { MalformedRecord } from '@tidemark/codec';
 import { EMPTY_REMOTE_LOG } from '@tidemark/controller';
@@ -32,7 +35,10 @@ interface StoredSegment extends ObjectName, OffsetRange {
   readonly sizeBytes: number;
 }
 
-/** For each partition and call. It bounds the manifest of a partition that has lost all of its manifests. */
+/**
+ * Maximum number of segments that one call adds to a partition. It bounds the size of the new manifest if the
+ * partition has lost all of its manifests.
+ */
 const MAX_SEGMENTS = 4_096;
 
 /** Adds the segments that continue the newest manifest. Rejects with ObjectStoreError. */
@@ -64,7 +70,8 @@ export async function finishUploads(
 
   const state = stored === undefined ? EMPTY_REMOTE_LOG : remoteLogStateOf(stored.manifest, stored.reference);
   const content = new ManifestDraft(state, previous?.extents ?? [], uploaded).finish(0);
-  // Markers name topics by ID, and only the source knew all names.
+  // Transaction markers identify topics by ID, and only the source cluster knew all their names. A commit
+  // that involves a topic not named in the previous manifest is recorded as having unknown partitions.
   const names = new Map(previous?.transactions.shared.map((each) => [each.topicId, each.topic]));
   const trackers = uploaded.map(({ transactions }) => transactions);
   for (const tracker of trackers) tracker.doubtTopics((topicId) => !names.has(topicId));
@@ -93,7 +100,7 @@ export async function finishUploads(
   await store.put(key, [encodeObject(manifestCodec, manifest)]);
 }
 
-/** By base offset, and the longest first. */
+/** Lists the stored segments by ascending base offset. For equal base offsets, the longest comes first. */
 async function listSegments(
   store: ObjectStore,
   prefix: string,
@@ -109,7 +116,10 @@ async function listSegments(
     .sort((one, other) => one.baseOffset - other.baseOffset || other.endOffset - one.endOffset);
 }
 
-/** Undefined if the object is damaged. Only its batches show where its index begins. */
+/**
+ * Downloads a segment and rebuilds its manifest entry. Without a manifest, the position of the index can be
+ * found only by walking through the batches. Resolves with undefined if the object is damaged.
+ */
 async function readSegment(
   store: ObjectStore,
   { key, sizeBytes, baseOffset, endOffset }: StoredSegment,

@@ -25,9 +25,14 @@ export interface RestoredLogs {
 
 export interface UnusedRecords {
   readonly partition: number;
-  /** The ranges that are before the start of the topic, or about to be. */
+  /**
+   * Offsets that are below the start of the restored partition, or will be after the next run of retention.
+   */
   readonly expired: readonly OffsetRange[];
-  /** From later uploads, a round without a manifest, or another history. */
+  /**
+   * Offsets in segments that the topic's manifest does not list. They come from later uploads, from an upload
+   * round that wrote no manifest, or from a diverged copy of the cluster.
+   */
   readonly unlisted: readonly OffsetRange[];
   /** A checksum of the keys of the unlisted segments. */
   readonly checksum: number;
@@ -35,7 +40,10 @@ export interface UnusedRecords {
 
 const MAX_NAMED_PARTITIONS = 100;
 
-/** Only the partitions that have any. The source can have more partitions than the topic. */
+/**
+ * Returns an entry for each partition that has unused records. The partitions are listed from the bucket,
+ * because the source can have more partitions than the restored topic.
+ */
 export async function findUnusedRecords(
   scanner: BucketScanner,
   logs: RestoredLogs,
@@ -65,13 +73,15 @@ async function findInPartition(
   partition: number,
 ): Promise<UnusedRecords> {
   const state = logs.stateOf(partition) ?? EMPTY_REMOTE_LOG;
-  // The listings come second, so that they have every upload of the source up to the end of the walk.
+  // Walk the manifest before listing the segments, so that the listings include everything that the source
+  // uploads during the walk.
   const { kept, startOffset } = await keptSegments(store, logs, state);
   const keptKeys = new Set(kept.map(({ key }) => key));
   const newest = await firstValidManifest(store, await listManifests(store, logs.prefixes[0]!, partition));
   const [expired, unlisted, keys] = [[] as OffsetRange[], [] as OffsetRange[], [] as Uint8Array[]];
   for (const prefix of logs.prefixes) {
-    // After a conflict, an offset can have a different record in each history.
+    // After a conflict, two copies of the cluster can have stored different records at the same offset. A
+    // segment then cannot be dismissed as a duplicate or as deleted because of its offsets.
     const isContested = (await listMarkers(store, prefix, partition)).conflictKey !== undefined;
     const covered = mergeRanges(kept.filter(({ key }) => key.startsWith(prefix)));
     for (const key of (await listSizes(store, folderOf(prefix, partition, 'segments'))).keys()) {

@@ -1,6 +1,9 @@
-// The objects that a restored partition lists but does not own, during one round. Their owner may still be running, and then deletes expired
-// segments, opened pages and replaced manifests. Contract: records are given up only if a manifest of the owner no longer has them, and
-// their object is gone. Methods reject with ObjectStoreError or TidemarkError.
+// Gives one upload round access to borrowed objects: objects that a restored partition lists, but that still
+// belong to the source topic. That owner may still be running, and then deletes expired segments, unpacked
+// pages and replaced manifests.
+//
+// Contract: records are given up only if the owner's manifest no longer lists them and their object is gone.
+// Methods reject with ObjectStoreError or TidemarkError.
 
 import type { RemoteLogState } from '@tidemark/controller';
 import { TidemarkError, type ObjectStoreError } from '@tidemark/core';
@@ -55,7 +58,11 @@ export class BorrowedObjects {
     return gone.length === 0 ? [] : extents.slice(gone[0], gone.at(-1)! + 1);
   }
 
-  /** What the owner still has of extents from `thinnedAway`. Its segments can also have later records of its own. */
+  /**
+   * Yields the batches that the owner has kept in the offset range of `extents`, a result of `thinnedAway`.
+   * Batches outside that range are skipped, because the owner's segments can also contain records that it
+   * wrote later.
+   */
   async *remainingBatches(extents: readonly Extent[]): AsyncGenerator<KeptBatch> {
     const { catalog, store } = this.#context;
     const { baseOffset: from, endOffset: to } = joinRanges(extents);
@@ -83,19 +90,26 @@ export class BorrowedObjects {
     );
   }
 
-  /** The committed manifest, or what is left of it. */
+  /**
+   * Loads the committed manifest. If its owner has deleted it, builds a replacement from the segments that
+   * the owner still has for the same offsets.
+   */
   async manifest({ manifest, startOffset, endOffset }: RemoteLogState): Promise<Manifest | undefined> {
     if (manifest === undefined) return undefined;
     try {
       return await this.#context.catalog.manifest(manifest);
     } catch (cause) {
-      // All its records are deleted, so the next manifest needs nothing from it.
+      // A lost manifest does not matter if the remote log is empty, because the next manifest needs nothing
+      // from it.
       if (isLost(cause) && startOffset === endOffset) return undefined;
       return this.#replace(cause, manifest.key, startOffset, endOffset);
     }
   }
 
-  /** The content of a page, or what is left of it. */
+  /**
+   * Loads the extents of a page. If its owner has deleted the page, returns the segments that the owner still
+   * has for the same offsets.
+   */
   async page(page: Extent): Promise<readonly Extent[]> {
     try {
       return await this.#context.catalog.page(page);
@@ -104,7 +118,11 @@ export class BorrowedObjects {
     }
   }
 
-  /** The newest manifest of the owner, with only the extents between the offsets. Rejects if that is no replacement for `key`. */
+  /**
+   * Builds a replacement for the lost manifest or page `key`: the owner's newest manifest, reduced to the
+   * segments between the offsets `from` and `to`. Rejects if there is no owner, or if its segments do not end
+   * at `to`.
+   */
   async #replace(cause: unknown, key: string, from: number, to: number): Promise<Manifest> {
     const owner = isNotFound(cause) ? await this.#ownerOf(key) : undefined;
     if (owner === undefined) throw isLost(cause) ? this.#withRemedy(cause, to) : cause;
@@ -112,7 +130,9 @@ export class BorrowedObjects {
     const overlaps = ({ baseOffset, endOffset }: Extent): boolean => endOffset > from && baseOffset < to;
     for await (const extent of this.#context.catalog.walk(owner.extents, overlaps))
       if (extent.level === 0) extents.push(extent);
-    // A thinned segment can reach beyond `to`. With the lost key, `thinnedAway` has the part before `to` copied.
+    // A segment that the owner has thinned can reach beyond `to`, so it cannot be listed as it is. List it
+    // under the lost key instead. `thinnedAway` then reports it as gone, and the writer copies the part
+    // before `to`.
     if (to < owner.thinnedEnd && (extents.at(-1)?.endOffset ?? to) > to)
       extents.push({ ...extents.pop()!, key, endOffset: to });
     if ((extents.at(-1)?.endOffset ?? Math.min(owner.startOffset, to)) !== to) throw cause;

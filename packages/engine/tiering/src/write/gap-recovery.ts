@@ -1,5 +1,8 @@
-// A local log that starts or is thinned above the remote end, usually because recovered metadata lacks uploads. Contract: a gap is closed by finding these
-// uploads, by retention or by an operator. A leader never deletes the records before it.
+// Handles a gap between the end of the remote log and the offset from which the local log is complete. The
+// usual cause is recovered metadata that does not know the latest uploads.
+//
+// Contract: a gap is closed by finding these uploads, by retention, or by an operator. A leader never deletes
+// the records before a gap in order to close it.
 
 import { borrowedPrefixesOf, type RemoteLogState } from '@tidemark/controller';
 import { TidemarkError, type Offset } from '@tidemark/core';
@@ -34,7 +37,10 @@ export async function findLostUploads(leadership: Leadership): Promise<RemoteLog
   return undefined;
 }
 
-/** Throws TidemarkError with the next step. */
+/**
+ * Throws TidemarkError, with advice for the operator, if offsets are missing between the remote and the local
+ * log.
+ */
 export function assertNoGap({ partition: { index, log, topic } }: Leadership): void {
   const [from, to] = [log.remoteEndOffset, log.localCompleteFrom];
   if (to <= from) return;

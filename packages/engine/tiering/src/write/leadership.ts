@@ -1,4 +1,5 @@
-// One leadership of a tiered partition under one prefix, as its uploads, deletions and local retention see it.
+// The period in which this broker leads a tiered partition in one leader epoch and under one key prefix.
+// Uploads, deletions and local retention use it to check that they may still act.
 
 import { EMPTY_REMOTE_LOG, type RemoteLogState, type RemoteTopic } from '@tidemark/controller';
 import { TidemarkError, type LeaderEpoch } from '@tidemark/core';
@@ -52,7 +53,11 @@ export class Leadership {
       throw new TidemarkError('NOT_LEADER_OR_FOLLOWER', 'The remote log has another writer.');
   }
 
-  /** Call this before each PUT. An isolated leader could leave objects after the last sweep of its successor. */
+  /**
+   * Throws TidemarkError if the leadership has ended or the broker has lost contact with the controller. Call
+   * this before each PUT: an isolated leader could otherwise store objects after its successor's last sweep
+   * for leftovers.
+   */
   assertLeading(): void {
     this.assertCurrent();
     const { isolation } = this.partition;

@@ -1,5 +1,8 @@
-// Applies the local limits of a tiered partition on its leader. Followers then delete the same records.
-// Contract: records leave the disk only just after the store has shown their objects, and the marker of a commit that lists them.
+// Applies the local retention limits of a tiered partition on its leader. Followers then delete the same
+// records.
+//
+// Contract: just before records are removed from the disk, the leader verifies that the store has their
+// objects and the marker of a commit that lists them.
 
 import type { RemoteLogState } from '@tidemark/controller';
 import type { Offset } from '@tidemark/core';
@@ -16,7 +19,9 @@ type Writer = Pick<RemoteLogWriter, 'allowLocalGapsBelow' | 'missing' | 'ownersh
 export class LocalEviction {
   readonly #leadership: Leadership;
   readonly #writer: Writer;
-  /** What the last complete run has seen. Its time is monotonic. */
+  /**
+   * The remote log version that the last complete run saw, and the monotonic time at which that run ended.
+   */
   #last = { version: -1, atMs: -Infinity };
 
   constructor(leadership: Leadership, writer: Writer) {
@@ -38,7 +43,8 @@ export class LocalEviction {
   async run(): Promise<void> {
     const { context, partition } = this.#leadership;
     const { clock, floors } = context;
-    // This closes an old segment and updates the floors, but removes only deleted records.
+    // Without an end offset, this call rolls an old segment and updates the retention floors, but removes
+    // only records that already count as deleted.
     await applyLocalRetention(partition, floors, clock.wallMs());
     const { state } = this.#leadership;
     const limit = Math.min(state.endOffset, floors.removableEnd(partition, 'retention')) as Offset;
@@ -55,7 +61,11 @@ export class LocalEviction {
     this.#last = { version: state.version, atMs: clock.monotonicMs() };
   }
 
-  /** Behind a held record, the disks can drop the other ones only after readers were told to find them in the store. */
+  /**
+   * Prepares local thinning, which removes the unneeded records that follow a record that must stay on the
+   * disk. Replicas may do that only after readers were told to use the store for these offsets. So this
+   * method verifies the objects, and asks the writer to raise `localGapsEnd`.
+   */
   async #allowThinning(state: RemoteLogState): Promise<void> {
     const { context, partition } = this.#leadership;
     const needed = context.floors.needed(partition, 'retention');
@@ -73,17 +83,22 @@ export class LocalEviction {
     this.#writer.allowLocalGapsBelow(storedEnd);
   }
 
-  /** The offset up to which a reader could find the local records in the store, at most `upTo`. */
+  /**
+   * Checks that the objects for the offsets between `from` and `upTo` exist in the store. Returns `upTo`, or
+   * the base offset of the first missing object.
+   */
   async #storedEnd(state: RemoteLogState, from: number, upTo: number): Promise<number> {
     const { context, prefix } = this.#leadership;
     const { catalog, store } = context;
     const manifest = state.manifest!;
     const endAt = (missing: MissingObject): number => {
-      // A later commit may have dropped the object on purpose.
+      // Report the object as missing only if the manifest is still current. A later commit may have dropped
+      // it on purpose.
       if (this.#leadership.state.manifest?.key === manifest.key) this.#writer.missing.add(missing);
       return missing.baseOffset;
     };
-    // The owner of a borrowed manifest can delete it at any time. The first round replaces it.
+    // Evict nothing while the manifest is borrowed from the source of a restore, which can delete it at any
+    // time. The first upload round replaces it with a manifest of this topic.
     if (!manifest.key.startsWith(prefix)) return 0;
     if (!(await isStored(store, manifest)))
       return endAt({ key: manifest.key, baseOffset: state.startOffset, endOffset: state.endOffset });

@@ -8,7 +8,10 @@ import { encodeObject, pageCodec, type Extent, type Manifest } from '../format/o
 import type { RemoteCatalog } from '../read/remote-catalog.ts';
 import type { UploadedSegment } from './segment-builder.ts';
 
-/** Bounds the metadata of a partition. The end of an older epoch is reported as the start of the oldest known one. */
+/**
+ * Maximum number of leader epochs in a manifest, which bounds the metadata of a partition. The end of an
+ * older epoch is reported as the start of the oldest known epoch.
+ */
 const MAX_EPOCHS = 256;
 
 export class ManifestDraft {
@@ -17,7 +20,10 @@ export class ManifestDraft {
   #startOffset: number;
   /** The objects that the manifest no longer lists. */
   readonly droppedKeys: string[] = [];
-  /** Whether it dropped a page without opening it, so that `droppedKeys` is incomplete. */
+  /**
+   * Whether the draft has dropped a page without reading it. `droppedKeys` then lacks the objects of that
+   * page.
+   */
   hasDroppedPages = false;
   /** See `RemoteLogState`. */
   localGapsEnd: number;
@@ -28,7 +34,7 @@ export class ManifestDraft {
   constructor(state: RemoteLogState, committed: readonly Extent[], uploaded: readonly UploadedSegment[]) {
     let { endOffset } = state;
     for (const { extent } of uploaded) {
-      // DeleteRecords may have passed the previous segment.
+      // A gap is allowed only if DeleteRecords has moved the start offset past the previous segment.
       invariant(
         extent.baseOffset === endOffset || endOffset <= state.startOffset,
         'a new segment begins where the previous one ends',
@@ -40,7 +46,8 @@ export class ManifestDraft {
     this.#thinningCount = state.thinningCount;
     this.#extents = [...committed, ...uploaded.map(({ extent }) => extent)];
     this.#epochs = new LeaderEpochCache([...state.epochs, ...uploaded.flatMap(({ epochs }) => epochs)]);
-    // The owner of borrowed objects may have deleted them all.
+    // If no committed extent is left, the log starts at its previous end. This can happen to a restored topic
+    // whose source has deleted all the objects that the topic borrowed.
     this.#startOffset = committed.length === 0 ? state.endOffset : state.startOffset;
   }
 
@@ -48,7 +55,10 @@ export class ManifestDraft {
     return this.#extents;
   }
 
-  /** Puts thinned segments in the place of the extents with the same offsets. Opens a page in which they end. */
+  /**
+   * Replaces the extents in the offset range of `thinned` with these segments. If the range ends inside a
+   * page, that page is unpacked first.
+   */
   async substitute(thinned: readonly Extent[], catalog: Pick<RemoteCatalog, 'page'>): Promise<void> {
     const extents = this.#extents;
     const { baseOffset, endOffset } = joinRanges(thinned);
@@ -84,7 +94,10 @@ export class ManifestDraft {
     }
   }
 
-  /** Puts the extents that `upload` stores before the first one, if the draft has lost its records from `offset` on. */
+  /**
+   * Extends the draft backwards to `offset`, if it starts later. `upload` must store the missing records and
+   * return their extents.
+   */
   async extendTo(offset: number, upload: (endOffset: number) => Promise<readonly Extent[]>): Promise<void> {
     const first = this.#extents[0]?.baseOffset ?? this.#startOffset;
     if (offset >= first) return;

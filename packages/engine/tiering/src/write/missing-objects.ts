@@ -12,7 +12,10 @@ export interface MissingObject extends OffsetRange {
   readonly isDamaged?: boolean;
 }
 
-/** The next step for an object that ends at `endOffset`. The advice spares the records that are still on the disk. */
+/**
+ * Returns advice for the operator about a lost object that ends at `endOffset`. The advice never deletes
+ * records that are still on the disk.
+ */
 export function lossRemedy({ log, topic, index }: Partition, endOffset: number): string {
   const before = Math.min(endOffset, log.localCompleteFrom);
   const check = 'Check that all brokers use the same store.';
@@ -66,7 +69,7 @@ export class MissingObjects {
     this.#objects.set(object.key, object);
   }
 
-  /** Takes the result of a complete search. */
+  /** Replaces the known missing objects with the result of a complete check of the manifest. */
   found(objects: readonly MissingObject[]): void {
     if (objects.length > 0) this.#incident.report(notFound(objects[0]!));
     this.#objects = new Map(objects.map((each) => [each.key, each]));

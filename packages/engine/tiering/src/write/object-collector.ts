@@ -1,7 +1,9 @@
-// Compares the folders of a led partition with its manifest, and deletes the objects that are provably its own and obsolete.
+// Deletes the obsolete objects of a partition that this broker leads. A sweep compares the partition's
+// folders with its manifest, and only objects that are provably owned and obsolete are deleted.
 //
-// Contract: a manifest lists only objects of its predecessor and objects that are named after its own version. So if a committed manifest
-// lacks an object of the same or an earlier version, all later ones of this cluster do. `Ownership` rules out those of other clusters.
+// Contract: a manifest lists only objects of the previous manifest, and objects whose key has its own
+// version. So if a committed manifest does not list an object of the same or an earlier version, no later
+// manifest of this cluster will. `Ownership` ensures that no manifest of another cluster needs the object.
 
 import { borrowedPrefixesOf, ownedPrefixesOf, type RemoteLogState } from '@tidemark/controller';
 import { invariant } from '@tidemark/core';
@@ -15,12 +17,21 @@ import type { Leadership } from './leadership.ts';
 import type { MissingObject, MissingObjects } from './missing-objects.ts';
 import type { Ownership } from './ownership.ts';
 
-/** Further objects are left to a sweep. */
+/**
+ * Maximum number of keys that are queued for deletion. Further objects are found later by a sweep, which
+ * lists the folders.
+ */
 const MAX_QUEUED_KEYS = 1_000;
-/** Without a reason, a sweep runs once in this many cleanup delays. */
+/**
+ * Interval of the routine sweeps, in multiples of `remote.log.cleanup.delay.ms`. `sweepLater` requests an
+ * earlier sweep.
+ */
 const DELAYS_PER_SWEEP = 100;
 
-/** An orphan with the offsets of a missing segment can be the last copy of its records. */
+/**
+ * Returns whether the unlisted segment `key` overlaps the offsets of a missing object. It must then be kept,
+ * because it can be the last copy of these records.
+ */
 function mayReplace(key: string, missing: readonly MissingObject[]): boolean {
   const { offsets } = parseObjectKey(key)!;
   return (
@@ -50,7 +61,10 @@ export class ObjectCollector {
     this.sweepLater();
   }
 
-  /** For objects that a committed manifest has dropped. They stay for `file.delete.delay.ms`, for running reads. */
+  /**
+   * Queues objects that a committed manifest has dropped for deletion. They stay for `file.delete.delay.ms`,
+   * so that running reads can finish.
+   */
   deleteLater(keys: readonly string[]): void {
     const { context, tiering, topic } = this.#leadership;
     const dueMs = context.clock.monotonicMs() + tiering.deleteDelayMs;
@@ -60,7 +74,10 @@ export class ObjectCollector {
     }
   }
 
-  /** Called when there may be unknown objects, now or after requests that are still on their way. */
+  /**
+   * Schedules a sweep for leftover objects whose keys are not known. The sweep runs after the cleanup delay,
+   * so that it also finds the objects of requests that are still in flight.
+   */
   sweepLater(): void {
     const { clock, settings } = this.#leadership.context;
     this.#lastWantedSweepMs = clock.monotonicMs() + settings.cleanupDelayMs;
@@ -81,7 +98,7 @@ export class ObjectCollector {
     const ownership = this.#ownership;
     const nowMs = clock.monotonicMs();
     if (nowMs >= ownership.nextCheckMs) await ownership.check();
-    // Before the deletions, so that a store that rejects them does not hide missing objects.
+    // Sweep before deleting, so that missing objects are detected even if the store rejects deletions.
     const obsolete = nowMs >= this.#nextSweepMs ? await this.#sweep(nowMs) : undefined;
     const superseded = [...ownership.supersededKeys];
     await deleteObjects(store, superseded);
@@ -121,7 +138,7 @@ export class ObjectCollector {
     await this.#checkOrigins([...stored.keys()].filter((key) => key.startsWith(prefix)));
     const { listed, missing, isComplete } = await this.#walk(state, owned, stored);
     this.#missing.found(missing);
-    // An operator may put them back.
+    // Check again soon, because an operator may put the missing objects back.
     if (missing.length > 0) this.sweepLater();
     if (!isComplete) return [];
     return [...stored.keys()].filter(
@@ -148,7 +165,11 @@ export class ObjectCollector {
     return true;
   }
 
-  /** Markers do not cover the last round of a cluster that was lost, and an outsider can delete them. */
+  /**
+   * Looks for keys that another copy of the cluster must have written, and records the conflict. Commit
+   * markers alone are not enough: a cluster can be lost before it marks its last upload round, and markers
+   * can be deleted from outside.
+   */
   async #checkOrigins(keys: readonly string[]): Promise<void> {
     const { version } = this.#leadership.state;
     const newer = keys.find((key) => parseObjectKey(key)!.version > version + 1);
@@ -167,7 +188,11 @@ export class ObjectCollector {
     return leaderEpoch <= this.#leadership.leaderEpoch && offsets.endOffset <= end;
   }
 
-  /** Follows the manifest. Without an owned manifest or page, it is not completely known which owned objects the log needs. */
+  /**
+   * Collects the keys that the manifest lists, and the objects that are missing or damaged. `isComplete` is
+   * false if an owned manifest or page cannot be read, because the log may then need owned objects that are
+   * not in `listed`.
+   */
   async #walk(
     { manifest, startOffset, endOffset }: RemoteLogState,
     owned: readonly string[],
@@ -192,7 +217,7 @@ export class ObjectCollector {
       const { key } = object;
       found.listed.add(key);
       const exists = (stored.get(key) ?? borrowedSizes.get(key)) === sizeBytes;
-      // A download can also be damaged on its way.
+      // Try twice, because the download may have been damaged in transit while the stored object is intact.
       const content = exists ? ((await unlessDamaged(open)) ?? (await unlessDamaged(open))) : undefined;
       for (const each of content ?? [])
         await visit(each, storedBytes(each), each.level > 0 ? () => catalog.page(each) : undefined);
@@ -207,7 +232,10 @@ export class ObjectCollector {
   }
 }
 
-/** The extents that an object lists. A segment has no `open`, and lists none. */
+/**
+ * Returns the extents that `open` reads from a manifest or page, or undefined if the object is damaged. For a
+ * segment, `open` is omitted and the result is empty.
+ */
 async function unlessDamaged(
   open?: () => Promise<readonly Extent[]>,
 ): Promise<readonly Extent[] | undefined> {

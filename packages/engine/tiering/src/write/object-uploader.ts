@@ -58,7 +58,7 @@ export class ObjectUploader {
     const { blockBytes } = this.#leadership.context.settings;
     const { localLog, log } = this.#leadership.partition;
     const builder = new SegmentBuilder(baseOffset);
-    // A small last block would cost every reader a request.
+    // Stop when no full block fits any more. A small last block would cost every reader a request.
     while (builder.endOffset < upTo && builder.sizeBytes + blockBytes <= limitBytes) {
       const offset = Math.max(builder.endOffset, localLog.logStartOffset) as Offset;
       // A segment may skip only deleted records. Its readers would not notice a gap.
@@ -69,7 +69,7 @@ export class ObjectUploader {
         atLeastOne: true,
         lease,
       });
-      // DeleteRecords has passed the offset.
+      // DeleteRecords has moved the log start past `offset` during the read. Read again from the new start.
       if (offset < localLog.logStartOffset) continue;
       if (!read.ok) throw TidemarkError.from(read);
       if (read.sizeBytes === 0) break;

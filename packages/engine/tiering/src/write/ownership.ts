@@ -1,6 +1,9 @@
-// Whether the bucket agrees that this leader's metadata is the only history of its partition. A backup, a copy of the volumes and a recovery
-// of the quorum each start another history, which the controller cannot fence.
-// Contract: a leader that has seen a rival uploads and deletes nothing. A conflict marker stops only the deletion of objects.
+// Uses the commit markers in the bucket to check that no other copy of the cluster writes this partition. A
+// restored backup, a copy of the volumes and a recovery of the quorum each create such a copy, which the
+// controller cannot fence. A rival is a commit in the bucket that this cluster's metadata lacks.
+//
+// Contract: a leader that has seen a rival uploads and deletes nothing. A conflict marker stops only the
+// deletion of objects.
 
 import { Semaphore } from '@tidemark/async';
 import type { RemoteCommit } from '@tidemark/controller';
@@ -16,7 +19,10 @@ import {
 } from '../commit-markers.ts';
 import type { Leadership } from './leadership.ts';
 
-/** Checks per cleanup delay, so that an idle leader objects before a copy of its cluster may delete anything. */
+/**
+ * Number of ownership checks per `remote.log.cleanup.delay.ms`. A copy of the cluster waits for that delay
+ * before it deletes anything, so even an idle leader writes its conflict marker in time.
+ */
 const CHECKS_PER_DELAY = 3;
 
 export class Ownership {
@@ -26,13 +32,19 @@ export class Ownership {
   readonly #checkedAdoptions = new Set<string>();
   /** The version whose marker the last check has found in the bucket, without a rival. */
   #confirmedVersion: number | undefined;
-  /** All times are monotonic. */
+  /** Time at which the last successful check began. All times in this class are monotonic. */
   #checkedMs = -Infinity;
-  /** Since when other clusters have had the chance to object, and none has. Infinity before that. */
+  /**
+   * Time since which this leader's commit marker has been in the bucket without a conflict. Infinity before
+   * its first commit is checked, and during a conflict.
+   */
   #unopposedSinceMs: number;
   /** The markers of earlier commits. They can be deleted at any time. */
   readonly supersededKeys = new Set<string>();
-  /** Why objects are not deleted, with the next step. */
+  /**
+   * Message for the operator that explains why objects are not deleted and what to do. Undefined without a
+   * conflict.
+   */
   conflict: string | undefined;
   /** Whether the bucket has a commit that the metadata lacks. */
   isOutdated = false;
@@ -49,7 +61,11 @@ export class Ownership {
     return this.#leadership.state.version > this.#inheritedVersion;
   }
 
-  /** Whether the latest commit has passed a check. The next one must wait for that, or a leader could overtake its rival. */
+  /**
+   * Whether `check` has found no rival for the latest commit. The next commit must wait for this. Otherwise
+   * the leader could reach a higher version than another cluster, and no longer recognize that cluster's
+   * marker as a rival.
+   */
   get isConfirmed(): boolean {
     return this.#confirmedVersion === this.#leadership.state.version;
   }
@@ -58,7 +74,10 @@ export class Ownership {
     return this.#checkedMs + this.#leadership.context.settings.cleanupDelayMs / CHECKS_PER_DELAY;
   }
 
-  /** Objects may be deleted after a check that began at or after this time, unless that check has moved it. */
+  /**
+   * Earliest monotonic time at which objects may be deleted. The caller must first run a `check` that begins
+   * at or after this time, and then read this value again, because the check can postpone it.
+   */
   get deletableFromMs(): number {
     return this.#unopposedSinceMs + this.#leadership.context.settings.cleanupDelayMs;
   }
@@ -78,10 +97,14 @@ export class Ownership {
     throw new TidemarkError('KAFKA_STORAGE_ERROR', this.conflict);
   }
 
-  /** Keeps all clusters from deleting objects of the partition below `prefix`, until an operator has looked at them. */
+  /**
+   * Writes the conflict marker, which keeps all clusters from deleting objects of the partition below
+   * `prefix` until an operator has reviewed them.
+   */
   async object(prefix = this.#leadership.prefix): Promise<void> {
     const { context, partition } = this.#leadership;
-    // The commits and objects of a successor look foreign to a leader that does not know of it yet.
+    // Catch up with the metadata first. A leader that does not yet know that it was replaced would mistake
+    // the commits and objects of its successor for those of another cluster.
     await context.commits.catchUp();
     this.#leadership.assertLeading();
     const key = conflictKey(prefix, partition.index);
@@ -124,8 +147,11 @@ export class Ownership {
   }
 
   /**
-   * Resolves with a listing that has a rival, or that began after the first of the `own` commits was marked. It looks before it writes,
-   * so that an outdated cluster does not stop the current one, unless `followsCheck` says that the commit follows a confirmed one.
+   * Writes the marker of the commit `own[0]` if needed. Resolves with a listing of the markers that either
+   * contains a rival, or began after the marker was written.
+   *
+   * The method lists before it writes, so that the marker of an outdated cluster does not stop the current
+   * cluster. It skips that first listing if `followsCheck` says that the previous commit was confirmed.
    */
   async #mark(prefix: string, own: readonly RemoteCommit[], followsCheck: boolean): Promise<Markers> {
     const { context, partition } = this.#leadership;

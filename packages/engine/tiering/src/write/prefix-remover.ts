@@ -18,9 +18,9 @@ import type { WriterContext } from './writer-context.ts';
 interface PartitionFolder {
   readonly prefix: string;
   readonly partition: number;
-  /** The markers that are no rivals, lowest first. */
+  /** The commits whose markers do not indicate another cluster, lowest version first. */
   readonly own: readonly RemoteCommit[];
-  /** The one of them that announces the deletion. */
+  /** The entry of `own` whose marker announces the deletion to other clusters. */
   readonly claim: RemoteCommit;
 }
 
@@ -55,7 +55,8 @@ export class PrefixRemover {
   /** Rejects with ObjectStoreError or TidemarkError. */
   async run(): Promise<void> {
     const { clock } = this.#context;
-    // A failure ends the run. Failed topics go last, so that locked objects of one topic do not keep those of others.
+    // A failure ends the run. Topics that have failed before go last, so that locked objects of one topic do
+    // not block the deletion of other topics.
     const turnOf = ({ prefix }: RetiredTopic): number => this.#attemptedMs.get(prefix) ?? -1;
     const due = this.#dueTopics(clock.monotonicMs()).toSorted((one, other) => turnOf(one) - turnOf(other));
     for (const topic of due) {
@@ -82,7 +83,8 @@ export class PrefixRemover {
       );
     } else if (!this.#deletableMs.has(topic.prefix)) {
       for (const { prefix, partition, claim } of folders) {
-        // Some stores list a folder that was just emptied. Its topic is about to be forgotten, so a new marker would stay for good.
+        // Mark only folders that still have markers. Some stores list a folder that was just emptied. Its
+        // topic is about to be forgotten, so a new marker would never be deleted.
         if ((await listMarkers(store, prefix, partition)).commits.length > 0)
           await putMarker(store, markerKey(prefix, partition, claim));
       }
@@ -97,7 +99,10 @@ export class PrefixRemover {
     this.#deletableMs.delete(topic.prefix);
   }
 
-  /** A search for copies with another name would read a manifest of every topic in the bucket. */
+  /**
+   * Deletes the objects, unless a topic of another cluster was restored from them. Only topics with the same
+   * name are checked, because finding renamed copies would take a manifest of every topic in the bucket.
+   */
   async #removeUnlessBorrowed(prefix: string, folders: readonly PartitionFolder[]): Promise<void> {
     const { image, store } = this.#context;
     const user = [...image().topics()].find(({ id }) => image().remoteTopic(id)?.prefix === prefix);
@@ -119,7 +124,10 @@ export class PrefixRemover {
     } else for (const folder of folders) await this.#empty(folder);
   }
 
-  /** From the bucket, because a newer history can have more partitions. */
+  /**
+   * Lists the partition folders of the topic from the bucket instead of the metadata, because a newer copy of
+   * the cluster can have added partitions.
+   */
   async #folders(topic: RetiredTopic): Promise<readonly PartitionFolder[]> {
     const folders: PartitionFolder[] = [];
     const takeOvers = takeOverCommits(topic);
@@ -134,7 +142,10 @@ export class PrefixRemover {
     return folders;
   }
 
-  /** An object that shows another cluster, or a history that the metadata lacks. */
+  /**
+   * Returns the key of a marker or manifest that shows another cluster, or a commit that the metadata lacks.
+   * Undefined if there is none.
+   */
   async #findForeignKey(folders: readonly PartitionFolder[]): Promise<string | undefined> {
     const { store } = this.#context;
     for (const { prefix, partition, own, claim } of folders) {

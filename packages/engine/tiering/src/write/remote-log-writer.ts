@@ -62,13 +62,16 @@ export class RemoteLogWriter {
   #dueEnd: number;
   #wantedGapsEnd = 0;
   #checked: Checked | undefined;
-  /** For the next version. A failed round leaves them to the next one. */
+  /**
+   * Segments that are uploaded for the next manifest version. If a round fails before its commit, the next
+   * round reuses them.
+   */
   #uploaded: UploadedSegment[] = [];
   /** Extents that were uploaded again for the next version, by the key of the missing object that they replace. */
   readonly #replacements = new Map<string, Extent[]>();
-  /** Repeated until its outcome is known. */
+  /** The pending commit. After a timeout, the same commit is sent again until its outcome is known. */
   #proposal: Proposal | undefined;
-  /** The next commit leaves objects whose keys are not known. */
+  /** Whether a sweep must follow the next commit, to find obsolete objects whose keys are not known. */
   #hasLeftovers = false;
 
   constructor(leadership: Leadership) {
@@ -96,7 +99,10 @@ export class RemoteLogWriter {
     this.#dueEnd = Math.max(this.#dueEnd, endOffset);
   }
 
-  /** Has the next round raise `localGapsEnd`. The caller has just found the objects below `endOffset` in the store. */
+  /**
+   * Asks the next round to raise `localGapsEnd`, below which local logs may be thinned. The caller must have
+   * just verified that the objects below `endOffset` are in the store.
+   */
   allowLocalGapsBelow(endOffset: number): void {
     this.#wantedGapsEnd = Math.max(this.#wantedGapsEnd, endOffset);
   }
@@ -124,7 +130,8 @@ export class RemoteLogWriter {
     const { log } = this.#partition;
     try {
       this.#leadership.assertLeading();
-      // Also while the store is down, so that the next leader does not take expired records for lost uploads.
+      // Commit the local start offset before any request to the store, so that it also happens during an
+      // outage. Otherwise the next leader could mistake expired records for lost uploads.
       if (!log.mayLackUploads) await this.#commitLocalStart();
       if (!ownership.isConfirmed) await ownership.check();
       this.#proposal ??= ownership.isClaimed ? await this.#prepare() : await this.#claim();
@@ -139,7 +146,8 @@ export class RemoteLogWriter {
       this.#hasLeftovers = true;
       throw cause;
     }
-    // With a very short local retention, a small upload is always due.
+    // Continue at once only if the manifest is still unchecked or a full segment is waiting. A due upload is
+    // not enough, because with a very short local retention a small upload is always due.
     return this.#leadership.isCurrent && (this.#checked === undefined || this.#hasFullObject);
   }
 
@@ -151,7 +159,10 @@ export class RemoteLogWriter {
     return borrowedPrefixesOf(this.#leadership.topic);
   }
 
-  /** Objects of failed uploads can be deleted only after their version has been committed. */
+  /**
+   * Whether objects were uploaded for a version that is not committed yet. That version must be committed
+   * even if nothing has changed, because the objects of failed uploads can be deleted only afterwards.
+   */
   get #hasUnusedVersion(): boolean {
     return this.#uploader.begunVersion > this.#state.version;
   }
@@ -170,19 +181,27 @@ export class RemoteLogWriter {
     return stableBytes >= this.#context.settings.objectBytes;
   }
 
-  /** The first commit of a leader has no manifest. It uses up the version after which the orphans of its predecessor are named. */
+  /**
+   * Prepares the first commit of this leader, which raises the version without writing a manifest.
+   * Uncommitted objects of the previous leader have that version in their keys, and can be deleted once it is
+   * used up.
+   */
   async #claim(): Promise<Proposal> {
     await this.collector.inspect();
     const recovered = await findLostUploads(this.#leadership);
     if (recovered === undefined) await this.#commitLocalStart();
     const state = this.#state;
-    // The bucket has no uploads either. So tiering was switched off and on while this replica was away.
+    // Neither the metadata nor the bucket has uploads. If the local log remembers any, tiering was switched
+    // off and on while this replica was away.
     if (state.manifest === undefined && this.#borrowedPrefixes.length === 0)
       this.#partition.localLog.thinning.clearOffloadedEnd();
     return { change: this.#change({ ...(recovered ?? state), version: state.version + 1 }), droppedKeys: [] };
   }
 
-  /** Records that have expired on the disk, while the partition had no remote ones. The metadata must be known to have all uploads. */
+  /**
+   * Commits the start of the local log as the start of the partition, if local records have expired while the
+   * remote log was empty. Call this only if the metadata is known to include all uploads.
+   */
   async #commitLocalStart(): Promise<void> {
     const { localLog } = this.#partition;
     const [state, startOffset] = [this.#state, localLog.logStartOffset];
@@ -201,7 +220,10 @@ export class RemoteLogWriter {
     return this.#uploaded.length === 0 && this.observeLagMs() >= uploadIntervalMs;
   }
 
-  /** Undefined if the committed manifest is up to date. */
+  /**
+   * Uploads the due segments and the next manifest, and returns the commit for them. Returns undefined if the
+   * committed manifest is up to date.
+   */
   async #prepare(): Promise<Proposal | undefined> {
     const { clock, image, settings } = this.#context;
     const partition = this.#partition;
@@ -209,7 +231,8 @@ export class RemoteLogWriter {
     const missing = this.missing.replaceable().slice(0, SEGMENTS_PER_ROUND);
     const { committed, extents } = await this.#committedExtents(borrowed, missing);
     while (this.#uploaded.length < SEGMENTS_PER_ROUND && this.#isUploadDue()) {
-      // Readers of the store would take the gaps of a thinned disk for deleted records.
+      // Do not upload from a thinned local log. Readers of the store would mistake its gaps for deleted
+      // records.
       if (partition.log.lacksUploads) break;
       const segment = await this.#uploader.putSegment(this.#uploadedEnd, partition.lastStableOffset);
       if (segment === undefined) break;
@@ -234,7 +257,8 @@ export class RemoteLogWriter {
       ...draft.finish(partition.log.logStartOffset),
       topic: describeTopic(image(), partition),
       transactions: TransactionTracker.summarize(
-        // The restore has reported the transactions of its source.
+        // Do not carry over the summary from the manifest of a restore's source. The restore has already
+        // reported those transactions.
         committed?.topic.prefixes[0] === this.#leadership.prefix ? committed.transactions : undefined,
         this.#uploaded.map(({ transactions }) => transactions),
         partition.log.logStartOffset,
@@ -302,7 +326,11 @@ export class RemoteLogWriter {
     return extents;
   }
 
-  /** Gives up what the owner of borrowed objects has deleted, unless the disk has it: a backup may have been started to undo that. */
+  /**
+   * Drops the borrowed objects that their owner, the source of a restore, has deleted. Records that are still
+   * on the local disk are uploaded again, because this cluster may have been started from a backup in order
+   * to undo that deletion.
+   */
   async #dropDeleted(draft: ManifestDraft, borrowed: BorrowedObjects): Promise<void> {
     if (this.#borrowedPrefixes.length === 0) return;
     await draft.trim(borrowed, (extent) => borrowed.isDeleted(extent));
@@ -314,7 +342,10 @@ export class RemoteLogWriter {
     );
   }
 
-  /** Prefers the disk, which still has the jobs that the owner has finished and this cluster has not. */
+  /**
+   * Uploads replacements for borrowed extents that their owner has thinned. The local disk is the preferred
+   * source, because it still has the jobs that the owner has finished but this cluster has not.
+   */
   #replaceThinned(gone: readonly Extent[], borrowed: BorrowedObjects): Promise<readonly Extent[]> {
     const range = { ...joinRanges(gone), key: gone[0]!.key };
     if (this.missing.isOnDisk(range)) return this.#uploadAgain(range);
@@ -389,7 +420,8 @@ export class RemoteLogWriter {
       leaderEpoch,
       prefix,
       next: next && { ...next, commitId: randomName(this.#context.prng) },
-      // If uploads were disabled during the round, retention may have passed its segments.
+      // Send the current start offset, too. If uploads were disabled during the round, retention may have
+      // moved it past the round's segments.
       startOffset: partition.log.logStartOffset,
     };
   }

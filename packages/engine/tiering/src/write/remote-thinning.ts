@@ -1,8 +1,10 @@
-// Replaces expired objects behind a held record with small ones that have only the needed records, during one
-// leadership.
+// Thins the remote log during one leadership. A record that is still needed, such as an unfinished job, keeps
+// retention from deleting the expired objects after it. Thinning replaces these objects with small ones that
+// contain only the needed records.
 //
-// Contract: a pass begins at the start of the log and takes effect with one commit, so a control record never
-// goes before the records that it ends. A marker stays while a batch of its transaction does.
+// Contract: a pass begins at the start of the log and takes effect with one commit, so a control record is
+// never removed before the records that it ends. A transaction marker stays as long as any batch of its
+// transaction.
 
 import { NO_LIMIT } from '@tidemark/config';
 import { ObjectStoreError, OffsetSet, TidemarkError, type Offset } from '@tidemark/core';
@@ -24,7 +26,10 @@ type IsExpired = (extent: Extent, remainingBytes: number) => boolean;
 export class RemoteThinning {
   readonly #leadership: Leadership;
   readonly #uploader: ObjectUploader;
-  /** What the committed passes have left, and what the current draft leaves. */
+  /**
+   * `#present` holds the offsets that the committed thinning passes have kept, and `#drafted` the offsets
+   * that remain if the current draft is committed.
+   */
   #present = OffsetSet.ALL;
   #drafted = OffsetSet.ALL;
 
@@ -73,7 +78,8 @@ export class RemoteThinning {
     }
     await draft.substitute(thinned, pages);
     const { endOffset } = thinned.at(-1)!;
-    // Otherwise a reader could find a closed dead letter on the disk, and then miss its resolution in the store.
+    // Direct readers of the thinned range to the store. Otherwise a reader could find a closed dead letter on
+    // the disk, and then miss its resolution, which was removed from the store.
     draft.localGapsEnd = Math.max(draft.localGapsEnd, Math.min(endOffset, needed.completeFrom));
     this.#drafted = presentAfter(sets, endOffset);
     return true;
@@ -85,7 +91,9 @@ export class RemoteThinning {
   }
 
   /**
-   * Reads only the needed records, usually from the disk, and from each transactional one on to its marker.
+   * Yields the batches to keep. Only the needed records are read, usually from the disk. After a
+   * transactional record, reading continues without skipping until the marker of its transaction, which is
+   * kept too.
    */
   async *#keptBatches(needed: OffsetSet, baseOffset: number, endOffset: number): AsyncGenerator<KeptBatch> {
     const {

@@ -7,7 +7,7 @@ import type { WriterContext } from './writer-context.ts';
 type TaskContext = Pick<WriterContext, 'clock' | 'prng' | 'settings'>;
 
 export interface RetriedTaskOptions {
-  /** Shared with other tasks. */
+  /** Limits the concurrent runs of all tasks that share this semaphore. */
   readonly slots: Semaphore;
   readonly isDue: (nowMs: number) => boolean;
   /** After a result of true, the next run does not wait for a `poll`. */
@@ -17,14 +17,17 @@ export interface RetriedTaskOptions {
 }
 
 const MAX_BACKOFF_INTERVALS = 15;
-/** Stores fail a request from time to time. */
+/**
+ * Number of consecutive failures that do not yet count as a persistent error, because object stores fail a
+ * request from time to time.
+ */
 const TOLERATED_FAILURES = 2;
 
 export class RetriedTask {
   readonly #context: TaskContext;
   readonly #options: RetriedTaskOptions;
   readonly #backoff: Backoff;
-  /** Monotonic. Infinity during a run. */
+  /** Earliest monotonic time of the next run. Infinity while a run is in progress. */
   #nextRunMs = -Infinity;
   #consecutiveFailures = 0;
   /** The error of the last run. */

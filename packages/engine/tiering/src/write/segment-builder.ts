@@ -29,18 +29,21 @@ export interface UploadedSegment {
   readonly extent: Extent;
   readonly epochs: RemoteLogState['epochs'];
   readonly transactions: TransactionTracker;
-  /** See `Manifest`. */
+  /** The offset after the segment's last batch of scheduled records, or 0 if there is none. */
   readonly scheduledEndOffset: number;
 }
 
-/** For a manifest that adds `uploaded` to `previous`. */
+/** Returns the `scheduledEndOffset` of a manifest that adds the segments `uploaded` to `previous`. */
 export const scheduledEndOffsetOf = (
   previous: Manifest | undefined,
   uploaded: readonly UploadedSegment[],
 ): number =>
   uploaded.reduce((end, each) => Math.max(end, each.scheduledEndOffset), previous?.scheduledEndOffset ?? 0);
 
-/** The tail cache returns a part for each append. Beyond this number, a copy is cheaper than their writes. */
+/**
+ * A read from the log's tail cache returns one buffer per append. If a read has more buffers than this, they
+ * are joined, because one copy is cheaper than writing each separately.
+ */
 const MAX_PARTS = 8;
 /** The limit of the format. Records can have later timestamps, which lose precision in a number anyway. */
 const MAX_TIMESTAMP_MS = Number.MAX_SAFE_INTEGER - 1;

@@ -30,11 +30,11 @@ export async function uploadThinned(
   let block = emptyBlock();
   const add = async ({ batch, aborted }: KeptBatch): Promise<void> => {
     const { producerId, lastOffset } = readBatchHeader(batch);
-    // A view would keep the whole read in memory.
+    // Copy the batch, because a view would keep the buffer of the whole read in memory.
     block.parts.push(new Uint8Array(batch));
     block.sizeBytes += batch.length;
-    // Other transactions may have lost their markers, and would then hide all later records of their
-    // producers.
+    // List only the aborted transaction that this batch belongs to. Thinning may have removed the markers of
+    // other transactions, and a reader would then skip all later records of their producers.
     for (const each of aborted) {
       if (each.producerId === producerId && each.firstOffset <= lastOffset && lastOffset < each.lastOffset)
         block.aborted.set(each.lastOffset, each);

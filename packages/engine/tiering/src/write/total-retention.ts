@@ -9,7 +9,7 @@ import type { Leadership } from './leadership.ts';
 
 export class TotalRetention {
   readonly #leadership: Leadership;
-  /** Monotonic. */
+  /** Monotonic time at which the last successful run ended. */
   #checkedMs = -Infinity;
 
   constructor(leadership: Leadership) {
@@ -61,7 +61,8 @@ export class TotalRetention {
     await floors.update(partition, 'remoteRetention');
     const endOffset = await expiredEnd(removableEnd());
     this.#leadership.assertLeading();
-    // In the same turn as these checks, so that no job is resent in between.
+    // Set `expiringEnd` without an `await` after these checks, so that no job can be resent in between and
+    // make its record needed again.
     if (partition.settings === settings && endOffset > log.localLogStartOffset && endOffset <= removableEnd())
       log.expiringEnd = endOffset;
   }
@@ -71,7 +72,7 @@ export class TotalRetention {
     const { context, partition, state } = this.#leadership;
     const { logStartOffset, localCompleteFrom, remoteEndOffset } = partition.log;
     if (logStartOffset === localCompleteFrom) return -Infinity;
-    // The metadata lacks uploads.
+    // The metadata lacks some uploads, so the age of their records is unknown. Treat them as not expired.
     if (remoteEndOffset < localCompleteFrom) return Infinity;
     const manifest = context.catalog.cachedManifest(state.manifest!);
     if (manifest === undefined) return state.maxTimestampMs;

@@ -1,5 +1,7 @@
-// Summarizes the committed transactions of a remote log for its manifest. Contract: the summary does not grow with the log. What does not
-// fit is recorded as unknown, so a restore may doubt a whole transaction, but does not overlook an incomplete one.
+// Summarizes the committed transactions of a remote log for its manifest.
+//
+// Contract: the summary does not grow with the log. Commits that do not fit are recorded as unknown. So a
+// restore may warn about a transaction that is complete, but never overlooks one that is incomplete.
 
 import type { TopicId } from '@tidemark/core';
 import type { AbortedTransaction } from '@tidemark/log';
@@ -25,9 +27,11 @@ export class TransactionTracker {
   #latestMs = -1;
   #shared: Shared[] = [];
   #unknown: Commit | undefined;
-  /** The first offset for each producer. */
+  /**
+   * Map from producer ID to the first offset of its committed transaction whose marker has not been seen yet.
+   */
   readonly #open = new Map<number, number>();
-  /** The producers with a marker. */
+  /** IDs of the producers that have a commit or abort marker in these batches. */
   readonly #ended = new Set<number>();
 
   /** `aborted` has the aborted transactions with records in the batch. */

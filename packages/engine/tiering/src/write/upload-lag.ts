@@ -1,6 +1,9 @@
 // For how long the oldest record that is not uploaded has been waiting. Timestamps of records cannot tell that, because producers set them.
 
-/** The result is too high by at most about one part in this many of the longest lag. */
+/**
+ * Arrival times that are close together share one entry. This overestimates the lag by at most about 1/16 of
+ * the longest lag.
+ */
 const PRECISION = 16;
 
 export class UploadLag {
@@ -8,7 +11,10 @@ export class UploadLag {
   readonly #arrivals: { readonly offset: number; readonly atMs: number }[] = [];
   #seenEnd = 0;
 
-  /** The records between the two offsets are waiting. Returns the lag in ms. */
+  /**
+   * Notes that the records from `uploadedEnd` to `stableEnd` are waiting for their upload. Returns how long
+   * the oldest of them has waited, in ms.
+   */
   observe(uploadedEnd: number, stableEnd: number, nowMs: number): number {
     const arrivals = this.#arrivals;
     while ((arrivals[1]?.offset ?? this.#seenEnd) <= uploadedEnd && arrivals.length > 0) arrivals.shift();
