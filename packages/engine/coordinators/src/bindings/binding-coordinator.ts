@@ -36,7 +36,10 @@ export interface BindingChange {
   readonly topic: string;
   /** Bindings that have passed `checkBindings`. */
   readonly bindings: readonly Binding[];
-  /** Not empty, and the same in all attempts. */
+  /**
+   * Identifies the request, so that retries are idempotent. It must not be empty, and must be the same in all
+   * attempts.
+   */
   readonly requestId: string;
 }
 
@@ -53,18 +56,25 @@ interface Scope extends BoundGroup {
 type Entry = StoredBinding & { readonly id: string };
 
 const CONTROLLER_TIMEOUT_MS = 5_000;
-/** A larger change takes several commands. */
+/** Approximate maximum size of one controller command. A larger change is split into several commands. */
 const MAX_COMMAND_BYTES = 512 * 1024;
 const END_INTERVAL_MS = 10_000;
 const PRUNE_INTERVAL_MS = 120_000;
-/** Up to this part of a group's limits, removed bindings stay as long as their records, so that the group can seek back to them. */
+/**
+ * Removed bindings are kept as long as their records exist, so that the group can seek back to these records.
+ * Once they take more than this fraction of the group's binding limits, they are pruned as soon as the group
+ * has read past them.
+ */
 const HISTORY_LIMIT_FACTOR = 1 / 10;
 
 export class BindingCoordinator {
   readonly #options: BindingCoordinatorOptions;
   readonly #background = { isClosed: false };
   readonly #tasks: readonly PeriodicTask[];
-  /** Pruning takes two rounds, so that a repeated request still finds its ID. */
+  /**
+   * The end positions (`until`) of the removed bindings that a pruning round has seen. A binding is pruned in
+   * the next round at the earliest, so that a retry of its removal still finds the request ID.
+   */
   readonly #seenEnded = new WeakSet<object>();
 
   constructor(options: BindingCoordinatorOptions) {
@@ -94,7 +104,8 @@ export class BindingCoordinator {
     const failed = await (change.operation === 'add'
       ? this.#add(scope, change)
       : this.#remove(scope, change));
-    // Also without a change: the request that made it may not have waited.
+    // Wait for the brokers even if this call has changed nothing. An earlier request may have made the same
+    // change without waiting for them.
     const error = failed ?? (await waitForBrokersToApply(this.#options, origin));
     if (error !== undefined) return error;
     return (
@@ -114,7 +125,8 @@ export class BindingCoordinator {
     const stored = metadata.image.bindings(topicId)?.get(groupId);
     const missing = missingBindings(stored, bindings, requestId);
     if (missing.length === 0) return undefined;
-    // The controller checks one command at a time, and would accept a part.
+    // Check the limits for the whole change here. The controller checks one command at a time, and could
+    // accept only a part of a large change.
     const excess = checkBindingLimits(metadata.image, topic, groupId, missing);
     if (excess !== undefined) return excess;
     const mayHaveBacklog = stored === undefined && !readsOnlyIfBound(metadata.image, groupId, topic);
@@ -140,7 +152,11 @@ export class BindingCoordinator {
     return failed ?? (await this.#catchUp()) ?? this.#endRemoved(scope);
   }
 
-  /** The leaders apply the removal before they respond, so every record that they have accepted because of these bindings is before the end. */
+  /**
+   * Completes the removal of bindings by storing the current end offsets of the topic as their end. The
+   * partition leaders apply the removal before they report these offsets, so every record that they accepted
+   * because of the bindings lies before that end.
+   */
   async #endRemoved(scope: Scope): Promise<Failure | undefined> {
     const removed = this.#entries(
       scope,
@@ -181,7 +197,10 @@ export class BindingCoordinator {
     await prune(old.filter((binding) => !hasRecordsFrom(binding, neededFrom)));
   }
 
-  /** What fails is tried again in the next round. */
+  /**
+   * Calls `run` for each bound topic of each group that this broker coordinates. Failures that `run` returns
+   * are ignored, because the next periodic round tries again.
+   */
   async #forEachCoordinated(run: (scope: Scope) => Promise<unknown>): Promise<void> {
     const { image } = this.#options.metadata;
     const origin = this.#background;
@@ -211,7 +230,8 @@ export class BindingCoordinator {
     for (let start = 0, end = 0; start < bindings.length; start = end) {
       for (let bytes = 0; bytes < MAX_COMMAND_BYTES && end < bindings.length; end++)
         bytes += bindingSizeBytes(groupId, bindings[end]!, topic.partitions.length);
-      // The client may have repeated the request and sent others since.
+      // Stop once the client's call has ended. The client may have retried and made further changes since,
+      // which a late command could undo.
       if (origin.isClosed) return failure('REQUEST_TIMED_OUT', 'the call has ended');
       const response = await this.#options.metadata.submit(
         commandFor(bindings.slice(start, end)),

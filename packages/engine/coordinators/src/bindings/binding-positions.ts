@@ -30,9 +30,9 @@ export interface BindingPositionsOptions extends CallContext {
 }
 
 export interface TopicRange {
-  /** By partition index. */
+  /** The log start offset of each partition, indexed by partition number. */
   readonly logStartOffsets: readonly number[];
-  /** After every record that was appended before the call. */
+  /** A position that lies after every record that was appended before the call of `rangeOf`. */
   readonly end: TopicPosition;
 }
 
@@ -82,7 +82,10 @@ export class BindingPositions {
     });
   }
 
-  /** Fails unless every partition has a leader. A fenced one may still append records, and keep them when it is elected again. */
+  /**
+   * Asks the leaders for the start and end offsets of all partitions. Fails unless every partition has a
+   * leader, because a fenced leader may still append records, and keep them if it is elected again.
+   */
   async rangeOf(topicId: TopicId): Promise<TopicRange | Failure> {
     const image = this.#options.image();
     const topic = image.topicById(topicId);
@@ -99,7 +102,8 @@ export class BindingPositions {
         this.#ranges.call(leader, { topicId, imageOffset: image.offset, partitions }),
       ),
     );
-    // Also a leader that is still starting, and does not serve this request yet.
+    // Report every failure as LEADER_NOT_AVAILABLE. That includes a leader that is still starting and does
+    // not serve this kind of request yet.
     if (isFailure(responses))
       return failure(
         'LEADER_NOT_AVAILABLE',

@@ -10,7 +10,10 @@ export type ProgressSource = Pick<GroupCoordinator, 'describe' | 'fetchOffsets' 
 export interface GroupProgress {
   /** The group has offsets in the topic, or a member that subscribes to it. */
   readonly isReading: boolean;
-  /** The first unfinished record, by partition index. Unknown ones are missing or negative. */
+  /**
+   * Map from partition index to the offset of the first record that the group has not finished. If that
+   * offset is unknown, the entry is missing or negative.
+   */
   readonly offsets: ReadonlyMap<number, number>;
 }
 

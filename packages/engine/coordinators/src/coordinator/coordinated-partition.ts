@@ -87,7 +87,10 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     this.#eventLoop.resign();
   }
 
-  /** `payloadBytes`: what the request keeps in memory while it waits, apart from its names. */
+  /**
+   * Passes a request to the shard, unless the partition is unavailable or overloaded. `payloadBytes` is the
+   * memory that the request holds while it waits, not counting names.
+   */
   send(request: WithoutRequestId<T['request']>, payloadBytes = 0): PendingResponse<T['reply']['response']> {
     const error = this.rejection() ?? this.overload(payloadBytes);
     return error === undefined ? this.submit(request, payloadBytes) : immediateResponse(error);
@@ -121,7 +124,8 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     this.#watermarkMoved();
     if (!this.options.leading.isIsolated) return;
     this.#wasIsolated = true;
-    // These requests cannot complete here, so clients must look up the coordinator again.
+    // Fail the requests that wait in the shard. They cannot complete while this broker is cut off from the
+    // controllers, so their clients must look up the coordinator again.
     if (this.#state !== 'active') return;
     this.#eventLoop.input((time) => this.#shard.respondToPending?.(ISOLATED, time) ?? NO_OUTPUT);
   }
@@ -147,7 +151,10 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
   /** Called when records from `endOffset` on were reverted. */
   protected onReverted?(endOffset: number): void;
 
-  /** The error names the exceeded limit. A rejected request had no effect and can be retried. */
+  /**
+   * Returns COORDINATOR_LOAD_IN_PROGRESS if there is no capacity for another request. The error names the
+   * exceeded limit. A rejected request has no effect and can be retried.
+   */
   protected overload(payloadBytes: number): Failure | undefined {
     const { maxWaitingRequests, maxWaitingBytes, maxUncommittedBytes } = this.options.limits;
     const { waitingRequests, uncommittedBytes } = this;
@@ -207,8 +214,8 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
 
   async #load(): Promise<void> {
     const { partition } = this.options;
-    // Passes the high watermark to the state after each chunk, even if it has not moved, so that it keeps a single version of records
-    // below it.
+    // Pass the high watermark to the shard after each chunk, even if it has not moved. The shard then keeps
+    // only one version of the state below the high watermark.
     const onChunk = (): void => this.#eventLoop.committed(partition.highWatermark);
     const failed = await loadPartition(this.options, this.#shard, this.sleeper, onChunk);
     if (this.#state === 'over') return;

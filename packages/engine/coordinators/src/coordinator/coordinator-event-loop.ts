@@ -39,7 +39,10 @@ export interface CoordinatorEventLoopOptions<T extends ShardTypes> extends Coord
   readonly onReverted: (endOffset: number) => void;
 }
 
-/** tooLarge: the records do not fit into one batch. Retrying is pointless. */
+/**
+ * What happened to the records that one input produced. 'tooLarge' means that they do not fit into one batch,
+ * so a retry with the same records is pointless.
+ */
 export type ShardInputResult = 'nothing' | 'written' | 'failed' | 'tooLarge';
 
 export class CoordinatorEventLoop<T extends ShardTypes> {
@@ -169,12 +172,17 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
     const time = this.#time();
     const output = this.#shard.writeFailed?.(records, failed, time);
     if (output === undefined) return;
-    // An expired deadline whose records were not written comes back. Wait before the next attempt.
+    // If the failed records were written because a deadline had expired, that deadline is now due again.
+    // Delay the next tick, so that the shard does not retry in a tight loop.
     const earliestMs = time.nowMs + this.#options.limits.retryMs;
     this.#carryOut({ ...output, nextDeadlineMs: Math.max(output.nextDeadlineMs, earliestMs) });
   }
 
-  /** `isReported`: the caller handles the tooLarge outcome by retrying with fewer records, so do not report it as an error. */
+  /**
+   * Adds the records of a shard's output to the next batch, and sends or holds back its replies. If
+   * `isReported` is true, the caller handles 'tooLarge' by retrying with fewer records, so that outcome is
+   * not logged.
+   */
   #carryOut(output: ShardOutput<T>, isReported = false): ShardInputResult {
     const { records, replies, nextDeadlineMs } = output;
     const { commitTimeout, isActive, onError } = this.#options;
@@ -185,7 +193,8 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
     }
     const time = this.#time();
     const encoded = isActive() ? this.#writes.encode(records, time.timestampMs) : failure('NOT_COORDINATOR');
-    // These records may depend on earlier ones that cannot be appended. They then fail in the same way.
+    // If the records do not fit into the collected batch, append that batch first. If that append fails,
+    // these records fail too, because they may depend on it.
     const failed = encoded.ok ? (this.#writes.fits(encoded) ? undefined : this.#append()) : encoded;
     if (!encoded.ok || failed !== undefined) {
       const cause = failed!;
@@ -207,7 +216,7 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
     if (this.#writes.isOnItsWay && limits.appendLingerMs > 0) {
       this.#linger.setAt(nowMs + limits.appendLingerMs);
     }
-    // More requests may arrive in the same turn of the event loop.
+    // Append at the end of this event loop turn, so that other requests of the same turn share the batch.
     else this.#turnEnd ??= clock.setTimer(0, () => this.#appendGathered());
   }
 
@@ -229,12 +238,16 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
       this.#revertTo(this.#writes.logEndOffset, appended.error);
       return appended;
     }
-    // The log has already reverted the append. The input checks the log end and handles it.
+    // If the write fails, the log has already reverted the append. An empty input is enough to revert the
+    // shard too, because every input begins with `#checkLogEnd`.
     appended.written.catch(() => this.input(() => NO_OUTPUT));
     return undefined;
   }
 
-  /** The records may still be committed, so the outcome is unknown. */
+  /**
+   * Fails the requests whose records were not committed within the commit timeout. Their outcome is unknown,
+   * because the records may still be committed later.
+   */
   #failLateReplies(): void {
     this.input(({ nowMs }) => {
       const { replies, nextDeadlineMs } = this.#writes.late(nowMs);

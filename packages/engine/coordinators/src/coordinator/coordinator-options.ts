@@ -27,7 +27,7 @@ export interface CoordinatorOptions {
   readonly commitTimeout: { readonly ms: number; readonly setting: string };
   /** Called when a background task failed and will continue, for the process log. */
   readonly onError: (cause: unknown, doing: string) => void;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
 }
 

@@ -47,7 +47,7 @@ export class Coordinator<
   P extends CoordinatedPartition<T> = CoordinatedPartition<T>,
 > implements LeadershipListener {
   readonly #config: CoordinatorConfig<P>;
-  /** By partition index. Contains only current leaderships. */
+  /** Map from partition index to the coordinator state of each partition that this broker currently leads. */
   readonly #led = new Map<number, { readonly leading: LeadingReplica; readonly served: P }>();
   readonly #waiting = { bytes: 0 };
   #unfollow: (() => void) | undefined;
@@ -57,14 +57,15 @@ export class Coordinator<
     this.#config = config;
   }
 
-  /** `source` is a `ReplicaManager`. */
+  /** Subscribes to the leadership changes of `source`, a `ReplicaManager`. */
   follow(source: { followLeaderships(listener: LeadershipListener): () => void }): void {
     this.#unfollow = source.followLeaderships(this);
   }
 
   began(partition: Partition, leading: LeadingReplica): void {
     if (partition.topic !== this.#config.topic || this.#isClosed) return;
-    // A restore is filling the partition, and ends with a new leader epoch.
+    // Do not load a partition that a cluster restore is still filling. The restore ends with a new leader
+    // epoch, for which this method is called again.
     if (this.#config.image().clusterRestore?.isRunning === true) return;
     const served = this.#config.open({ ...this.#config, partition, leading, waiting: this.#waiting });
     this.#led.set(partition.index, { leading, served });

@@ -36,7 +36,11 @@ export class DeletedTopicCleaner {
     return this.#task.close();
   }
 
-  /** The local image may be older than the first record of a new topic. So the first pass only collects topics for the controller to confirm. */
+  /**
+   * A topic that is missing in the local metadata may be new instead of deleted. So the first pass of
+   * `remove` deletes nothing, and only collects the missing topics. The second pass deletes the data of the
+   * topics that are also missing in the controller's current metadata.
+   */
   async #clean(remove: Remove): Promise<void> {
     const { image, currentImage } = this.#options;
     const missing = new Set<TopicId>();

@@ -63,7 +63,11 @@ export class InternalTopic {
     );
   }
 
-  /** The only voter may be the whole cluster. With other voters, fewer brokers than the default usually mean that some have not started yet. */
+  /**
+   * The replication factor for the new topic. A node that is the only voter may be the whole cluster, so it
+   * lowers the default to the number of hosts. With several voters the default stays, because missing brokers
+   * have usually just not started yet.
+   */
   get #replicationFactor(): number {
     const { config } = this.#options;
     const { replicationFactor, replicationFactorSetting } = this.#settings;
@@ -92,7 +96,7 @@ export class InternalTopic {
           : '';
       const message = `the internal topic ${name} could not be created${needs} (${rejected.error}: ${rejected.message})`;
       const error = failure('COORDINATOR_NOT_AVAILABLE', message);
-      // Clients retry this error, often without a word.
+      // Log each new rejection, because clients often retry this error without reporting it.
       if (this.isRejected && message !== this.#loggedRejection) {
         this.#loggedRejection = message;
         this.#options.onError(error, `creating ${name}`);

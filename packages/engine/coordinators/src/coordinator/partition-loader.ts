@@ -94,7 +94,8 @@ class LatestRecords {
 
   readonly take: Take = ({ key, value, offset }) => {
     const name = String.fromCharCode(...key);
-    // Otherwise, the record would stay at the place of the earlier one.
+    // Delete first, because `set` alone would keep the position of the earlier record, and the map must stay
+    // in offset order.
     this.#records.delete(name);
     this.#records.set(name, { key: key.slice(), value: value?.slice() ?? null, offset });
     return undefined;

@@ -29,7 +29,7 @@ export interface EncodedRecords {
   readonly ok: true;
   readonly records: readonly EncodedRecord[];
   readonly timestampMs: TimestampMs;
-  /** Upper bound. */
+  /** Upper bound for the size of the records in a batch. */
   readonly sizeBytes: number;
 }
 
@@ -51,7 +51,7 @@ interface Write<T extends ShardTypes> {
 export class UncommittedWrites<T extends ShardTypes> {
   readonly #shard: Shard<T>;
   readonly #options: CoordinatedPartitionOptions;
-  /** Writes in the log. */
+  /** Writes that are appended to the log, but not committed yet. */
   #appended: Write<T>[] = [];
   /** Writes of the next batch. */
   #gathered: Write<T>[] = [];

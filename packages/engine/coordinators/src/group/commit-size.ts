@@ -6,7 +6,10 @@ import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatedPartitionOptions } from '../coordinator/coordinator-options.ts';
 import { OFFSET_RECORD_BYTES } from './offset-chunks.ts';
 
-/** Each offset record contains the group id, so a small request can produce many bytes. */
+/**
+ * Returns an error if the records of an offset commit would exceed a size limit. Each record contains the
+ * group ID, so a small request can produce many bytes.
+ */
 export function checkCommitSize(
   { groupId, offsets }: WithoutRequestId<CommitOffsetsRequest>,
   uncommittedBytes: number,

@@ -13,13 +13,21 @@ export interface ConsumerLagOptions extends CallContext {
   readonly replicas: Pick<ReplicaManager, 'findPartition'>;
 }
 
-/** Undefined if a leader does not respond, a group has just moved, or the groups have more than 50,000 offsets. */
+/**
+ * Resolves with the total lag, in offsets. The result is undefined if a leader does not respond, a group has
+ * just moved, or the groups have more than 50,000 committed offsets.
+ */
 export type ConsumerLag = () => Promise<number | undefined>;
 
 const TIMEOUT_MS = 2_000;
-/** Limits the work, and the size of a request. */
+/**
+ * Above this number of committed offsets, no lag is computed. This limits the work and the size of a request.
+ */
 const MAX_OFFSETS = 50_000;
-/** The average work of a call. With more offsets, the next calls repeat the result, unless the metadata changes: groups may have moved. */
+/**
+ * Limits the average work per call: a result is reused by one later call for every 2,000 offsets that it
+ * covers. A metadata change discards the result, because groups may have moved to other brokers.
+ */
 const OFFSETS_PER_CALL = 2_000;
 
 const amount = integer<number>(Number.MAX_SAFE_INTEGER);

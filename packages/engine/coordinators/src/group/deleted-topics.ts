@@ -14,7 +14,7 @@ export interface DeletedTopicsOptions {
   /** End offset of the tombstones written so far. */
   readonly endOffset: () => number;
   readonly highWatermark: () => number;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
 }
 
@@ -62,7 +62,8 @@ export class DeletedTopics {
         const [next] = this.#topics;
         const [key, topic] = next!;
         const cutOffs = this.#cutOffs;
-        // Tombstones of this topic may have been reverted in the meantime.
+        // The topic is done only if no records were reverted during `forget`, because its tombstones may have
+        // been among them.
         if ((await forget(topic)) && cutOffs === this.#cutOffs) {
           this.#topics.delete(key);
           for (const [each, end] of this.#written) if (end <= highWatermark()) this.#written.delete(each);

@@ -10,7 +10,10 @@ import {
 import type { MetadataImage } from '@tidemark/controller';
 import type { GroupSettings, MemberSettings } from '@tidemark/group';
 
-/** Reads the latest metadata. Groups without settings of their own, which is the usual case, take one look-up. */
+/**
+ * Returns a function that looks up a group's own session timeout and heartbeat interval in the latest
+ * metadata. Most groups have no settings of their own, which takes only one lookup.
+ */
 export function memberOverrides(image: () => MetadataImage): NonNullable<GroupSettings['overrides']> {
   return (groupId, isShare) => {
     const configs = image().groupConfigs(groupId);

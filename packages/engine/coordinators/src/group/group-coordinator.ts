@@ -118,7 +118,10 @@ export class GroupCoordinator {
     this.#admit = admit;
   }
 
-  /** Tells the leader of the partition that its state is replaced. That can also be true after an error. */
+  /**
+   * Waits for `replacing`, which resets or deletes a share state, and then makes the partition's leader check
+   * its state. That is also done after an error, because the change may still have taken effect.
+   */
   async #refreshAfter(
     share: SharePartitionRef,
     replacing: Promise<Failure | undefined> | undefined,
@@ -165,9 +168,11 @@ export class GroupCoordinator {
   }
 
   /**
-   * Calls `join`, which adds offsets of the group to a transaction, and returns its error. Also fails if the leadership changed in the
-   * meantime: the transaction may have ended, and only the coordinator that received its marker knows that. If offsets were stored now, the
-   * end of the producer's next transaction would replace newer ones with them.
+   * Calls `join`, which adds the group's offsets to a transaction, and returns its error.
+   *
+   * This method also fails if the leadership has changed during `join`. The transaction may have ended in the
+   * meantime, which only the coordinator that received its marker knows. Offsets that were stored now would
+   * stay pending until the producer's next transaction ends, and could then overwrite newer offsets.
    */
   async joined(
     groupId: GroupId,
@@ -182,7 +187,9 @@ export class GroupCoordinator {
     if (this.#coordinator.find(groupId) !== served) {
       return failure('NOT_COORDINATOR', 'the coordinator changed while the group joined the transaction');
     }
-    // Older clients keep their epoch, so only the transaction coordinator can determine whether the marker has ended this transaction.
+    // Check whether a marker of the producer has arrived during `join`. Before transaction version 2, a
+    // producer keeps its epoch across transactions, so only the transaction coordinator knows whether that
+    // marker has ended this transaction. The client's retry asks that coordinator again.
     const marker = served.latestMarker(producerId);
     if (marker === before || marker?.transactionVersion === 2) return undefined;
     const message = 'a transaction of this producer ended while the group joined it: try again';
@@ -219,7 +226,7 @@ export class GroupCoordinator {
     return isFailure(found) ? found : found.checkShareMember(groupId as GroupId, memberId as MemberId);
   }
 
-  /** How far a share group is in each of its partitions. */
+  /** Returns the start offset and the lag of a share group in each of its partitions. */
   async shareOffsets(groupId: GroupId): ReturnType<GroupPartition['shareOffsets']> {
     const found = this.#coordinator.find(groupId);
     return isFailure(found) ? found : found.shareOffsets(groupId);
@@ -279,7 +286,7 @@ export class GroupCoordinator {
     return { groups, failure: listed.find(isFailure) };
   }
 
-  /** As far as they are loaded. Cheaper than `list`. */
+  /** Returns the IDs of the groups that this broker has loaded so far. This is cheaper than `list`. */
   groupIds(): readonly GroupId[] {
     return this.#coordinator.partitions.flatMap((served) => served.groupIds());
   }
@@ -320,7 +327,7 @@ export class GroupCoordinator {
   }
 
   #imageChanged(image: MetadataImage, previous: MetadataImage): void {
-    // Checks only changed topics. Topics change with every ISR change.
+    // Look only at the topics that have changed, because this method runs for every ISR change.
     const names = new Set<string>();
     for (const { before, after } of image.parts.topics.changedSince(previous.parts.topics)) {
       if (before?.partitions.length !== after?.partitions.length) names.add((after ?? before)!.name);
@@ -340,7 +347,7 @@ function mayCreateGroup(request: WithoutRequestId<GroupRequest>): boolean {
   return request.type === 'join' || request.type === 'commitOffsets' || request.type === 'changeShares';
 }
 
-/** RFC 9562, version 4. */
+/** Returns a random UUID (RFC 9562, version 4). */
 function randomUuid(prng: Prng): string {
   const bytes = prng.bytes(16);
   bytes[6] = (bytes[6]! & 0x0f) | 0x40;

@@ -154,7 +154,7 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
 
   /** True if the group is known not to exist. False while the partition is loading. */
   lacks(groupId: GroupId): boolean {
-    // Most requests end here, without the cost of a description.
+    // Fast path: a group with offsets or a share epoch exists, so most requests need no costly `describe`.
     if (this.#shard.offsetCount(groupId) > 0 || this.#shard.shareEpoch(groupId) > 0) return false;
     const described = this.describe(groupId);
     return !described.ok && described.error === 'GROUP_ID_NOT_FOUND';
@@ -198,7 +198,8 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
       const shared = this.#shard.sharedPartitions(groupId);
       if (shared === undefined || this.#image().queue(groupId) !== undefined) continue;
       const topics = [...shared.initializing, ...shared.initialized, ...shared.deleting];
-      // Not `some`, because the cleaner must learn of all missing topics in one pass.
+      // Call `exists` for every topic instead of stopping early with `some`, because the cleaner collects the
+      // missing topics from these calls.
       const existing = topics.filter(({ topicId }) => exists(topicId));
       if (existing.some(({ topicId }) => !hasOnlyPlaceholder(this.#image(), topicId, groupId))) continue;
       const described = this.describe(groupId);
@@ -214,13 +215,19 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     this.#updateTopics();
   }
 
-  /** Gives members the topics that they may describe now, and takes the others from them. */
+  /**
+   * Updates the assignments after a change of ACLs, so that members get only the topics that they are now
+   * allowed to describe.
+   */
   aclsChanged(): void {
     this.#shard.permissionsChanged();
     this.#updateTopics();
   }
 
-  /** After a failed write, the shard repeats it with its deadlines. */
+  /**
+   * Lets the shard write the group changes that follow from changed topics or ACLs. No retry is needed here:
+   * after a failed write, the shard repeats the update at its next deadline.
+   */
   #updateTopics(): void {
     if (this.state !== 'active') return;
     this.#remove((time, max) => this.#shard.updateTopics(time, max)).catch(this.options.onFatal);
@@ -248,7 +255,7 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
   }
 
   protected override onCommitted(): void {
-    // The shard learns of the commit in this turn of the event loop.
+    // Start in a microtask, because the shard may learn of the commit only after this call returns.
     if (this.#shard.mayWaitForShares) void Promise.resolve().then(() => this.#shares.start());
   }
 
@@ -256,7 +263,10 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     this.#deletedTopics.cutOff(endOffset);
   }
 
-  /** Heartbeats that wait for news leave capacity for other requests. */
+  /**
+   * Whether a heartbeat may be held as a long poll. That is allowed only below half of `maxWaitingRequests`,
+   * so that capacity remains for other requests.
+   */
   get #canHold(): boolean {
     return this.waitingRequests < this.options.limits.maxWaitingRequests / 2;
   }
@@ -270,7 +280,10 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     return checkCommitSize(request, this.uncommittedBytes, this.options);
   }
 
-  /** The transaction may have ended since its coordinator added the offsets to it. */
+  /**
+   * Rejects a transactional offset commit if its transaction has ended since the transaction coordinator
+   * added the group's offsets to it.
+   */
   #checkTransaction(request: WithoutRequestId<GroupRequest>): Failure | undefined {
     if (request.type !== 'commitOffsets' || request.producer === undefined) return undefined;
     const { producerId, producerEpoch } = request.producer;

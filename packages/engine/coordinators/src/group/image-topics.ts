@@ -7,11 +7,12 @@ import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import type { DirectoryTopic, TopicDirectory } from '@tidemark/group';
 import { compileTopicPattern } from './topic-pattern.ts';
 
-/** One call evaluates names for this long, in ms. */
+/** Time budget of one call for matching topic names against a pattern, in ms. */
 const STEP_MS = 50;
 /**
- * Instructions of the compiled pattern times the length of the names. Up to this worst-case cost, a call does not look at the clock, so that small
- * clusters get their result in one call also on a busy machine.
+ * Amount of matching that one call does regardless of STEP_MS, so that small clusters get their result in one
+ * call even on a busy machine. The unit is the worst-case cost: instructions of the compiled pattern times
+ * the total length of the names.
  */
 const UNTIMED_COST = 10_000_000;
 
@@ -41,7 +42,8 @@ function matchingNames(
   const compiled = compileTopicPattern(pattern);
   if (isFailure(compiled)) return compiled;
   const endMs = clock.monotonicMs() + STEP_MS;
-  // In Kafka, `.*` also matches internal topics, which applications rarely want.
+  // Internal topics match only if the pattern contains `__`. In Kafka, `.*` matches them too, which
+  // applications rarely want.
   const isWanted = (name: string): boolean => !isInternalTopic(name) || pattern.includes('__');
   const matched: string[] = [];
   let checkedCount = 0;

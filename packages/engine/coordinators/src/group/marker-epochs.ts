@@ -1,18 +1,26 @@
-// Recognizes markers of a transaction coordinator that was replaced. Producers of older clients keep their epoch, so a late marker could end
-// the next transaction. Also recognizes offsets of a transaction that has ended while the coordinator was asked to add them: nothing would
-// end them, except the next transaction of the same producer.
+// Remembers the latest transaction marker of each producer, in order to reject two kinds of late requests:
+// - A marker from a transaction coordinator that was replaced. Producers of older clients keep their epoch
+//   across transactions, so this marker could end the next transaction.
+// - Offsets of a transaction that ended while its coordinator was being asked to add them. They would stay
+//   pending until the producer's next transaction ends.
 
 import { failure, type Failure, type ProducerId } from '@tidemark/core';
 import type { TransactionMarker } from '@tidemark/replica';
 
-/** A late marker arrives within seconds, so that the latest producers are enough. */
+/**
+ * Number of producers to remember. A late marker arrives within seconds, so the most recent producers are
+ * enough.
+ */
 const MAX_PRODUCERS = 10_000;
 
 export class MarkerEpochs {
-  /** The latest marker by producer. The latest markers are last. */
+  /** Map from producer ID to its latest marker. The most recently updated entry comes last. */
   readonly #epochs = new Map<ProducerId, TransactionMarker>();
 
-  /** Returns another object after each marker of the producer, also after a repeated one. */
+  /**
+   * Returns the producer's latest marker. Each marker, even a repeated one, is stored as a new object, so
+   * callers can compare two results by identity to see whether a marker has arrived in between.
+   */
   latest(producerId: ProducerId): TransactionMarker | undefined {
     return this.#epochs.get(producerId);
   }

@@ -34,7 +34,7 @@ export function splitOffsetsRequest(
   if (request.type === 'commitOffsets') {
     const bytesOf = ({ topic, metadata }: OffsetToCommit): number =>
       ownBytes + topic.length + MAX_UNIT_BYTES * metadata.length;
-    // The batch of a seek also removes members.
+    // A seek also writes records that remove members to the same batch, so leave room for them.
     const offsetsBytes = request.isSeek === true ? maxBytes / 4 : maxBytes;
     return cutAt(request.offsets, offsetsBytes, bytesOf).map((offsets) => ({ ...request, offsets }));
   }
@@ -53,7 +53,10 @@ export function mergeOffsetsResponses(responses: readonly GroupResponse[]): Grou
   };
 }
 
-/** Returns at least one list, which may be empty. */
+/**
+ * Splits `all` into consecutive chunks of at most `maxBytes`. A larger item gets a chunk of its own. An empty
+ * input gives one empty chunk.
+ */
 function cutAt<T>(
   all: readonly T[],
   maxBytes: number,

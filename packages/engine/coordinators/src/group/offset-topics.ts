@@ -29,7 +29,10 @@ export type ResolvedOffsets = { readonly ok: true; readonly offsets: readonly Re
 
 const NO_OFFSET = { committed: undefined, isPending: false, startsAtBeginning: false } as const;
 
-/** Returns the place of an offset with the name and id of its topic, or an error if the partition does not exist. */
+/**
+ * Returns `topicPartition` with both the name and the ID of its topic, or an error if the partition does not
+ * exist.
+ */
 export function resolveOffsetTopic<PartitionRef extends OffsetPartition>(
   image: MetadataImage,
   topicPartition: PartitionRef,

@@ -30,11 +30,14 @@ export function queueGroupChecks(options: Options): CheckQueueGroup {
 }
 
 function checkHere({ groups, image }: Options, groupId: GroupId): Failure | undefined {
-  // Another process may have just created the queue and bound it.
+  // If the queue already exists, its group may read other topics: another process may have just created the
+  // queue and bound it to them.
   if (image().queue(groupId) !== undefined) return undefined;
   const described = groups.describe(groupId);
   if (!described.ok) return described.error === 'GROUP_ID_NOT_FOUND' ? undefined : described;
-  // Workers can start before their queue, and can outlive a deleted one, whose bindings have become placeholders.
+  // Two kinds of topics do not count. The queue's own topic is ignored, because workers can start before
+  // their queue exists. Topics with only a placeholder binding are ignored, because a deleted queue leaves
+  // such bindings, and its workers can still be running.
   const readsOthers = [...(groups.membersByTopic(groupId)?.keys() ?? [])].some((name) => {
     const topic = image().topicByName(name);
     return name !== groupId && topic !== undefined && !hasOnlyPlaceholder(image(), topic.id, groupId);

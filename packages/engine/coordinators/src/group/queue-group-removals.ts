@@ -39,7 +39,8 @@ async function removeHere(
   const groupId = name as GroupId;
   const described = groups.describe(groupId);
   if (!described.ok) return described.error === 'GROUP_ID_NOT_FOUND' ? undefined : described;
-  // The finished jobs of a new queue would run again.
+  // Keep the group if it is not a share group, or if a new queue has the same name. Deleting the new queue's
+  // group would make its finished jobs run again.
   if (described.group.type !== 'share' || (image().queue(name)?.id ?? id) !== id)
     return failure('NON_EMPTY_GROUP', `group ${name} does not belong to the deleted queue`);
   const response = await groups.send<'deleteGroup'>({ type: 'deleteGroup', groupId }).response;

@@ -14,7 +14,7 @@ import type { ShareOffsets, SharePartitionRef } from './share-state-port.ts';
 /** How soon to try again to create a share state, in ms. Leaders of new topics need a moment. */
 const RETRY_MS = 100;
 
-/** How far a share group is in a partition. */
+/** The progress of a share group in one partition, or the error of its lookup. */
 export interface SharePartitionOffset {
   readonly topic: string;
   readonly topicId: TopicId;
@@ -36,7 +36,7 @@ export interface SharePorts {
     partition: SharePartitionRef & { readonly stateEpoch: number; readonly startOffset: number },
   ): Promise<Failure | undefined>;
   describe(partition: SharePartitionRef): Promise<ShareOffsets | Failure>;
-  /** The end of the partition for the group. */
+  /** Returns the offset up to which the group can read the partition, for computing its lag. */
   end(partition: SharePartitionRef): Promise<ResolvedStartOffset | Failure>;
 }
 
@@ -86,7 +86,7 @@ export class ShareGroups {
     const change = { type: 'changeShares', groupId, partitions } as const;
     const marked = await submit({ ...change, change: 'deleting' });
     if (!marked.ok) return marked;
-    // States that are just being created would stay.
+    // Wait for running initializations, which could otherwise create states after this deletion.
     while (this.#initializer.isRunning(groupId) && isActive()) await sleeper.sleep(RETRY_MS);
     const results = await Promise.all(
       partitions.flatMap(({ topicId, partitions: indexes }) =>
@@ -99,7 +99,10 @@ export class ShareGroups {
     return failure('COORDINATOR_NOT_AVAILABLE', message);
   }
 
-  /** How far the group is. Partitions without a share state have the offset -1. */
+  /**
+   * Returns the start offset and the lag of the group in each of its partitions. Both are -1 for a partition
+   * without a share state.
+   */
   async offsets(
     groupId: GroupId,
   ): Promise<{ readonly ok: true; readonly offsets: readonly SharePartitionOffset[] } | Failure> {
@@ -148,10 +151,12 @@ export class ShareGroups {
     const { shard, ports, submit } = this.#options;
     if (partitions.length === 0) return { ok: true, failures: [] };
     const change = { type: 'changeShares', groupId, change: 'reset' } as const;
-    // Shows that this broker is still the coordinator and that the group has no members, before a state changes on another broker.
+    // Submit an empty reset first. Its success proves that this broker is still the coordinator and that the
+    // group has no members, before any state is changed on another broker.
     const begun = await submit({ ...change, partitions: [] });
     if (!begun.ok) return begun;
-    // The epoch that the group has at the end, so that these states replace earlier ones.
+    // Use the epoch that the group will have after the reset. A state replaces an existing one only if its
+    // epoch is higher.
     const stateEpoch = shard.shareEpoch(groupId) + 1;
     const failures = await Promise.all(
       partitions.map(({ topicId, partition, startOffset }) =>

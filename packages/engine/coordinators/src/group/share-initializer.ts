@@ -24,7 +24,7 @@ export interface ShareInitializerOptions {
     groupId: GroupId,
     partitions: readonly ShareGroupTopic[],
   ) => Promise<{ readonly ok: boolean }>;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
 }
 

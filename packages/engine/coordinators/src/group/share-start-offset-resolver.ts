@@ -19,7 +19,9 @@ export interface ShareStartOffsetQuery {
   /** When the group first heard of the partition; 0 to start at its beginning. */
   readonly heardAtMs: TimestampMs;
   readonly reset: OffsetReset;
-  /** `share.isolation.level`: the end is the last stable offset. */
+  /**
+   * Whether `share.isolation.level` is `read_committed`. The partition then ends at its last stable offset.
+   */
   readonly isCommitted: boolean;
 }
 
@@ -37,7 +39,11 @@ interface Position {
 }
 
 const TIMEOUT_MS = 2_000;
-/** Until then, the end of the partition is closer to where it was than the timestamps of producers, in ms. */
+/**
+ * For the reset policy `latest`: if the group learned of the partition at most this many ms ago, it starts at
+ * the current end, which is then more accurate than the timestamps of producers. After that, the start is
+ * looked up by timestamp.
+ */
 const RECENT_MS = 1_000;
 const BEGINNING = 0;
 

@@ -4,9 +4,15 @@
 import { failure, type Failure } from '@tidemark/core';
 import { RE2JS, RE2JSException, RE2Set } from 're2js';
 
-/** Characters, classes and operators when all repetitions are written out. Without repetitions, the longest string of the protocol fits. */
+/**
+ * Maximum number of characters, classes and operators in a pattern after its counted repetitions are
+ * expanded. A pattern without repetitions fits even if it is the longest string that the protocol allows.
+ */
 const MAX_ELEMENTS = 32_768;
-/** Parsing one can take milliseconds. Topic names are ASCII, so patterns need few. */
+/**
+ * Maximum number of Unicode classes and non-ASCII characters in a pattern, because parsing each can take
+ * milliseconds. Topic names are ASCII, so patterns rarely need them.
+ */
 const MAX_UNICODE_ELEMENTS = 50;
 
 const COUNT = /\{(\d+)(?:,(\d*))?\}/g;
@@ -43,7 +49,8 @@ export function compileTopicPattern(pattern: string): RE2JS | Failure {
 }
 
 function repeatsTooMuch(pattern: string): boolean {
-  // The parser already makes a node for each repetition.
+  // Add up the repetition counts before parsing, because the parser itself creates a node for each
+  // repetition.
   let repetitions = 0;
   for (const [, least, most] of pattern.matchAll(COUNT))
     repetitions += Math.max(Number(least), Number(most || 0));

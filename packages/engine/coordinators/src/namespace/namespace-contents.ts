@@ -21,12 +21,15 @@ import type { TransactionCoordinator } from '../transaction/index.ts';
 
 const CALL_TIMEOUT_MS = 5_000;
 const RETRIES = { ...fixedBackoff(50), timeoutMs: 15_000 };
-/** Groups, and open transactions, that a broker ends in one call. */
+/** Maximum number of groups that a broker deletes, and of open transactions that it aborts, in one call. */
 const MAX_PER_CALL = 1_000;
 
 const count = integer(Number.MAX_SAFE_INTEGER);
 const requestCodec = struct({ namespace: text, deletes: flag });
-/** `partitions`: of the internal topics, as far as the broker has searched them. */
+/**
+ * A broker's response. `partitions` is the number of internal topic partitions that the broker has searched,
+ * so that the caller can tell whether all were covered.
+ */
 const countsCodec = struct({ groups: count, transactionalIds: count, partitions: count });
 type Request = CodecValue<typeof requestCodec>;
 type Counts = CodecValue<typeof countsCodec>;
@@ -53,12 +56,15 @@ export class NamespaceContents {
     });
   }
 
-  /** The namespace need not exist. */
+  /** Counts the groups and transactional IDs with the prefix of `namespace`, which need not exist. */
   count(namespace: string): Promise<Counts | Failure> {
     return retry(this.#sleeper, RETRIES, () => this.#callAll({ namespace, deletes: false }));
   }
 
-  /** The deletion of the namespace must have begun. */
+  /**
+   * Deletes all groups and transactional IDs of a namespace, which the metadata must already mark as being
+   * deleted.
+   */
   delete(namespace: string): Promise<Failure | undefined> {
     return retry(this.#sleeper, RETRIES, async () => {
       const left = await this.#callAll({ namespace, deletes: true });
@@ -100,7 +106,8 @@ export class NamespaceContents {
     // A late request must not empty a namespace that was created again.
     const isDeleted = (name: string): boolean =>
       isOwn(name) && image().namespaceOf(name)?.isDeleting === true;
-    // What fails here is counted below, so the caller tries again.
+    // Failed deletions are ignored. The remaining groups and IDs are counted below, so the caller tries
+    // again.
     if (deletes) await this.#deleteSome(isDeleted);
     const [ofGroups, ofTransactions] = [groups.list(), transactions.list()];
     return (
@@ -116,7 +123,7 @@ export class NamespaceContents {
 
   async #deleteSome(isDeleted: (name: string) => boolean): Promise<void> {
     const { groups, transactions } = this.#options;
-    // A new producer aborts the open transaction of its ID, even a prepared one.
+    // InitProducerId aborts the open transaction of its transactional ID, even a prepared one.
     const aborts = transactions
       .list()
       .transactions.filter(

@@ -15,7 +15,7 @@ import {
 
 const INTERVAL_MS = 1_000;
 const TIMEOUT_MS = 2_000;
-/** The storage limit with its reserve, as a multiple of the limit. */
+/** Writes with `usesReserve` are accepted until the namespace stores this multiple of its storage limit. */
 const RESERVE_FACTOR = 2;
 
 const COUNT_LIMITS = {
@@ -34,7 +34,10 @@ interface Options extends CallContext, UsageSources {
 export class NamespaceLimiter {
   readonly #options: Options;
   readonly #calls: BrokerCalls<object, readonly NamespaceUsage[]>;
-  /** The latest usage by broker and namespace. A broker that does not respond keeps it until it is fenced. */
+  /**
+   * Map from broker ID to its latest reported usage of each namespace. If a broker does not respond, its
+   * previous report counts until it is fenced.
+   */
   readonly #usage = new Map<BrokerId, ReadonlyMap<string, NamespaceUsage>>();
   /** The names that this broker has admitted since the last measurement, by resource and namespace. */
   readonly #admitted = new Map<string, Set<string>>();
@@ -74,7 +77,7 @@ export class NamespaceLimiter {
     return (this.#measuring ??= this.#measure().finally(() => (this.#measuring = undefined)));
   }
 
-  /** On all brokers together, at the last measurement. */
+  /** Returns how much of a resource the namespace used on all brokers together at the last measurement. */
   used(namespace: string, resource: Resource): number {
     let total = 0;
     for (const ofBroker of this.#usage.values()) total += ofBroker.get(namespace)?.[resource] ?? 0;
@@ -113,7 +116,7 @@ export class NamespaceLimiter {
         `namespace ${namespace.name} has ${count} ${noun} and a limit of ${limit}: ${remedy} of the namespace`,
       );
     }
-    // The coordinator rejects a longer name, which must not stay in memory.
+    // Do not keep an oversized name in memory. The coordinator rejects it anyway.
     if (!exceedsMaxStringBytes(name)) this.#admitted.set(key, admitted.add(name));
     return undefined;
   }
@@ -122,7 +125,10 @@ export class NamespaceLimiter {
     await this.#task?.close();
   }
 
-  /** In a namespace that is at its limit, the generated transactional IDs of crashed and idle processes make room. */
+  /**
+   * Makes room in namespaces that have reached their limit of transactional IDs. It removes generated IDs
+   * that have been unused for their session timeout, which belong to crashed or idle processes.
+   */
   async #removeUnusedSessions(): Promise<void> {
     const { clock, image, transactions } = this.#options;
     const full = new Set<string | undefined>();
@@ -145,7 +151,8 @@ export class NamespaceLimiter {
     for (const [at, response] of responses.entries()) {
       if (!isFailure(response)) this.#usage.set(others[at]!, byNamespace(response));
     }
-    // In the same turn, so that no admitted name counts twice.
+    // Measure the local usage and clear `#admitted` without an `await` in between, so that no name counts in
+    // both.
     this.#usage.set(self, byNamespace(this.localUsage()));
     this.#admitted.clear();
   }

@@ -53,7 +53,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
   constructor(options: CoordinatedPartitionOptions, parts: CoordinatedSchedulesOptions) {
     const shard = new ScheduleShard(parts.settings, {
       onDeliver: (delivery) => {
-        // In a later microtask, because the shard must not be called now.
+        // Deliver in a later microtask, because the shard must not be called from its own callback.
         void Promise.resolve(delivery)
           .then((each) => this.#deliver(each))
           .catch(options.onFatal);
@@ -96,8 +96,8 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
   }
 
   /**
-   * Charges the caller for a waiting record that it has the broker write again. Returns THROTTLING_QUOTA_EXCEEDED instead if its quota is used
-   * up.
+   * Charges the caller's quota for rescheduling a waiting record, which makes the broker write the record
+   * again. Returns THROTTLING_QUOTA_EXCEEDED instead if the quota is used up.
    */
   chargeMove({ sizeBytes }: WaitingRecord, caller: Owner): Failure | undefined {
     const { producer } = this.#parts;
@@ -115,7 +115,8 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
   async forget(exists: (topicId: TopicId) => boolean): Promise<void> {
     for (const destination of this.shard?.destinations ?? []) {
       const { topicId, origin } = destination;
-      // The unroutable records of a deleted topic are still delivered.
+      // A destination with an `origin` holds unroutable records that were forwarded from that topic. They are
+      // delivered even if the origin is deleted, so the destination is removed only once it is empty.
       const isUnused =
         origin !== undefined && !exists(origin.topicId) && this.#shard.count(destination).count === 0;
       if (exists(topicId) && !isUnused) continue;
@@ -148,7 +149,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
     const pause = await admission
       .decide(destination, record, read, previous)
       .finally(() => budget.release(takenBytes));
-    // Not repeated: if the write fails, the record is due again.
+    // This request needs no retry: if its write fails, the record becomes due again.
     if (this.state === 'active') await this.submit({ type: 'admit', destination, record, pause }).response;
   }
 
@@ -173,12 +174,13 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
           ? failure('NOT_COORDINATOR')
           : deliveryBatch(delivery, payloads, this.wallMs(), this.#parts.isQueueTopic(destination.topicId));
       };
-      // Releases the memory before the next attempt, so that unavailable partitions do not delay others.
-      // Produce has accepted and charged scheduled records, and `#admit` recurring ones.
+      // The write has no owner to check or charge: Produce has done that for scheduled records, and `#admit`
+      // for recurring records. The memory is released after each attempt, so that an unavailable partition
+      // does not delay deliveries to other partitions.
       const write = { ...destination, owner: undefined, isAccepted: true, batch: read };
       return outcomeOf(await producer.write(write).finally(() => budget.release(takenBytes)));
     });
-    // `forget` removes the records of a deleted topic.
+    // If the topic is deleted ('gone'), nothing is left to do here, because `forget` removes its records.
     if (outcome === undefined || outcome === 'gone') return;
     await this.#submitWithRetry({ type: outcome, ...id });
   }
@@ -190,7 +192,10 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
     });
   }
 
-  /** Undefined if this broker has stopped to coordinate the partition. */
+  /**
+   * Retries `attempt` until it succeeds. Resolves with undefined if this broker stops coordinating the
+   * partition first.
+   */
   async #retried<T extends object | string | number>(
     doing: string,
     attempt: () => Promise<T | Failure>,
@@ -204,7 +209,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
   /** Reads records of this partition, each batch once if the offsets are consecutive. */
   async payloads(offsets: readonly number[]): Promise<readonly Uint8Array[] | Failure> {
     const { codecs, partition } = this.options;
-    // The log has checked the batches.
+    // Skip the CRC check, because the log has already checked the batches.
     const cursor = new RecordCursor({ codecs, checkCrcs: false });
     const payloads: Uint8Array[] = [];
     let endOffset = -1;
@@ -232,7 +237,8 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
       if (cursor.offset !== offset || record?.ok !== true || !('payload' in record.record)) {
         return failure('CORRUPT_MESSAGE', `${this.name} has no scheduled record at offset ${offset}`);
       }
-      // A copy, because the payload is a small part of its batch, and there can be as many batches as records.
+      // Copy the payload. A view would keep its whole batch in memory, and each record can be in a different
+      // batch.
       payloads.push(record.record.payload.slice());
     }
     return payloads;
@@ -247,7 +253,7 @@ function outcomeOf(outcome: WriteOutcome): Outcome | Failure {
 }
 
 const outcomes: { readonly [E in ErrorName]?: Outcome } = {
-  // These records were delivered, and others after them.
+  // An earlier attempt has delivered these records, and later deliveries have followed it.
   DUPLICATE_SEQUENCE_NUMBER: 'delivered',
   INVALID_PRODUCER_EPOCH: 'restartSequence',
   OUT_OF_ORDER_SEQUENCE_NUMBER: 'restartSequence',

@@ -5,17 +5,25 @@ import { failure, TidemarkError, type Failure, type Offset } from '@tidemark/cor
 import { readBatchHeader } from '@tidemark/record';
 import type { UnifiedLog } from '@tidemark/replica';
 
-/** NOT_WAITING: the log no longer has the batch. The caller must have waited until `__schedules` has accepted everything up to `offset`. */
+/**
+ * Looks up the scheduled record at `offset` in the log of its topic. The result is NOT_FOUND if the offset is
+ * beyond the log or its transaction was aborted, NOT_WAITING if the log no longer has the batch, and
+ * otherwise ALREADY_DELIVERED. The caller must have waited until `__schedules` has accepted everything up to
+ * `offset`.
+ */
 export async function deliveryOutcome(
   log: UnifiedLog,
   offset: Offset,
 ): Promise<{ readonly result: 'ALREADY_DELIVERED' | 'NOT_FOUND' | 'NOT_WAITING' } | Failure> {
-  // Not the high watermark, which a new leader learns later.
+  // Read up to the log end instead of the high watermark, because a new leader's high watermark can still be
+  // behind.
   const { logEndOffset: upTo } = log;
   if (offset >= upTo) return { result: 'NOT_FOUND' };
   if (offset < log.logStartOffset) return { result: 'NOT_WAITING' };
   try {
-    // Before the read, because compaction removes an aborted transaction from the index only after its batches.
+    // Get the aborted transactions before reading the batch. Compaction removes an aborted transaction from
+    // the index only after its batches, so if the read still finds an aborted batch, this list contains its
+    // transaction.
     const aborted = await log.abortedTransactions(offset, (offset + 1) as Offset);
     const read = await log.read(offset, { maxBytes: 1, upTo, atLeastOne: true });
     if (!read.ok) return read.error === 'OFFSET_OUT_OF_RANGE' ? { result: 'NOT_WAITING' } : read;

@@ -32,13 +32,16 @@ const READ_BYTES = 512 * 1024;
  */
 const MAX_RECORDS = 200;
 const MAX_BYTES = 64 * 1024;
-/** How often a request looks whether its record was accepted, which takes a few milliseconds. */
+/**
+ * How often `accepted` checks whether `__schedules` has accepted the records, in ms. That usually takes a few
+ * milliseconds.
+ */
 const POLL_MS = 5;
 const RETRY = { firstMs: 10, maxMs: 1_000 };
 
 interface Marker {
   readonly producerId: ProducerId;
-  /** A record of the transaction. */
+  /** Offset of a record in the transaction that this marker ends. */
   readonly from: Offset;
   readonly offset: Offset;
   readonly timestampMs: TimestampMs;
@@ -50,11 +53,17 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
   readonly #options: ScheduleForwarderOptions;
   readonly #destination: TopicIdPartition;
   readonly #sleeper: Sleeper;
-  /** Everything below is accepted. Undefined before the first response. */
+  /**
+   * The offset at which forwarding continues. `__schedules` has accepted everything below it. Undefined until
+   * the coordinator has reported its position.
+   */
   #from: Offset | undefined;
-  /** The offset of the next record, while its transaction is open. -1 otherwise. */
+  /**
+   * Offset of the next record to forward while the forwarder waits for the end of its transaction, and
+   * otherwise -1.
+   */
   #undecided = -1;
-  /** The end of the last transaction with scheduled records. */
+  /** The last commit marker that `#endOf` has found, cached for further records of the same transaction. */
   #marker: Marker | undefined;
   #onProgress: () => void = () => undefined;
   readonly #appends = new AppendTimes();
@@ -70,7 +79,9 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     this.admission = new ScheduleAdmission(partition, options);
   }
 
-  /** `__schedules` has all records below this offset, except those that do not count. */
+  /**
+   * `__schedules` has all scheduled records below this offset, except those that were aborted or truncated.
+   */
   get acceptedEnd(): number {
     return this.#from ?? 0;
   }
@@ -79,7 +90,8 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
   wake(range: AppendedRange, appendedAtMs: number): void {
     this.#appends.add(range, appendedAtMs);
     if (this.isRunning) return;
-    // All earlier records were accepted, so none is lost if retention has deleted some since then.
+    // The forwarder is idle, so all earlier records were accepted. Skip what retention has deleted since
+    // then, which would otherwise be reported as lost.
     if (this.#from !== undefined) {
       this.#from = Math.max(this.#from, this.#partition.log.localLogStartOffset) as Offset;
     }
@@ -94,7 +106,8 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
       const next =
         log.restoredSchedulesFrom(this.acceptedEnd) ??
         log.producers.scheduledFrom(Math.max(this.acceptedEnd, log.localLogStartOffset) as Offset);
-      // The control record of an open transaction can be below the last stable offset.
+      // Do not wait for a record of an open transaction. `next` alone does not show this case, because the
+      // control record that carries the scheduled record can be below the last stable offset.
       return next === undefined || endOffset <= Math.max(next, Math.min(this.#undecided, lastStableOffset));
     };
     while (!isAccepted()) {
@@ -145,7 +158,10 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     }
   }
 
-  /** Records were deleted before they were sent. */
+  /**
+   * Logs that the records from `from` on were deleted before they were forwarded, and continues at the start
+   * of the local log.
+   */
   #lost(from: Offset): void {
     const { log, topic, index } = this.#partition;
     const message = `offsets ${from} to ${log.localLogStartOffset - 1} were deleted before __schedules had accepted their scheduled records, which are lost`;
@@ -156,7 +172,10 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     this.#from = log.localLogStartOffset;
   }
 
-  /** Continues after the last accepted record, up to the start of the local log. Only a restore leaves records to send before that. */
+  /**
+   * Asks the coordinator for the last accepted record, and sets `#from` to continue after it. Records below
+   * the start of the local log are forwarded here. Such records exist only after a restore.
+   */
   async #resume(): Promise<void> {
     const response = await this.#accept([]);
     if (response === undefined) return;
@@ -212,7 +231,11 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     this.#from = read.nextOffset;
   }
 
-  /** Waits until the outcome of a record is known. Returns undefined if it does not count. */
+  /**
+   * Waits until the record is committed and its transaction, if any, has ended. Returns undefined if the
+   * record was aborted or truncated, or if the forwarder is closed. In a transaction, a delay counts from the
+   * commit.
+   */
   async #committed(record: RequestedRecord): Promise<RequestedRecord | undefined> {
     const { log } = this.#partition;
     const { offset, source, delayMs, transactionOf } = record;
@@ -238,7 +261,10 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     return endMs === undefined ? record : { ...record, dueMs: endMs + delayMs };
   }
 
-  /** When the transaction with a record was committed. Undefined if its marker was deleted. */
+  /**
+   * Returns the timestamp of the marker that ends the transaction of the record at `recordOffset`. Undefined
+   * if the marker was deleted or the log cannot be read.
+   */
   async #endOf(producerId: ProducerId, recordOffset: Offset): Promise<TimestampMs | undefined> {
     const known = this.#marker;
     if (known?.producerId === producerId && known.from <= recordOffset && recordOffset < known.offset) {
@@ -287,16 +313,20 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     return undefined;
   }
 
-  /** The part of a delay that has passed follows the monotonic clock, because the wall clock may have been set since the append. */
+  /**
+   * Converts a record for the `accept` request. The elapsed part of a delay is measured with the monotonic
+   * clock, because the wall clock may have been adjusted since the append.
+   */
   #sent(
     { delayMs, dueMs, transactionOf, ...record }: RequestedRecord,
     sentAtMs: TimestampMs,
   ): ForwardedScheduledRecord {
     const sinceAppendMs = this.#options.clock.monotonicMs() - this.#appends.of(record.offset);
-    // If another broker has appended the record, the difference between its clock and that of the coordinator is not known.
+    // Send the due time as an absolute time if another broker has appended the record, because the difference
+    // between that broker's clock and the coordinator's is not known.
     if (delayMs === undefined || sinceAppendMs === Infinity) return { ...record, isDelay: false, dueMs };
     const longestMs = Math.floor(sinceAppendMs);
-    // In a transaction, the delay starts at the end.
+    // In a transaction, the delay starts at the commit instead of the append.
     const passedMs =
       transactionOf === undefined
         ? longestMs
@@ -309,7 +339,8 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     const { clock, schedules } = this.#options;
     const records = staged.filter(({ target }) => target === undefined);
     const unroutable = staged.filter(({ target }) => target !== undefined);
-    // These come first, because the next leader continues after the position that `accept` stores.
+    // Send the unroutable records first. The next leader continues after the position that `accept` stores,
+    // and would skip any that were not sent by then.
     if (unroutable.length > 0 && !(await this.#sendUnroutable(unroutable))) return undefined;
     return this.#retried(() => {
       const sentAtMs = clock.wallMs();

@@ -28,13 +28,16 @@ export interface RecurringAdmissionOptions {
   readonly clock: Clock;
   readonly image: () => MetadataImage;
   readonly producer: Pick<InternalProducer, 'charge' | 'check' | 'validate'>;
-  /** For the process log. */
+  /** Called when a recurring record is paused, so that the reason can be logged. */
   readonly onPaused: (reason: Failure, message: string) => void;
 }
 
 /** Times until the next attempt, in ms. Checking the content costs a read, and checking the owner costs almost nothing. */
 const RETRY_MS = { transient: 100, owner: 1_000, content: 5_000 };
-/** A throttled record is paused again after each delivery. */
+/**
+ * Minimum time between log messages about throttling. A throttled record is paused again after each delivery,
+ * which would otherwise be logged every time.
+ */
 const LOG_THROTTLED_EVERY_MS = 60_000;
 
 /** The size of the record's batch, or the error with which Produce would reject it. `dueMs`: when it is to be delivered. */
@@ -87,7 +90,10 @@ export class RecurringAdmission {
     return pause;
   }
 
-  /** The error of an owner that has lost its permission. It is known before the record is due. */
+  /**
+   * Returns the error if the record's owner may no longer write to the topic. This can be checked before the
+   * record is due.
+   */
   denial({ topicId }: TopicIdPartition, { owner }: RecurringRecord): Failure | undefined {
     const blocked = this.#options.producer.check({ topicId, owner });
     return blocked?.type === 'rejected' ? blocked.error : undefined;
@@ -100,7 +106,7 @@ export class RecurringAdmission {
   ): RecurringPause | undefined {
     const { clock, image, producer } = this.#options;
     if (isFailure(payload)) return { reason: payload, scope: 'record', retryMs: RETRY_MS.transient };
-    // Other records may have used up the quota during the read.
+    // Check the owner again, because other records may have used up its quota while the payload was read.
     const blocked = this.#checkOwner(destination, record);
     if (blocked !== undefined) return blocked;
     const topic = image().topicById(destination.topicId)?.name;
@@ -108,7 +114,7 @@ export class RecurringAdmission {
       return { reason: failure('UNKNOWN_TOPIC_ID'), scope: 'owner', retryMs: RETRY_MS.transient };
     const nowMs = clock.wallMs();
     const { headers } = decodePayload(payload);
-    // No setting changes this result, so the record is not read again.
+    // No change of settings can make invalid headers valid, so such a record is paused without a retry.
     const invalid = checkHeaders(headers, nowMs, record.dueMs);
     if (invalid !== undefined) return { reason: invalid, scope: 'record', retryMs: Infinity };
     const sizeBytes = validateRecurring(producer, topic, payload, { nowMs, dueMs: record.dueMs });

@@ -19,7 +19,7 @@ const CREATE_TIMEOUT_MS = 10_000;
 interface Usage {
   readonly waiting: number;
   readonly limit: number;
-  /** Undefined for the limit of the partition. */
+  /** The user to whom the limit applies. Undefined for the limit of the whole partition. */
   readonly owner: string | undefined;
 }
 
@@ -45,7 +45,10 @@ export class ScheduleAdmission {
   /** Number of scheduled records that were appended in this leadership, and how many of them are known to be forwarded. */
   #appended = 0;
   #forwarded = 0;
-  /** The last count: `waiting` includes at least the first `forwarded` appended records. */
+  /**
+   * The coordinator's last count of waiting records. `forwarded` is the value of `#forwarded` when the count
+   * was requested. Records that were appended after those may be missing from `waiting`.
+   */
   #counted:
     | { readonly waiting: number; readonly forwarded: number; readonly byOwner?: ReadonlyMap<string, number> }
     | undefined;
@@ -85,7 +88,8 @@ export class ScheduleAdmission {
     this.#delayed.add(first.producerId);
     if (this.#counting === undefined) {
       this.#counting = this.#count();
-      // The delayed requests resume right after this, before any later request.
+      // This callback is registered first, so the delayed requests resume directly after it, before any later
+      // request.
       const done = (): void => {
         this.#counting = undefined;
         this.#delayed.clear();
@@ -100,7 +104,8 @@ export class ScheduleAdmission {
     if (this.#fits(first, count, owner)) return undefined;
     const usage = this.#tightestUsage(owner);
     const ownCount = this.#countInTransaction(first) + count;
-    // After any other error, a worker would wait for space that can never be enough.
+    // A transaction that exceeds the limit by itself can never fit, so it gets INVALID_REQUEST. After any
+    // other error, a worker would keep waiting for room.
     if (first.isTransactional && ownCount > usage.limit) {
       const message = `the transaction has at least ${ownCount} scheduled records for one partition, and ${describeLimit(usage)}: divide it, or raise the limit`;
       return failure('INVALID_REQUEST', message);
@@ -118,15 +123,19 @@ export class ScheduleAdmission {
   }
 
   #fits(first: ValidatedBatch, count: number, owner: string | undefined): boolean {
-    // The log responds to a repeated batch with its offset. An error would tell the producer that the records are not delivered.
+    // Always let the retry of a stored batch through, so that the log responds with its offset. An error
+    // would wrongly tell the producer that the records will not be delivered.
     if (this.#partition.log.producers.isDuplicate(first)) return true;
     if (this.#counted === undefined) return false;
     const { waiting, limit } = this.#tightestUsage(owner);
-    // All records since the count may belong to this owner.
+    // Assume the worst case: all records that were appended since the last count belong to this owner.
     return waiting + this.#appended - this.#counted.forwarded + count <= limit;
   }
 
-  /** Clients without authentication share one principal, so only the limit of the partition applies to them. */
+  /**
+   * Returns the usage of the limit that has less room left: the partition's or the user's. Clients without
+   * authentication share one principal, so only the partition's limit applies to them.
+   */
   #tightestUsage(owner: string | undefined): Usage {
     const { maxWaitingRecords, maxOwnedRecords } = this.#options;
     const all = { waiting: this.#counted?.waiting ?? 0, limit: maxWaitingRecords, owner: undefined };
@@ -142,7 +151,8 @@ export class ScheduleAdmission {
     const [counted, error] = [this.#counted, this.#error];
     if (counted === undefined) {
       const { error: code, message } = error ?? failure('COORDINATOR_NOT_AVAILABLE');
-      // Producers do not expect the errors of coordinators.
+      // Producers do not expect coordinator errors in a Produce response, so use the retriable
+      // NOT_ENOUGH_REPLICAS.
       const produceError = code === 'POLICY_VIOLATION' ? code : 'NOT_ENOUGH_REPLICAS';
       return failure(produceError, `scheduled records cannot be stored: ${message}`);
     }

@@ -68,7 +68,10 @@ export class ScheduleClient {
     return isFailure(created) ? created : undefined;
   }
 
-  /** Creates `__schedules` if it does not exist. Does not retry. */
+  /**
+   * Sends one request to the coordinator of its destination, without retries. Creates `__schedules` first if
+   * it does not exist.
+   */
   async send<T extends ScheduleCall>(
     call: T,
     request: ScheduleCallRequest<T>,

@@ -56,7 +56,7 @@ const MAX_LISTED_BYTES = 4 * 1_024 * 1_024;
 /** Maximum size of the records that are being delivered at a time. After an outage, records of all partitions can be due. */
 const MAX_DELIVERING_BYTES = 8 * 1_024 * 1_024;
 
-/** Selects the partition of `__schedules`. */
+/** Returns the key whose hash selects the `__schedules` partition for the records of a destination. */
 export const scheduleKey = ({ topicId, partition }: TopicIdPartition): string =>
   partitionName(topicId, partition);
 
@@ -195,7 +195,8 @@ const responses: {
   ) => Promise<ScheduleCallResponse<T> | Failure>;
 } = {
   accept: (served, { destination, sentAtMs, records: requested, owners, forwarded }) => {
-    // Only the clock of the coordinator decides how long a delay is.
+    // Convert the due times of delays from the sender's clock to this broker's, so that clock skew does not
+    // change their length.
     const differenceMs = served.wallMs() - sentAtMs;
     const records = requested.map(({ isDelay, dueMs, ...record }, at) => ({
       ...record,
@@ -235,7 +236,8 @@ const responses: {
   reschedule: async (served, request) => {
     const waiting = served.shard?.find(request.destination, request.offset);
     const { offset, requester } = request;
-    // The shard checks the owner, too. Here it keeps other users from having the record read.
+    // The shard checks the owner, too. Checking here already keeps other users from making the broker read
+    // the record.
     const denied =
       waiting &&
       requester &&
@@ -259,7 +261,8 @@ const responses: {
     if (isFailure(stored)) return stored;
     const content = stored && decodePayload(stored);
     if (content !== undefined && flowTokenOf(content.headers) !== token) return { result: 'OTHER_RECORD' };
-    // The record may arrive before the shard sees this request, which must not replace it then.
+    // The record is not waiting now, but may arrive before the shard handles the request. Send `locate`,
+    // because `reschedule` would then overwrite its payload.
     if (content === undefined) return send<'locate'>(served, { type: 'locate', ...request });
     const payload = encodePayload({
       ...content,
@@ -282,7 +285,7 @@ const responses: {
     const { destination, name, payload } = request;
     const known = served.shard?.listRecurring(destination).find((each) => each.name === name);
     const stored = known?.sizeBytes === payload.length ? await served.payloadOf(known) : undefined;
-    // A record that cannot be read is replaced.
+    // If the stored payload cannot be read, it counts as different and is replaced.
     const isSame = stored instanceof Uint8Array && stored.every((byte, at) => byte === payload[at]);
     const samePayloadAt = isSame ? known?.storedAt : undefined;
     return send<'repeat'>(served, { type: 'repeat', ...request, samePayloadAt }, payload.length);
@@ -304,7 +307,8 @@ const responses: {
       const job = jobHeaders(decodePayload(payloads[at]!).headers);
       return job === undefined ? [] : [{ ...job, offset: offset as Offset }];
     });
-    // A record that is missing here may come back if its cancellation is not committed.
+    // Wait until the listed state is committed. A record that is missing from the list could come back if its
+    // cancellation is reverted.
     const confirmed = await committedPosition(served, destination);
     const nextOffset = (page.length === 0 ? -1 : page.at(-1)!.offset + 1) as Offset;
     return isFailure(confirmed) ? confirmed : { jobs, nextOffset, accepted };

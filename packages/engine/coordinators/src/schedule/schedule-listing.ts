@@ -8,7 +8,9 @@ import type { CoordinatedSchedules } from './coordinated-schedules.ts';
 
 export interface ScheduleSelection {
   readonly isVisible: (topic: TopicName) => boolean;
-  /** A part of the name of the topic or of the recurring record, in any case. */
+  /**
+   * Text that the name of the topic or of the recurring record must contain. The match is case-insensitive.
+   */
   readonly filter: string;
   readonly maxRecurring: number;
   readonly maxWaiting: number;
@@ -20,7 +22,10 @@ interface Listed<Record> {
   readonly record: Record;
 }
 
-/** In the order of ListSchedules, on which clients rely when they merge the lists of the brokers. */
+/**
+ * The schedules that one broker coordinates. The lists are sorted as ListSchedules specifies, which clients
+ * rely on when they merge the lists of all brokers.
+ */
 export interface ScheduleListing {
   readonly recurring: readonly (Listed<RecurringRecord> & { readonly pauseReason: Failure | undefined })[];
   readonly waiting: readonly Listed<WaitingRecord>[];

@@ -26,7 +26,10 @@ import type {
 } from '@tidemark/core';
 import type { ScheduleChangeRequester, ScheduledRecord, SourcePosition } from '@tidemark/schedule';
 
-/** `isDelay`: `dueMs` follows the wall clock of the sender, so that the coordinator can correct the difference to its own. */
+/**
+ * A scheduled record on its way to the coordinator. If `isDelay` is true, `dueMs` was computed from a delay
+ * with the sender's wall clock, and the coordinator converts it to its own clock.
+ */
 export interface ForwardedScheduledRecord extends Omit<ScheduledRecord, 'owner'> {
   readonly isDelay: boolean;
 }
@@ -59,7 +62,10 @@ const owners = trailingOptional(listOf(optional(text)));
 
 /** What each request and its response contain. */
 const codecs = {
-  /** Without records, it returns the last accepted position. `sentAtMs`: the wall clock of the sender. */
+  /**
+   * Stores scheduled records and returns the last accepted position. A request without records only queries
+   * that position and the counts. `sentAtMs` is the sender's wall-clock time.
+   */
   accept: {
     request: struct({
       destination,
@@ -82,7 +88,7 @@ const codecs = {
       ownerCounts: trailingOptional(listOf(struct({ owner: text, count }))),
     }),
   },
-  /** Unroutable records of `origin`. */
+  /** Stores unroutable records of the partition `origin` for delivery to `destination`. */
   forward: {
     request: struct({
       destination,
@@ -116,18 +122,27 @@ const codecs = {
     request: struct({ destination, offset, leaderEpoch: optional(leaderEpoch), requester }),
     response: struct({ result: text }),
   },
-  /** WAITING, CANCELLED, or why the record is missing. The result is committed. */
+  /**
+   * Looks up a record without changing it. The result is WAITING, CANCELLED, or the reason why the record is
+   * missing, and reflects committed state.
+   */
   locate: { request: struct({ destination, offset }), response: struct({ result: text }) },
   reschedule: {
     request: struct({ destination, offset, leaderEpoch: optional(leaderEpoch), dueMs: timestamp, requester }),
     response: struct({ result: text }),
   },
-  /** Makes the parent of a flow due, with a `rejection` as a dead job. The results are those of `reschedule`, and OTHER_RECORD for another token. */
+  /**
+   * Makes the parent job of a flow due now. With a `rejection`, it is delivered as a dead job. The results
+   * are those of `reschedule`, and OTHER_RECORD if the record has a different flow token.
+   */
   release: {
     request: struct({ destination, offset, token: text, rejection: optional(text) }),
     response: struct({ result: text }),
   },
-  /** With a `name`, only that record and its `payload`. */
+  /**
+   * Lists the recurring records of a partition. If `name` is set, returns only that record, with its
+   * `payload`.
+   */
   listRecurring: {
     request: struct({ destination, name: trailingOptional(text) }),
     response: struct({
@@ -163,7 +178,11 @@ const codecs = {
       accepted: offset,
     }),
   },
-  /** The leader epoch of each record that waits or is being delivered. The removal of the others is committed, unless they come after `accepted`. */
+  /**
+   * Returns, for each offset, the leader epoch of the record if it is waiting or being delivered. An
+   * undefined entry means that the record's removal is committed, unless its offset is after `accepted`, the
+   * last offset that the coordinator has accepted.
+   */
   areWaiting: {
     request: struct({ destination, offsets: listOf(offset) }),
     response: struct({ leaderEpochs: listOf(optional(leaderEpoch)), accepted: offset }),
@@ -175,7 +194,7 @@ export type ScheduleCall = keyof Codecs;
 export type ScheduleCallRequest<T extends ScheduleCall> = CodecValue<Codecs[T]['request']>;
 export type ScheduleCallResponse<T extends ScheduleCall> = CodecValue<Codecs[T]['response']>;
 
-/** The position in this list is the number of a request, so the order never changes. */
+/** The index in this list identifies the request type on the wire, so the order must never change. */
 const calls: readonly ScheduleCall[] = [
   'accept',
   'list',

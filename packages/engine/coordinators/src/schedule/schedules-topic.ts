@@ -5,11 +5,17 @@ import { SCHEDULES_TOPIC } from '@tidemark/core';
 import { MAX_SCHEDULED_BYTES } from '@tidemark/schedule';
 import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
 
-/** Key, value and headers of a record are stored with a few more bytes. */
+/**
+ * Headroom in `max.message.bytes` for the fields that `__schedules` stores in addition to a record's key,
+ * value and headers.
+ */
 const OVERHEAD_BYTES = 1_048_576;
 /** With two copies, a stored schedule survives the loss of a broker. */
 const MIN_IN_SYNC_REPLICAS = 2;
-/** The active segment is not compacted, and a new coordinator must read it before it delivers records. */
+/**
+ * Segments are kept small, because the active segment is not compacted, and a new coordinator must read it
+ * before it delivers records.
+ */
 const SEGMENT_BYTES = 100 * 1024 * 1024;
 
 export function schedulesTopicSettings(config: BrokerConfig): InternalTopicSettings {

@@ -1,16 +1,20 @@
-// Grants the slots of one share group's `share.max.active.records` to the leaders of its partitions. The one that has waited longest is first.
+// Enforces `share.max.active.records` of one share group across its partitions. A partition leader needs one
+// slot for each active record. Free slots go to the partition that has waited longest.
 //
-// Contract: the table is stored before a response is sent, so the next coordinator continues with it. Every request gets a response within
-// `MAX_WAIT_MS` and the time of one write.
+// Contract: the slot table is stored before a response is sent, so the next coordinator continues with it.
+// Every request gets a response within `MAX_WAIT_MS` plus the time of one write.
 
 import { DeadlineTimer, failure, type Clock, type Failure } from '@tidemark/core';
 import { SlotTable, type SlotRequestId, type StoredSlots } from '@tidemark/queue';
 
 export interface SlotRequest extends SlotRequestId {
   readonly groupId: string;
-  /** The partition gives back all other slots. */
+  /** Number of its slots that the partition keeps. It gives back the rest. */
   readonly keptCount: number;
-  /** How many more it can use. -1 only lowers the `keptCount` of the request with the same ID, which may still be waiting. */
+  /**
+   * Number of additional slots that the partition can use. The value -1 requests nothing, and only lowers the
+   * `keptCount` of the earlier request with the same ID, which may still be waiting.
+   */
   readonly wantedCount: number;
   /** How long the partition has already waited for a slot, in ms. */
   readonly waitedMs: number;
@@ -35,7 +39,10 @@ interface Waiter {
   readonly respond: (grantedCount: number | Failure) => void;
 }
 
-/** Calls between brokers are limited in number, so longer waits are left to the callers. */
+/**
+ * How long a request waits for a free slot. The number of concurrent calls between brokers is limited, so a
+ * caller that needs to wait longer must send a new request.
+ */
 const MAX_WAIT_MS = 1_000;
 /** When a group gets its limit, the leaders have this time to report the records that are locked already, in ms. */
 const FIRST_REPORTS_MS = 500;
@@ -48,7 +55,7 @@ export class ActiveLimiter {
   readonly #table: SlotTable;
   readonly #timer: DeadlineTimer;
   readonly #grantsFromMs: number;
-  /** In the order of `sinceMs`. */
+  /** The waiting requests, longest wait (lowest `sinceMs`) first. */
   #waiters: Waiter[] = [];
   #hasEnded = false;
 

@@ -1,19 +1,23 @@
-// Grants the permits of one share group's rate limit to the leaders of its partitions. The one that has waited longest is first.
+// Enforces the rate limit of one share group across its partitions by granting permits to their leaders. Free
+// permits go to the partition that has waited longest.
 //
-// Contract: a grant is stored before it is sent, so the next coordinator continues with the same window. Every request gets a response within
-// `MAX_WAIT_MS` and the time of one write.
+// Contract: a grant is stored before it is sent, so the next coordinator continues with the same window.
+// Every request gets a response within `MAX_WAIT_MS` plus the time of one write.
 
 import { DeadlineTimer, type Clock, type Failure, type ShardTime } from '@tidemark/core';
 import { RateWindow, type RateLimit, type StoredRateWindow } from '@tidemark/queue';
 
 export interface PermitResponse {
-  /** Unique among all coordinators of the group. */
+  /**
+   * Identifies the grant when the leader reports its use. The ID stays unique when the group's coordinator
+   * changes.
+   */
   readonly grantId: string;
-  /** Can be less than requested, or 0. */
+  /** Number of granted permits. It can be less than requested, or 0. */
   readonly count: number;
   /** How long after the arrival of the request the permits were granted, in ms. */
   readonly waitedMs: number;
-  /** Without permits: when to retry, in ms. */
+  /** If no permit was granted, the time that the caller should wait before it retries, in ms. */
   readonly retryMs: number;
 }
 
@@ -22,7 +26,10 @@ export interface RateLimiterOptions {
   /** The current limit of the group. */
   readonly limit: () => RateLimit | undefined;
   readonly newGrantId: () => string;
-  /** Resolves when the starts are committed. Undefined deletes them. */
+  /**
+   * Persists the window of recently started records, and resolves when it is committed. Undefined deletes the
+   * window.
+   */
   readonly store: (starts: StoredRateWindow | undefined) => Promise<Failure | undefined>;
   /** Called once, when the limiter has nothing to remember or is closed. */
   readonly onEnd: () => void;
@@ -36,7 +43,10 @@ interface Waiter {
   readonly respond: (response: PermitResponse | Failure) => void;
 }
 
-/** Calls between brokers are limited in number, so longer waits are left to the callers. */
+/**
+ * How long a request waits for a permit. The number of concurrent calls between brokers is limited, so a
+ * caller that needs to wait longer must send a new request.
+ */
 const MAX_WAIT_MS = 1_000;
 const MAX_WAITERS = 256;
 
@@ -44,7 +54,7 @@ export class RateLimiter {
   readonly #options: RateLimiterOptions;
   readonly #window: RateWindow;
   readonly #timer: DeadlineTimer;
-  /** In the order of `sinceMs`. */
+  /** The waiting requests, longest wait (lowest `sinceMs`) first. */
   #waiters: Waiter[] = [];
   #hasEnded = false;
 
@@ -83,7 +93,7 @@ export class RateLimiter {
       this.#grant();
     }
     if (limit === undefined || window.isEmpty) {
-      // If this fails, the next coordinator deletes the starts.
+      // A failure can be ignored, because the next coordinator then deletes the stored window.
       void this.#options.store(undefined);
       this.close();
       return;
@@ -92,7 +102,8 @@ export class RateLimiter {
     this.#waiters = this.#waiters.filter(({ arrivedMs, respond }) => {
       const waits = idleMs <= MAX_WAIT_MS && nowMs < arrivedMs + MAX_WAIT_MS;
       if (waits) this.#timer.setAt(arrivedMs + MAX_WAIT_MS);
-      // All callers are back before the next permit is free, so that they get it in their order.
+      // Tell the caller to retry shortly before the next permit is free. All callers are then waiting again,
+      // so the permit goes to the one that has waited longest.
       else respond(noPermits(idleMs - MAX_WAIT_MS / 2));
       return waits;
     });

@@ -65,7 +65,7 @@ type Write = (typeof WRITES)[number];
 const READS = ['read', 'summary'] as const;
 type Read = (typeof READS)[number];
 
-/** Fields that a request does not need are empty. */
+/** Every request carries a whole snapshot. These values fill the fields that a request does not use. */
 const EMPTY: ShareSnapshot = {
   snapshotEpoch: 0,
   stateEpoch: 0,
@@ -84,7 +84,10 @@ interface StateMessage<Type> {
   readonly state: PagedState & ShareSnapshot;
 }
 
-/** Uses the format of the stored records. */
+/**
+ * Returns a codec for messages with one of the given types. The state is encoded like a snapshot record in
+ * `__share_group_state`.
+ */
 function messageCodec<Type>(types: readonly Type[]): FieldCodec<StateMessage<Type>> {
   const record = struct({ key: byteString, value: byteString });
   return {
@@ -175,7 +178,7 @@ export class ShareStateClient {
     return this.#options.image().topicByName(SHARE_STATE_TOPIC) === undefined;
   }
 
-  /** Succeeds also if there is no state. */
+  /** Deletes the state of a share partition. Also succeeds if there is no state. */
   delete(id: SharePartitionId): Promise<Failure | undefined> {
     if (this.isEmpty) return Promise.resolve(undefined);
     return call(this.#writes, { type: 'delete', id, state: EMPTY }, this.#sleeper, RETRY_TIMEOUT_MS);
@@ -200,7 +203,10 @@ export class ShareStateClient {
     return isFailure(response) ? response : response.state;
   }
 
-  /** For a new leader of the partition. From then on, earlier leaders cannot write. Retries until `sleeper` is closed. */
+  /**
+   * Reads the state for a new leader of the partition, and fences earlier leaders, which can no longer write
+   * it. Retries until `sleeper` is closed.
+   */
   async read(
     id: SharePartitionId,
     leaderEpoch: number,
@@ -211,7 +217,10 @@ export class ShareStateClient {
     return isFailure(response) ? response : { ...response.state, leaderEpoch };
   }
 
-  /** `state` is what the leader has read. Retries until `sleeper` is closed. After an error, a part of a large change may be stored. */
+  /**
+   * Stores a change of the state. `state` is the snapshot that the leader got from `read`. Retries until
+   * `sleeper` is closed. A large change takes several writes, so a part of it may be stored after an error.
+   */
   async write(
     id: SharePartitionId,
     state: ShareSnapshot,

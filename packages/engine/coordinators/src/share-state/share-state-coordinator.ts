@@ -46,7 +46,10 @@ export function needsSlotCoordinator(image: MetadataImage, groupId: string): boo
 class CoordinatedShareStates extends CoordinatedPartition<ShareStateShardTypes> {
   readonly #shard: ShareStateShard;
   readonly #rateLimit: ShareStateCoordinatorOptions['rateLimit'];
-  /** By group. A group without one has no recent starts. */
+  /**
+   * Map from group ID to its rate limiter. A limiter is removed when the group has not started any records
+   * recently.
+   */
   readonly #limiters = new Map<string, RateLimiter>();
   readonly #activeLimiters = new Map<string, ActiveLimiter>();
   readonly #settings: Pick<ShareStateCoordinatorOptions, 'image' | 'maxActive'>;

@@ -40,17 +40,26 @@ export interface AddPartitionsCall {
   readonly producerEpoch: ProducerEpoch;
   readonly topic: string;
   readonly partition: PartitionIndex;
-  /** False: the client has added the partition itself, and the coordinator only verifies that. */
+  /**
+   * True if the coordinator should add the partition. False if the client has added it itself, and the
+   * coordinator only verifies that.
+   */
   readonly isAdded: boolean;
 }
 
 const MAX_INT32 = 2 ** 31 - 1;
-/** Each call keeps less than 1 KiB, apart from the batch that waits for it. */
+/**
+ * Maximum number of calls that wait for coordinators. Each holds less than 1 KiB, apart from the batch that
+ * waits for it.
+ */
 const MAX_WAITING = 10_000;
 const TIMEOUT_MS = 5_000;
 /** Errors after which the coordinator may accept the same request soon. */
 const RETRIABLE: ReadonlySet<ErrorName> = new Set([...RETRIABLE_AT_COORDINATOR, 'CONCURRENT_TRANSACTIONS']);
-/** Most producers begin their next transaction while the markers of the previous one are being written, which takes a few milliseconds. */
+/**
+ * The backoff is short, because most producers begin their next transaction while the markers of the previous
+ * one are still being written, which takes a few milliseconds.
+ */
 const RETRY: RetryPolicy = {
   firstMs: 2,
   maxMs: 20,
@@ -84,7 +93,10 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
     });
   }
 
-  /** For Produce requests, with the errors that producers expect there. */
+  /**
+   * Adds or verifies the partition of a Produce request, and translates the coordinator's errors into errors
+   * that producers expect from Produce.
+   */
   async join({
     partition,
     supportsJoin,
@@ -94,13 +106,14 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
     const failed = await this.request({ ...producer, topic, partition: index, isAdded: supportsJoin });
     if (failed === undefined) return undefined;
     if (failed.error === 'PRODUCER_FENCED') return failure('INVALID_PRODUCER_EPOCH', failed.message);
-    // Nothing was written, and every client tries again.
+    // NOT_ENOUGH_REPLICAS tells the producer that nothing was written, and every client retries it.
     return RETRIABLE.has(failed.error) ? failure('NOT_ENOUGH_REPLICAS', failed.message) : failed;
   }
 
   /** Resolves with undefined when the coordinator has persisted that the partition belongs to the transaction. */
   async request(request: AddPartitionsCall): Promise<Failure | undefined> {
-    // No producer has such an ID, and the message to the coordinator could not contain it.
+    // Reject a producer ID or epoch that is out of range here, because the request to the coordinator could
+    // not encode it.
     if (!isProducer(request)) return failure('INVALID_PRODUCER_ID_MAPPING');
     if (this.#waiting >= MAX_WAITING) {
       const message = `${this.#waiting} partitions are waiting for transaction coordinators: try again later`;
@@ -118,7 +131,11 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
     this.#sleeper.close();
   }
 
-  /** Only producers with transaction version 2 let the broker add partitions, and a verification changes nothing. */
+  /**
+   * Calls the coordinator, and stops waiting if it is replaced. The abandoned request is harmless if it
+   * arrives late: a verification changes nothing, and partitions are added only with transaction version 2,
+   * in which each transaction has a new epoch.
+   */
   #callCoordinator(request: AddPartitionsCall): Promise<Failure | undefined> {
     const { transactionalId } = request;
     const count = this.#options.image().topicByName(TRANSACTIONS_TOPIC)?.partitions.length ?? 1;

@@ -44,13 +44,16 @@ const MARKER_WAIT_MS = 250;
 export class CoordinatedTransactions extends CoordinatedPartition<TransactionShardTypes> {
   readonly #shard: TransactionShard;
   readonly #parts: CoordinatedTransactionsOptions;
-  /** The IDs whose markers are being written. A request removes the entry that it waits for, so only one waits. */
+  /**
+   * Map from each transactional ID whose markers are being written to a promise for their completion. An
+   * InitProducerId request removes the entry that it waits for, so at most one request waits per ID.
+   */
   readonly #completing = new Map<TransactionalId, Deferred>();
 
   constructor(options: CoordinatedPartitionOptions, parts: CoordinatedTransactionsOptions) {
     const shard = new TransactionShard(parts.settings, {
       onDecided: (decided) => {
-        // In a later microtask, because the shard must not be called now.
+        // Continue in a later microtask, because the shard must not be called from its own callback.
         void Promise.resolve(decided)
           .then((each) => this.#complete(each))
           .catch(options.onFatal);
@@ -66,7 +69,8 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
     const completing =
       request.type === 'initProducerId' ? this.#completing.get(request.transactionalId) : undefined;
     if (completing === undefined) return this.#sendNow(request);
-    // CommitTransaction begins each transaction with this request, and would otherwise poll for the end of the last one.
+    // Let InitProducerId wait briefly for the markers of the previous transaction. The CommitTransaction call
+    // begins each transaction with InitProducerId, and would otherwise have to poll.
     this.#completing.delete(request.transactionalId);
     let isCancelled = false;
     let pending: PendingResponse<Response> | undefined;
@@ -137,7 +141,8 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
   async #sendWithProducerId(request: WithoutRequestId<TransactionRequest>): Promise<Response> {
     const newProducerId = await this.#parts.newProducerId();
     if (isFailure(newProducerId)) return failure('COORDINATOR_LOAD_IN_PROGRESS', newProducerId.message);
-    // The transactional ID cannot need another ID now, unless its state has changed in the meantime. The client then tries again.
+    // The request now carries a new producer ID. The shard can ask for another one only if the state of the
+    // transactional ID has changed in the meantime, and the client then retries.
     return super.send({ ...request, newProducerId } as WithoutRequestId<TransactionRequest>).response;
   }
 
@@ -162,7 +167,8 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
       this.sleeper,
     );
     this.#completing.delete(transactionalId);
-    // The waiting request continues in a later microtask, so it follows `markersWritten`.
+    // A waiting InitProducerId request resumes in a later microtask, so it reaches the shard after the
+    // `markersWritten` request below.
     completing.resolve();
     if (!isWritten) return;
     const request = { type: 'markersWritten', transactionalId, producerId, producerEpoch } as const;

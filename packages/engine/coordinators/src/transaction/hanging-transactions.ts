@@ -43,7 +43,10 @@ export interface HangingTransaction extends Pick<
   readonly partition: PartitionIndex;
 }
 
-/** A question to the coordinator of one partition of `__transaction_state`. */
+/**
+ * Asks the coordinator of partition `index` of `__transaction_state` to fence the producer and abort its
+ * transaction, if it knows the producer.
+ */
 interface ReleaseRequest {
   readonly index: number;
   readonly producerId: ProducerId;
@@ -141,7 +144,8 @@ export class HangingTransactions {
       ),
     );
     const failures = responses.filter((response) => response !== undefined);
-    // One coordinator is aborting the transaction. The responses of the others do not matter.
+    // CONCURRENT_TRANSACTIONS means that the producer's coordinator is ending the transaction. It takes
+    // precedence, because errors of the other coordinators then do not matter.
     return failures.find(({ error }) => error === 'CONCURRENT_TRANSACTIONS') ?? failures[0];
   }
 

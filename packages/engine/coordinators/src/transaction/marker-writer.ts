@@ -52,7 +52,10 @@ const markerFields = struct<Omit<TransactionMarker, 'committed' | 'participants'
   transactionVersion: integer<0 | 1 | 2>(2),
 });
 
-/** Only tiered partitions get the last outcome, so all nodes can read it. */
+/**
+ * Wire codes for the outcome of a transaction. `commitWithParticipants` is sent only for tiered partitions,
+ * and all nodes of a cluster with tiered topics can decode it.
+ */
 const OUTCOMES = { abort: 0, commit: 1, commitWithParticipants: 2 } as const;
 
 const markerCodec: FieldCodec<TransactionMarker> = {
@@ -126,7 +129,8 @@ export class MarkerWriter {
     return retryUntilDone(sleeper, RETRY, async (isPersistent) => {
       const topic = image().topicByName(topicPartition.topic);
       if (topic?.partitions[partition] === undefined) {
-        // Another broker may have added the partition with newer metadata.
+        // The partition may be new instead of deleted: a broker with newer metadata may have added it to the
+        // transaction. Skip it only if it is still missing after a read barrier.
         if (isImageCurrent) return true;
         isImageCurrent = !isFailure(await readBarrier());
       } else {
@@ -135,7 +139,8 @@ export class MarkerWriter {
         const failed = await (marker.transactionVersion === 2
           ? unlessLeaderReplaced(this.#options, topic.name, partition, call)
           : call);
-        // The producer has begun a later transaction there, so this marker was written before.
+        // INVALID_PRODUCER_EPOCH counts as success. The producer has begun a later transaction in the
+        // partition, so this marker was already written.
         if (failed === undefined || failed.error === 'INVALID_PRODUCER_EPOCH') return true;
         if (isPersistent) {
           onError(failed, `ending a transaction in ${topicPartition.topic}-${topicPartition.partition}`);
