@@ -11,7 +11,10 @@ export class DiskWrites {
   #handed: Offset;
   #truncateTo: Offset | undefined;
   #install: InstallSnapshot | undefined;
-  /** Taken but not yet persisted, oldest first. `upTo` is the log end offset that each write makes durable. */
+  /**
+   * The writes that the driver has taken but not yet persisted, oldest first. `upTo` is the log end offset
+   * that each write makes durable.
+   */
   #writing: { readonly ready: Ready; readonly upTo: Offset }[] = [];
 
   constructor(log: RaftLog) {

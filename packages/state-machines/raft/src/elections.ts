@@ -12,7 +12,7 @@ export interface ElectionsContext {
   won(nowMs: number): void;
   /** No known voter responded to the previous campaign. */
   onNoVoterReachable(): void;
-  /** `to` campaigns although there is a leader. */
+  /** Tells the candidate `to` which replica leads. Called when `to` campaigns although there is a leader. */
   hint(to: VoteRequest['from']): void;
 }
 
@@ -33,7 +33,8 @@ export class Elections {
     const isAwaitingResponse = state.role === 'prospective' && this.#votes.size <= 1;
     state.changeRole('prospective', undefined);
     this.#requestVotes(true, false, nowMs);
-    // All voters it knows may have been replaced while it was down.
+    // No voter responded to the previous pre-vote. All voters that this replica knows may have been replaced
+    // while it was down, so it also searches for the leader.
     if (isAwaitingResponse) this.#context.onNoVoterReachable();
   }
 
@@ -57,7 +58,8 @@ export class Elections {
       term: granted ? term : state.term,
       granted,
     });
-    // The candidate does not hear the leader, for example because it was removed while it was down.
+    // This replica is in contact with a leader, but the candidate is not, for example because the candidate
+    // was removed from the voters while it was down. Tell the candidate which replica leads.
     if (!isFree) this.#context.hint(from);
   }
 

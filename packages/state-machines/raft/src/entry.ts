@@ -17,7 +17,10 @@ export interface Entry {
   readonly baseOffset: Offset;
   /** Exclusive; above `baseOffset`. */
   readonly endOffset: Offset;
-  /** `voters`: see voters-codec.ts. `leaderChange`: empty. */
+  /**
+   * The content of the entry: the caller's bytes for `data`, an encoded voter set (voters-codec.ts) for
+   * `voters`, and no bytes for `leaderChange`.
+   */
   readonly payload: Uint8Array;
 }
 

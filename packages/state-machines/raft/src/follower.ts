@@ -48,8 +48,12 @@ export class Follower {
   }
 
   /**
-   * Heartbeats wait behind a large entry, so its parts take their place. The response keeps the leader from
-   * resigning, but confirms no entry and no read, because the term of the message is still unknown.
+   * Called when part of a large message from `peer` has arrived. The leader's heartbeats are queued behind
+   * that message, so the follower treats the part as a heartbeat and responds, at most once per heartbeat
+   * interval.
+   *
+   * The response keeps the leader from resigning. It confirms no entry and no read (offset 0, round 0),
+   * because the term of the incomplete message is still unknown.
    */
   onMessageArriving(peer: NodeId, nowMs: number): void {
     const state = this.#state;
@@ -61,7 +65,11 @@ export class Follower {
     state.isDirty = true;
   }
 
-  /** Fails only if voters have lost or forgotten what they acknowledged, for example after a restore from copies of different age. */
+  /**
+   * Asserts that a position in the leader's log does not conflict with an entry that is committed on this
+   * replica. The assertion fails only if voters have lost entries that they acknowledged, for example after a
+   * restore from copies of different age.
+   */
   #checkCommitted({ endOffset, term }: LogPosition): void {
     const { log } = this.#state;
     if (endOffset > log.commitOffset) return;
@@ -112,7 +120,10 @@ export class Follower {
     this.#state.votersChanged();
   }
 
-  /** An acknowledgement covers earlier ones, so one per write is enough. */
+  /**
+   * Queues `response` to be sent once the pending entries are on disk. Acknowledgements are cumulative, so
+   * the response replaces the previously queued one if it confirms at least as much.
+   */
   #acknowledgeWhenWritten(response: AppendResponse): void {
     const { messagesAfterPersist } = this.#state.outbox;
     const last = messagesAfterPersist.at(-1);

@@ -1,5 +1,6 @@
-// Finds the leader when this replica hears none. It requests the log from each known node in turn. The leader sends it; other nodes respond
-// with a hint. A hint only contains the next node to query.
+// Finds the leader when this replica receives no messages from one. The replica sends a join request to each
+// known node in turn. The leader responds by replicating its log. Any other node responds with a leader hint,
+// which the replica uses only to choose the next node to ask.
 
 import type { NodeId } from '@tidemark/core';
 import type { LeaderHint } from './message.ts';

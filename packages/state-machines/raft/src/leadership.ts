@@ -32,7 +32,7 @@ export interface LeadershipContext {
   readonly voters: VoterSet;
   committed(offset: Offset): void;
   readConfirmed(offset: Offset): void;
-  /** A majority of the voters has not responded in time. */
+  /** Makes the replica step down. Called when a majority of the voters has not responded in time. */
   resign(nowMs: number): void;
 }
 
@@ -53,11 +53,18 @@ export interface ReplicaStatus {
   readonly state: ProgressState;
 }
 
-/** An observer that is silent for this many check-quorum times is forgotten. It joins again when it returns. */
+/**
+ * The leader stops tracking an observer (a replica without a vote) that has been silent for this multiple of
+ * `checkQuorumMs`. The observer joins again when it returns.
+ */
 const OBSERVER_TIMES = 3;
 /** Time between two attempts to transfer leadership to the preferred leader, in election timeouts. */
 const PREFERENCE_TIMES = 10;
-/** A probe is repeated with every heartbeat, so larger entries wait until one was accepted. */
+/**
+ * Maximum payload size of a probe, the append request that looks for the end of the common log. A probe is
+ * repeated with every heartbeat, so larger entries are held back until the replica has accepted an empty
+ * probe.
+ */
 const MAX_PROBE_BYTES = 4 * 1024;
 
 interface Transfer {
@@ -69,14 +76,20 @@ interface Transfer {
 export class Leadership {
   readonly #context: LeadershipContext;
   readonly #progress = new Map<string, Progress>();
-  /** Cleared when a replica is added or forgotten. */
+  /**
+   * Cached progress of each voter, for `#reachedByMajority`. Cleared when a replica is added to or removed
+   * from `#progress`.
+   */
   #voterProgress:
     | { readonly voters: VoterSet; readonly list: readonly (Progress | 'self' | undefined)[] }
     | undefined;
   readonly #reads: QuorumReads;
   /** The end offset of this leader's first entry. The leader serves requests once this is committed. */
   readonly #servesFrom: Offset;
-  /** Entries below this offset may be written and sent. Entries above it still linger. */
+  /**
+   * Entries below this offset may be written and sent. Later entries are held back for up to `lingerMs`, to
+   * be batched with further proposals.
+   */
   #released: Offset;
   #lingerUntilMs = Infinity;
   #round = 0;
@@ -84,7 +97,10 @@ export class Leadership {
   #transfer: Transfer | undefined;
   #nextPreferenceMs: number;
 
-  /** `before`: the log end offset when it was elected. The log already contains this leader's first entry. */
+  /**
+   * `before` is the log end offset at the time of the election. The caller has already appended this leader's
+   * first entry to the log.
+   */
   constructor(context: LeadershipContext, before: Offset, nowMs: number) {
     this.#context = context;
     this.#servesFrom = context.log.endOffset;
@@ -93,7 +109,7 @@ export class Leadership {
     // The first message to each replica is the probe that finds the end of the common log.
     this.#nextHeartbeatMs = nowMs + context.timing.heartbeatIntervalMs;
     this.#nextPreferenceMs = nowMs + PREFERENCE_TIMES * context.timing.electionTimeoutMs;
-    // The others most likely lack only this leader's first entry, so probing starts there.
+    // The other voters most likely lack only this leader's first entry, so probing starts at that entry.
     for (const voter of context.voters) {
       if (!isSameReplica(voter, context.self)) this.#ensure(voter, nowMs, before);
     }
@@ -262,7 +278,7 @@ export class Leadership {
       progress.become('probing', snapshot.id.endOffset);
       return;
     }
-    // A response to an earlier piece, which arrived late.
+    // Ignore a late response to an earlier piece of the snapshot.
     if (snapshot.sent?.round !== message.round) return;
     const expected = snapshot.position + snapshot.sent.bytes;
     snapshot.sent = undefined;
@@ -281,7 +297,8 @@ export class Leadership {
     if (findVoter(this.#context.voters, from) === undefined) progress.lastContactMs = nowMs;
     // The replica has lost part of its log. An outdated join request does no harm: the next probe finds the match again.
     if (last.endOffset < progress.matchOffset) progress.lostLog();
-    // The replica joins because it hears nothing, so messages in flight are lost.
+    // A replica sends a join request when it receives nothing from the leader. So assume that the messages in
+    // flight are lost, and probe again.
     if (progress.state === 'replicating') progress.become('probing', progress.nextOffset);
     progress.isProbeSent = false;
     if (progress.state === 'probing' && last.endOffset < progress.nextOffset) {
@@ -295,7 +312,8 @@ export class Leadership {
     progress.isReading = false;
     if (progress.nextOffset !== from || progress.state === 'snapshot') return;
     if (entries.length > 0) this.#sendEntries(progress, entries, nowMs);
-    // Retry at the next heartbeat.
+    // The driver could not read the entries. Setting this flag pauses replication until the next heartbeat,
+    // which retries the read.
     else progress.isProbeSent = true;
   }
 
@@ -353,7 +371,10 @@ export class Leadership {
     return progress;
   }
 
-  /** The most up-to-date responsive voter, or node `to` if it responds. */
+  /**
+   * Returns the progress of the voter with the highest match offset, among the other voters that have
+   * responded within `checkQuorumMs`. If `to` is given, only that node is considered.
+   */
   #furthest(nowMs: number, to?: NodeId): Progress | undefined {
     const { self, voters, timing } = this.#context;
     return voters
@@ -364,7 +385,8 @@ export class Leadership {
   }
 
   /**
-   * Asks the voter with the longest log to campaign, although it does not respond. It may still receive this leader's messages and would
+   * Asks the voter with the longest log to start an election, just before this leader resigns for lack of a
+   * majority. Even a voter that does not respond may still receive this leader's messages, and would
    * otherwise wait for another election timeout.
    */
   #requestFromFurthest(): void {
@@ -483,13 +505,15 @@ export class Leadership {
     const { timing, limits, outbox } = this.#context;
     const { sent } = snapshot;
     if (sent !== undefined && nowMs - sent.atMs < timing.electionTimeoutMs) return;
-    // The piece is lost only if the replica has responded to a heartbeat that followed it. Until then, the link may
-    // be slow, or the replica is away and the snapshot kept for it may be deleted.
+    // An unacknowledged piece counts as lost, and is sent again, only once the replica has responded to a
+    // later heartbeat. Until then, the link may just be slow. Or the replica is down, and then the snapshot
+    // that is kept for it may be deleted.
     if (sent !== undefined && confirmedRound < sent.round) return;
     snapshot.isReading = true;
     outbox.snapshotReads.push({
       to,
-      // A replica that was away when its first piece was sent would otherwise get an outdated snapshot first.
+      // For the first piece, always let the driver choose the newest snapshot. Otherwise a replica that was
+      // down during the first attempt would receive an outdated snapshot when it returns.
       snapshot: snapshot.position === 0 ? undefined : snapshot.id,
       position: snapshot.position,
       maxBytes: Math.min(limits.maxSnapshotPieceBytes, window.limitBytes(nowMs)),
@@ -540,7 +564,8 @@ export class Leadership {
   /** The largest value that a majority of the voters has reached. `own` is the value of this replica. */
   #reachedByMajority(own: number, valueOf: (progress: Progress) => number): number {
     const { self, voters } = this.#context;
-    // Looked up once per voter set, because this runs for every response.
+    // The progress of the voters is looked up once per voter set and cached, because this method runs for
+    // every response.
     if (this.#voterProgress?.voters !== voters) {
       const list = voters.map((voter) =>
         isSameReplica(voter, self) ? 'self' : this.#progress.get(replicaName(voter)),

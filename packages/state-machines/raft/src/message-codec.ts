@@ -28,7 +28,7 @@ const count = integer<number>(Number.MAX_SAFE_INTEGER);
 const position = struct<LogPosition>({ endOffset: offsetCodec, term: termCodec });
 const snapshotId = struct<SnapshotId>({ endOffset: offsetCodec, term: termCodec });
 
-/** The sender may not know the receiver's directory id. */
+/** Encodes the receiver of a message. The directory ID is optional, because the sender may not know it. */
 const receiver: FieldCodec<ReplicaKey> = {
   write: (writer, { nodeId, directoryId }) => {
     nodeIdCodec.write(writer, nodeId);
@@ -62,9 +62,11 @@ const entry: FieldCodec<Entry> = {
       throw new MalformedRecord('has an entry without offsets');
     }
     const view = byteString.read(reader);
-    // The log keeps the entry, and a view would keep the whole receive buffer.
+    // Copy a payload that is a small view into a large buffer. The log retains the entry, so the view would
+    // keep the whole receive buffer alive.
     const payload = isSparseView(view) ? new Uint8Array(view) : view;
-    // A replica could not process such an entry once it is in the log, so reject the message.
+    // Reject a malformed `voters` or `leaderChange` entry now, because the replica could not process it once
+    // it is in the log.
     if (kind !== 'data' && width !== 1)
       throw new MalformedRecord(`has a ${kind} entry with ${width} offsets`);
     if (kind === 'voters' && !decodeVoters(payload).ok) throw new MalformedRecord('has an invalid voter set');
@@ -95,7 +97,7 @@ type Fields<T extends TypeOf> = Omit<MessageOf<T>, 'type' | 'from' | 'to' | 'ter
 /** `timeoutNow` has no fields. */
 const nothing: FieldCodec<object> = { write: () => undefined, read: () => ({}) };
 
-/** The code of a type never changes and is never reused. */
+/** The wire code and the fields of each message type. A code never changes and is never reused. */
 const schemas: { readonly [T in TypeOf]: { readonly code: number; readonly fields: FieldCodec<Fields<T>> } } =
   {
     vote: { code: 1, fields: struct<Fields<'vote'>>({ pre: flag, last: position, transfer: flag }) },
@@ -150,17 +152,22 @@ const typeByCode = new Map(
   (Object.keys(schemas) as TypeOf[]).map((type) => [schemas[type].code, type] as const),
 );
 
-/** Avoids growing the buffer for messages with entries. Other messages usually fit into the default capacity. */
+/**
+ * Estimates the encoded size of a message with entries, so that the write buffer does not have to grow.
+ * Returns undefined for other messages, which usually fit into the default capacity.
+ */
 function capacityFor(message: RaftMessage): number | undefined {
   if (message.type !== 'append' || message.entries.length === 0) return undefined;
   return message.entries.reduce((sum, { payload }) => sum + payload.length + ENTRY_BYTES, HEADER_BYTES);
 }
 
-/** Upper bounds for most messages. */
+/**
+ * Estimated encoded sizes of a message's header and of an entry without its payload. Most messages need less.
+ */
 const HEADER_BYTES = 96;
 const ENTRY_BYTES = 24;
 
-/** The result starts with `prefixBytes` zero bytes, which the transport fills in. */
+/** Encodes a Raft message. The result starts with `prefixBytes` zero bytes, which the transport fills in. */
 export function encodeMessage(message: RaftMessage, prefixBytes = 0): Uint8Array {
   const writer = new FieldWriter(capacityFor(message));
   for (let at = 0; at < prefixBytes; at++) writer.byte(0);
@@ -174,7 +181,10 @@ export function encodeMessage(message: RaftMessage, prefixBytes = 0): Uint8Array
   return writer.handOver();
 }
 
-/** The reader omits undefined fields, but the types require the properties to exist. */
+/**
+ * The optional fields of each message type. The field reader omits absent fields, but the message types
+ * require the properties to exist, so `decodeMessage` sets them to undefined.
+ */
 const ABSENT: { readonly [T in TypeOf]?: readonly string[] } = {
   appendResponse: ['matchOffset', 'rejection'],
   snapshotResponse: ['nextPosition'],
@@ -192,7 +202,10 @@ function checkAppend({ term, previous, entries }: AppendRequest): void {
   }
 }
 
-/** Payloads and snapshot pieces are views into `bytes`. Fails with CORRUPT_MESSAGE or UNSUPPORTED_VERSION. */
+/**
+ * Decodes a Raft message. Payloads and snapshot pieces in the result can be views into `bytes`. Fails with
+ * CORRUPT_MESSAGE or UNSUPPORTED_VERSION.
+ */
 export function decodeMessage(
   bytes: Uint8Array,
 ): { readonly ok: true; readonly message: RaftMessage } | Failure {

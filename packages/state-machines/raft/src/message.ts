@@ -32,7 +32,10 @@ export interface AppendRequest extends Envelope {
   readonly previous: LogPosition;
   readonly entries: readonly Entry[];
   readonly commitOffset: Offset;
-  /** Returned in the response, which confirms this round of the leader. */
+  /**
+   * A counter of the leader, which the follower echoes in its response. The leader raises it for linearizable
+   * reads, to recognize responses to messages that were sent after the reads arrived.
+   */
   readonly round: number;
 }
 
@@ -41,7 +44,11 @@ export interface AppendResponse extends Envelope {
   readonly round: number;
   /** The follower's log matches the leader's up to here and is on disk. Undefined when the request was rejected. */
   readonly matchOffset: Offset | undefined;
-  /** When rejected: `previous` of the request, and the end of the largest term in the follower's log that does not exceed its term. */
+  /**
+   * Set if the follower's log does not contain the request's `previous` position, which is echoed here.
+   * `conflict` is the end of the largest term in the follower's log that is at most `previous.term`. The
+   * leader uses it to choose the next position to probe.
+   */
   readonly rejection: { readonly previous: LogPosition; readonly conflict: LogPosition } | undefined;
 }
 
@@ -80,7 +87,10 @@ export interface JoinRequest extends Envelope {
   readonly endpoint: PeerEndpoint;
 }
 
-/** Names the known leader. The response to a join request if the replica does not lead, and to a vote request while there is a leader. */
+/**
+ * Tells the receiver which leader and voters the sender knows. A replica sends this hint in response to a
+ * join request if it is not the leader, and in response to a vote request while there is a leader.
+ */
 export interface LeaderHint extends Envelope {
   readonly type: 'leaderHint';
   readonly leader: ReplicaKey | undefined;

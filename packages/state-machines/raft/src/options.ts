@@ -20,21 +20,27 @@ export interface RaftTiming {
 
 /** The limits of Raft, in bytes unless the name has another unit. */
 export interface RaftLimits {
-  /** Entries in one message. A larger entry is sent alone. */
+  /** Maximum total size of the entries in one message. A larger entry is sent alone. */
   readonly maxMessageBytes: number;
-  /** Unacknowledged entries sent to one replica. */
+  /** Maximum total size of the entries that were sent to one replica and are not yet acknowledged. */
   readonly maxInFlightBytes: number;
   readonly maxInFlightMessages: number;
-  /** Proposed but uncommitted entries. Further proposals are rejected. A single entry of any size is always accepted. */
+  /**
+   * Maximum total size of proposed but uncommitted entries. Further proposals are rejected. If no payload is
+   * uncommitted, an entry of any size is accepted.
+   */
   readonly maxUncommittedBytes: number;
-  /** Committed entries kept in memory for slightly lagging replicas. */
+  /** Maximum total size of the committed entries that stay in memory for slightly lagging replicas. */
   readonly maxCachedBytes: number;
   readonly maxSnapshotPieceBytes: number;
-  /** A larger snapshot is rejected, because it cannot be valid metadata. */
+  /** Maximum size of a received snapshot. A larger one is rejected, because it cannot be valid metadata. */
   readonly maxSnapshotBytes: number;
-  /** Pending linearizable reads. Further reads are rejected. */
+  /** Maximum number of pending linearizable reads. Further reads are rejected. */
   readonly maxPendingReads: number;
-  /** Replicas without a vote. Join requests beyond this limit are ignored. */
+  /**
+   * Limits the number of observers (replicas without a vote). The leader ignores join requests from new
+   * replicas once it tracks this many replicas, including the other voters.
+   */
   readonly maxObservers: number;
 }
 

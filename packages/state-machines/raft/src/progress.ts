@@ -27,18 +27,21 @@ export class Progress {
   matchOffset = 0 as Offset;
   /** The next offset to send. */
   nextOffset: Offset;
-  /** The highest commit offset sent to it. */
+  /** The highest commit offset that the leader has sent to the replica. */
   sentCommitOffset = -1;
-  /** Time of its latest message in this term. */
+  /** The time of the replica's latest message in this term. */
   lastContactMs: number;
-  /** The highest round it has confirmed. */
+  /** The highest `AppendRequest.round` that the replica has echoed in a response. */
   confirmedRound = 0;
   /** A probe is in flight. */
   isProbeSent = false;
-  /** The driver is reading entries for it. */
+  /** Whether the driver is reading entries from disk for this replica. */
   isReading = false;
   snapshot: SnapshotProgress | undefined;
-  /** The entries in flight by their end offset, or the piece of a snapshot by its round. */
+  /**
+   * Flow control window that tracks the unacknowledged messages to the replica. Entries are identified by
+   * their end offset, and a snapshot piece by its round.
+   */
   readonly window: LinkWindow;
 
   /** `queueMs` is how long a heartbeat may wait behind the messages in flight. */
@@ -57,7 +60,10 @@ export class Progress {
     );
   }
 
-  /** While probing, `nextOffset` does not advance, because a rejection must name it to count. */
+  /**
+   * Records that entries up to `endOffset` were sent. While probing, `nextOffset` does not advance, because
+   * the leader compares it with the offset in a rejection to recognize outdated responses.
+   */
   sent(endOffset: Offset, bytes: number, nowMs: number): void {
     if (this.state === 'probing') {
       this.isProbeSent = true;
@@ -73,7 +79,10 @@ export class Progress {
     if (this.state === 'replicating') this.window.confirmed(matchOffset, nowMs);
   }
 
-  /** The replica may have lost log entries that it had confirmed. */
+  /**
+   * Forgets how far the replica's log matches. Called when the replica may have lost entries that it had
+   * acknowledged.
+   */
   lostLog(): void {
     this.matchOffset = 0 as Offset;
     this.sentCommitOffset = -1;

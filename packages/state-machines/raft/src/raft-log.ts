@@ -8,7 +8,10 @@ import { invariant, type Offset, type Term } from '@tidemark/core';
 import { EntryCache } from './entry-cache.ts';
 import { EMPTY_LOG_POSITION, type Entry, type LogPosition } from './entry.ts';
 
-/** A small entry with its buffer takes about ten times the size of its payload, so a limit on payloads alone would allow far more memory. */
+/**
+ * Limits the number of cached entries, in addition to their size. A small entry with its buffer takes about
+ * ten times the size of its payload, so a limit on payload bytes alone would allow far more memory.
+ */
 const MAX_CACHED_ENTRIES = 1_024;
 
 /** The offset at which a term begins. */
@@ -23,8 +26,8 @@ export interface RaftLogState {
   /** The first offset that can be read from the log on disk; at most `base.endOffset`. */
   readonly logStartOffset: Offset;
   /**
-   * Covers all entries from `logStartOffset` on, in ascending order. The first start offset may be higher than the term's original start if
-   * the log was cut there.
+   * The start offset of each term that has entries from `logStartOffset` on, in ascending order. The first
+   * start offset may be higher than the term's original start, if the beginning of the log was deleted.
    */
   readonly termStarts: readonly TermStart[];
   /** All entries from `base.endOffset` on. */
@@ -68,7 +71,7 @@ export class RaftLog {
     return this.#commitOffset;
   }
 
-  /** Everything below is on this replica's disk. */
+  /** All entries below this offset are on this replica's disk. */
   get stableOffset(): Offset {
     return this.#stableOffset;
   }
@@ -91,7 +94,10 @@ export class RaftLog {
     return this.#termStarts.findLast(({ startOffset }) => startOffset < endOffset)?.term;
   }
 
-  /** The largest term in this log that is at most `term`, and where its entries end. Falls back to the floor. */
+  /**
+   * Returns the largest term in this log that is at most `term`, and the offset at which its entries end. If
+   * there is none, returns `#floor` if its term is low enough, and otherwise the position of an empty log.
+   */
   endOfTerm(term: Term): LogPosition {
     const at = this.#termStarts.findLastIndex((start) => start.term <= term);
     if (at < 0) return this.#floor.term <= term ? this.#floor : EMPTY_LOG_POSITION;

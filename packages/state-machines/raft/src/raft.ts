@@ -82,8 +82,9 @@ export class Raft {
   }
 
   /**
-   * While this replica leads: the previous leader and when this replica last heard it. Undefined if this replica did not hear it, or if
-   * another leader may have committed entries since.
+   * The previous leader, and the time at which this replica last received a message from it. Undefined if
+   * this replica is not the leader, if it never heard from a previous leader, or if yet another leader may
+   * have committed entries since.
    */
   get predecessor(): LastLeaderContact | undefined {
     return this.#leadership === undefined ? undefined : this.#predecessor;
@@ -110,7 +111,10 @@ export class Raft {
     return this.#state.log.end;
   }
 
-  /** Whether this replica leads and its commit offset is the cluster's. */
+  /**
+   * Whether this replica is the leader and has committed an entry of its own term. Only then does its commit
+   * offset include everything that earlier leaders committed.
+   */
   get isServing(): boolean {
     return this.#leadership?.isServing === true;
   }
@@ -213,7 +217,10 @@ export class Raft {
     else this.#leadership.readIndex(id);
   }
 
-  /** Starts a leadership transfer. `leader` shows whether it succeeded. */
+  /**
+   * Starts a leadership transfer to node `to`, or to the most up-to-date voter if `to` is undefined. The
+   * result only says that the transfer has started. Watch {@link leader} to see whether it succeeds.
+   */
   transferLeadership(to: NodeId | undefined, nowMs: number): { readonly ok: true } | Failure {
     if (this.#leadership === undefined) return this.#notLeader();
     if (to === this.#state.self.nodeId) return { ok: true };
@@ -315,15 +322,19 @@ export class Raft {
   }
 
   /**
-   * Messages that may be sent while step 3 of the previous `Ready` is in progress, for drivers that take one `Ready` at a time. Everything
-   * else waits for the next `Ready`. Empty if a new term or vote must be written to disk first.
+   * Returns the messages that may be sent while the entries of the previous `Ready` are still being persisted
+   * (step 3 in ready.ts). This is for drivers that take one `Ready` at a time. All other output waits for the
+   * next `Ready`. Returns no messages if a new term or vote must be written to disk first.
    */
   takeUrgent(nowMs: number): readonly RaftMessage[] {
     this.#leadership?.flush(nowMs);
     return this.#state.isHardStateTaken ? this.#state.outbox.takeMessages() : [];
   }
 
-  /** Steps 1 to 3 are done for `ready` and for every earlier one. `ready` must be the same object that `takeReady` returned. */
+  /**
+   * The driver calls this method when it has persisted `ready` and every earlier `Ready` (steps 1 to 3 in
+   * ready.ts). `ready` must be the same object that `takeReady` returned.
+   */
   persisted(ready: Ready): void {
     if (!this.#writes.persisted(ready)) return;
     this.#state.isDirty = true;
@@ -391,12 +402,14 @@ export class Raft {
       role,
     });
     const before = log.endOffset;
-    // If the previous leader committed anything in its term, the last entry here is of that term.
+    // The last leader that this replica heard from counts as its predecessor only if the log ends in that
+    // leader's term. If a later leader had committed anything, this log would end in a later term.
     this.#predecessor = heardLeader?.term === log.end.term ? heardLeader : undefined;
     this.#state.changeRole('leader', self);
     this.#state.append([this.#entry('leaderChange', new Uint8Array(0), 1)]);
     const { voters } = this.#state;
-    // The initial voters are in no log yet, and observers learn them from the log.
+    // In a new quorum, the initial voters are not in the log yet. Append them, because observers learn the
+    // voters from the log.
     if (voters.endOffset === 0) this.#state.append([this.#entry('voters', encodeVoters(voters.current), 1)]);
     invariant(log.end.term === this.#state.term, 'a term begins with an entry of its own');
     this.#leadership = new Leadership(this.#leadershipContext(), before, nowMs);
@@ -459,7 +472,8 @@ export class Raft {
 
   #committed(): readonly Entry[] {
     const { log, options } = this.#state;
-    // An installed snapshot was delivered separately.
+    // Skip the offsets that an installed snapshot covers. The driver has received the snapshot in
+    // `Ready.install`.
     if (this.#deliveredOffset < log.logStartOffset) this.#deliveredOffset = log.logStartOffset;
     const upTo = Math.min(log.commitOffset, log.stableOffset) as Offset;
     const found = log.slice(this.#deliveredOffset, upTo, Infinity);

@@ -37,7 +37,7 @@ export interface InstallSnapshot {
 export interface EntryRead {
   readonly to: ReplicaKey;
   readonly from: Offset;
-  /** Exclusive. */
+  /** The offset at which the read ends (exclusive). */
   readonly upTo: Offset;
   readonly maxBytes: number;
 }
@@ -45,7 +45,7 @@ export interface EntryRead {
 /** Requests a piece of a snapshot for a replica whose next entries were deleted. Pass the result to `Raft.snapshotChunk`. */
 export interface SnapshotRead {
   readonly to: ReplicaKey;
-  /** The snapshot being sent. Undefined: start with the newest one. */
+  /** The snapshot that is being sent. If undefined, the driver chooses its newest snapshot. */
   readonly snapshot: SnapshotId | undefined;
   readonly position: number;
   readonly maxBytes: number;
@@ -70,7 +70,7 @@ export interface Ready {
   /** Truncate the log on disk to this offset. */
   readonly truncateTo: Offset | undefined;
   readonly entries: readonly Entry[];
-  /** The end of the log on disk after step 3. */
+  /** The end of the log on disk once the driver has persisted `install`, `truncateTo` and `entries`. */
   readonly position: LogPosition;
   readonly messagesAfterPersist: readonly RaftMessage[];
   readonly committed: readonly Entry[];

@@ -16,7 +16,7 @@ const GONE_AFTER_HEARTBEATS = 1.5;
 export interface LastLeaderContact {
   readonly leader: ReplicaKey;
   readonly term: Term;
-  /** When it last sent a message as leader of `term`. */
+  /** The time at which this replica last received a message from `leader` in `term`. */
   readonly atMs: number;
 }
 
@@ -31,7 +31,7 @@ export class ReplicaState {
   electionMs: number;
   /** A log that ends in an earlier term belongs to a quorum that was replaced. See `Raft.abandonLogBefore`. */
   firstValidTerm = 0 as Term;
-  /** `takeReady` may return something. */
+  /** Whether the state has changed since the last `Raft.takeReady`, so that the next call may return work. */
   isDirty = true;
   #term: Term;
   #role: Role;
@@ -84,8 +84,9 @@ export class ReplicaState {
   }
 
   /**
-   * Whether this replica may be elected: a voter, or a voter whose removal is in its log but not known to be committed. The others may need
-   * it as leader if only its log contains the removal (Raft thesis, 4.2.2).
+   * Whether this replica may be elected. It must be a voter, or a former voter whose removal is in its log
+   * but not known to be committed. The remaining voters may need the removed one as leader if only its log
+   * contains the removal (Raft thesis, 4.2.2).
    */
   get isElectable(): boolean {
     if (this.log.end.term < this.firstValidTerm) return false;
@@ -94,7 +95,7 @@ export class ReplicaState {
     return isPending && findVoter(this.voters.previous ?? [], this.self) !== undefined;
   }
 
-  /** The role while it neither leads nor campaigns. */
+  /** The role of this replica while it neither leads nor campaigns. */
   get restingRole(): Role {
     return this.isElectable ? 'follower' : 'observer';
   }
@@ -128,7 +129,10 @@ export class ReplicaState {
     return nowMs + timing.electionTimeoutMs + prng.below(timing.electionTimeoutMs);
   }
 
-  /** A shorter random delay after a lost election or a request without a response, because the cluster has no leader. */
+  /**
+   * Returns a random time at which to retry after a lost election or an unanswered request. The delay is 20%
+   * to 80% of the election timeout, shorter than usual because the cluster has no leader.
+   */
   drawRetry(nowMs: number): number {
     const { timing, prng } = this.options;
     const fifth = Math.max(1, Math.floor(timing.electionTimeoutMs / 5));
@@ -149,7 +153,10 @@ export class ReplicaState {
     if (!isSame) this.options.observer?.roleChanged?.(role, this.#term, leader);
   }
 
-  /** `term` is the current term or a newer one. */
+  /**
+   * Makes this replica a follower, or an observer if it cannot be elected. `term` must be the current term or
+   * a newer one.
+   */
   becomeFollower(term: Term, leader: ReplicaKey | undefined, nowMs: number): void {
     invariant(term >= this.#term, 'the term never decreases', { term, current: this.#term });
     if (term > this.#term) {
@@ -200,7 +207,10 @@ export class ReplicaState {
     return hasVoters;
   }
 
-  /** This replica may have become an observer or a follower. */
+  /**
+   * Reports the new voter set and updates the role, because the change may have turned this replica from a
+   * follower into an observer or the reverse.
+   */
   votersChanged(): void {
     this.options.observer?.votersChanged?.(this.voters.current);
     if (!this.isLeading) this.changeRole(this.restingRole, this.#leader);

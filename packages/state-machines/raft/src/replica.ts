@@ -11,7 +11,7 @@ export interface ReplicaKey {
 
 export interface Voter extends ReplicaKey {
   readonly endpoint: PeerEndpoint;
-  /** The addresses that the node has left, oldest first. Configuration files may still have them. */
+  /** The previous addresses of the node, oldest first. Configuration files may still contain them. */
   readonly formerEndpoints?: readonly PeerEndpoint[];
 }
 

@@ -11,7 +11,10 @@ export interface SnapshotReceiveResult {
   readonly chunks: readonly Uint8Array[] | undefined;
 }
 
-/** Pieces from different leaders are not combined, because each may split the same snapshot differently. */
+/**
+ * Identifies the transfer of one snapshot by one leader. Pieces from different leaders are not combined,
+ * because each leader may split the same snapshot differently.
+ */
 interface Stream extends SnapshotId {
   readonly leaderTerm: Term;
 }
@@ -42,7 +45,7 @@ export class SnapshotReceiver {
       this.reset();
       return { nextPosition: 0, chunks: undefined };
     }
-    // The bytes may be a view into a message.
+    // Copy the bytes, because they may be a view into the buffer of the received message.
     this.#chunks.push(bytes.slice());
     this.#bytes += bytes.length;
     if (!isLast) return { nextPosition: this.#bytes, chunks: undefined };

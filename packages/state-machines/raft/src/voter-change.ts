@@ -26,8 +26,9 @@ export type VoterChange =
   | { readonly type: 'remove'; readonly replica: ReplicaKey };
 
 /**
- * A node reports its directory and endpoint, which differ from those of the voter with its node id (like UpdateRaftVoter of KIP-853). A new
- * directory takes two updates. An update never adds a node id.
+ * Updates a voter whose node reports a different directory ID or endpoint (like UpdateRaftVoter of KIP-853).
+ * Moving the vote to a new directory takes two updates: first to `VACANT_DIRECTORY`, then to the new ID. An
+ * update never adds a node ID to the voters.
  */
 export interface VoterUpdate {
   readonly type: 'update';
@@ -82,7 +83,8 @@ function updated(voters: VoterSet, voter: Voter, health: ReplicaHealth): VoterSe
       `Voter ${nodeId} still responds from directory ${old.directoryId}. Check that only one process has node.id ${nodeId}.`,
     );
   }
-  // An uncommitted vacancy would block the quorum even if the old disk returned.
+  // Vacate the old disk's vote only if the responding voters can commit that change. A voter set takes effect
+  // before it is committed, so the quorum would otherwise stay blocked even if the old disk returned.
   if (voters.filter((each) => health.isResponding(each)).length < majorityOf(voters.length)) {
     return failure('REPLICA_NOT_AVAILABLE', `The voters other than node ${nodeId} are not a majority.`);
   }
@@ -93,7 +95,8 @@ function withFormerEndpoints(next: Voter, old: Voter): Voter {
   const formerEndpoints = [...(old.formerEndpoints ?? []), old.endpoint].filter(
     (endpoint) => !isSameEndpoint(endpoint, next.endpoint),
   );
-  // The first address stays, because files that were never edited have it.
+  // Drop the second oldest address and keep the original one, because configuration files that were never
+  // edited still contain the original.
   if (formerEndpoints.length > MAX_FORMER_ENDPOINTS) formerEndpoints.splice(1, 1);
   return formerEndpoints.length === 0 ? next : { ...next, formerEndpoints };
 }

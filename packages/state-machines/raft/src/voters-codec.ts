@@ -42,7 +42,10 @@ const listCodec = listOf(
   }),
 );
 
-/** A voter has an entry for each of its former addresses, and then one for its current address. */
+/**
+ * Encodes a voter set as a flat list. Each voter appears once for each of its former addresses, and then once
+ * with its current address.
+ */
 export const votersCodec: FieldCodec<VoterSet> = {
   write: (writer, voters) =>
     listCodec.write(
@@ -80,7 +83,10 @@ export function encodeVoters(voters: VoterSet): Uint8Array {
   return writer.finish();
 }
 
-/** Keeps no reference to `bytes`. Fails with CORRUPT_MESSAGE or UNSUPPORTED_VERSION. */
+/**
+ * Decodes a voter set. The result keeps no reference to `bytes`. Fails with CORRUPT_MESSAGE or
+ * UNSUPPORTED_VERSION.
+ */
 export function decodeVoters(bytes: Uint8Array): { readonly ok: true; readonly voters: VoterSet } | Failure {
   const reader = new FieldReader(bytes);
   try {

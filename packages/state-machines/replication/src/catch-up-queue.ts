@@ -1,6 +1,7 @@
-// Holds what a leader has read for partitions that catch up, and releases it in turns, as fast as the link carries it.
-// The batches of in-sync partitions bypass this queue, so they wait only for what is in flight. Reads are cut into
-// pieces, because a single batch can take seconds.
+// Buffers the batches that a leader has read for partitions whose follower is catching up, and releases them
+// round-robin at the speed of the network link. Batches of in-sync partitions bypass this queue, so they wait
+// only behind the bytes that are already in flight. Each read is sent in pieces, because transmitting a
+// single batch can take seconds.
 
 import {
   BufferLease,
@@ -10,16 +11,22 @@ import {
   totalByteLength,
 } from '@tidemark/core';
 
-/** How long other messages may wait behind the pieces in flight. With less, busy brokers would look like a slow link. */
+/**
+ * How long other messages may wait behind the catch-up data in flight, in ms. With a lower value, the delays
+ * of a busy broker would be mistaken for a slow link.
+ */
 const QUEUE_MS = 200;
-/** A receipt is requested after this many bytes. Together with the smallest piece, they fit into every window. */
+/**
+ * After sending this many bytes, the leader asks the follower for a receipt, which confirms their arrival and
+ * frees the flow control window. This amount plus `MIN_PIECE_BYTES` fits into the smallest window.
+ */
 const RECEIPT_BYTES = MIN_LINK_WINDOW_BYTES / 2;
 const MIN_PIECE_BYTES = MIN_LINK_WINDOW_BYTES / 4;
 
 export interface Piece<Key> {
   readonly key: Key;
   readonly parts: readonly Uint8Array[];
-  /** This piece completes its read. */
+  /** Whether this is the last piece of a queued read. */
   readonly isLast: boolean;
 }
 
@@ -31,7 +38,7 @@ interface QueuedRead {
 
 export class CatchUpQueue<Key> {
   readonly #window = new LinkWindow(QUEUE_MS);
-  /** The first read has the next turn. */
+  /** The queued reads in round-robin order. The next piece is taken from the first entry. */
   readonly #reads = new Map<Key, QueuedRead>();
   readonly #taken = new BufferLease();
   #sizeBytes = 0;
@@ -39,7 +46,7 @@ export class CatchUpQueue<Key> {
   /** The bytes that were sent since the last request for a receipt. */
   #unmeasuredBytes = 0;
 
-  /** The size of the queued reads, including the pieces that the follower has already. */
+  /** The total size of the queued reads, including their pieces that were already sent. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -52,7 +59,10 @@ export class CatchUpQueue<Key> {
     return this.#reads.keys();
   }
 
-  /** The parts are borrowed. A key has one read at a time. */
+  /**
+   * Queues the result of a read. `parts` need to be valid only during the call, because the queue retains or
+   * copies them. At most one read per key may be queued.
+   */
   add(key: Key, parts: readonly Uint8Array[]): void {
     const rest = parts.map((part) => (isSparseView(part) ? new Uint8Array(part) : part));
     const read = { rest, sizeBytes: totalByteLength(rest), lease: new BufferLease() };
@@ -67,7 +77,8 @@ export class CatchUpQueue<Key> {
     const limitBytes = this.#window.limitBytes(nowMs);
     const freeBytes = limitBytes - this.#window.flightBytes - this.#unmeasuredBytes;
     if (freeBytes < MIN_PIECE_BYTES) return [];
-    // One half of the window keeps the link busy while the receipt for the other half returns.
+    // Put at most half of the window into one message, so that one half keeps the link busy while the receipt
+    // for the other half is on its way back.
     let leftBytes = Math.min(maxBytes, freeBytes, Math.ceil(limitBytes / 2));
     const pieces: Piece<Key>[] = [];
     for (const key of this.#reads.keys()) {
@@ -79,7 +90,10 @@ export class CatchUpQueue<Key> {
     return pieces;
   }
 
-  /** Like `take`, for one read and regardless of the window. Its rest moves to the end of the queue. */
+  /**
+   * Removes a piece of up to `maxBytes` from the read of `key`. Unlike `take`, this method ignores the flow
+   * control window. The rest of the read moves to the end of the queue.
+   */
   cut(key: Key, maxBytes: number): Piece<Key> {
     const read = this.#reads.get(key)!;
     const parts = shiftBytes(read.rest, maxBytes);
@@ -96,7 +110,10 @@ export class CatchUpQueue<Key> {
     return { key, parts, isLast };
   }
 
-  /** Called for each message of the session. Returns whether it must request a receipt. */
+  /**
+   * Called for each message that the leader sends in the session. Returns whether the message must ask the
+   * follower for a receipt.
+   */
   sent(sequence: number, nowMs: number): boolean {
     if (this.#unmeasuredBytes < RECEIPT_BYTES) return false;
     this.#window.sent(sequence, this.#unmeasuredBytes, nowMs);

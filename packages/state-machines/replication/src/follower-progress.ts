@@ -19,20 +19,27 @@ export class FollowerProgress {
   registeredEpoch = UNKNOWN;
   /** Whether the broker is neither fenced nor shutting down, according to the metadata. */
   isActive = false;
-  /** The offset of its last fetch request, or of a later acknowledgement; -1 if unknown. */
+  /** The offset in the follower's last fetch request, or in a later acknowledgement; -1 if unknown. */
   logEndOffset = UNKNOWN;
   /** The follower has durably replicated everything below this offset; -1 if unknown. */
   acknowledgedOffset = UNKNOWN;
   /** The follower has durably deleted everything below this offset; -1 if unknown. */
   logStartOffset = UNKNOWN;
-  /** `purgeCount` of the leader's log when this incarnation began to copy it into an empty log; -1 if it has records from elsewhere. */
+  /**
+   * The `purgeCount` of the leader's log when the follower, in its current broker epoch, began to replicate
+   * into an empty log. While the count is unchanged, the follower has missed no tombstone or transaction
+   * marker that it needs. -1 if the follower began with existing records.
+   */
   copyPurgeCount = UNKNOWN;
   /** Monotonic time at which the follower last had all records of the leader. */
   #caughtUpMs: number;
   #markOffset: number;
   #markMs: number;
 
-  /** An in-sync follower gets the full lag time to show that it is still in sync. */
+  /**
+   * A follower that starts in the ISR counts as caught up at `nowMs`, so it gets the full
+   * `replica.lag.time.max.ms` to show that it is still in sync.
+   */
   constructor(id: BrokerId, isInSync: boolean, leaderEndOffset: number, nowMs: number) {
     this.id = id;
     this.#caughtUpMs = isInSync ? nowMs : -Infinity;
@@ -64,7 +71,7 @@ export class FollowerProgress {
     nowMs: number,
   ): void {
     if (this.brokerEpoch !== UNKNOWN && this.brokerEpoch !== brokerEpoch) {
-      // The progress of another incarnation does not count for this one.
+      // The follower has a new broker epoch, as after a restart, so its earlier progress no longer counts.
       this.#caughtUpMs = -Infinity;
       this.copyPurgeCount = UNKNOWN;
       this.#mark(leaderEndOffset, nowMs);

@@ -52,15 +52,21 @@ interface Slot<P> {
   readonly partition: P;
   readonly requested: RequestedPosition;
   readonly subscription: FollowerSubscription;
-  /** The received pieces of the leader's current read. */
+  /** The pieces received so far of batches that the leader is sending in several messages. */
   readonly pieces: Uint8Array[];
   isSent: boolean;
-  /** The latest offsets, sent or not. */
+  /**
+   * The follower's latest acknowledged offset and log start offset, whether or not they were sent to the
+   * leader yet.
+   */
   acknowledged: Offset;
   logStart: Offset;
 }
 
-/** Fraction of the window that can become free before the leader is notified. */
+/**
+ * Once this fraction of the flow control window has become free, the follower sends a message just to grant
+ * the leader new credit.
+ */
 const CREDIT_SLACK = 1 / 4;
 
 export class FollowerSession<P> {
@@ -174,7 +180,10 @@ export class FollowerSession<P> {
     return { responses, lost: [] };
   }
 
-  /** Called when the link is busy with other bytes, behind which the messages of this session may wait. */
+  /**
+   * Restarts the session timeout. Called while other data is arriving on the link, because the leader's
+   * messages may be queued behind that data.
+   */
   linkBusy(nowMs: number): void {
     this.#lastHeardMs = nowMs;
   }
@@ -199,7 +208,10 @@ export class FollowerSession<P> {
     return nowMs - this.#lastSentMs >= keepAliveMs;
   }
 
-  /** Returns the next message, or undefined if there is nothing to send. Call it until then and send the messages in order. */
+  /**
+   * Returns the next message, or undefined if there is nothing to send. Call this method until it returns
+   * undefined, and send the messages in order.
+   */
   takeMessage(nowMs: number): FollowerMessage | undefined {
     if (!this.hasMessage(nowMs)) return undefined;
     const credit = this.#credit();
@@ -265,10 +277,14 @@ export class FollowerSession<P> {
   }
 }
 
-/** Collects pieces, and puts them before the batches that complete them. */
+/**
+ * Reassembles batches that the leader sent in pieces. A `piece` response is added to `pieces`, and the result
+ * is undefined. A `batches` response is returned with the collected pieces prepended. Other responses are
+ * returned unchanged.
+ */
 function assemble(pieces: Uint8Array[], response: LeaderEntry['response']): SlotResponse | undefined {
   if (response.type === 'piece') {
-    // The message is only borrowed.
+    // Copy the bytes, because the buffer of the message may be reused before the last piece arrives.
     for (const part of response.parts) pieces.push(new Uint8Array(part));
     return undefined;
   }

@@ -18,7 +18,10 @@ import type { PartitionView } from './partition-view.ts';
 
 export interface ProposedMember {
   readonly brokerId: BrokerId;
-  /** Epoch of the incarnation that caught up. For existing members, the registered epoch. */
+  /**
+   * For a joining replica, the broker epoch in which it caught up. For an existing ISR member, the broker
+   * epoch in the metadata.
+   */
   readonly brokerEpoch: BrokerEpoch;
 }
 
@@ -38,7 +41,10 @@ export interface AlteredIsr {
   readonly leaderRecoveryState: 'recovered' | 'recovering';
 }
 
-/** Errors that do not come from the controller mean an unknown outcome: REQUEST_TIMED_OUT, NETWORK_EXCEPTION. */
+/**
+ * The result of an ISR proposal. After an error that does not come from the controller (REQUEST_TIMED_OUT,
+ * NETWORK_EXCEPTION), the change may or may not have been applied.
+ */
 export type ProposalOutcome = AlteredIsr | Failure;
 
 /** Delay before a proposal is repeated, or before a new one after a rejection, in ms. */
@@ -103,7 +109,7 @@ export class IsrState {
     return this.#committed.includes(id);
   }
 
-  /** Whether the replica is in the maximal ISR. */
+  /** Whether the replica is in the maximal ISR, the union of the committed ISR and the pending proposal. */
   isMaximal(id: BrokerId): boolean {
     if (this.#committed.includes(id)) return true;
     return (
@@ -125,7 +131,8 @@ export class IsrState {
   }
 
   propose(newIsr: readonly ProposedMember[], leaderEpoch: LeaderEpoch): void {
-    // The members of the earlier one would no longer hold back the high watermark, although the controller may still accept it.
+    // A second proposal would replace the pending one. The members of the replaced proposal would then no
+    // longer hold back the high watermark, although the controller may still accept it.
     invariant(this.#pending === undefined, 'one ISR change is proposed at a time', { leaderEpoch });
     const proposal: IsrProposal = { newIsr, leaderEpoch, partitionEpoch: this.#partitionEpoch };
     this.#pending = { proposal, sendAtMs: -Infinity };
@@ -138,7 +145,10 @@ export class IsrState {
     return this.#pending.proposal;
   }
 
-  /** Time of the next attempt; Infinity if it does not depend on time. */
+  /**
+   * The time at which the pending proposal is due to be sent, or at which the backoff before a new proposal
+   * ends. Infinity if no timer is needed.
+   */
   get nextSendMs(): number {
     return this.#pending?.sendAtMs ?? (this.#notBeforeMs === -Infinity ? Infinity : this.#notBeforeMs);
   }
@@ -164,10 +174,14 @@ export class IsrState {
     return true;
   }
 
-  /** `leaderEpoch` is the epoch of this leader. */
+  /**
+   * Handles the controller's response to `proposal`, or the failure of the request. `leaderEpoch` is the
+   * epoch of this leader.
+   */
   onResponse(proposal: IsrProposal, outcome: ProposalOutcome, leaderEpoch: LeaderEpoch, nowMs: number): void {
     if (outcome.ok) {
-      // Another leader epoch means a new leadership, possibly of this broker. The metadata will follow.
+      // A response with another leader epoch belongs to a new leadership, possibly of this same broker.
+      // Ignore it, because the new state will arrive with the metadata.
       const isMine = outcome.leaderEpoch === leaderEpoch;
       const before = this.#committed;
       if (isMine && this.#adopt(outcome)) {
@@ -175,7 +189,7 @@ export class IsrState {
         return;
       }
       if (isMine && outcome.partitionEpoch === this.#partitionEpoch && this.#pending?.proposal === proposal) {
-        // The proposal matched the current state.
+        // The partition epoch is unchanged, so the proposal was equal to the controller's current state.
         this.#isRecovering = outcome.leaderRecoveryState === 'recovering';
         this.#settle(nowMs);
       }

@@ -20,7 +20,10 @@ import {
 } from './session-message.ts';
 
 export interface LeaderSessionOptions<P> {
-  /** Whether the high watermark of the partition advances without this follower. */
+  /**
+   * Whether the follower is catching up on the partition, which means that the high watermark does not wait
+   * for it.
+   */
   readonly isCatchingUp: (partition: P) => boolean;
   /** Maximum size of one read in bytes, unless a single batch is larger (`replica.fetch.max.bytes`). */
   readonly maxReadBytes: number;
@@ -30,7 +33,10 @@ export interface LeaderSessionOptions<P> {
   readonly keepAliveMs: number;
   /** The session ends after this time without a message from the follower, in ms. */
   readonly timeoutMs: number;
-  /** Maximum delay for sending a high watermark without batches, in ms. There is none if the follower has consumers. */
+  /**
+   * How long the leader may delay a message that carries only a new high watermark, in ms. The delay does not
+   * apply if consumers read the partition from the follower.
+   */
   readonly progressDelayMs: number;
 }
 
@@ -59,7 +65,10 @@ export interface LeaderReceiveResult<P> {
     readonly leaderEpoch: LeaderEpoch;
     readonly logStartOffset: Offset;
   }[];
-  /** Process these last and in order, each with `accept` or `reject`. */
+  /**
+   * The follower's new subscriptions. Process them after the other fields and in order, by calling `accept`
+   * or `reject` for each.
+   */
   readonly subscriptions: readonly FollowerSubscription[];
 }
 
@@ -68,7 +77,7 @@ export interface LogReadRequest<P> {
   readonly partition: P;
   readonly slot: number;
   readonly offset: Offset;
-  /** Return at least one batch, regardless of its size. */
+  /** The size limit of the read. The first batch must be returned even if it is larger. */
   readonly maxBytes: number;
   readonly isCatchUp: boolean;
 }
@@ -79,9 +88,12 @@ interface Slot<P> {
   readonly leaderEpoch: LeaderEpoch;
   readonly hasConsumers: boolean;
   nextOffset: Offset;
-  /** Where the latest read ends. `nextOffset` follows when all of it is in the outbox. */
+  /**
+   * The end offset of the latest read. `nextOffset` advances to this offset once the whole read is in the
+   * outbox.
+   */
   readEndOffset: Offset;
-  /** See `SlotBatches`. It is from the end of the latest read. */
+  /** The value for `SlotBatches.offloadedEnd`, captured when the latest read completed. */
   offloadedEnd: number;
   offsets: ReplicaOffsets;
   /** The offsets last sent to the follower. */
@@ -95,7 +107,10 @@ interface Session<P> {
   readonly slots: Map<number, Slot<P>>;
   /** Slots with data to read, in round-robin order. */
   readonly waiting: Set<Slot<P>>;
-  /** Like `waiting`, for partitions that catch up. The two sets take turns. */
+  /**
+   * Slots with data to read for which the follower is catching up, in round-robin order. Reads alternate
+   * between this set and `waiting`.
+   */
   readonly behind: Set<Slot<P>>;
   readonly catchUp: CatchUpQueue<Slot<P>>;
   /** Slots with a new high watermark or log start offset to send. */
@@ -159,7 +174,10 @@ export class LeaderSession<P> {
     return age > 0 ? { ...updates, ended } : updates;
   }
 
-  /** See `FollowerSession.linkBusy`. */
+  /**
+   * Restarts the session timeout. Called while other data is arriving on the link, because the follower's
+   * messages may be queued behind that data.
+   */
   linkBusy(nowMs: number): void {
     if (this.#session !== undefined) this.#session.lastHeardMs = nowMs;
   }
@@ -189,7 +207,8 @@ export class LeaderSession<P> {
     };
     session.slots.set(number, slot);
     this.#byPartition.set(partition, slot);
-    // Also if there is nothing to read, because this tells the follower that its position was accepted.
+    // Send the partition's offsets even if there are no batches to read, because that response tells the
+    // follower that its position was accepted.
     session.moved.add(slot);
     if (slot.hasConsumers) session.movedSinceMs = -Infinity;
     this.#queue(session, slot);
@@ -223,7 +242,8 @@ export class LeaderSession<P> {
     slot.offsets = offsets;
     const isStarted = offsets.logStartOffset > slot.reportedLogStart;
     if (isStarted || offsets.highWatermark > slot.reportedHighWatermark) session.moved.add(slot);
-    // DeleteRecords requests wait for the followers, so send this immediately.
+    // Send a new log start offset immediately, because a DeleteRecords request waits until the followers have
+    // applied it.
     if (isStarted) session.movedSinceMs = -Infinity;
     if (slot.hasConsumers && session.moved.has(slot)) session.movedSinceMs = -Infinity;
     this.#queue(session, slot);
@@ -261,8 +281,8 @@ export class LeaderSession<P> {
   }
 
   /**
-   * Completes a read with complete batches from the order's offset up to `endOffset`. Without batches, the read is repeated when the
-   * partition has more data.
+   * Completes a read from `nextRead`. `parts` contains whole batches from `order.offset` up to `endOffset`.
+   * If `parts` is empty, the read is repeated when the partition has more data.
    */
   readDone(
     order: LogReadRequest<P>,
@@ -287,8 +307,9 @@ export class LeaderSession<P> {
   }
 
   /**
-   * Completes a read with an error that makes the follower retry, e.g. OFFSET_OUT_OF_RANGE. Returns whether this ends the slot. It is
-   * false if the slot had ended before; the follower may have a new slot for the partition by now.
+   * Completes a read with an error that makes the follower retry, such as OFFSET_OUT_OF_RANGE, and ends the
+   * subscription (slot). Returns false if the subscription had already ended. In that case, the follower may
+   * have a new subscription for the partition by now.
    */
   readFailed(order: LogReadRequest<P>, response: SlotEnd): boolean {
     if (this.#finish(order) === undefined) return false;
@@ -304,7 +325,10 @@ export class LeaderSession<P> {
     return waiting.size + behind.size + catchUp.unsentBytes + moved.size + outbox.length > 0;
   }
 
-  /** Returns the next message, or undefined if there is nothing to send. Call it until then, and send each message before the next call. */
+  /**
+   * Returns the next message, or undefined if there is nothing to send. Call this method until it returns
+   * undefined, and send each message before the next call.
+   */
   takeMessage(nowMs: number): LeaderMessage | undefined {
     const session = this.#session;
     if (session === undefined) return undefined;
@@ -372,7 +396,10 @@ export class LeaderSession<P> {
     return { reset: undefined, subscriptions: subscribed, acknowledged: updates, logStarts: started, ended };
   }
 
-  /** Requires an empty outbox, because that shows that the previous pieces were sent. */
+  /**
+   * Moves the next pieces from the catch-up queue to the outbox. The outbox must be empty, which shows that
+   * the previous pieces were sent, because this method releases their buffers.
+   */
   #continueCatchUp(session: Session<P>, nowMs: number): void {
     const { catchUp } = session;
     catchUp.releaseTaken();
@@ -381,7 +408,11 @@ export class LeaderSession<P> {
       this.#send(session, piece);
   }
 
-  /** A partition can join the in-sync replicas while it waits for its turn. Its producers would then wait, too. */
+  /**
+   * Moves partitions for which the follower has caught up out of the paced catch-up path. The follower can
+   * join a partition's ISR while data for it is still queued, and producers would then have to wait for that
+   * queue, too.
+   */
   #promote(session: Session<P>, nowMs: number): void {
     const { waiting, behind, catchUp } = session;
     session.promotedMs = nowMs;
@@ -449,7 +480,10 @@ export class LeaderSession<P> {
     (this.#options.isCatchingUp(slot.partition) ? session.behind : session.waiting).add(slot);
   }
 
-  /** Returns the slot of the read, unless it has ended in the meantime. */
+  /**
+   * Releases the credit that the read has reserved. Returns the read's session and slot, or undefined if
+   * either has ended in the meantime.
+   */
   #finish(order: LogReadRequest<P>): { readonly session: Session<P>; readonly slot: Slot<P> } | undefined {
     const session = this.#orders.get(order);
     this.#orders.delete(order);
@@ -509,7 +543,7 @@ function newSession<P>(id: SessionId, nowMs: number): Session<P> {
     reservedCatchUpBytes: 0,
     isCatchUpTurn: false,
     promotedMs: nowMs,
-    // The first message confirms the session.
+    // This makes a keep-alive message due at once, which confirms the new session to the follower.
     lastSentMs: -Infinity,
     lastHeardMs: nowMs,
     movedSinceMs: undefined,

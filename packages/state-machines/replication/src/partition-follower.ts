@@ -27,7 +27,10 @@ export interface FetchedBatches extends LeaderProgress {
   readonly type: 'batches';
   /** The offset at which the leader started to read. */
   readonly baseOffset: Offset;
-  /** Base offset of the first batch. Above `baseOffset` after a gap. Below it if the leader's log starts inside that batch. */
+  /**
+   * Base offset of the first batch. It is above `baseOffset` if the leader's log has a gap there, and below
+   * `baseOffset` if the leader's log starts inside that batch.
+   */
   readonly firstBatchOffset: Offset;
   /** Leader epoch of the last batch. */
   readonly lastEpoch: LeaderEpoch;
@@ -69,13 +72,20 @@ export type FollowerStep =
       readonly producers?: Uint8Array | undefined;
     }
   /**
-   * Remove everything and restart the log at offset 0. Then call `truncated`. `purged`: the leader has removed tombstones or markers that
-   * this log may lack. `diverged`: the leader lacks records for which this log has removed older ones, as after an unclean election.
+   * Remove everything and restart the log at offset 0. Then call `truncated`. The reason is one of:
+   * - `purged`: compaction on the leader has removed tombstones or transaction markers that this log may
+   *   lack.
+   * - `diverged`: the logs diverge inside the compacted part of this log, as after an unclean election.
+   *   Compaction may have removed older records in favor of records that the leader lacks.
    */
   | { readonly type: 'copyAgain'; readonly reason: 'purged' | 'diverged' }
   /**
-   * The log is empty, and its start offset is inside the first received batch, as on the leader, or it has an open transaction. Reset the log
-   * so that it can begin with that batch and keeps its start offset. Then call `truncated`, append the batches regardless of the returned step, and call `requestAgain`.
+   * The log is empty, but cannot take the received batches as it is: either its start offset lies inside the
+   * first batch, as on the leader, or it still tracks an open transaction. The caller must:
+   * 1. Reset the log so that it can begin with that batch and keeps its start offset.
+   * 2. Call `truncated`.
+   * 3. Append the batches, regardless of the step that `truncated` returned.
+   * 4. Call `requestAgain`.
    */
   | { readonly type: 'startInside'; readonly firstBatchOffset: Offset };
 
@@ -97,7 +107,10 @@ const NOTHING: FollowerStep = { type: 'none' };
 const APPEND: FollowerStep = { type: 'append' };
 const IDLE: State = { type: 'idle' };
 
-/** The leader would give the same response until new metadata arrives. */
+/**
+ * Errors after which the follower does not retry, because the leader would give the same response until new
+ * metadata arrives.
+ */
 const RESOLVED_BY_METADATA: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'FENCED_LEADER_EPOCH',
   'STALE_BROKER_EPOCH',
@@ -129,8 +142,9 @@ export class PartitionFollower {
   /** Returns the first step. No truncation of an earlier epoch may be in progress. */
   begin(log: FollowerLog): FollowerStep {
     invariant(this.#state.type === 'idle', 'a follower begins once', { state: this.#state.type });
-    // If this replica led an epoch without appending anything, no log contains that epoch. Batches from the leader could have an older one,
-    // so remove it first (rule 2).
+    // If this replica was the leader of an epoch without appending anything, its log knows an epoch that no
+    // batch has. Batches from the new leader could have an older epoch, so remove the empty epoch first, by
+    // truncating at the log end (rule 2).
     const { nextOffset, latestEpoch } = log;
     if (latestEpoch === undefined || latestEpoch === lastEpochOf(log)) return this.#fetchStep(log);
     return this.#truncate(nextOffset);
@@ -211,7 +225,8 @@ export class PartitionFollower {
       logStartOffset,
       nextOffset,
     });
-    // Records that the leader has deleted were committed.
+    // The log may now start at the leader's log start offset. A leader deletes only committed records, so the
+    // high watermark is at least that offset.
     if (logStartOffset > this.#highWatermark) this.#highWatermark = logStartOffset;
     if (nextOffset < this.#highWatermark) this.#highWatermark = nextOffset;
     return this.#fetchStep(log);
@@ -223,13 +238,16 @@ export class PartitionFollower {
     nowMs: number,
   ): FollowerStep {
     const { nextOffset } = log;
-    // A duplicate. The next batches will follow.
+    // Ignore a duplicate of batches that the log already contains. The leader sends the next batches without
+    // a new request.
     if (baseOffset < nextOffset) return NOTHING;
     if (!isIntact || baseOffset > nextOffset || lastEpoch > this.leaderEpoch)
       return this.#wait(nowMs, undefined);
     // DeleteRecords can move the start of the leader's log into a batch. A log that is not empty always ends at a batch boundary.
     const isInside = firstBatchOffset < nextOffset;
-    // It can also empty a log during a transaction. The leader assumes that an empty log waits for no marker, and may have purged it.
+    // DeleteRecords can also empty a log while a transaction is open. The leader assumes that a follower with
+    // an empty log needs no earlier transaction's marker, and compaction may have removed the marker. So the
+    // log is reset in this case, too.
     const mayLackMarker = log.oldestTransaction !== undefined;
     if (log.logStartOffset === nextOffset && (isInside || mayLackMarker)) {
       this.#state = { type: 'truncating', to: nextOffset };
@@ -263,7 +281,7 @@ export class PartitionFollower {
   }
 
   #wait(nowMs: number, why: Failure | undefined): FollowerStep {
-    // A truncation in progress sends the next request itself.
+    // During a truncation, no retry is scheduled, because `truncated` returns the next fetch request.
     if (this.#state.type === 'truncating') return NOTHING;
     const untilMs = nowMs + this.#backoffMs;
     this.#state = { type: 'waiting', untilMs };
@@ -286,7 +304,10 @@ export class PartitionFollower {
     return { type: 'truncate', to, losesCommitted };
   }
 
-  /** Lower the high watermark before the truncation, because a checkpoint may save it in between. */
+  /**
+   * Enters the `truncating` state. The high watermark is lowered before the log is truncated, because a
+   * checkpoint may persist it while the truncation is in progress.
+   */
   #begins(to: Offset): void {
     invariant(this.#state.type !== 'truncating', 'one truncation runs at a time', { to });
     this.#state = { type: 'truncating', to };

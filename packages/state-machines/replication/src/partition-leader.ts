@@ -139,7 +139,7 @@ export class PartitionLeader {
     return this.#isr.committed;
   }
 
-  /** Whether the high watermark advances without this follower. */
+  /** Whether the follower is catching up, which means that the high watermark does not wait for it. */
   isCatchingUp(broker: BrokerId, nowMs: number): boolean {
     if (this.#isr.holdsBack(broker)) return false;
     return !this.#followers.some((follower) => follower.id === broker && this.#isWaitedFor(follower, nowMs));
@@ -188,14 +188,19 @@ export class PartitionLeader {
    */
   mayMissPurges(broker: BrokerId, offset: Offset, log: LeaderLog): boolean {
     if (offset >= log.purgeOffset) return false;
-    // All its records come from this log, which had already lost everything that the purged records ended.
+    // The follower began with an empty log, and the leader has purged nothing since. So the follower has none
+    // of the records that the purged tombstones deleted or that the purged markers ended.
     if (this.#followers.find(({ id }) => id === broker)?.copyPurgeCount === log.purgeCount) return false;
-    // Only committed records are compacted, and a replica that can become the leader has them all. Its log must not be deleted on suspicion.
+    // Only committed records are compacted, and a replica that can become the leader has all committed
+    // records. The log of such a replica must not be deleted merely because it might have missed a purge.
     const mayLead = this.#isr.holdsBack(broker) || this.#eligible.includes(broker);
     return !(mayLead && offset >= this.#highWatermark);
   }
 
-  /** Whether a running follower is catching up. Each purge could make it start again. */
+  /**
+   * Whether an active follower outside the ISR is replicating. Each time compaction removes tombstones or
+   * transaction markers, that follower may have to copy the partition again from the start.
+   */
   get hasFollowerCatchingUp(): boolean {
     return this.#followers.some(({ id, isEligible }) => isEligible && !this.#isr.isCommitted(id));
   }
@@ -413,8 +418,9 @@ export class PartitionLeader {
   }
 
   /**
-   * Whether a follower can join the ISR. It must have everything below the high watermark and below the start of this epoch, because
-   * earlier leaders may have committed that much (rule 5). It must not have deleted records.
+   * Whether a follower can join the ISR. It must have everything below the high watermark and below the start
+   * of this epoch, because earlier leaders may have committed that much (rule 5). It must also have deleted
+   * the records below `#deletedBefore`, so that they cannot reappear.
    */
   #mayJoin({ isEligible, acknowledgedOffset, logStartOffset }: FollowerProgress): boolean {
     return (
@@ -425,7 +431,11 @@ export class PartitionLeader {
     );
   }
 
-  /** Rule 4; Kafka's maybeIncrementLeaderHW. */
+  /**
+   * Advances the high watermark to the lowest offset that the leader, the in-sync followers and the almost
+   * caught-up followers have all acknowledged. Returns whether it moved (rule 4; Kafka's
+   * maybeIncrementLeaderHW).
+   */
   #advance(nowMs: number): boolean {
     if (this.#isIsolated || this.#isFrozen || !this.#hasEnough()) return false;
     let end: number = this.#acknowledgeable;
@@ -442,7 +452,11 @@ export class PartitionLeader {
     return true;
   }
 
-  /** The follower is almost caught up. Without waiting for it, it could never reach the high watermark of a busy leader. */
+  /**
+   * Whether the high watermark waits for a follower outside the ISR because that follower is almost caught
+   * up. Otherwise the follower could never reach the high watermark of a busy leader, which it must do to
+   * join the ISR.
+   */
   #isWaitedFor(follower: FollowerProgress, nowMs: number): boolean {
     const limitMs = this.#settings.replicaLagTimeMaxMs / JOINING_LAG_DIVISOR;
     return follower.isEligible && nowMs - follower.lagsSinceMs(this.#logEndOffset) <= limitMs;

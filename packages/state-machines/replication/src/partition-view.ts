@@ -43,7 +43,7 @@ export interface LeaderLog {
   readonly logEndOffset: Offset;
   /** Compaction has removed no tombstone and no transaction marker at or above this offset. */
   readonly purgeOffset: Offset;
-  /** Rises whenever compaction removes some of them. */
+  /** A counter that rises whenever compaction removes tombstones or transaction markers. */
   readonly purgeCount: number;
   /** Undefined if the epoch is above the latest one or if no epoch is known. */
   endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd | undefined;

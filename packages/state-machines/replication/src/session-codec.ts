@@ -87,7 +87,7 @@ const response: FieldCodec<LeaderEntry['response']> = {
         if (value.offloadedEnd !== undefined) writer.unsigned(value.offloadedEnd);
         writer.unsigned(value.baseOffset);
         writeProgress(writer, value);
-        // `writeLeader` adds the batches.
+        // Only the size is written here. `writeLeader` adds the bytes of the batches.
         writer.unsigned(value.sizeBytes);
         break;
       case 'piece':
@@ -133,7 +133,7 @@ const response: FieldCodec<LeaderEntry['response']> = {
       case 5:
         return { type: 'rejected', ...rejectedCodec.read(reader) };
       case 6:
-        // A copy, because the message is only borrowed.
+        // The producer state is copied, because the buffer of the message may be reused after decoding.
         return {
           type: 'outOfRange',
           ...outOfRangeCodec.read(reader),
@@ -213,7 +213,8 @@ function writeFollower(writer: FieldWriter, message: FollowerMessage): void {
     writer.unsigned(endOffset);
   }
   logStartList.write(writer, message.logStarts);
-  // Omitted if empty, which it usually is.
+  // The message ends with the list of slots that have consumers. The list is usually empty, and is then
+  // omitted.
   const withConsumers = message.subscribed.filter(({ hasConsumers }) => hasConsumers);
   if (withConsumers.length > 0)
     slotList.write(
@@ -256,7 +257,10 @@ function markConsumers(
   return subscribed.map((each) => (slots.has(each.slot) ? { ...each, hasConsumers: true } : each));
 }
 
-/** Batches that belong at a position of the writer, and are not copied to it. */
+/**
+ * Batch bytes that belong at byte position `at` of the writer's output. They become a separate part of the
+ * message, which avoids a copy.
+ */
 interface Insertion {
   readonly at: number;
   readonly part: Uint8Array;
@@ -335,7 +339,10 @@ function withInsertions(bytes: Uint8Array, insertions: readonly Insertion[]): re
   return parts;
 }
 
-/** Large enough for the batches that are copied, so that they are copied only once. */
+/**
+ * Estimates the size of the write buffer. It includes the batches that are copied into the message, so that
+ * growing the buffer does not copy them again.
+ */
 function capacityFor(message: SessionMessage): number {
   if (message.type !== 'leader') return SMALL_MESSAGE_BYTES;
   let bytes = SMALL_MESSAGE_BYTES;

@@ -28,7 +28,10 @@ export interface FollowerSubscription extends FetchPosition {
   readonly acknowledgeableEnd: Offset;
   /** Log start offset of the follower. Records below it do not reappear. */
   readonly logStartOffset: Offset;
-  /** Consumers wait for the follower's high watermark. */
+  /**
+   * Set if consumers read from this follower. They wait for its high watermark, so the leader sends high
+   * watermark changes without delay.
+   */
   readonly hasConsumers?: true;
 }
 
@@ -47,11 +50,14 @@ export interface SlotLogStart {
 export interface FollowerMessage {
   readonly type: 'follower';
   readonly session: SessionId;
-  /** 0 opens the session. */
+  /** The number of this message within the session. The message with number 0 opens the session. */
   readonly sequence: number;
   /** Total number of batch bytes that the leader may send in this session. */
   readonly creditBytes: number;
-  /** The `sequence` of the latest message with `wantsReceipt`, if that was not reported yet. */
+  /**
+   * Confirms the arrival of the latest leader message with `wantsReceipt`, by echoing its `sequence`. Each
+   * receipt is sent once.
+   */
   readonly receipt?: number;
   /** The lists are processed in this order. */
   readonly unsubscribed: readonly number[];
@@ -65,14 +71,23 @@ export interface SlotBatches {
   readonly baseOffset: Offset;
   readonly highWatermark: Offset;
   readonly logStartOffset: Offset;
-  /** Set if gaps in these batches, and in later ones below this offset, can stand for uploaded records. */
+  /**
+   * If set, offset gaps below this offset, in these batches and in later ones, can stand for records that
+   * were uploaded to tiered storage.
+   */
   readonly offloadedEnd?: number;
-  /** Complete batches, together with the preceding pieces. A decoded message has one part. */
+  /**
+   * The bytes of the batches. Appended to the slot's preceding {@link SlotPiece} responses, if any, they form
+   * whole batches. A decoded message has one part.
+   */
   readonly parts: readonly Uint8Array[];
   readonly sizeBytes: number;
 }
 
-/** Bytes that precede those of the slot's next `SlotBatches`. A piece can end within a batch. */
+/**
+ * A fragment of batches that are sent in several messages. The follower prepends the bytes to the slot's next
+ * {@link SlotBatches}. A piece can end in the middle of a batch.
+ */
 export interface SlotPiece extends Pick<SlotBatches, 'parts' | 'sizeBytes'> {
   readonly type: 'piece';
 }
@@ -83,7 +98,7 @@ export interface SlotProgress {
   readonly logStartOffset: Offset;
 }
 
-/** Ends the slot on both sides. */
+/** A response that ends the subscription (slot) on both the leader and the follower. */
 export type SlotEnd = FullResyncRequired | DivergingEpoch | FetchOutOfRange | FetchRejected;
 
 export type SlotResponse = SlotBatches | SlotProgress | SlotEnd;

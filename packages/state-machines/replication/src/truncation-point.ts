@@ -16,7 +16,8 @@ export function truncationPoint(
   { epoch, endOffset }: Omit<DivergingEpoch, 'type'>,
 ): Offset {
   const { nextOffset, latestEpoch } = log;
-  // The end of the latest epoch includes queued writes. Without a matching epoch, the follower's log gives no bound.
+  // For the follower's latest epoch, use `nextOffset` as the end, because it includes queued writes.
+  // `nextOffset` is also the bound if the follower's log has no matching epoch.
   const own = epoch === latestEpoch ? undefined : log.endOffsetForEpoch(epoch);
   return least(own?.endOffset ?? nextOffset, least(endOffset, nextOffset));
 }
