@@ -9,8 +9,9 @@ import type { Partition } from './partition.ts';
 type Operation = 'read' | 'write';
 
 /**
- * Neither error is retriable, so applications learn of it at once. For a fetch, Kafka's consumer treats POLICY_VIOLATION as a bug of the broker, but
- * keeps its position after TOPIC_AUTHORIZATION_FAILED.
+ * Returns the error for a request that the access mode forbids. Neither error is retriable, so applications
+ * learn of it at once. Fetches get TOPIC_AUTHORIZATION_FAILED, after which Kafka's consumer keeps its
+ * position. It would treat POLICY_VIOLATION as a bug of the broker.
  */
 function rejection(topic: string, mode: AccessMode): Failure {
   const message = `topic ${topic} has ${ACCESS_MODE_CONFIG}=${mode}. To end that, run: tidemark topic alter ${topic} --unset ${ACCESS_MODE_CONFIG}`;
@@ -29,7 +30,10 @@ export function checkReadable({ topic, settings }: Partition): Failure | undefin
   return settings.accessMode === 'write-only' ? rejection(topic, 'write-only') : undefined;
 }
 
-/** A retry of stored batches passes, because an error would tell the producer that they are not stored. */
+/**
+ * Returns an error if the topic is read-only. A retry of batches that are already stored passes, because an
+ * error would wrongly tell the producer that they are not stored.
+ */
 export function checkWritable(
   { topic, settings, log }: Partition,
   batches: readonly ValidatedBatch[],

@@ -124,7 +124,10 @@ export class HostedPartitions {
     }
   }
 
-  /** Retries failed opens: `roomy` for those that failed because the disk was full, `later` for those that an operator can repair. */
+  /**
+   * Retries opening logs: with 'space-available' the logs that failed because the disk was full, and with
+   * 'later' the logs whose failure an operator can repair.
+   */
   openAgain(when: ReopenCondition): void {
     if (this.#closed) return;
     for (const { topicId, partition, failure: why } of [...this.unopened()]) {
@@ -141,7 +144,8 @@ export class HostedPartitions {
     if (this.#closed) return;
     const previous = this.#image;
     this.#image = image;
-    // First, so that a new leader knows what its predecessors have uploaded.
+    // Apply the remote log states before any role changes, so that a new leader knows what its predecessors
+    // have uploaded.
     for (const { topicId, partition } of changedRemoteLogs(image, previous)) {
       const open = this.#topics.get(topicId)?.partitions.get(partition);
       if (open instanceof Partition) open.remoteLogChanged();
@@ -265,7 +269,8 @@ export class HostedPartitions {
     const { logManager, context, codecs, leaderships, restorer } = this.#options;
     const name = partitionName(topic.name, image.partition);
     const log = await this.#openOrReplace(topic, image.partition);
-    // The producers of a lost cluster continue their sequences, like those of a deleted topic.
+    // After a cluster restore, the producers of the lost cluster may continue their sequences here, as may
+    // the producers of a deleted topic with the same name. Tell the log which producer IDs these can be.
     const isRestored =
       this.#image.restoredPartition(topic.id, image.partition)?.copy?.isSingleTopic === false;
     await log.inheritProducers(
@@ -289,14 +294,16 @@ export class HostedPartitions {
       image: current,
     });
     topic.partitions.set(image.partition, partition);
-    // The partition's role began before it could be looked up here.
+    // Evaluate waiting follower requests again. The partition may have become the leader in its constructor,
+    // when `findLeading` could not find it yet.
     context.exchange.rolesChanged();
   }
 
   async #openOrReplace(topic: HostedTopic, index: PartitionIndex): Promise<PartitionLog> {
     const { logManager } = this.#options;
     const name = partitionName(topic.name, index);
-    // The directory is that of an earlier topic, which could not be removed because the disk was full, or it was copied here.
+    // The directory can have another topic ID: either a full disk has prevented the removal of an earlier
+    // topic, or the directory was copied here.
     const isOccupied = (logManager.topicIdOf(name) ?? topic.id) !== topic.id;
     if (isOccupied && !(await logManager.deletePartition(name))) await logManager.setAside(name);
     try {
@@ -323,8 +330,9 @@ export class HostedPartitions {
   }
 
   /**
-   * Whether the cluster does not count on the records of this replica. That cannot change while its log is closed, because a replica
-   * becomes in sync or eligible only by fetching.
+   * Returns whether this replica's log may be discarded: another broker leads, and this broker is neither in
+   * sync nor eligible as leader. The replica cannot become either while its log is closed, because that
+   * requires fetching.
    */
   #isReplaceable({ leader, isr, elr }: PartitionImage): boolean {
     return leader >= 0 && ![leader, ...isr, ...elr].includes(this.#self);

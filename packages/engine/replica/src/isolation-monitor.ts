@@ -10,7 +10,10 @@ export class IsolationMonitor {
     this.#isIsolated = isIsolated;
   }
 
-  /** The current state, for a caller that keeps it. The next `poll` notifies the listeners of a change, even if it was reverted by then. */
+  /**
+   * Returns whether the broker is isolated now. The caller may cache the result: if the state has changed,
+   * the next `poll` notifies the listeners, even if it has changed back by then.
+   */
   sample(): boolean {
     const isIsolated = this.#isIsolated();
     if (isIsolated !== this.#lastSample) this.#hasChanged = true;

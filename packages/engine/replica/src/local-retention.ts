@@ -6,7 +6,8 @@ import type { Partition } from './partition.ts';
 import type { RetentionFloors } from './retention-floors.ts';
 
 /**
- * `nowMs` is the wall clock. The caller has just found the objects of the records below `storedEnd` in the store. Rejects with
+ * Deletes the expired segments of the local log. `nowMs` is the wall-clock time. For a tiered topic, the
+ * caller must have just verified that the object store has the records below `storedEnd`. Rejects with
  * KAFKA_STORAGE_ERROR.
  */
 export async function applyLocalRetention(
@@ -18,7 +19,8 @@ export async function applyLocalRetention(
   const { localLog, log } = partition;
   const start = localLog.logStartOffset;
   try {
-    // The start of the remote log can pass that of the local one.
+    // The committed start offset of the remote log can move past the start of the local log. The local
+    // records below it count as deleted, so remove them.
     if (partition.isLeader && log.logStartOffset > start)
       await localLog.deleteRecordsBefore(log.logStartOffset);
     const updating = floors.update(partition, 'retention');
@@ -38,7 +40,8 @@ function keptForUpload(
   if (tiering === undefined) return Infinity;
   // Followers delete what their leader has deleted. Their own metadata may describe a remote log that no longer exists.
   if (!isLeader) return localLog.logStartOffset;
-  // Without uploads, the local limits are the total ones. Records expire in order, so the remote ones go first.
+  // With uploads disabled, local retention applies the topic's total limits. It must wait until no remote
+  // records are left, because records expire in offset order.
   const mayHaveRemoteRecords = log.hasRemoteRecords || log.proposed !== undefined;
   if (tiering.isCopyDisabled && !mayHaveRemoteRecords) return Infinity;
   return Math.max(localLog.logStartOffset, Math.min(storedEnd, log.remoteEndOffset));

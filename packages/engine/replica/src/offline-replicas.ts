@@ -24,13 +24,16 @@ export interface OfflineReplicasOptions {
     command: ReportOfflineReplicasCommand,
     timeoutMs: number,
   ) => Promise<ReportedOfflineReplicas | Failure>;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must end. */
   readonly onError: (cause: unknown, doing: string) => void;
 }
 
 export const REPORT_OFFLINE_MS = 1_000;
 const REPEAT_AFTER_CALLS = 10;
-/** Limit per request. Replicas that another broker could replace come first. They leave that group once they are reported. */
+/**
+ * Maximum number of replicas per report. Replicas that another broker could take over from come first. Once
+ * reported, they lose that priority, which makes room for the next ones.
+ */
 const MAX_IN_ONE = 2_000;
 const MAX_CAUSE_CHARACTERS = 600;
 
@@ -85,7 +88,11 @@ export class OfflineReplicas {
     return damaged.slice(0, MAX_IN_ONE);
   }
 
-  /** `isDue`: at least one of these replicas is in the ISR or ELR, and so is a replica on another active broker. */
+  /**
+   * Lists the replicas that could not be opened. `isDue` is true if another broker could take over: at least
+   * one of them is in the ISR or among the eligible leader replicas (ELR), and so is a replica on another
+   * active broker.
+   */
   #offline(): { readonly partitions: readonly OfflineReplica[]; readonly isDue: boolean } {
     const { self, image: imageOf, offline } = this.#options;
     const image = imageOf();

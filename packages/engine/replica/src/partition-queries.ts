@@ -48,7 +48,10 @@ function asFailure(cause: unknown): Failure {
   throw cause;
 }
 
-/** With a group that is bound to the topic, it returns where the group starts if the query is its reset policy. */
+/**
+ * Answers a ListOffsets query. If the request names a group that is bound to the topic, the query is treated
+ * as the group's reset policy, and the result is the offset at which the group starts.
+ */
 export async function listOffset(
   partition: Partition | Failure,
   request: ListOffsetsPartition,
@@ -84,7 +87,8 @@ async function findOffset(
   if (!isStart && partition.leading?.isHighWatermarkKnown === false) {
     return { ...named(partition), ...nothing, failure: highWatermarkUnknown(partition) };
   }
-  // Read after `isolation`, which can end the isolation and so advance the high watermark.
+  // Read the high watermark after `partition.isolation`. That getter can detect the end of an isolation,
+  // which can advance the high watermark.
   const { log, highWatermark, leaderEpoch } = partition;
   const endOffset =
     request.isolationLevel === 'read_committed' ? log.lastStableOffset(highWatermark) : highWatermark;
@@ -172,7 +176,8 @@ export async function deleteRecords(
   const { log, highWatermark } = partition;
   const wanted = request.beforeOffset ?? leading.epochStartOffset;
   if (wanted > highWatermark && wanted <= leading.epochStartOffset) {
-    // Earlier leaders may have committed the whole range (KIP-207).
+    // A new leader's high watermark can be behind. Earlier leaders may have committed the whole range
+    // (KIP-207), so return a retriable error instead of OFFSET_OUT_OF_RANGE.
     return { ...named(partition), logStartOffset: -1, failure: highWatermarkUnknown(partition) };
   }
   const before: Offset = request.beforeOffset ?? highWatermark;
@@ -180,7 +185,8 @@ export async function deleteRecords(
     const message = `records below ${before} cannot be deleted: the high watermark is ${highWatermark}`;
     return { ...named(partition), logStartOffset: -1, failure: failure('OFFSET_OUT_OF_RANGE', message) };
   }
-  // The other half of the timeout remains for the followers.
+  // Give the retention holders half of the timeout to release their records. The other half remains for the
+  // followers to confirm the deletion.
   const delay = before > log.logStartOffset ? floors.giveWay(partition, timeoutMs / 2) : undefined;
   if (delay !== undefined || floors.removableEnd(partition, 'deleteRecords') < before) {
     await delay;
@@ -214,7 +220,7 @@ async function deleteOnLeader(
     { name: localLog.name, before, highWatermark },
   );
   const deleteRemote = () => tier?.deleteRecordsBefore({ topicId, partition: index }, leaderEpoch, before);
-  // The remote tier first, so that a failure leaves no gap between the tiers.
+  // Delete from the remote tier first, so that a failure leaves no gap between the tiers.
   if (partition.settings.tiering !== undefined) {
     const failed = (await deleteRemote()) ?? partition.checkLeader(leaderEpoch);
     if (failed !== undefined) return failed;
@@ -223,7 +229,7 @@ async function deleteOnLeader(
   // Also call this if the log already starts above `before`: that start offset may not be persisted yet, e.g. because the disk was full.
   const deleted = await localLog.deleteRecordsBefore(before).catch(asFailure);
   if (localLog.logStartOffset > start) partition.logStartMoved();
-  // Tiering may have been switched on in the meantime.
+  // Delete from the remote tier again, because tiering may have been switched on during the local deletion.
   return deleted.ok ? deleteRemote() : deleted;
 }
 
@@ -249,7 +255,10 @@ async function goneEverywhere(
   return failed;
 }
 
-/** A replica that is out of sync still has the records, and would return them while the partition has no leader. */
+/**
+ * Reports the deletion to the controller if a replica is out of sync. That replica still has the records, and
+ * would otherwise serve them while the partition has no leader.
+ */
 async function reportIfMissed(
   { topicId, index: partition, leaderEpoch, inSyncReplicas }: LeadingReplica,
   beforeOffset: Offset,

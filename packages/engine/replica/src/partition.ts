@@ -81,7 +81,7 @@ export type AppendListener = (
 interface LeaderAppendOptions {
   /** Accept batches above `segment.bytes`, for records that cannot be rejected any more. */
   readonly mayExceedSegment?: boolean;
-  /** Number of staged records in the batches. */
+  /** Number of scheduled or forwarded records in the batches. */
   readonly scheduledCount?: number | undefined;
 }
 
@@ -89,9 +89,9 @@ export class Partition implements WatchablePartition {
   readonly topic: TopicName;
   readonly topicId: TopicId;
   readonly index: PartitionIndex;
-  /** For readers. Includes the records in the object store. */
+  /** The log as readers see it, including the records in the object store. */
   readonly log: UnifiedLog;
-  /** For appends, replication and maintenance. */
+  /** The log on this broker's disk, which is used for appends, replication and maintenance. */
   readonly localLog: PartitionLog;
   readonly repair: ReplicaRepair;
   readonly appendListeners = new Set<AppendListener>();
@@ -470,7 +470,10 @@ export class Partition implements WatchablePartition {
     } else role.end();
   }
 
-  /** Waits until the log is quiet, then begins the role of the current epoch. */
+  /**
+   * Waits until the log has no write or truncation in progress, and then begins the role of the current
+   * leader epoch.
+   */
   #change(): void {
     if (this.localLog.isQuiet) {
       this.#takeRole();
@@ -481,7 +484,7 @@ export class Partition implements WatchablePartition {
       () => {
         if (this.#image.leaderEpoch === leaderEpoch && this.#role === undefined) this.#takeRole();
       },
-      // The log folder is then offline and the process ends.
+      // If this wait fails, the log directory is offline and the process ends.
       (cause: unknown) => this.#context.onError(cause, `taking a role in ${this.log.name}`),
     );
   }
@@ -524,7 +527,8 @@ export class Partition implements WatchablePartition {
     } else {
       const onLogStart = (): void => {
         this.#invalidate();
-        // The replica may have got another role during the deletion. The new leader must learn of it, too.
+        // The role may have changed while the records were being deleted. Tell the new role, so that the new
+        // leader learns of the start offset, too.
         if (this.#role !== role) this.#role?.logStartMoved();
       };
       const role = new FollowingReplica({
@@ -572,7 +576,9 @@ export class Partition implements WatchablePartition {
   /** The last known high watermark, limited to the offsets in the log. */
   #boundHighWatermark(): Offset {
     const { nextOffset } = this.localLog;
-    // Deleted records were committed, but a follower may have other records at their offsets.
+    // Offsets below the start of the partition were committed, so a leader raises its high watermark to that
+    // start. A follower uses only the start of its local log, because it may have diverging records at the
+    // deleted offsets.
     const logStartOffset = this.isToLead ? this.log.localLogStartOffset : this.localLog.logStartOffset;
     const bounded = Math.min(Math.max(this.#keptHighWatermark, logStartOffset), nextOffset);
     return bounded as Offset;
@@ -581,11 +587,15 @@ export class Partition implements WatchablePartition {
   #highWatermarkMoved(role: LeadingReplica, from: Offset): void {
     if (this.#role !== role) return;
     const bytes = this.#waiters.passed(role.highWatermark, () => this.#afterAppend());
-    // Appends of earlier leaders are not counted in bytes.
+    // The byte count is complete only if the high watermark was already within this leader's epoch, because
+    // appends of earlier leaders are not tracked.
     this.#becameReadable(bytes, from >= role.epochStartOffset);
   }
 
-  /** A follower counts the bytes of its appends only while it has consumers. */
+  /**
+   * Wakes readers after a follower's high watermark has advanced. A follower tracks the sizes of its appends
+   * only while it has consumers. Without these sizes, all watchers must read again.
+   */
   #followerAdvanced(): void {
     if (this.#waiters.spanCount === 0) this.#invalidate();
     else {
@@ -594,7 +604,10 @@ export class Partition implements WatchablePartition {
     }
   }
 
-  /** Wakes all watchers unless the new records are counted in `bytes`. */
+  /**
+   * Tells the watchers that `bytes` more bytes are readable. If `isCounted` is false, `bytes` may be too low,
+   * so all watchers are woken regardless of how much they wait for.
+   */
   #becameReadable(bytes: number, isCounted: boolean): void {
     this.#readableBytes += bytes;
     const stable = this.#stable.advance(this.lastStableOffset, this.highWatermark, bytes);

@@ -10,7 +10,10 @@ export interface PendingRead extends CommittedBatches {
   readonly download: Promise<void>;
 }
 
-/** An empty result, because the reader has enough downloads. It repeats the read when it has used one of them. */
+/**
+ * An empty result, because the reader has reached its limit of concurrent downloads. The reader repeats this
+ * read after it has consumed one of them.
+ */
 export interface PostponedRead extends CommittedBatches {
   readonly isPostponed: true;
 }
@@ -29,11 +32,17 @@ export interface UnifiedReadOptions extends ReadOptions {
   readonly nextNeeded?: ((offset: number) => number) | undefined;
 }
 
-/** Offsets are within the remote log. A failure of the store is KAFKA_STORAGE_ERROR, as a result or as a rejection. */
+/**
+ * Access to the records in the object store. Offsets that are read must be within the remote log. A failure
+ * of the store is reported as KAFKA_STORAGE_ERROR, as a result or as a rejection.
+ */
 export interface RemoteTier {
   /** Waits for a download for a limited time. The download continues after that. */
   read(log: RemotePartition, offset: Offset, options: ReadOptions): Promise<CommittedResult>;
-  /** Never waits. */
+  /**
+   * Reads without waiting. If the batches are not cached, returns a `PendingRead`, a `PostponedRead` or an
+   * error.
+   */
   tryRead(log: RemotePartition, offset: Offset, options: UnifiedReadOptions): DeferredResult;
   /** Fails a read of the log `name` with `error`, after the same pause as a failed download. */
   failRead(

@@ -74,7 +74,7 @@ export interface ReplicaManagerOptions {
   readonly logManager: LogManager;
   readonly metadata: MetadataSource;
   readonly codecs: Codecs;
-  /** Without it, all batches are validated during the call of `produce`. */
+  /** Worker for large batches. If there is none, all batches are validated during the call of `produce`. */
   readonly batchWorker?: BatchWorker | undefined;
   readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
   /** `leader.replication.throttled.rate` and `follower.replication.throttled.rate` in bytes per second; Infinity if unlimited. */

@@ -113,7 +113,10 @@ export class ReplicaManager implements TransactionPartitions {
   readonly routes = new GroupRoutes(() => this.image);
   readonly groupSelectors = new GroupSelectors(() => this.image, this.routes);
   readonly trimmer: BatchTrimmer;
-  /** Resolving the settings of a topic is too slow to do for each batch. */
+  /**
+   * Cache of each topic's `max.message.bytes` for one metadata image. Resolving the settings of a topic is
+   * too slow to do for each batch.
+   */
   #batchLimits: { readonly image: MetadataImage; readonly byTopic: Map<TopicName, number> } | undefined;
 
   constructor(options: ReplicaManagerOptions) {
@@ -265,7 +268,10 @@ export class ReplicaManager implements TransactionPartitions {
     return this.#hosted.image;
   }
 
-  /** The features are built on the partitions, so the write path comes last. A broker has one, because it keeps the order of the requests. */
+  /**
+   * Creates the write path. This is separate from the constructor, because the features need the partitions
+   * first. A broker must have only one write path, because that is what keeps requests in order.
+   */
   createProducePath(features: ProduceFeatures): ProducePath {
     const { batchWorker, clock, codecs, limits, observer } = this.#options;
     return new ProducePath({
@@ -326,7 +332,10 @@ export class ReplicaManager implements TransactionPartitions {
     return waitForCommit(partition, appended, { clock: this.#options.clock, timeoutMs });
   }
 
-  /** For a transactional batch that a broker writes itself. See `TransactionVerifications.admit`. */
+  /**
+   * Adds a partition to a transaction before the broker itself appends a transactional batch to it. See
+   * `TransactionVerifications.admit`.
+   */
   joinTransaction(
     partition: Partition,
     batches: readonly ValidatedBatch[],
@@ -407,7 +416,7 @@ export class ReplicaManager implements TransactionPartitions {
 
   /** Calls the listener when the broker becomes isolated. Returns an unsubscribe function. */
   onIsolated(listener: () => void): () => void {
-    // The caller has seen the current state, so a change from it must be reported.
+    // Sample the state that the caller has just seen, so that the monitor reports any change from it.
     this.#isolation.sample();
     return this.#isolation.onChange((isIsolated) => {
       if (isIsolated) listener();
@@ -508,7 +517,10 @@ export class ReplicaManager implements TransactionPartitions {
     await this.#saveHighWatermarks();
   }
 
-  /** A method, so that the flag is read again after every await. */
+  /**
+   * Returns `#isClosed`. It is a method so that TypeScript does not assume that the flag is unchanged after
+   * an `await`.
+   */
   #isEnded(): boolean {
     return this.#isClosed;
   }
@@ -530,7 +542,10 @@ export class ReplicaManager implements TransactionPartitions {
     this.#quotas.follower.setRate(followerBytesPerSecond, nowMs);
   }
 
-  /** Does not wait, so that an unavailable leader delays no other partition. The next run uses the result. */
+  /**
+   * Asks the leaders of followed partitions for their retention floors. It does not wait for the responses,
+   * so that an unavailable leader delays no other partition. The next run of retention or cleaning uses them.
+   */
   #refreshFloors(): void {
     const { onError } = this.#options;
     this.floors

@@ -1,9 +1,10 @@
-// Thins the local logs whose retention a holder has stopped, so that one old record does not keep all later
-// ones.
+// Thins local logs. A retention holder can need one old record, such as an unfinished job, which keeps
+// retention from deleting all later segments. Thinning removes the expired records in these segments that no
+// holder needs.
 //
 // Contract: the leader keeps what the holders need. A follower removes only what its leader has already
-// removed, because a resend can make the leader need any record that it still has. The gaps are not stored:
-// a new leader thins its log again, and so finds out what it lacks.
+// removed, because resending a job can make the leader need any record that it still has. The gaps are not
+// stored: a new leader thins its log again, and so finds out what it lacks.
 
 import { flag, integer, listOf, struct } from '@tidemark/codec';
 import {
@@ -55,7 +56,10 @@ interface Gap {
 }
 
 const TIMEOUT_MS = 10_000;
-/** Limits a response to about 2 MiB. A follower keeps the records in later gaps. */
+/**
+ * Maximum number of removed offset ranges that a leader reports, which limits a response to about 2 MiB. A
+ * follower keeps the records of any further ranges.
+ */
 const MAX_GAPS = 250_000;
 /** A log is oversized if it holds more than this many full segments, and more than its unexpired size. */
 const TOLERATED_SEGMENTS = 2;
@@ -66,8 +70,9 @@ const queryCodec = struct<GapsQuery>({ leadership: floorQueryCodec, isCompacted:
 const gapsCodec = listOf(struct<Gap>({ from: whole, length: whole }));
 
 /**
- * The expired local records of a tiered log remain readable, so readers must know first that the disks may
- * lack them.
+ * Returns the offset below which the local log may be thinned. In a tiered log, records that have expired
+ * locally remain readable, so thinning stops at the committed `localGapsEnd`, below which readers know that
+ * the disks may lack records.
  */
 function thinnableEnd({ settings: { tiering }, log }: Partition): number {
   const isOnlyLocal =
@@ -80,8 +85,8 @@ const compacts = ({ settings }: Partition): boolean => (settings.log.cleanupPoli
 export class ReplicaThinning {
   readonly #options: ReplicaThinningOptions;
   /**
-   * What the passes of one leader epoch have left. After an unclean election, an offset can have another
-   * record.
+   * The offsets that thinning has left in each partition. An entry is valid for one leader epoch, because
+   * after an unclean election an offset can hold another record.
    */
   readonly #thinned = new WeakMap<Partition, Thinned>();
   /** The leaders that have not responded in the current run. */
@@ -97,7 +102,7 @@ export class ReplicaThinning {
     this.#options = options;
   }
 
-  /** The largest ones, as of the last run. */
+  /** The oversized logs that the last run has found, largest first and at most MAX_OVERSIZED. */
   get oversized(): readonly OversizedLog[] {
     return this.#oversized;
   }
@@ -123,7 +128,10 @@ export class ReplicaThinning {
     void this.#run(partitions).finally(() => (this.#isRunning = false));
   }
 
-  /** Call this after the cleaner, which stops at the first held record of each log. */
+  /**
+   * Compacts the records after the first held record of each log, where the log cleaner stops. Call this
+   * after the cleaner has run.
+   */
   async compact(partitions: readonly Partition[]): Promise<void> {
     const unavailable = new Set<BrokerId>();
     for (const partition of partitions) {
@@ -136,7 +144,8 @@ export class ReplicaThinning {
     const { clock, floors } = this.#options;
     const { leaderEpoch, settings, localLog, highWatermark } = partition;
     if (floors.removableEnd(partition, 'compaction') >= highWatermark) return;
-    // The passes over other logs can have taken minutes, in which an operator may have reset a group.
+    // Update the floors first. The passes over other logs can have taken minutes, in which an operator may
+    // have reset a group to earlier offsets.
     await floors.update(partition, 'compaction');
     const needed = partition.isLeader
       ? floors.needed(partition, 'compaction')
@@ -150,7 +159,7 @@ export class ReplicaThinning {
     this.#thinned.set(partition, { leaderEpoch, isCompacted: true, present, visitedEnd: result.visitedEnd });
   }
 
-  /** Closing a log waits for its running pass. */
+  /** Prevents further passes. It need not wait for a running pass, because closing the log does that. */
   close(): void {
     this.#isClosed = true;
   }
@@ -174,7 +183,10 @@ export class ReplicaThinning {
     this.#oversized = oversized.sort((one, other) => other.heldBytes - one.heldBytes).slice(0, MAX_OVERSIZED);
   }
 
-  /** Undefined if no holder keeps an expired segment. */
+  /**
+   * Measures the expired segments that stay only because of a retention holder. Returns undefined if there
+   * are none.
+   */
   async #measure(partition: Partition): Promise<OversizedLog | undefined> {
     const { clock, floors } = this.#options;
     const { localLog, highWatermark } = partition;
@@ -189,7 +201,8 @@ export class ReplicaThinning {
   async #thin(partition: Partition): Promise<void> {
     const { clock, floors } = this.#options;
     const { leaderEpoch, settings, localLog } = partition;
-    // The passes over other logs can have taken minutes, in which an operator may have reset a group.
+    // Update the floors first. The passes over other logs can have taken minutes, in which an operator may
+    // have reset a group to earlier offsets.
     if (this.#hasThinned) await floors.update(partition, 'retention');
     const needed = partition.isLeader
       ? floors.needed(partition, 'retention')
@@ -242,7 +255,8 @@ export class ReplicaThinning {
   }: GapsQuery): readonly Gap[] {
     const partition = this.#options.find({ topic: undefined, topicId, partition: index });
     if (isFailure(partition) || partition.checkLeader(leaderEpoch) !== undefined) return [];
-    // One of the two brokers does not know of a new `cleanup.policy` yet.
+    // Report no gaps if the leader and the follower disagree on `cleanup.policy`, because one of them has not
+    // seen its change yet.
     if (isCompacted !== compacts(partition)) return [];
     const gaps = [...this.#present(partition).complement().ranges()].slice(0, MAX_GAPS);
     return gaps.map(([from, to]) => ({ from, length: to - from }));

@@ -32,7 +32,7 @@ export interface LeaderHint {
 
 /** Trace of one produce request. */
 export interface ProduceTrace {
-  /** The stage ends at the time of the call. */
+  /** Reports the duration of a stage that has just ended for one partition. */
   staged(stage: ProduceStage, partition: PartitionAddress, durationMs: number): void;
 }
 
@@ -61,7 +61,7 @@ export interface ProduceRequest {
   readonly transactionalId?: string | undefined;
   /** The transaction completes a job of this queue. The caller must have authorized that. */
   readonly sourceQueue?: string | undefined;
-  /** Becomes the owner of scheduled records. */
+  /** The producer's user, who becomes the owner of its scheduled records. */
   readonly principal?: string | undefined;
   /** Counts further bytes against the producer's quota: compressed scheduled records are stored and delivered without compression. */
   readonly charge?: ((bytes: number) => void) | undefined;
@@ -69,7 +69,7 @@ export interface ProduceRequest {
   readonly chargeTime?: ((workedMs: number) => void) | undefined;
   /** See `TransactionVerificationRequest`. Default: false. */
   readonly supportsJoin?: boolean | undefined;
-  /** Optional. */
+  /** Receives the duration of each stage, if the request is traced. */
   readonly trace?: ProduceTrace | undefined;
   readonly traffic?: AppendObserver | undefined;
   /** An attempt up to this long ago may have stored some of the records. See `produce/resent-batch.ts`. */
@@ -107,7 +107,7 @@ export interface FetchPartition {
   readonly maxBytes: number;
 }
 
-/** Of a consumer that can be redirected to another replica. */
+/** The rack and the name of a consumer that can be redirected to another replica. */
 export interface ReaderLocation {
   /** `client.rack`; not empty. */
   readonly rack: string;
@@ -140,7 +140,10 @@ export interface FetchRequest {
   /** Default: `read_uncommitted`. */
   readonly isolationLevel?: IsolationLevel | undefined;
   readonly partitions: readonly FetchPartition[];
-  /** Only for this fetch. The batches of the response are valid until it is released. Without one they stay valid. */
+  /**
+   * A lease on pooled buffers that is used for this fetch only. The batches of the response are valid until
+   * the lease is released. Without a lease, they stay valid.
+   */
   readonly lease?: BufferLease | undefined;
 }
 
@@ -158,7 +161,7 @@ export interface FetchOutcome extends PartitionAddress {
   /** Complete consecutive batches as stored. The first one may begin before the requested offset. */
   readonly parts: readonly Uint8Array[];
   readonly sizeBytes: number;
-  /** Only if `parts` were trimmed to the records that match the reader's filter: their size before that. */
+  /** Size of the batches before the reader's filter was applied. Set only if `parts` were filtered. */
   readonly scannedBytes?: number;
   /** Set if there are no batches because they are being downloaded. See `PendingRead`. */
   readonly download?: Promise<void>;
@@ -232,7 +235,7 @@ export interface DeleteRecordsOutcome extends PartitionAddress {
 /** A follower's state as known by the leader. */
 export interface FollowerDescription {
   readonly broker: BrokerId;
-  /** -1 if unknown. */
+  /** The follower's log end offset, or -1 if the leader does not know it. */
   readonly logEndOffset: number;
   /** The follower has durably replicated everything below this offset; -1 if unknown. */
   readonly acknowledgedOffset: number;
@@ -260,7 +263,7 @@ export interface FollowingDescription {
   readonly rejection: Failure | undefined;
 }
 
-/** The partition is between two roles and waits until its log is quiet. */
+/** The partition is between two roles, and waits until its log has no write or truncation in progress. */
 export interface RoleTransitionDescription {
   readonly role: 'changing';
 }

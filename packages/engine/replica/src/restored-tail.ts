@@ -1,5 +1,7 @@
-// A restore takes offsets and states from the moment of a backup, and records as far as they were uploaded. Some of the later records follow from
-// work that the restored cluster does again. Readers get blank batches in their place. The objects stay unchanged.
+// A cluster restore takes offsets and states from the moment of the backup, but records as far as they were
+// uploaded. The records after that moment are the tail. Some of them result from work that the restored
+// cluster will repeat, so they are rolled back: readers get blank batches in their place. The stored objects
+// stay unchanged.
 
 import type { RestoredTail } from '@tidemark/controller';
 import { FIRST_INTERNAL_PRODUCER_ID, isFailure, totalByteLength } from '@tidemark/core';
@@ -14,7 +16,10 @@ import {
 import { readStagedRecords } from '@tidemark/schedule';
 import { fetchedBatches } from './fetch/read-batches.ts';
 
-/** `read` began at `offset`. Returns it unchanged if nothing in it is rolled back. */
+/**
+ * Replaces the rolled-back batches of a read that began at `offset` with blank batches. Returns `read` itself
+ * if there are none.
+ */
 export function withoutRolledBack<R extends ReadBatches>(
   read: R,
   offset: number,
@@ -43,9 +48,11 @@ export function isRolledBack(batch: Uint8Array, tail: Rollback, codecs: Codecs):
   const isLater = baseOffset >= tail.cutOffset;
   if (isLater && (tail.isProgress || producerId >= FIRST_INTERNAL_PRODUCER_ID)) return true;
   if (!header.isControl) return false;
-  // The other control batches close dead letters.
+  // A control batch that is neither a transaction marker nor a batch of scheduled records closes dead
+  // letters.
   if (!isScheduledBatch(header)) return isLater;
-  // The scheduled records of a mixed batch are in front of it, and outside of its transaction.
+  // If a transactional batch mixes scheduled and ordinary records, the scheduled ones are stored before it in
+  // a non-transactional control batch. That batch is rolled back with the transaction that its records name.
   const staged = readStagedRecords(batch, codecs);
   const [first] = isFailure(staged) ? [] : staged;
   return first?.transactionOf !== undefined && isUndecided(tail, first.transactionOf, first.offset);

@@ -30,18 +30,28 @@ export interface RetentionHolder {
   /** What the records are kept for, in error messages. For example: "scheduled records that are not in __schedules yet". */
   readonly name: string;
   /**
-   * The first offset from `from` on that the holder may need in this replica; Infinity if there is none. Called on leaders and followers, for
-   * all partitions. Followers get a `from` that their leader has reported for compaction. A holder whose result can fall again must not rely on it.
+   * Returns the first offset from `from` on that the holder may need in this replica, or Infinity if there is
+   * none. It is called for all partitions, on leaders and followers.
+   *
+   * On a follower, `from` is raised to the compaction floor that the leader has reported. A holder that can
+   * come to need lower offsets again must therefore not rely on `from`.
    */
   neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number;
   /**
-   * The offsets that the holder needs on the leader, if those are fewer than all from `neededFrom` on. Retention then
-   * thins out the others. If the set has a record, it must also have each control record that ends it, except markers.
+   * On the leader, returns the exact offsets that the holder needs, if it does not need all from `neededFrom`
+   * on. Retention can then remove the records in between. For each record in the set, the set must also
+   * contain the control records that end it, except transaction markers.
    */
   needed?(partition: Partition, removal: RecordRemovalKind): OffsetSet | undefined;
-  /** Called on the leader before retention or compaction, and when DeleteRecords meets the floor. They wait for it. */
+  /**
+   * Refreshes the holder's knowledge of what it needs. The leader awaits this before retention or compaction,
+   * and when DeleteRecords reaches the floor.
+   */
   update?(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined;
-  /** For a holder that may delay DeleteRecords, but not prevent it. It gives up its records within `maxWaitMs`. */
+  /**
+   * Asks the holder to release its records for DeleteRecords within `maxWaitMs`. It is implemented by holders
+   * that may delay a deletion, but not prevent it.
+   */
   giveWay?(partition: Partition, maxWaitMs: number): Promise<void> | undefined;
 }
 
@@ -77,7 +87,10 @@ const responseCodec = listOf(integer<Offset>(Number.MAX_SAFE_INTEGER));
 export class RetentionFloors {
   readonly #options: RetentionFloorsOptions;
   readonly #holders: RetentionHolder[] = [];
-  /** What the leaders of followed partitions have reported. After an unclean election, the same offsets can have other records. */
+  /**
+   * The floor that the leader of each followed partition has reported. It is valid for one leader epoch,
+   * because after an unclean election the same offsets can hold other records.
+   */
   readonly #reported = new WeakMap<
     Partition,
     { readonly leaderEpoch: LeaderEpoch; readonly offset: Offset }
@@ -90,7 +103,7 @@ export class RetentionFloors {
     this.#options = options;
   }
 
-  /** Call this before the partitions are opened. */
+  /** Registers a holder. Call this before the partitions are opened. */
   add(holder: RetentionHolder): void {
     this.#holders.push(holder);
   }
@@ -106,7 +119,7 @@ export class RetentionFloors {
     });
   }
 
-  /** Undefined if nothing is held. */
+  /** Returns the lowest offset that a holder needs, with that holder's name. Undefined if nothing is held. */
   of(partition: Partition, removal: RecordRemovalKind): RetentionFloor | undefined {
     const reported = this.#reported.get(partition);
     const released = reported?.leaderEpoch === partition.leaderEpoch ? reported.offset : 0;
@@ -144,7 +157,10 @@ export class RetentionFloors {
     return updates.length === 0 ? undefined : Promise.all(updates);
   }
 
-  /** Call this before DeleteRecords. Undefined if there is nothing to wait for. */
+  /**
+   * Asks the holders to release their records. Call this before DeleteRecords. Returns undefined if there is
+   * nothing to wait for.
+   */
   giveWay(partition: Partition, maxWaitMs: number): Promise<unknown> | undefined {
     const delays = this.#holders.flatMap((holder) => holder.giveWay?.(partition, maxWaitMs) ?? []);
     return delays.length === 0 ? undefined : Promise.all(delays);

@@ -7,8 +7,8 @@ import { batchLastOffset, forEachRecord, readBatchHeader, type Codecs } from '@t
 import { fetchedBatches } from './fetch/read-batches.ts';
 
 /**
- * Returns the batches of a read from `offset` that are before the first needed gap. Undefined if there are
- * none.
+ * Cuts a read that began at `offset` before the first gap that contains an offset which the reader needs.
+ * Returns undefined if no batch is left.
  */
 export function beforeNeededGap<R extends ReadBatches>(
   read: R,

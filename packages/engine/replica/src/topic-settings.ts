@@ -12,10 +12,10 @@ import {
 import type { CleanupPolicy, LogConfig } from '@tidemark/log';
 
 export interface TieringSettings {
-  /** The limits of both tiers together. */
+  /** `retention.ms` and `retention.bytes`, which apply to the local and the remote records together. */
   readonly retentionMs: number;
   readonly retentionBytes: number;
-  /** The longest time for which records wait for a full object. */
+  /** The longest time that records wait for their upload while there are too few to fill an object. */
   readonly uploadIntervalMs: number;
   /** `file.delete.delay.ms`, for objects. */
   readonly deleteDelayMs: number;
@@ -23,14 +23,20 @@ export interface TieringSettings {
   readonly isCopyDisabled: boolean;
 }
 
-/** Retention removes whole segments, so the local part of a tiered log has at least this many, unless they would be very small. */
+/**
+ * Retention removes whole segments, so a tiered log's segments are made small enough that this many fit into
+ * `local.retention.bytes`, unless they would become very small.
+ */
 const LOCAL_SEGMENTS = 4;
 const MIN_LOCAL_SEGMENT_BYTES = 16 * 1024 * 1024;
-/** With the default delay, the disks would need room for a minute of writes beyond `local.retention.bytes`. */
+/**
+ * Upper limit of `file.delete.delay.ms` for the local segments of a tiered log. With the default delay, the
+ * disks would need room for a minute of writes beyond `local.retention.bytes`.
+ */
 const MAX_LOCAL_DELETE_DELAY_MS = 1_000;
 
 export interface TopicSettings {
-  /** For the local log. */
+  /** The settings of the log on the local disk. */
   readonly log: LogConfig;
   /** Undefined unless `remote.storage.enable` is true. */
   readonly tiering?: TieringSettings;
@@ -62,7 +68,8 @@ export interface TopicSettings {
 export function topicSettings(config: TopicConfig, producerIdExpirationMs: number): TopicSettings {
   if (!config.get('remote.storage.enable'))
     return untieredSettings(config, producerIdExpirationMs, cleanupPolicyOf(config.get('cleanup.policy')));
-  // Also if the default policy of the brokers has changed to compaction since.
+  // A tiered topic always uses the policy `delete`, even if the brokers' default has changed to compaction
+  // since tiering was enabled.
   const settings = untieredSettings(config, producerIdExpirationMs, 'delete');
   const { retentionMs, retentionBytes, segmentBytes, fileDeleteDelayMs } = settings.log;
   const isCopyDisabled = config.get('remote.log.copy.disable');

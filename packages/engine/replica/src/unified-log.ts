@@ -22,9 +22,12 @@ import type { TopicSettings } from './topic-settings.ts';
 export interface UnifiedLogHost {
   readonly tier: () => RemoteTier;
   readonly codecs: Codecs;
-  /** From the metadata. It never changes. */
+  /** What the metadata says about the restore that created this partition, if any. It never changes. */
   readonly restored: RestoredPartition | undefined;
-  /** A leader knows all commits to the remote log. The metadata of a follower can be behind. */
+  /**
+   * Whether this broker is the leader. A leader knows all commits to the remote log, whereas the metadata of
+   * a follower can be behind.
+   */
   readonly isLeader: () => boolean;
   readonly settings: () => Pick<TopicSettings, 'isRemoteDeleted' | 'tiering'>;
 }
@@ -48,7 +51,10 @@ export class UnifiedLog {
   remote: RemotePartition | undefined;
   /** The state that this leader has sent to the controller, until the outcome is known. Valid while it leads a tiered partition. */
   proposed: RemoteLogState | undefined;
-  /** Like `proposed`, for a start offset that retention has sent without a manifest. 0 if there is none. */
+  /**
+   * The new start offset that retention has sent to the controller without a manifest, until the outcome is
+   * known. 0 if there is none.
+   */
   expiringEnd = 0;
   /**
    * Set while a new leader has not compared its metadata with the bucket. After a recovery of the metadata, records below the local start
@@ -93,7 +99,10 @@ export class UnifiedLog {
     return Math.max(this.remote?.state.endOffset ?? 0, this.logStartOffset) as Offset;
   }
 
-  /** Where the local log continues after it has lost records. */
+  /**
+   * The lowest end offset that a leader's local log may have, given the uploaded and restored records. A log
+   * that has lost records restarts here.
+   */
   get minEndOffset(): Offset {
     return Math.max(this.remoteEndOffset, this.#host.restored?.minEndOffset ?? 0) as Offset;
   }
@@ -138,7 +147,9 @@ export class UnifiedLog {
     return this.#local.nextOffset;
   }
 
-  /** Counts a record that is in both tiers once, and is then an estimate. */
+  /**
+   * The size of both tiers together. Records that are in both count once, which makes the result an estimate.
+   */
   get sizeBytes(): number {
     if (this.remote === undefined) return this.#local.sizeBytes;
     return this.remote.state.sizeBytes + this.#local.sizeFrom(this.remote.state.endOffset).estimatedBytes;
@@ -147,7 +158,8 @@ export class UnifiedLog {
   lastStableOffset(highWatermark: Offset): Offset {
     const local = this.#local.lastStableOffset(highWatermark);
     if (this.remote === undefined) return local;
-    // A new start offset is committed before the local log gets it.
+    // The result must not be below the start of the partition. The controller commits a new start offset
+    // before the local log applies it.
     return Math.max(local, Math.min(this.remote.state.startOffset, highWatermark)) as Offset;
   }
 
@@ -160,7 +172,8 @@ export class UnifiedLog {
   }
 
   async abortedTransactions(from: Offset, upTo: Offset): Promise<readonly AbortedTransaction[]> {
-    // The local tier first, here and in the lookups by time: whatever it loses in the meantime is in the remote one.
+    // Query the local tier first, as the lookups by time do too. Records that leave the disk in the meantime
+    // are then found in the remote tier.
     const local = await this.#local.abortedTransactions(from, upTo);
     if (this.remote === undefined) return local;
     const byMarker = new Map(local.map((each) => [each.lastOffset, each]));
@@ -214,7 +227,10 @@ export class UnifiedLog {
     return leaderEpoch >= 0 && (this.epochAt(offset as Offset) ?? leaderEpoch) !== leaderEpoch;
   }
 
-  /** The end of the records that the leader of this epoch had, and that the log still has. For -1, it is the end of the log. */
+  /**
+   * Returns the offset up to which this log still has the records that the leader of `leaderEpoch` had. For
+   * the epoch -1, it returns the log end offset.
+   */
   keptEndOffset(leaderEpoch = -1): Offset {
     return this.endOffsetForEpoch(leaderEpoch as LeaderEpoch)?.endOffset ?? this.logEndOffset;
   }
@@ -227,8 +243,9 @@ export class UnifiedLog {
   }
 
   /**
-   * Whether the local log ends below `minEndOffset`, or has other records at the end of the remote one. Only a log that an unclean election has chosen can
-   * have other records. A leader must then discard its log, so that no offset gets a second record.
+   * Returns whether a new leader must discard its local log, so that no uploaded offset is used for a
+   * different record. That is the case if the log ends below `minEndOffset`, or if it diverges from the end
+   * of the remote log, which is possible only after an unclean election.
    */
   conflictsWithRemote(isUncleanlyElected: boolean): boolean {
     if (this.#local.nextOffset < this.minEndOffset) return true;
@@ -247,7 +264,8 @@ export class UnifiedLog {
     if (!this.#isBelowLocal(offset)) {
       const reading = readLocal(this.#local, offset, options);
       if (!(reading instanceof Promise)) return reading;
-      // Local retention may have passed the offset during the read.
+      // Local retention may have removed the offset during the read. In that case, read again from the right
+      // tier.
       return reading.then((read) =>
         this.#isBelowLocal(offset) || this.#mayBeThinned(offset)
           ? this.#read(offset, options, readLocal)

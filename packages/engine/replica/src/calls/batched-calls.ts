@@ -34,7 +34,10 @@ const resultCodec: FieldCodec<Result> = {
 };
 const resultsCodec = listOf(resultCodec);
 
-/** Like `brokerCalls`. */
+/**
+ * Serves a kind of request and returns its client, like `brokerCalls`, but combines the calls to one broker
+ * within an event loop turn into one message.
+ */
 export function batchedCalls<Request>(
   context: CallContext,
   kind: BatchedCallKind<Request>,

@@ -61,7 +61,10 @@ export class BrokerCalls<Request, Response> {
     this.call = call;
   }
 
-  /** LEADER_NOT_AVAILABLE if the partition does not exist or has no leader. */
+  /**
+   * Sends the request to the leader of a partition. Resolves with LEADER_NOT_AVAILABLE if the partition does
+   * not exist or has no leader.
+   */
   callLeader(
     topic: TopicImage | undefined,
     partition: number,

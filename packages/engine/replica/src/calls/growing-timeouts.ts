@@ -9,7 +9,10 @@ type Caller = Pick<PeerRequests, 'call'>;
 
 const LARGE_BYTES = 64 * 1024;
 
-/** The result is for one kind of request. */
+/**
+ * Wraps `requests` so that the timeout of large requests grows after it has expired. Timeouts are remembered
+ * per broker, so each kind of request needs its own wrapper.
+ */
 export function withGrowingTimeouts(requests: Caller, clock: Pick<Clock, 'monotonicMs'>): Caller {
   const grownMs = new Map<NodeId, number>();
   const callLarge: Caller['call'] = async (to, kind, body, usualMs) => {

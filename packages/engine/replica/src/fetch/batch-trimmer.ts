@@ -20,15 +20,17 @@ import {
   type Codecs,
 } from '@tidemark/record';
 
-/** Called in offset order. */
+/** Decides which records a reader gets. Its methods are called in offset order. */
 export interface RecordSelector {
   matches(record: RecordCursor): boolean;
-  /** If true, the batch with these offsets is not decoded. */
+  /**
+   * Returns true if all records in this offset range match. Their batch is then kept without being decoded.
+   */
   matchesAll?(firstOffset: number, lastOffset: number): boolean;
 }
 
 export interface TrimmedBatches {
-  /** Without the batches that have no matching record. */
+  /** The batches, reduced to their matching records. Batches without any are left out. */
   readonly batches: readonly Uint8Array[];
   /** The first batch that could not be trimmed, by its index. `batches` ends before it. */
   readonly failed?: { readonly at: number; readonly failure: Failure } | undefined;
@@ -44,7 +46,7 @@ interface Scan {
   workedMs: number;
 }
 
-/** Undefined if no record matches. */
+/** What is left of a batch after trimming. Undefined if no record matches. */
 type Remainder = Uint8Array | Failure | undefined;
 
 export class BatchTrimmer {
@@ -53,7 +55,10 @@ export class BatchTrimmer {
   readonly #worker: BatchWorker | undefined;
   readonly #inlineBytes: number;
   readonly #budget: EventLoopBudget;
-  /** Limits the memory for large decompressed batches to that of one. */
+  /**
+   * Settles when the latest large batch is done. Large batches wait for each other, so that only one is in
+   * memory in decompressed form.
+   */
   #lastLarge: Promise<unknown> = Promise.resolve();
 
   constructor(clock: Clock, codecs: Codecs, worker: BatchWorker | undefined) {
@@ -64,7 +69,10 @@ export class BatchTrimmer {
     this.#budget = new EventLoopBudget(clock, this.#inlineBytes);
   }
 
-  /** `stored`: complete batches, one in each item. The log has checked their CRCs. */
+  /**
+   * Removes the records that `selector` does not match. Each item of `stored` must be one complete batch
+   * whose CRC the log has checked.
+   */
   async trim(stored: readonly Uint8Array[], selector: RecordSelector): Promise<TrimmedBatches> {
     const scan = {
       selector,
@@ -82,7 +90,8 @@ export class BatchTrimmer {
       }
       if (remainder !== undefined) batches.push(remainder);
     }
-    // The response budget counts only what is sent, so a few small batches must not keep a large read in memory.
+    // If less than half of the bytes remain, copy them. The response budget counts only what is sent, so a
+    // few small batches must not keep the buffer of a large read in memory.
     const isSparse = 2 * totalByteLength(batches) < totalByteLength(stored);
     return { batches: isSparse ? batches.map(withOwnBuffer) : batches, failed, workedMs: scan.workedMs };
   }
@@ -99,7 +108,8 @@ export class BatchTrimmer {
       const large = await this.#offload(scan, { name: 'inflate', batch, options: undefined });
       return large.ok ? this.#select(batch, large.bytes, scan, true) : large;
     });
-    // The caller gets the outcome.
+    // The next large batch waits for this one whether it succeeds or fails. Errors reach the caller through
+    // `remainder`.
     this.#lastLarge = Promise.allSettled([remainder]).then(() => undefined);
     return remainder;
   }
@@ -116,7 +126,8 @@ export class BatchTrimmer {
     cursor.load(plain);
     while (index < kept.length && cursor.failure === undefined) await this.#inline(scan, step);
     const { failure } = cursor;
-    // The cursor would keep the decompressed records while this scan waits for its next turn.
+    // Load the original batch, so that the cursor does not keep the decompressed records in memory while this
+    // scan waits for its next turn.
     cursor.load(batch);
     if (failure !== undefined || !kept.includes(1)) return failure;
     if (!kept.includes(0)) return batch;

@@ -5,7 +5,7 @@ import type { FetchOutcome } from '../requests.ts';
 
 export class DownloadQueue<Entry> {
   readonly #wake: (entry: Entry) => void;
-  /** Their downloads are running, or have not been read. */
+  /** The entries whose download is running, or is finished but has not been read yet. */
   readonly #started = new Set<Entry>();
   readonly #postponed = new Set<Entry>();
 

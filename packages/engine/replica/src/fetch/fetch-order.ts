@@ -1,12 +1,17 @@
-// Decides in which order a fetch reads its partitions. That is the order of the request (KIP-74), and Kafka's clients rotate it. For readers
-// that always send the same order, the partitions that had to wait for another one come first as soon as the reader has advanced in that one.
+// Decides in which order a fetch reads its partitions. Normally that is the order of the request (KIP-74),
+// which Kafka's clients rotate. A reader that always sends the same order could starve its last partitions.
+// So the partitions that got less than their share of a response come first in the next one, provided that
+// the reader has advanced in the partition that was served first.
 
 import type { Offset } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
 
 /** Maximum number of remembered positions of all readers. Each takes about 300 bytes. Beyond it, the oldest response is forgotten. */
 const MAX_POSITIONS = 50_000;
-/** Only this many responses are found by one position, the latest ones. This limits the work for a request. */
+/**
+ * Maximum number of responses that are indexed under one partition and offset. The latest ones are kept. This
+ * limits the work per request.
+ */
 const MAX_RESPONSES_PER_POSITION = 32;
 
 export interface FetchPosition {
@@ -28,7 +33,7 @@ interface Response {
   readonly first: { readonly name: string; readonly offset: Offset } | undefined;
   /** Where the reader continues in each partition that was served or had to wait. */
   readonly next: ReadonlyMap<string, Offset>;
-  /** In the order of reading. */
+  /** Names of the partitions that got less than their share, in the order in which they were read. */
   readonly waiting: readonly string[];
 }
 
@@ -40,7 +45,7 @@ const positionKey = (name: string, offset: Offset): string => `${name}@${offset}
  * single response: the one that has most positions in common with the request.
  */
 export class FetchOrder {
-  /** Oldest first. */
+  /** The remembered responses, oldest first. */
   readonly #responses = new Set<Response>();
   readonly #byPosition = new Map<string, Response[]>();
   #positionCount = 0;
@@ -57,7 +62,8 @@ export class FetchOrder {
       .sort(([one, oneCount], [other, otherCount]) => otherCount - oneCount || other.sequence - one.sequence);
     if (best === undefined) return positions;
     const [previous] = best;
-    // If a position differs, another reader may still need this response.
+    // Forget the response only if the request continues at all of its positions. Otherwise it may belong to
+    // another reader, which still needs it.
     if ([...previous.next].every(([name, offset]) => offsets.get(name) === offset)) this.#forget(previous);
     const ranks = new Map(previous.waiting.map((name, rank) => [name, rank]));
     return positions
@@ -90,11 +96,14 @@ export class FetchOrder {
     }
   }
 
-  /** The responses that lead to some of `positions`, and to how many. */
+  /**
+   * Returns a map from each remembered response to the number of `positions` that continue where that
+   * response ended.
+   */
   #matches(positions: readonly FetchPosition[]): ReadonlyMap<Response, number> {
     const matches = new Map<Response, number>();
     for (const position of positions) {
-      // Most partitions of a fetch have nothing new.
+      // Skip the lookup for partitions without new records, which are the majority in most fetches.
       if (position.offset >= position.partition.highWatermark) continue;
       for (const response of this.#byPosition.get(positionKey(nameOf(position), position.offset)) ?? []) {
         matches.set(response, (matches.get(response) ?? 0) + 1);

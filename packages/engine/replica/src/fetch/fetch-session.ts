@@ -44,7 +44,10 @@ export interface SessionPartition extends FetchPartition {
 /** Delay before retrying when the memory queue is full. */
 const NO_MEMORY_BACKOFF_MS = 100;
 
-/** A reader that has caught up learns of records that do not match with this delay, instead of after every append. */
+/**
+ * If a caught-up reader's filter removes all new records, its new position is pushed after this delay,
+ * instead of after every append.
+ */
 const FILTERED_PROGRESS_MS = 200;
 
 /** A partition as named by the client, possibly invalid. */
@@ -78,7 +81,7 @@ class Entry implements PartitionWatcher {
   skipped: FetchOutcome | undefined;
   /** The latest download for which the entry has waited. */
   download: Promise<void> | undefined;
-  /** Runs while `skipped` is held back. */
+  /** Timer that runs while the push of `skipped` is delayed. */
   progressTimer: Timer | undefined;
   readonly currentLeaderEpoch: LeaderEpoch | undefined;
 
@@ -207,7 +210,7 @@ export class FetchSession {
     this.#wakeUp();
   }
 
-  /** Returns, as a push, the error of a partition that was rejected earlier. */
+  /** Queues a push that reports the error of a partition that the caller has rejected. */
   reject(named: RequestedPartition, failed: Failure, positionId: number): void {
     const nowhere = { topic: undefined, topicId: undefined, partition: 0 as PartitionIndex };
     this.#reject({ ...fetchFailure(nowhere, failed), ...named }, positionId);
@@ -339,7 +342,8 @@ export class FetchSession {
     const latest = read.sizeBytes > 0 ? read : entry.skipped;
     if (latest === undefined) return undefined;
     const isOverdue = entry.skipped !== undefined && entry.progressTimer === undefined;
-    // Quotas are enforced between pushes.
+    // Delay a push without matching records, but not if the reader has exceeded its quota, because quotas are
+    // only enforced between pushes.
     if (isFilteredOut(latest) && !isOverdue && !entry.isBehind && entry.request.filter?.meter.waitMs === 0) {
       entry.skipped = latest;
       entry.progressTimer ??= this.#clock.setTimer(FILTERED_PROGRESS_MS, () => {

@@ -48,7 +48,10 @@ interface Target extends FetchPosition {
 
 interface Targets {
   readonly found: readonly Target[];
-  /** The errors of the other partitions, at their indexes in the request. */
+  /**
+   * The error outcomes of the requested partitions that this broker does not have, at their indexes in the
+   * request.
+   */
   readonly missing: readonly FetchOutcome[];
   /** Maximum size of the response, in bytes. */
   readonly maxBytes: number;
@@ -111,7 +114,10 @@ export class FetchPath {
     };
   }
 
-  /** Records that do not match do not end the wait. In a backlog, it responds after each read, which limits the work of one request. */
+  /**
+   * Serves a fetch with a filter. If the filter removes all new records, the long poll continues. A reader
+   * with a backlog gets a response after each read, which limits the work of one request.
+   */
   async #fetchMatching(
     request: FetchRequest,
     { meter }: ReaderFilter,
@@ -133,7 +139,8 @@ export class FetchPath {
       const maxWaitMs = Math.ceil(endMs - this.#clock.monotonicMs());
       const mayWait = maxWaitMs > 0 && result.throttleMs === 0 && meter.waitMs === 0;
       if (readBytes === 0 || !mayWait || !result.outcomes.every(isIdle)) {
-        // Reserves the empty batches of earlier reads.
+        // The response also contains the empty batches of earlier reads. Releasing a negative amount reserves
+        // their bytes.
         this.#responses.release(readBytes - fetchSizeBytes(outcomes));
         return { ...result, outcomes };
       }
@@ -160,7 +167,8 @@ export class FetchPath {
     const first = await this.#read(targets, request);
     if (isFailure(first)) return first;
     const missing = Math.max(1, Math.min(request.minBytes, targets.maxBytes)) - fetchSizeBytes(first);
-    // A read ends at a size limit or at the end of a segment. Waiting would not make it longer.
+    // With a backlog, respond even below `minBytes`. The read was cut short by a size limit or the end of a
+    // segment, so waiting would not make it longer.
     const hasBacklog =
       fetchSizeBytes(first) > 0 && first.some((outcome) => hasMoreToRead(outcome, isolationLevel));
     const isDownloading = first.some(({ download }) => download !== undefined);
@@ -204,7 +212,10 @@ export class FetchPath {
     return { found, missing, maxBytes: Math.min(maxBytes, this.#maxBytes, wanted) };
   }
 
-  /** The outcomes keep the order of the request. */
+  /**
+   * Reads each partition once. The outcomes are in the order of the request, even if the partitions were read
+   * in another order.
+   */
   async #read(
     { found, missing, maxBytes: taken }: Targets,
     { isolationLevel, maxBytes, lease, filter, location }: FetchRequest,

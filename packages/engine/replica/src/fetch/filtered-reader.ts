@@ -31,17 +31,23 @@ export class FilteredReader {
     if (filter === undefined) return readPartition(partition, range);
     const selector = () => filter.bindings ?? this.#groups.of(partition, filter.groupId);
     const before = selector();
-    // A lease would keep the removed records in memory until the response is sent.
+    // Read without the buffer lease if records will be filtered, because the lease would keep the removed
+    // records in memory until the response is sent.
     const reading = readPartition(partition, before === undefined ? range : { ...range, lease: undefined });
     const finish = (read: FetchOutcome): FetchOutcome | Promise<FetchOutcome> => {
-      // The bindings may have changed during the read, or may have been deleted with the topic.
+      // Get the selector again, because the bindings may have changed during the read. If they were deleted
+      // with the topic, use the earlier selector.
       const current = read.sizeBytes === 0 ? undefined : (selector() ?? before);
       return current === undefined ? read : this.#trim(partition, range, read, current, filter);
     };
     return reading instanceof Promise ? reading.then(finish) : finish(reading);
   }
 
-  /** A leader accepts records for the bindings that it knows. A follower may not know them yet, and would skip these records. */
+  /**
+   * Returns whether only the leader may serve this reader, which is the case for a group with bindings. A
+   * follower may not yet know a binding for which the leader has accepted records, and would skip these
+   * records.
+   */
   needsLeader(partition: Partition, filter: ReaderFilter | undefined): boolean {
     return filter !== undefined && this.#groups.isBound(partition, filter.groupId);
   }

@@ -10,13 +10,19 @@ import { fetchFailure } from './partition-read.ts';
 /** Resolves when the metadata of this broker contains all changes that were committed before the call. */
 export type ReadBarrier = (timeoutMs: number) => Promise<{ readonly ok: true } | Failure>;
 
-/** The other partitions of the response wait for this time at most, in ms. */
+/**
+ * Timeout of the metadata read barrier, in ms. It limits how long the check delays the other partitions of
+ * the response.
+ */
 const CURRENT_WITHIN_MS = 1_000;
 
 export const isBeyondLogEnd = ({ failure: failed, logStartOffset }: FetchOutcome, offset: number): boolean =>
   failed?.error === 'OFFSET_OUT_OF_RANGE' && offset > logStartOffset;
 
-/** Checks the outcomes of one response. They share a barrier. */
+/**
+ * Confirms the OFFSET_OUT_OF_RANGE errors of one fetch response. All partitions of the response share one
+ * metadata read barrier.
+ */
 export class OffsetOutOfRangeCheck {
   readonly #readBarrier: ReadBarrier;
   #current: ReturnType<ReadBarrier> | undefined;

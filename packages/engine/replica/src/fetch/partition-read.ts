@@ -54,7 +54,10 @@ function unreadOutcome(named: PartitionAddress, partition?: Partition): FetchOut
   };
 }
 
-/** Without offsets, from which the consumer could conclude that it has reached the end. */
+/**
+ * Returns a redirect to another replica. All reported offsets are -1, so that the consumer cannot conclude
+ * that it has reached the end of the partition.
+ */
 export function redirectOutcome(named: PartitionAddress, preferredReadReplica: BrokerId): FetchOutcome {
   return { ...unreadOutcome(named), preferredReadReplica };
 }
@@ -71,7 +74,8 @@ export function emptyOutcome(
   nextOffset: Offset,
   lastStableOffset = partition.lastStableOffset,
 ): FetchOutcome {
-  // Without a spread, which would take most of the time of a fetch with many idle partitions.
+  // The fields are written out, because an object spread would take most of the time of a fetch with many
+  // idle partitions.
   return {
     topic: partition.topic,
     topicId: partition.topicId,
@@ -103,14 +107,17 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
   const error = checkServingReplica(partition, range);
   if (error !== undefined) return fetchFailure(named, error, partition);
   const writeOnly = range.isForClient === true ? checkReadable(partition) : undefined;
-  // Without the high watermark, at which librdkafka would report the end of the partition instead of the error.
+  // Leave the high watermark out of this outcome. If the consumer is at that offset, librdkafka would report
+  // the end of the partition instead of the error.
   if (writeOnly !== undefined) return fetchFailure(named, writeOnly);
   const { highWatermark, log, leaderEpoch, isLeader } = partition;
   const lastStableOffset = log.lastStableOffset(highWatermark);
   const isCommitted = range.isolationLevel === 'read_committed';
   const endOffset = isCommitted ? lastStableOffset : highWatermark;
-  // Data below the end offset is committed and stays valid. For newer data, the client must find the current leader. This comes before the
-  // range check: the next leader may have the offset, and OFFSET_OUT_OF_RANGE would make the consumer reset its position.
+  // A leader that has lost contact with the controller still serves offsets below the end offset, which are
+  // committed. For later offsets, the client must find the current leader. This check precedes the range
+  // check, because a new leader may have the offset, and OFFSET_OUT_OF_RANGE would make the consumer reset
+  // its position.
   const isolation = range.offset >= endOffset ? partition.isolation : undefined;
   if (isolation !== undefined) return fetchFailure(named, isolation, partition);
   // Offsets between the high watermark and the log end offset exist but are not readable yet.
@@ -132,7 +139,8 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
   const response = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);
   const outcomeOf = (read: ReadResult | DeferredResult): FetchOutcome => {
     if (!isLeader) {
-      // Only the leader's errors may make a consumer reset its position or stop.
+      // A follower replaces a read error with one that sends the consumer to the leader. Only the leader's
+      // errors may make a consumer reset its position or stop.
       const moved =
         checkSameEpoch(partition, leaderEpoch) ?? (read.ok ? undefined : partition.checkLeader(undefined));
       if (moved !== undefined) return fetchFailure(named, moved, partition);
@@ -166,7 +174,7 @@ export async function sizeOfBatchesAt(partition: Partition, offsets: readonly nu
       maxBytes: 1,
       atLeastOne: true,
     });
-    // Each further offset could wait for the object store again.
+    // Stop after a storage error, because each further read could wait for the object store again.
     if (read.failure?.error === 'KAFKA_STORAGE_ERROR') break;
     sizeBytes += read.sizeBytes;
     endOffset = read.nextOffset;
@@ -215,7 +223,7 @@ export async function readPastEmptyBatches(
 ): Promise<FetchOutcome> {
   let outcome = read;
   while (hasOnlyEmptyBatches(outcome)) {
-    // A lease would keep all the skipped batches in memory.
+    // Read without the buffer lease, which would keep all skipped batches in memory.
     const next = await readPartition(partition, {
       ...range,
       offset: outcome.nextOffset,

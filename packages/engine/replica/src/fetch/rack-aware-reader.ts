@@ -75,14 +75,18 @@ export class RackAwareReader {
     return this.#context.image().broker(this.#context.self)?.rack ?? '';
   }
 
-  /** Undefined if this broker responds itself, with records or an error. */
+  /**
+   * Returns the follower in the consumer's rack to which this leader should redirect the consumer. Undefined
+   * if this broker responds itself, with records or an error.
+   */
   #selectFollower(partition: Partition, range: ReadRange, location: ReaderLocation): BrokerId | undefined {
     const { leading, log, settings } = partition;
     if (leading === undefined || location.rack === this.#rack) return undefined;
     if (leading.isIsolated || partition.checkEpoch(range.currentLeaderEpoch) !== undefined) return undefined;
     if (range.offset < log.logStartOffset || settings.accessMode === 'write-only') return undefined;
     const image = this.#context.image();
-    // A follower reads the records before that from the object store.
+    // A follower needs local records only from the end of the remote log on, because it can read earlier ones
+    // from the object store.
     const localOffset = Math.max(range.offset, log.remoteEndOffset) as Offset;
     const near = leading
       .readableFollowers(localOffset)
@@ -95,9 +99,12 @@ export class RackAwareReader {
     if (!partition.hasLeader) {
       return offset >= this.#context.image().missedDeletionOffset(partition.topicId, partition.index);
     }
-    // The consumer may take this broker for the leader, which it was earlier.
+    // Do not serve a consumer from another rack. It may be here only because this broker used to be the
+    // leader.
     if (rack !== this.#rack) return false;
-    // With outdated ACLs and settings, the follower must not keep serving new records.
+    // A follower without contact to the controller may have outdated ACLs and settings, so it must not keep
+    // serving new records. If its replication is interrupted, it has no new records and may serve the old
+    // ones.
     return partition.following?.isInterrupted === true || !this.#context.isIsolated();
   }
 
@@ -109,7 +116,9 @@ export class RackAwareReader {
     if (current === undefined || this.#rack === '') return failed;
     const { leader, leaderEpoch } = current;
     if (leader === -1 || leader === self) return failed;
-    // A consumer with an older epoch must validate its position (KIP-320). One with a newer epoch knows the leader better than this broker.
+    // Return the error instead of a redirect if the leader epochs differ. A consumer with an older epoch must
+    // validate its position (KIP-320), and one with a newer epoch knows the leader better than this broker.
+    // An isolated broker redirects the latter anyway.
     const epoch = currentLeaderEpoch ?? leaderEpoch;
     if (epoch < leaderEpoch || (epoch > leaderEpoch && !isIsolated())) return failed;
     observer?.redirected('leader');

@@ -39,7 +39,10 @@ export function* fetchedBatches({ parts }: Pick<FetchOutcome, 'parts'>): Iterabl
   }
 }
 
-/** Without the batches of aborted transactions, and without control batches other than the transaction markers that are requested. */
+/**
+ * Returns the batches of a read, except those of aborted transactions and control batches. If `withMarkers`
+ * is true, transaction markers are included.
+ */
 export function deliverableBatches(
   { parts, aborted }: FetchOutcome,
   withMarkers = false,

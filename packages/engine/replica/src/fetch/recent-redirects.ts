@@ -5,7 +5,10 @@ import { RecentMap, type Clock, type Offset } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
 import type { ReaderLocation } from '../requests.ts';
 
-/** Longer than the request timeouts of clients, and shorter than the 5 minutes after which they return to the leader anyway. */
+/**
+ * How long a redirect is remembered. This is longer than the request timeouts of clients, and shorter than
+ * the 5 minutes after which they return to the leader anyway.
+ */
 const EXPIRY_MS = 90_000;
 /** Limits the entries, so that they take at most 15 MB together. */
 const MAX_ENTRIES = 20_000;
@@ -22,7 +25,11 @@ export class RecentRedirects {
     this.#clock = clock;
   }
 
-  /** Returns false if the consumer was already redirected at this offset. Consumers that cannot be told apart cost one read from the leader. */
+  /**
+   * Records a redirect, or returns false if the consumer was recently redirected at the same offset. If two
+   * consumers have the same rack and client name, one may be mistaken for the other, which only costs one
+   * read from the leader.
+   */
   tryAdd(
     { topicId, index, leaderEpoch }: Partition,
     { rack, client }: ReaderLocation,

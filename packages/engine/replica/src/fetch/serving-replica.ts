@@ -17,9 +17,9 @@ export interface ReadPosition {
   readonly offset: Offset;
   readonly currentLeaderEpoch: LeaderEpoch | undefined;
   readonly isolationLevel: IsolationLevel | undefined;
-  /** Without it, only the leader serves the read. */
+  /** The consumer's rack and name. If this is not set, only the leader serves the read. */
   readonly location?: ReaderLocation | undefined;
-  /** See `FetchPartition`. */
+  /** The leader epoch of the record before `offset`. A follower serves the read only if its log agrees. */
   readonly lastFetchedEpoch?: LeaderEpoch | undefined;
 }
 
@@ -31,7 +31,10 @@ export function checkServingReplica(partition: Partition, position: ReadPosition
   return canFollowerServe(partition, position) ? undefined : partition.checkLeader(currentLeaderEpoch);
 }
 
-/** For a follower's read that has waited for the disk. The log may have been truncated and written again in a later epoch. */
+/**
+ * Returns an error if the leader epoch has changed while a follower's read was waiting for the disk. The log
+ * may then have been truncated and rewritten during the read.
+ */
 export function checkSameEpoch(partition: Partition, leaderEpoch: LeaderEpoch): Failure | undefined {
   if (partition.leaderEpoch === leaderEpoch) return undefined;
   const name = partitionName(partition.topic, partition.index);
@@ -46,11 +49,14 @@ function canFollowerServe(partition: Partition, position: ReadPosition): boolean
   const { offset, isolationLevel, currentLeaderEpoch } = position;
   const endOffset =
     isolationLevel === 'read_committed' ? partition.lastStableOffset : partition.highWatermark;
-  // Only a consumer that tracks epochs notices if the next leader lacks these records.
+  // Without a leader, serve only consumers that send a leader epoch. Other consumers would not notice if the
+  // next leader lacks these records.
   if (!partition.hasLeader) return currentLeaderEpoch !== undefined && offset < endOffset;
-  // After an unclean election, a replica rejoins the ISR only when it has removed the lost records.
+  // A replica outside the ISR may still have records that an unclean election has lost. It rejoins the ISR
+  // only after it has removed them.
   if (!partition.isInSync) return false;
-  // Committed records stay valid, but a consumer must not wait for records that will not arrive.
+  // While replication is interrupted, serve only the committed records that are already here. A consumer must
+  // not wait here for records that will not arrive.
   return offset < endOffset || partition.following?.isInterrupted !== true;
 }
 

@@ -5,12 +5,16 @@
 export class StableBytesCounter {
   #offset = -1;
   #unstable = 0;
-  /** Never decreases. */
+  /** Sum of all byte counts that `advance` has returned. It never decreases. */
   total = 0;
 
-  /** `bytes` have become readable below the high watermark. Returns undefined if the last stable offset has not moved. */
+  /**
+   * Call this when the high watermark has passed `bytes` more bytes. Returns an upper bound for the bytes
+   * that have become readable with `read_committed`, or undefined if the last stable offset has not moved.
+   */
   advance(lastStableOffset: number, highWatermark: number, bytes: number): number | undefined {
-    // It can be lower than before if this replica was truncated while another broker was the leader.
+    // Compare with `!==`, because the last stable offset can also fall if this replica was truncated while
+    // another broker was the leader.
     const hasMoved = lastStableOffset !== this.#offset;
     this.#offset = lastStableOffset;
     this.#unstable += bytes;

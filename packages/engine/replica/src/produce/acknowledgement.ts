@@ -11,7 +11,10 @@ export interface AppendEvents {
   onSettled(failed: Failure | undefined): void;
 }
 
-/** Must be called in the turn of the append. Later, the high watermark could be that of another leader. */
+/**
+ * Reports through `events` when an append satisfies `acks` or fails. Call this synchronously after the
+ * append. Later, the high watermark could belong to another leader's records.
+ */
 export function awaitAcks(
   partition: Partition,
   appended: SuccessfulAppend,
@@ -74,7 +77,10 @@ export function outcomeOf(partition: Partition, failed: Failure): ProduceOutcome
   return moved && leaderHint !== undefined ? { ...outcome, leaderHint } : outcome;
 }
 
-/** `shift`: see `ProducedBatches`. `duplicateJobs` and `replacingJobs`: see `AppendReceipt`. */
+/**
+ * Returns the producer's outcome for a successful append. `shift` is the number of offsets that the broker
+ * has inserted before the producer's records. `AppendReceipt` describes `duplicateJobs` and `replacingJobs`.
+ */
 export function receiptOf(
   partition: Partition,
   appended: SuccessfulAppend,
@@ -91,7 +97,8 @@ export function receiptOf(
       baseOffset: (appended.duplicate ? appended.baseOffset : appended.baseOffset + shift) as Offset,
       logAppendTimeMs: appended.logAppendTimeMs,
       logStartOffset: log.logStartOffset,
-      // An earlier leader may have appended a duplicate, and the IDs of its jobs contain the epoch of that one.
+      // Report the epoch in which the batch was stored, because job IDs contain it. For a retried batch, that
+      // can be the epoch of an earlier leader.
       leaderEpoch: log.epochAt(appended.lastOffset) ?? partition.leaderEpoch,
       inSyncReplicas: partition.inSyncReplicas,
       onDisk: partition.localLog.flushedOffset > appended.lastOffset,

@@ -16,15 +16,15 @@ interface Append {
 const MAX_APPENDS = 1_000;
 
 export class AppendTimes {
-  /** In offset order. */
+  /** The remembered appends, in offset order. */
   #appends: Append[] = [];
 
   /**
-   * The range was appended at `atMs`, or by another leader if that is -Infinity. While too many appends are remembered,
-   * some count as later than they were.
+   * Records that the range was appended at `atMs`, or by another leader if `atMs` is -Infinity. Beyond
+   * MAX_APPENDS, every second entry is dropped, and its records get the time of the following append.
    */
   add({ baseOffset, endOffset }: AppendedRange, atMs: number): void {
-    // The offsets of a failed write are used again.
+    // Drop the entries of failed writes, whose offsets this append reuses.
     while ((this.#appends.at(-1)?.endOffset ?? 0) > baseOffset) this.#appends.pop();
     this.#appends.push({ endOffset, atMs });
     if (this.#appends.length > MAX_APPENDS) this.#appends = this.#appends.filter((_, at) => at % 2 === 0);
@@ -35,7 +35,10 @@ export class AppendTimes {
     this.#appends = kept === -1 ? [] : this.#appends.slice(kept);
   }
 
-  /** The time of the append or a later one. -Infinity: another leader has appended the record. */
+  /**
+   * Returns when the record at `offset` was appended. The result can be too late, but never too early. It is
+   * -Infinity if another leader has appended the record.
+   */
   of(offset: Offset): number {
     return this.#appends.find(({ endOffset }) => endOffset > offset)?.atMs ?? -Infinity;
   }

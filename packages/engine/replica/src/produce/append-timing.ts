@@ -28,7 +28,7 @@ export class AppendTiming {
     this.#startedMs = clock.monotonicMs();
   }
 
-  /** Only the first call counts. Returns its time. */
+  /** Ends the `append` stage and returns its end time. Later calls only return that time. */
   written(nowMs?: number): number {
     if (this.#writtenMs === undefined) {
       this.#writtenMs = nowMs ?? this.#clock.monotonicMs();
@@ -37,7 +37,10 @@ export class AppendTiming {
     return this.#writtenMs;
   }
 
-  /** A leader without followers commits in the event that ends the write, before `written` is called. */
+  /**
+   * Ends the `replicate` and `high_watermark` stages. It also ends the `append` stage if necessary, because a
+   * leader without followers commits before `written` is called.
+   */
   committed(): void {
     const nowMs = this.#clock.monotonicMs();
     this.#staged('replicate', nowMs - this.written(nowMs));

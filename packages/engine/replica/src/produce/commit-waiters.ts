@@ -34,7 +34,7 @@ export class CommitWaiters {
     return this.#uncommitted.length;
   }
 
-  /** `written` rejects when the append is reverted. */
+  /** Tracks an append until the high watermark passes it. `written` must reject if the append is reverted. */
   appended(endOffset: Offset, bytes: number, written: Promise<void>): void {
     const span = { endOffset, bytes, appends: 1, isWritten: false };
     this.#uncommitted.push(span);

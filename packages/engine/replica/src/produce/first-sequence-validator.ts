@@ -33,13 +33,23 @@ import type { PartitionAddress, ProducePartition } from '../requests.ts';
 interface Rejected {
   readonly baseSequence: number;
   readonly atMs: number;
-  /** The later batch that arrived last, and how many times in a row. */
+  /**
+   * The most recent batch that has arrived while the rejected batch is outstanding, and how many times in a
+   * row it has arrived.
+   */
   later?: { readonly baseSequence: number; readonly times: number };
 }
 
-/** The default of `delivery.timeout.ms`. Later, the producer has abandoned the batch. */
+/**
+ * How long a rejected batch is remembered. This is the default of `delivery.timeout.ms`, after which the
+ * producer has given up on the batch.
+ */
 const REMEMBERED_MS = 120_000;
-/** A producer retries its batches in order. If it only retries a later one, another leader has appended the rejected one. */
+/**
+ * How many times in a row a later batch is refused while a rejected batch is outstanding. A producer retries
+ * its batches in order, so if it keeps retrying only the later batch, another leader has appended the
+ * rejected one.
+ */
 const MAX_RETRIES = 5;
 /** Limits the rejected batches. Each takes up to 400 bytes. */
 const MAX_ENTRIES = 10_000;
@@ -69,7 +79,8 @@ export class FirstSequenceValidator {
       const { producerId, baseSequence } = batch;
       if (producerId < 0 || baseSequence <= 0 || partition.log.producers.get(producerId) !== undefined)
         continue;
-      // The log checks that the other batches of the producer follow its first one.
+      // Check only the producer's first batch in the request. The log checks that its other batches follow in
+      // sequence.
       if (batches.find((each) => each.producerId === producerId) !== batch) continue;
       const isForgotten =
         partition.log.producers.mayHaveForgotten(producerId) ||
@@ -83,7 +94,10 @@ export class FirstSequenceValidator {
     return undefined;
   }
 
-  /** Called when the batches were not appended, for any reason. They may be invalid. */
+  /**
+   * Remembers that a request was not appended, so that later batches of its producer cannot overtake it. This
+   * is called for every kind of rejection, so `bytes` may be malformed.
+   */
   rejected({ address, bytes }: ProducePartition, partition?: Partition): void {
     if (bytes.length < BATCH_HEADER_BYTES || batchMagic(bytes) !== BATCH_MAGIC) return;
     const [producerId, baseSequence] = [batchProducerId(bytes), batchBaseSequence(bytes)];
@@ -118,7 +132,10 @@ export class FirstSequenceValidator {
   }
 }
 
-/** By the name that the client uses, because this broker may not know the topic yet. */
+/**
+ * Returns the key of a producer in `#rejected`. It uses the topic name or ID as the client has sent it,
+ * because this broker may not know the topic yet.
+ */
 function producerKey(
   { topic, topicId, partition }: PartitionAddress,
   producerId: number,

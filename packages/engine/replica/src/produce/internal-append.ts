@@ -24,7 +24,9 @@ export function appendInternal(
   const batch = { at: 0, ...readBatchHeader(bytes) };
   if (partition.log.hasRestored(batch)) return failure('DUPLICATE_SEQUENCE_NUMBER');
   const sent: ProducedBatches = { ok: true, bytes, batches: [batch] };
-  // Deliveries from `__schedules` have a sequence, so all later ones would wait for a rejected record. A dead letter can wait alone.
+  // A batch with a producer ID is a delivery from `__schedules`. It must not be rejected as unroutable,
+  // because all deliveries with later sequence numbers would wait for it. A rejected dead letter blocks no
+  // other write.
   const isAccepted = batch.producerId >= 0;
   const forwarding =
     checkWritable(partition, sent.batches) ?? unroutable.decide(partition, sent, checkForwarding, isAccepted);

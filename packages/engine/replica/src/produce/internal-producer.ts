@@ -31,7 +31,10 @@ export interface InternalProducerOptions extends CallContext {
 export interface OwnerPolicy {
   /** Returns undefined if the operation is allowed. */
   authorize(owner: Owner, operation: 'read' | 'write', topic: TopicName): Failure | undefined;
-  /** Copies may use its reserve, because retention may wait for a dead letter before it frees space. */
+  /**
+   * The storage limit. Copies of records, such as dead letters, may use its reserve, because retention may
+   * have to wait for a dead letter before it can free space.
+   */
   readonly storage?: StorageLimit | undefined;
   /** The time until `producer_byte_rate` allows the next write, in ms. */
   throttleMs(owner: Owner): number;
@@ -55,10 +58,13 @@ interface AppendRequest {
 }
 
 const TIMEOUT_MS = 10_000;
-/** Leaves space for the other fields of the request. */
+/** Maximum size of a batch for another broker. It leaves space for the other fields of the request. */
 const MAX_REMOTE_BYTES = defaultPeerRequestLimits.maxCallBytes - 1024;
 
-/** The leader rejects this batch every time. Its other errors concern the partition and pass. */
+/**
+ * Errors with which the leader would reject the same batch every time. All other errors concern the partition
+ * and are retriable.
+ */
 const BATCH_ERRORS: ReadonlySet<ErrorName> = new Set([
   'DUPLICATE_SEQUENCE_NUMBER',
   'INVALID_PRODUCER_EPOCH',
@@ -99,7 +105,8 @@ export class InternalProducer {
     const found = this.#options.image().topicById(topicId);
     const topic = found?.name;
     if (topic === undefined) return retriable(failure('UNKNOWN_TOPIC_ID'));
-    // An earlier attempt may have stored accepted records. Only the leader knows that, and only until it forgets the producer.
+    // For records that Produce has accepted, leave the access mode check to the leader. An earlier attempt
+    // may have stored them, which only the leader knows, and only until it forgets the producer.
     const closed =
       checkProducible(this.#options.image(), topic) ??
       (isAccepted === true ? undefined : checkAccessMode(found, 'write'));
@@ -126,12 +133,18 @@ export class InternalProducer {
     );
   }
 
-  /** Unlike `check`, it does not depend on whether a topic accepts records. */
+  /**
+   * Returns whether the owner has used up its produce quota. Unlike `check`, this does not depend on whether
+   * a topic accepts records.
+   */
   isThrottled(owner: Owner): boolean {
     return (this.#policy?.throttleMs(owner) ?? 0) > 0;
   }
 
-  /** For batches with records of several owners. Call `check` for each of them first. */
+  /**
+   * Counts bytes against an owner's produce quota. Use it for batches with records of several owners, after
+   * calling `check` for each owner.
+   */
   charge(owner: Owner, bytes: number): void {
     this.#policy?.charge(owner, bytes);
   }
@@ -157,7 +170,7 @@ export class InternalProducer {
     if (isFailure(leader)) return retriable(leader);
     const bytes = await write.batch();
     if (isFailure(bytes)) return retriable(bytes);
-    // Other writes may have used up the quota in the meantime.
+    // Check again, because other writes may have used up the quota while the batch was built.
     const blockedNow = this.check(write);
     if (blockedNow !== undefined) return blockedNow;
     const error =
@@ -174,7 +187,7 @@ export class InternalProducer {
 
   #append({ topicId, partition, bytes }: AppendRequest, timeoutMs: number): Promise<Failure | undefined> {
     const address = { topic: undefined, topicId, partition };
-    // The log modifies the bytes, and the caller may send them again.
+    // Append a copy, because the log modifies the bytes, and the caller may send them again.
     return this.#options.replicas.appendAccepted(address, bytes.slice(), timeoutMs, (intent) =>
       this.check(intent),
     );

@@ -8,7 +8,7 @@ import type { SuccessfulAppend, Partition } from '../partition.ts';
 import { readJobsInBatch, type JobRevision, type JobTransaction } from './job-batches.ts';
 
 export interface JobIdClaimRequest {
-  /** By the index of their record in the request. */
+  /** Map from the index of a record in the request to its job ID. */
   readonly ids: ReadonlyMap<number, string>;
   /** The indexes of the records that replace the job with their ID. */
   readonly replacing: ReadonlySet<number>;
@@ -18,7 +18,7 @@ export interface JobIdClaimRequest {
   readonly transaction: JobTransaction | undefined;
   /** The transaction completes a job of the same queue. */
   readonly isFromWorker: boolean;
-  /** On the monotonic clock. */
+  /** Monotonic time at which the claim stops waiting for other jobs with the same IDs. */
   readonly deadlineMs: number;
 }
 
@@ -28,13 +28,17 @@ export interface JobIdClaim {
   /** Call this in the turn of the append. Returns `JOB_ID_CLAIM_LOST`, or the error of `JobIdMemory.check`. */
   readonly check: () => Failure | undefined;
   /**
-   * Set if records replace jobs. Call it after the append, which has ended at `lastOffset`. It cancels these jobs when the append is committed, so
-   * that no crash loses both, and resolves with the indexes of the records for which that has succeeded.
+   * Set if records replace earlier jobs. Call it after the append, with the last appended offset. It cancels
+   * the earlier jobs only once the append is committed, so that a crash cannot lose both a job and its
+   * replacement. Resolves with the indexes of the records whose earlier job was cancelled.
    */
   readonly cancelReplaced?: ((lastOffset: number) => Promise<readonly number[]>) | undefined;
 }
 
-/** The IDs have to be claimed again. */
+/**
+ * Result of `JobIdClaim.check` if the claim was lost to another producer. The caller must claim the IDs
+ * again.
+ */
 export const JOB_ID_CLAIM_LOST = failure('REQUEST_TIMED_OUT', 'another producer adds a job with the same ID');
 
 /** Claims the IDs of one request. */
@@ -54,13 +58,13 @@ export interface JobIdClaims {
   claimant(partition: Partition, request: JobIdClaimRequest): JobIdClaimant | Failure;
 }
 
-/** `preparations/claim-job-ids.ts` fills it in. */
+/** The state of the job IDs of one pending append. `preparations/claim-job-ids.ts` sets its fields. */
 export class JobAdmission {
-  /** See `JobIdClaimRequest`. */
+  /** Monotonic time at which the claim stops waiting for other jobs with the same IDs. */
   readonly deadlineMs: number;
   /** Resolves when the request was appended or rejected. */
   readonly ended: Promise<undefined>;
-  /** By the index of their record in the request. */
+  /** Map from the index of a record in the request to its job ID. */
   ids: ReadonlyMap<number, string> = new Map();
   /** Undefined while there is nothing to claim. */
   claimant: JobIdClaimant | undefined;
@@ -92,7 +96,8 @@ export class JobAdmission {
     const { ids } = this;
     if (ids.size === 0 || baseOffset < partition.log.logStartOffset) return [];
     const absent = new Set(ids.keys());
-    // Delayed jobs can be in the batch before.
+    // Start one offset early, because the request's delayed jobs can be in a control batch just before its
+    // own batch.
     for (let offset = Math.max(baseOffset - 1, partition.log.logStartOffset); offset <= lastOffset;) {
       const read = await readPartition(partition, {
         offset: offset as Offset,

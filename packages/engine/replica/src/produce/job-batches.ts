@@ -39,10 +39,13 @@ export interface JobRevision extends Pick<JobOptions, 'predecessor'> {
 }
 
 export interface StoredJob extends JobHeaders {
-  /** As in the receipt of the producer. */
+  /** The offset of the job as it was reported to its producer. */
   readonly offset: number;
   readonly timestampMs: number;
-  /** Only for a delayed job: where it waits until `__schedules` has accepted it. */
+  /**
+   * For a delayed job, the position of the control record that holds it until `__schedules` has accepted it.
+   * Otherwise undefined.
+   */
   readonly source: SourcePosition | undefined;
   /** The producer whose transaction contains the job. */
   readonly transactionOf: number | undefined;
@@ -145,7 +148,8 @@ export function visitRequestedRecords(
   codecs: Codecs,
   visit: (record: RecordCursor, index: number, batch: ValidatedBatch) => boolean,
 ): void {
-  // A client can send any base offset, also one that a cursor rejects. The log replaces it anyway.
+  // Reset the base offsets to 0, because a client can send any value, even one that `RecordCursor` rejects.
+  // The log overwrites them anyway.
   for (const { at, partitionLeaderEpoch } of batches)
     rewriteBatch(bytes, at, 0 as Offset, partitionLeaderEpoch);
   let first = 0;
@@ -176,7 +180,10 @@ export const withoutDerivedJobIds = (
     headers.filter((header) => !claimsDerivedJobId(header, topicId)),
   );
 
-/** Changes only the batches in which the validation has set `flag`. */
+/**
+ * Rebuilds the request with `change` applied to the headers of each record. Batches for which the validation
+ * has not set `flag` stay as they are.
+ */
 export function withChangedHeaders(
   { bytes, batches }: PartitionBatches,
   flag: 'hasJobId' | 'hasRecordId',
@@ -210,7 +217,8 @@ export function withoutRecords(
   let [first, at] = [0, 0];
   for (const batch of batches) {
     const sent = bytes.subarray(batch.at, batch.at + batch.sizeBytes);
-    // The base offset in the bytes may have been reset since the validation.
+    // Read the base offset from the bytes instead of `batch`, because it may have been reset since the
+    // validation.
     const shift = first - batchBaseOffset(sent);
     const rest = compactBatch(sent, {
       codecs,
@@ -228,7 +236,7 @@ export function withoutRecords(
   return { ok: true, bytes: joinBytes(parts, totalByteLength(parts)), batches: changed };
 }
 
-/** The batch has been validated. */
+/** Returns a cursor over a batch that has already been validated, so its CRC is not checked again. */
 function cursorOn(batch: Uint8Array, codecs: Codecs): RecordCursor {
   const cursor = new RecordCursor({ codecs, checkCrcs: false });
   cursor.load(batch);

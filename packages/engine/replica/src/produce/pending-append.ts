@@ -18,13 +18,19 @@ export interface PendingAppend {
   nowMs: TimestampMs;
   /** The records of the producer. It has no batches until they are validated. */
   sent: ProducedBatches;
-  /** What any of the batches has. Set by the validation. */
+  /** Which features occur in at least one of the batches. The validation sets these flags. */
   readonly contains: { jobIds: boolean; recordIds: boolean; schedules: boolean; transaction: boolean };
-  /** What the log gets for `sent`. The routing stage decides it again in every pass. */
+  /**
+   * The batches to append: `sent` without duplicates, and with scheduled and forwarded records moved into
+   * control records. The routing stage computes them again in every pass.
+   */
   stored: ProducedBatches;
   /** Set if the records have job IDs, or have waited behind a request with job IDs. */
   jobs: JobAdmission | undefined;
-  /** Set if records have IDs. Every pass decides again which of them are `repeated`, by their index in the request. */
+  /**
+   * Set if records have record IDs. `repeated` holds the request indexes of the duplicates, and is computed
+   * again in every pass through the stages.
+   */
   recordIds: { readonly requested: readonly RequestedRecordId[]; repeated: readonly number[] } | undefined;
 }
 

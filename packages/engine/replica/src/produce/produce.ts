@@ -32,7 +32,7 @@ interface Wait {
   readonly outcome: Promise<unknown>;
 }
 
-/** `ReplicaManager.createProducePath` creates it. */
+/** Handles produce requests. Create it with `ReplicaManager.createProducePath`. */
 export class ProducePath {
   readonly #options: ProducePathOptions;
   readonly #stages: readonly AppendStage[];
@@ -78,7 +78,10 @@ export class ProducePath {
     if (wait !== undefined) void this.#resume(append, wait);
   }
 
-  /** Makes another pass after each wait. Nothing may come between the end of a wait and that pass, or a later request could overtake this one. */
+  /**
+   * Runs the stages again after each wait. There must be no further `await` between the end of a wait and
+   * that pass, or a later request could overtake this one.
+   */
   async #resume(append: Append, first: Wait): Promise<void> {
     try {
       for (let wait: Wait | undefined = first; wait !== undefined;) {
@@ -154,7 +157,8 @@ export class ProducePath {
           ? outcomeOf(partition, dropped)
           : receiptOf(partition, appended, shift, droppedRecords(append, dropped), replacing),
       );
-    // The batch can be committed although its request fails, and a repetition of it claims nothing.
+    // Start cancelling the replaced jobs independently of the response. The batch can be committed even if
+    // its request fails, and a retry of a stored batch has no claim that would cancel them.
     const replaced = jobs?.claim?.cancelReplaced?.(appended.lastOffset);
     production.appended(at, partition);
     awaitAcks(partition, appended, acks, {
@@ -174,7 +178,8 @@ export class ProducePath {
             );
           return;
         }
-        // The partition is in the middle of an event, so the log is read afterwards.
+        // Read the log in a later microtask, because this callback runs while the partition is handling an
+        // event.
         Promise.resolve()
           .then(() => jobs.droppedEarlier(partition, appended, this.#options.codecs))
           .then(settle, (cause: unknown) => production.failed(cause));

@@ -13,7 +13,10 @@ export interface PendingProduce {
   readonly released: Promise<void>;
 }
 
-/** Each partition is either `rejected`, or `appended` and later both `settled` and `done`. `at` is its position in the request. */
+/**
+ * Collects the outcomes of one produce request. For each partition, the write path calls either `rejected`,
+ * or `appended` and later both `settled` and `done`. `at` is the partition's position in the request.
+ */
 export class Production implements PendingProduce {
   readonly outcomes: Promise<readonly ProduceOutcome[]>;
   readonly released: Promise<void>;
@@ -21,7 +24,10 @@ export class Production implements PendingProduce {
   readonly #request: ProduceRequest;
   readonly #outcomes: ProduceOutcome[] = [];
   readonly #appendedTo: Partition[] = [];
-  /** Numbers of the partitions that are still in the stages, that have no outcome, and that need their bytes. */
+  /**
+   * Counts of partitions: `#preparing` are neither appended nor rejected yet, `#unsettled` have no outcome
+   * yet, and `#reading` still need the request's bytes.
+   */
   #preparing: number;
   #unsettled: number;
   #reading: number;
@@ -69,13 +75,16 @@ export class Production implements PendingProduce {
     if (--this.#reading === 0) this.#release();
   }
 
-  /** Something was thrown. The request gets no outcomes. */
+  /** Rejects `outcomes` with an unexpected exception. */
   failed(cause: unknown): void {
     this.#timer?.cancel();
     this.#reject(cause);
   }
 
-  /** The timeout begins after the last append, because the stages limit their own waits. */
+  /**
+   * Starts the request's timeout once every partition is appended or rejected. The stages before that limit
+   * their own waits.
+   */
   #prepared(): void {
     if (--this.#preparing > 0 || this.#unsettled === 0) return;
     const { acks, timeoutMs } = this.#request;

@@ -20,11 +20,16 @@ export interface StoredPrefix extends Failure {
 /** Sequences wrap around, so a distance above half of their range means that the batch is ahead of the log. */
 const MAX_DISTANCE = 2 ** 30;
 
-/** A producer that the log has forgotten can continue with any sequence, which would store a resent batch twice. */
+/**
+ * Rejects a resent batch if the log may have forgotten its producer. A forgotten producer can continue with
+ * any sequence, so the batch could be stored twice.
+ */
 export const resendCheck: AppendCheck = ({ request, entry, partition }) => {
   if (request.resendAgeMs === undefined || entry.bytes.length < BATCH_HEADER_BYTES) return undefined;
   const { producers } = partition.log;
-  // `mayHaveForgotten` is also true for some producers that never wrote here, but a recent batch would be known.
+  // Accept a recent resend: had an earlier attempt been stored, the log would still know the producer. This
+  // avoids false rejections, because `mayHaveForgotten` is also true for some producers that never wrote
+  // here.
   if (request.resendAgeMs < producers.minRetentionMs) return undefined;
   const producerId = batchProducerId(entry.bytes);
   if (producers.get(producerId) !== undefined || !producers.mayHaveForgotten(producerId)) return undefined;

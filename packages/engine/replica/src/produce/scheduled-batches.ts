@@ -1,4 +1,5 @@
-// Hides the scheduled and forwarded records of a produce request before it is appended.
+// Stages the scheduled and forwarded records of a produce request before it is appended: moves them into
+// control records, which consumers skip.
 
 import { failure, totalByteLength, type Failure, type TimestampMs } from '@tidemark/core';
 import { readBatchHeader, type Codecs, type ValidatedBatch } from '@tidemark/record';
@@ -9,7 +10,10 @@ export interface ProducedBatches {
   readonly ok: true;
   readonly bytes: Uint8Array;
   readonly batches: readonly ValidatedBatch[];
-  /** Number of offsets before those of the producer's records. Undefined if no record was staged. */
+  /**
+   * Number of offsets that staging has inserted before the producer's records. Undefined if no record was
+   * staged.
+   */
   readonly shift?: number | undefined;
   /** Number of staged records. Default: 0. */
   readonly scheduledCount?: number | undefined;

@@ -40,7 +40,10 @@ export interface ProduceFeatures {
 export interface StageOptions extends ProduceFeatures, RulesOptions {
   readonly clock: Clock;
   readonly image: () => MetadataImage;
-  /** Without it, all batches are validated at once. */
+  /**
+   * Validates compressed batches without blocking the event loop. If undefined, all batches are validated
+   * synchronously.
+   */
   readonly validations: ValidationQueue | undefined;
   readonly unroutable: UnroutableRecords;
   readonly joins: TransactionVerifications;
@@ -61,7 +64,8 @@ export function createStages(options: StageOptions): readonly AppendStage[] {
     routingCheck(options),
     // From here on, `stored` is what will be appended.
     countSchedules(options),
-    // No stage after it may wait: a marker that is appended during such a wait would go unnoticed.
+    // No stage after `joinTransaction` may wait. A marker could end the transaction during such a wait
+    // without being noticed.
     joinTransaction(options),
     firstSequenceCheck(options),
     backlogLimitCheck(options),

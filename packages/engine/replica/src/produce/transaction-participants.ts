@@ -16,7 +16,9 @@ import {
 import type { MetadataImage } from '@tidemark/controller';
 import { isInternalTopic, type TopicId, type TopicPartition } from '@tidemark/core';
 
-/** The marker of a transaction with more topics or partitions has no participants. */
+/**
+ * Maximum size of the encoded participants. If they are larger, the commit marker is written without them.
+ */
 const MAX_BYTES = 2_048;
 
 /** Bit N stands for partition N. */
@@ -32,12 +34,15 @@ export const partitionSetCodec: FieldCodec<bigint> = {
 const codec = struct({
   /** When the coordinator decided to commit. All records of the transaction were appended before. */
   decidedMs: integer<number>(Number.MAX_SAFE_INTEGER),
-  /** Without internal topics. */
+  /** The partitions that the transaction wrote to, except those of internal topics. */
   topics: listOf(struct({ topicId: uuid<TopicId>(), partitions: partitionSetCodec })),
 });
 export type TransactionParticipants = CodecValue<typeof codec>;
 
-/** Undefined if they are too many, or if `image` lacks a topic. */
+/**
+ * Encodes the partitions of a transaction for its commit marker. Returns undefined if the result would exceed
+ * MAX_BYTES, or if `image` lacks one of the topics.
+ */
 export function encodeParticipants(
   image: MetadataImage,
   partitions: readonly TopicPartition[],

@@ -49,7 +49,8 @@ export class TransactionVerifications {
       const message = 'a transactional batch needs the transactional ID of its producer';
       return failure('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message);
     }
-    // A join holds for one leadership, because `ending` does not see the markers of other leaders.
+    // The key includes the leader epoch. A join is valid for only one leadership, because `ending` is not
+    // called for markers that other leaders append.
     const key = `${partition.topicId}-${partition.index} ${partition.leaderEpoch} ${producerId} ${producerEpoch}`;
     const joining = this.#joining.get(key);
     if (joining !== undefined) return joining.joined;
@@ -71,15 +72,21 @@ export class TransactionVerifications {
           failed ?? (join.isEnded ? OVERTAKEN : undefined),
     );
     this.#joining.set(key, { join, joined });
-    // The batches that wait are appended in the same turn, before any later request.
+    // Removing the entry now keeps the order, because the waiting batches are appended in the same event loop
+    // turn, before any later request.
     const done = (): boolean => this.#joining.delete(key);
     joined.then(done, done);
     return joined;
   }
 
   /**
-   * Called before a marker is appended. The coordinator may have confirmed a join before it ended the transaction. A batch appended after the
-   * marker would begin a transaction that nothing ends.
+   * Invalidates the producer's joins in progress. Call this before a marker is appended. It prevents this
+   * race:
+   * 1. The coordinator confirms a join, and its response is delayed.
+   * 2. The coordinator ends the transaction, and the marker is appended.
+   * 3. The response arrives, and the waiting batch is appended.
+   *
+   * That batch would begin a transaction that no marker ends.
    */
   ending(partition: Partition, { producerId, producerEpoch, transactionVersion }: TransactionMarker): void {
     // With transaction version 2, the producer may already use the marker's epoch for its next transaction.
@@ -90,7 +97,10 @@ export class TransactionVerifications {
     }
   }
 
-  /** With `supportsJoin`, each transaction has its own epoch, so even a forgotten producer starts with sequence 0. */
+  /**
+   * Rejects the first batch of an unknown producer unless its sequence is 0. With `supportsJoin`, each
+   * transaction has its own epoch, so that holds even for a producer that the log has forgotten.
+   */
   #gap(partition: Partition, { producerId, baseSequence }: ValidatedBatch): Failure | undefined {
     if (baseSequence <= 0 || partition.log.producers.get(producerId) !== undefined) return undefined;
     const name = partitionName(partition.topic, partition.index);

@@ -16,10 +16,17 @@ export interface ChainContext {
   readonly checkWrite: WriteCheck;
 }
 
-/** Leaves space for the lengths of the fields, and for the header that names the origin. */
+/**
+ * Maximum size of a forwarded record's key, value and headers. It leaves space for their lengths, and for the
+ * header that names the origin.
+ */
 const MAX_FORWARDED_BYTES = MAX_SCHEDULED_BYTES - 1_024 * 1_024;
 
-/** One topic of a chain. Valid for one turn. The messages of its errors continue a sentence about the records. */
+/**
+ * One topic in a chain of `unroutable.topic.name` settings. It caches metadata, so it is valid for only one
+ * event loop turn. Its error messages are clauses that the caller appends to "no binding matches the record,
+ * and".
+ */
 export class ChainLink {
   readonly topic: TopicImage;
   readonly #context: ChainContext;
@@ -85,7 +92,8 @@ export class ChainLink {
         `${subject} was created again by another user: set ${UNROUTABLE_TOPIC_CONFIG} of ${name} again`,
       );
     const blocked = checkWrite({ topicId: target.id, owner: chosen.owner, source: name });
-    // The records count against the quota of their producer, not that of the owner.
+    // Ignore throttling of the user who configured the forwarding, because the records count against the
+    // quota of their producer.
     if (blocked === undefined || blocked.type === 'throttled')
       return new ChainLink(this.#context, target, settings(target.name), this.#hops + 1);
     const message = `${subject} cannot be used: ${blocked.error.message}`;

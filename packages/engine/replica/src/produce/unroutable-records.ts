@@ -39,14 +39,20 @@ export interface UnroutableRecordsOptions extends Pick<ChainContext, 'route'> {
 
 type Counts = Record<'forwarded' | 'rejected', number>;
 
-/** Per partition of a request. Staging takes several hundred bytes of memory even for an empty record. */
+/**
+ * Maximum number of forwarded records per partition of a request. Staging takes several hundred bytes of
+ * memory even for an empty record.
+ */
 const MAX_FORWARDED = 20_000;
 /** Number of different routing keys in an error message. */
 const MAX_SHOWN_KEYS = 3;
 
 export class UnroutableRecords {
   readonly #options: UnroutableRecordsOptions;
-  /** Of targets, which may have no replica on this broker. */
+  /**
+   * Cache, per metadata image, of the settings of the topics that records are forwarded to. These topics may
+   * have no replica on this broker.
+   */
   readonly #settings = new WeakMap<MetadataImage, Map<TopicName, TopicSettings>>();
   readonly #counts = new Map<TopicId, Counts>();
 
@@ -54,7 +60,10 @@ export class UnroutableRecords {
     this.#options = options;
   }
 
-  /** Numbers of records since the start of this broker. May contain deleted topics. */
+  /**
+   * Map from topic ID to the numbers of forwarded and rejected records since this broker started. It may
+   * contain deleted topics.
+   */
   get counts(): ReadonlyMap<TopicId, Readonly<Counts>> {
     return this.#counts;
   }
@@ -69,7 +78,8 @@ export class UnroutableRecords {
   }
 
   /**
-   * Returns undefined if the partition stores all records of the valid batches. `isAccepted`: they were acknowledged earlier, so they stay in this
+   * Returns the records to forward or the rejection of the validated batches, or undefined if the partition
+   * stores all records. `isAccepted` means that the records were acknowledged earlier. They then stay in this
    * topic instead of being rejected, and any error is retriable.
    */
   decide(
@@ -81,7 +91,8 @@ export class UnroutableRecords {
     const { settings, topicId, log } = partition;
     const hasLongKey = request.batches.some(({ hasLongRoutingKey }) => hasLongRoutingKey);
     if (settings.unroutable === 'keep' && !hasLongKey) return undefined;
-    // The first attempt has decided. The log responds to a repeated batch with its offset.
+    // The retry of stored batches needs no new decision. The log responds with the offset of the first
+    // attempt.
     if (request.batches.every((batch) => log.producers.isDuplicate(batch))) return undefined;
     if (hasLongKey && this.#options.route(topicId) !== undefined)
       return this.#rejectLongKeys(partition, request);
@@ -133,7 +144,8 @@ export class UnroutableRecords {
     return (
       target && {
         indexes,
-        // As for dead letters. It keeps the records of a key in order.
+        // Map each source partition to one target partition, as for dead letters. This keeps the records of a
+        // key in order.
         target: {
           topicId: target.id,
           partition: (partition.index % target.partitions.length) as PartitionIndex,
@@ -182,7 +194,7 @@ export class UnroutableRecords {
   }
 }
 
-/** Producers split the batch after this error. */
+/** The error is MESSAGE_TOO_LARGE, because producers react to it by splitting the batch. */
 const TOO_MANY = failure(
   'MESSAGE_TOO_LARGE',
   `the request has more than ${MAX_FORWARDED} unroutable records for one partition: send smaller batches`,
@@ -192,7 +204,8 @@ const TOO_MANY = failure(
 export function* recordIndexes(cursor: RecordCursor, { bytes, batches }: PartitionBatches): Iterable<number> {
   let index = 0;
   for (const { at, sizeBytes, partitionLeaderEpoch } of batches) {
-    // A client can send any base offset, also one that a cursor rejects. The log replaces it anyway.
+    // Reset the base offset to 0, because a client can send any value, even one that `RecordCursor` rejects.
+    // The log overwrites it anyway.
     rewriteBatch(bytes, at, 0 as Offset, partitionLeaderEpoch);
     cursor.load(bytes.subarray(at, at + sizeBytes));
     while (cursor.next()) yield index++;

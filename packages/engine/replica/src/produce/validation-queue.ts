@@ -39,7 +39,10 @@ export class ValidationQueue {
     this.#budget = new EventLoopBudget(clock, worker.inlineBytes);
   }
 
-  /** If false, the caller can validate and append the batches now. */
+  /**
+   * Returns whether a request must go through this queue, because it has a compressed batch or an earlier
+   * request of the partition is waiting. If not, the caller can validate and append the batches now.
+   */
   isNeeded(partition: Partition, bytes: Uint8Array): boolean {
     for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length;) {
       if (batchCompression(bytes, at) !== 'none') return true;
@@ -85,7 +88,8 @@ export class ValidationQueue {
     first: ValidatedBatch | undefined,
   ): Promise<ValidationResult> {
     for (let large = first; ;) {
-      // Also without a large batch, so that partitions that are already waiting get the next turn first.
+      // Yield even if there is no large batch, so that partitions that are already waiting get the next turn
+      // first.
       await (large && this.#checkOnWorker(request, validation, large));
       while (validation.result === undefined && this.#budget.pause !== undefined) await this.#budget.pause;
       const result = validation.result ?? request.partition.checkLeader(undefined);
@@ -102,7 +106,7 @@ export class ValidationQueue {
     validation: BatchValidation,
     header: ValidatedBatch,
   ): Promise<void> {
-    // Functions cannot be sent to another thread.
+    // Leave out the codecs, because functions cannot be sent to another thread.
     const rules = { ...request.rules, codecs: undefined };
     const { result, workedMs } = await this.#worker.run({
       name: 'check',

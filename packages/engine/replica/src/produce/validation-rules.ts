@@ -17,7 +17,7 @@ export interface RulesOptions {
 
 interface RulesRequest {
   readonly settings: TopicSettings;
-  /** Of all batches together. */
+  /** Total size of the batches to validate. */
   readonly sizeBytes: number;
   /** Bytes that the broker has added. They do not count against `max.message.bytes`. */
   readonly addedBytes: number;
@@ -31,7 +31,8 @@ export function validationRules(
   const createTime = settings.timestampType === 'CreateTime';
   const { maxBatchBytes } = settings;
   return {
-    // An error names the limit of the topic.
+    // If the batches are too large even with `addedBytes`, use the topic's own limit, so that the error
+    // message shows the configured value.
     maxBatchBytes: sizeBytes <= maxBatchBytes + addedBytes ? maxBatchBytes + addedBytes : maxBatchBytes,
     maxInflatedBytes: limits.maxInflatedBatchBytes,
     maxBatches: limits.maxBatchesPerPartition,

@@ -5,7 +5,10 @@ import type { Failure, TopicId, TopicName } from '@tidemark/core';
 
 export interface WriteIntent {
   readonly topicId: TopicId;
-  /** Undefined: no ACL and no quota applies, because the request is older than owners or was charged when it was produced. */
+  /**
+   * The user whose ACLs and quota apply. If undefined, neither applies: the request dates from before owners
+   * were recorded, or was charged when it was produced.
+   */
   readonly owner: Owner | undefined;
   /** The topic from which the content is copied. The owner must be allowed to read it. */
   readonly source?: TopicName | undefined;

@@ -71,13 +71,16 @@ export class FollowingReplica {
   #stopListening: () => void = () => undefined;
   #timer: Timer | undefined;
   #deletionTimer: Timer | undefined;
-  /** The known reason for waiting. */
+  /** The latest error of replication, which `rejection` reports while the follower waits to retry. */
   #error: Failure | undefined;
   #leaderError: Failure | undefined;
   #isInterrupted = false;
-  /** If so, the leader sends its high watermark without delay, and the newest batches stay in memory. */
+  /**
+   * Whether consumers read from this follower. If they do, the leader sends its high watermark without delay,
+   * and the newest batches stay in memory.
+   */
   #hasConsumers = false;
-  /** The time of the first append since a consumer has read. */
+  /** Time of the first append after the last read of a consumer. */
   #unreadSinceMs: number | undefined;
   #isDeleting = false;
   #isClosed = false;
@@ -143,7 +146,7 @@ export class FollowingReplica {
 
   #setHasConsumers(hasConsumers: boolean): void {
     this.#hasConsumers = hasConsumers;
-    // The leader learns of it from a new subscription.
+    // Subscribe again, because the leader learns of `hasConsumers` only from a subscription.
     if (this.state === 'fetching') this.#do(this.#machine.requestAgain(this.#options.log));
   }
 
@@ -219,7 +222,10 @@ export class FollowingReplica {
     this.#throttle(bytes.length);
   }
 
-  /** Saves that the leader's batches can lack uploaded records, and requests them again after the backoff. */
+  /**
+   * Persists that the leader's batches below `offloadedEnd` can lack records that are only in the object
+   * store. The discarded batches are requested again after the backoff.
+   */
   #prepareForGaps(offloadedEnd: number): void {
     const { log, context } = this.#options;
     log.thinning.raiseOffloadedEnd(offloadedEnd).catch((cause: unknown) => {
@@ -277,8 +283,9 @@ export class FollowingReplica {
   }
 
   /**
-   * Deletes the records that the leader has deleted, as far as they are committed here. The leader may not announce this again, so every
-   * opportunity is used.
+   * Deletes the records that the leader has deleted, as far as they are committed here. The leader may not
+   * announce its start offset again, so this runs after every response and every advance of the high
+   * watermark.
    */
   #deleteRecords(): void {
     const { log } = this.#options;
@@ -312,7 +319,10 @@ export class FollowingReplica {
     );
   }
 
-  /** The records are no longer readable, but the disk has no space to persist that. They would reappear after a crash. */
+  /**
+   * Retries a deletion that a full disk has kept from being persisted. The records are no longer readable,
+   * but would reappear after a crash.
+   */
   #deleteLater(): void {
     if (this.#isClosed) return;
     const { clock, settings } = this.#options.context;
@@ -403,14 +413,19 @@ export class FollowingReplica {
       case 'copyAgain': {
         const message = `${log.name} is deleted on this broker and copied again: ${COPY_REASONS[step.reason]}.`;
         context.onError(new TidemarkError('OFFSET_OUT_OF_RANGE', message), `following broker ${this.leader}`);
-        // Not at the leader's log start offset: the leader responds with that offset and the state of its producers there.
+        // Restart at offset 0 instead of the leader's log start offset. The leader then responds with its
+        // start offset and with the producer state at that offset.
         this.#truncate(0 as Offset, false, () => log.truncateFullyAndStartAt(0 as Offset));
         return;
       }
     }
   }
 
-  /** Keeps the batches in memory during the truncation, because the empty log could not determine the start of the first batch later. */
+  /**
+   * Handles a log start offset that lies inside the leader's first batch: resets the log and appends the
+   * received batches. They stay in memory during the reset, because the empty log could not determine the
+   * start of the first batch later.
+   */
   #startInside(
     firstBatchOffset: Offset,
     bytes: Uint8Array,
@@ -452,7 +467,8 @@ export class FollowingReplica {
   ): void {
     const { log, context } = this.#options;
     const { state, highWatermark } = this;
-    // A checkpoint could otherwise save a high watermark above the offsets that get other records.
+    // If the high watermark were not lowered first, a checkpoint could save it, and so mark the records that
+    // replace the truncated ones as committed.
     invariant(
       state === 'truncating' && highWatermark <= to,
       'a follower stops fetching and lowers its high watermark before it truncates',
@@ -471,7 +487,10 @@ export class FollowingReplica {
     });
   }
 
-  /** The log was not truncated because the disk has no space to record the truncation. The leader will give the same response again. */
+  /**
+   * Retries a truncation that failed because the disk has no space to record it. The follower fetches again
+   * after the backoff, and gets the same response from the leader.
+   */
   #cutLater(cause: unknown): void {
     if (this.#isClosed) return;
     const { log, context } = this.#options;
@@ -489,7 +508,10 @@ export class FollowingReplica {
     context.onError(new TidemarkError(error.error, what), 'following a leader');
   }
 
-  /** If the disk failed, the log folder is already offline and the process ends. Anything else is a bug. */
+  /**
+   * Reports an error that is not retried. If the disk has failed, the log directory is already offline and
+   * the process ends. Any other cause is a bug.
+   */
   #failed(cause: unknown, doing: string): void {
     this.#error = errorOf(cause);
     this.#options.context.onError(cause, `${doing} of ${this.#options.log.name}`);

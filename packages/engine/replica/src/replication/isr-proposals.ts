@@ -30,7 +30,7 @@ export interface IsrProposalsOptions {
     command: AlterPartitionCommand,
     timeoutMs: number,
   ) => Promise<AlterPartitionResponse | Failure>;
-  /** A bug. The process must end. */
+  /** Called with an unexpected exception, which indicates a bug. The process must end. */
   readonly onError: (cause: unknown, doing: string) => void;
 }
 

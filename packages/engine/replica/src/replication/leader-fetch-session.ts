@@ -100,7 +100,10 @@ export class LeaderFetchSession {
   /** The batches that were read and not yet passed to the network. */
   readonly #unsent = new BufferLease();
   readonly #timer: DeadlineTimer;
-  /** Batches were sent. Nothing more is sent before this time unless the follower acknowledges some of them. */
+  /**
+   * Time until which nothing more is sent after a message with batches, unless the follower acknowledges some
+   * of them first.
+   */
   #heldUntilMs = -Infinity;
   /** Time until which throttled reads wait for the quota. */
   #throttledUntilMs = -Infinity;
@@ -260,7 +263,8 @@ export class LeaderFetchSession {
     for (;;) {
       const message = this.#session.takeMessage(this.#now);
       if (message === undefined) return;
-      // The message is lost and the follower will notice a gap, so reset the session now.
+      // If `send` drops the message, end the session at once, because the follower would notice the gap and
+      // need a new session anyway.
       if (this.#options.send(message)) {
         if (message.responses.some(({ response }) => response.type === 'batches')) {
           this.#heldUntilMs = this.#now + HOLD_MS;
@@ -333,7 +337,8 @@ export class LeaderFetchSession {
     const isHeld = this.#now < this.#heldUntilMs;
     const isThrottled = this.#now < this.#throttledUntilMs;
     const dueMs = Math.min(this.#session.nextDeadlineMs, isThrottled ? this.#throttledUntilMs : Infinity);
-    // The acknowledgement usually arrives first. Without pending data there is no need to wake up earlier.
+    // While sending is held back, the follower's acknowledgement usually ends the hold before this timer
+    // does. Wake up at the end of the hold only if there is something to send.
     const wakeMs = this.#session.hasUpdates ? this.#heldUntilMs : Math.max(this.#heldUntilMs, dueMs);
     this.#timer.setAt(isHeld ? wakeMs : dueMs);
   }
@@ -349,7 +354,11 @@ export class LeaderFetchSession {
   }
 }
 
-/** The follower will start at the log start offset. Without the producers of the deleted records, it would accept a gap in their sequences as leader. */
+/**
+ * Returns the response for a fetch offset outside the log. The follower will restart at the log start offset,
+ * so it also gets the producer state at that offset. Without that state, it would accept gaps in these
+ * producers' sequences if it became the leader.
+ */
 function outOfRange(replica: SessionLeaderReplica): SlotEnd {
   const { logStartOffset, logEndOffset } = replica;
   return { type: 'outOfRange', logStartOffset, logEndOffset, producers: replica.producersAtStart() };

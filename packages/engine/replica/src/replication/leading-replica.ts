@@ -346,7 +346,10 @@ export class LeadingReplica implements IsrProposer, Tickable {
     this.#onHighWatermark(from);
   }
 
-  /** The next leader may still have the records. */
+  /**
+   * The error for a DeleteRecords request that is still waiting when the leadership ends. The client must
+   * repeat it, because the next leader may still have the records.
+   */
   get #leadershipEndedFailure(): Failure {
     const message = `the leader of ${this.#log.name} changed before every in-sync replica had deleted the records: delete them again`;
     return failure('NOT_LEADER_OR_FOLLOWER', message);

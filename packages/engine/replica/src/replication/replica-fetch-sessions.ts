@@ -36,7 +36,10 @@ export interface ReplicaFetchSessionsOptions {
 
 export class ReplicaFetchSessions {
   readonly #options: ReplicaFetchSessionsOptions;
-  /** `#followerSessions` by leader, `#leaderSessions` by follower. */
+  /**
+   * `#followerSessions` maps a leader's ID to the session in which this broker follows it. `#leaderSessions`
+   * maps a follower's ID to the session in which this broker serves it.
+   */
   readonly #followerSessions = new Map<BrokerId, FollowerFetchSession>();
   readonly #leaderSessions = new Map<BrokerId, LeaderFetchSession>();
   #unreadable = 0;
@@ -89,8 +92,9 @@ export class ReplicaFetchSessions {
   }
 
   /**
-   * Both sessions with a broker share its connections, so their keep-alive messages wait behind the batches of either.
-   * A new session would only send the same batches again. A lost message still shows as a gap.
+   * Keeps both sessions with a broker from timing out while batches are being transferred. They share the
+   * same connections, so their keep-alive messages can wait behind the batches of either session, and a new
+   * session would only send the same batches again. A lost message is still detected as a gap.
    */
   #linkBusy(peer: BrokerId): void {
     this.#followerSessions.get(peer)?.linkBusy();

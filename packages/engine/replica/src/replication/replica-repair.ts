@@ -18,7 +18,10 @@ export interface ReplicaRepairOptions {
 
 export class ReplicaRepair {
   readonly #options: ReplicaRepairOptions;
-  /** The latest results of the other in-sync replicas. Undefined until the damage is logged. */
+  /**
+   * Map from each other in-sync broker to the latest result of verifying its replica. Undefined until damage
+   * of the local replica has been logged.
+   */
   #peers: Map<BrokerId, LogIntegrity> | undefined;
   #isChecking = false;
 
@@ -26,7 +29,10 @@ export class ReplicaRepair {
     this.#options = options;
   }
 
-  /** Called every second. */
+  /**
+   * Verifies the local log if damage is suspected, and looks for an intact replica if it is confirmed. Called
+   * every second.
+   */
   check(): void {
     const { context, log } = this.#options;
     if (log.isDamageSuspected) context.verifier.local(log);
@@ -48,7 +54,10 @@ export class ReplicaRepair {
     return isr.find((id) => this.#peers?.get(id) === 'intact');
   }
 
-  /** An intact replica, if this one should leave the ISR now. */
+  /**
+   * A broker with an intact in-sync replica, if this damaged replica should now leave the ISR and be copied
+   * again. Otherwise undefined.
+   */
   get source(): BrokerId | undefined {
     return this.#isPostponed ? undefined : this.sourceIn(this.#options.image().isr);
   }
@@ -85,7 +94,11 @@ export class ReplicaRepair {
     return this.#others.filter((id) => this.#peers?.get(id) !== 'damaged');
   }
 
-  /** A damaged follower blocks no reader. It does not stop writes for its repair if the return of another replica can avoid that. */
+  /**
+   * Whether a damaged follower delays its repair. It does so if leaving the ISR would stop writes
+   * (`min.insync.replicas`), and an out-of-sync replica could still return to prevent that. Waiting is
+   * acceptable, because a damaged follower blocks no reader.
+   */
   get #isPostponed(): boolean {
     const { context, image, minInsyncReplicas } = this.#options;
     const { leader, isr, replicas } = image();

@@ -17,7 +17,10 @@ import { PartitionRoute } from './partition-route.ts';
 
 interface CompiledBindings {
   readonly matcher: BindingMatcher<StoredBinding>;
-  /** By the latest entry of a log's leader epochs. */
+  /**
+   * Cache of each partition's route. The key is the latest leader epoch entry of the partition's log, so a
+   * new epoch gets a new route.
+   */
   readonly routes: WeakMap<object, PartitionRoute>;
 }
 
@@ -30,7 +33,11 @@ export class GroupRoutes {
     this.#image = image;
   }
 
-  /** For records that were read from the log before the call. Undefined if the group is not bound to the topic. */
+  /**
+   * Returns the selector for stored records, which applies the bindings that the group had at each record's
+   * offset. It is valid for records that were read before this call. Undefined if the group is not bound to
+   * the topic.
+   */
   stored(partition: Partition, groupId: string): PartitionRoute | undefined {
     const bindings = this.#image().bindings(partition.topicId)?.get(groupId);
     if (bindings === undefined) return undefined;
@@ -45,7 +52,10 @@ export class GroupRoutes {
     );
   }
 
-  /** For records that are appended now. Without `groupId`, it matches for any group. Undefined if no such group is bound to the topic. */
+  /**
+   * Returns the selector for records that are appended now, which applies the active bindings of the group,
+   * or of all groups if `groupId` is omitted. Undefined if no such group is bound to the topic.
+   */
   current(topicId: TopicId, groupId?: string): RecordSelector | undefined {
     const groups = this.#image().bindings(topicId);
     if (groups === undefined) return undefined;

@@ -18,7 +18,10 @@ export function intersectSelectors(
 export class GroupSelectors {
   readonly #image: () => MetadataImage;
   readonly #routes: GroupRoutes;
-  /** By the settings of a group, which are immutable. */
+  /**
+   * Cache of parsed filters. The key is the immutable settings object of a group, so changed settings get a
+   * new entry.
+   */
   readonly #filters = new WeakMap<object, RecordFilter | undefined>();
 
   constructor(image: () => MetadataImage, routes: GroupRoutes) {
@@ -26,7 +29,10 @@ export class GroupSelectors {
     this.#routes = routes;
   }
 
-  /** Valid for records that were read before the call. Undefined if the group gets all of them. */
+  /**
+   * Returns the selector for a group's bindings and filter, or undefined if the group gets all records. It is
+   * valid for records that were read before this call.
+   */
   of(partition: Partition, groupId: string): RecordSelector | undefined {
     const route = this.#routes.stored(partition, groupId);
     return intersectSelectors(route, this.#filterOf(groupId));

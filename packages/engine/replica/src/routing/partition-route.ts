@@ -11,14 +11,17 @@ import type { Partition } from '../partition.ts';
 export class PartitionRoute implements RecordSelector {
   readonly #partition: Partition;
   readonly #matcher: BindingMatcher<StoredBinding>;
-  /** No binding applies before it. */
+  /** The lowest offset at which any binding applies. */
   readonly #firstOffset: number = Infinity;
-  /** Where the group got its first binding. After `#firstOffset` if it was reading the topic by then. */
+  /**
+   * The offset at which the group got its first binding. It is above `#firstOffset` if the group was already
+   * reading the topic at that time.
+   */
   readonly #boundOffset: number = Infinity;
-  /** No binding begins or ends after it. */
+  /** The highest offset at which a binding begins or ends. */
   readonly #lastChangeOffset: number = 0;
 
-  /** `matcher` has all of `bindings`. */
+  /** `matcher` must be compiled from all of `bindings`. */
   constructor(partition: Partition, bindings: GroupBindings, matcher: BindingMatcher<StoredBinding>) {
     this.#partition = partition;
     this.#matcher = matcher;

@@ -2,14 +2,14 @@
 
 import type { Clock } from '@tidemark/core';
 
-/** Shorter work needs no pause, in ms. */
+/** Minimum duration of work after which `keep` pauses, in ms. */
 const WORK_MS = 2;
 
 export class CpuThrottle {
   readonly #clock: Clock;
   readonly #restFactor: number;
   #sinceMs = 0;
-  /** Time between `begin` and the pauses. */
+  /** Total working time up to the latest pause, without pauses and waits. */
   workedMs = 0;
 
   /** `restFactor`: duration of the pauses, relative to the work. By default, the work takes at most half of the time. */

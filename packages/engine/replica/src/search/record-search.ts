@@ -50,9 +50,9 @@ const MAX_FOUND_BYTES = 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
 /** Time for one request, including pauses, in ms. */
 const SEARCH_MS = 500;
-/** Takes about a millisecond. */
+/** Number of records that are searched between two chances to pause. They take about a millisecond. */
 const RECORDS_PER_STEP = 5_000;
-/** Below the request timeouts of clients, in ms. */
+/** How long a search waits for the object store, in ms. This is less than the request timeouts of clients. */
 const DOWNLOAD_WAIT_MS = 10_000;
 const SLOW_DOWNLOAD = failure(
   'KAFKA_STORAGE_ERROR',
@@ -111,7 +111,8 @@ export class RecordSearch {
     const pace = new CpuThrottle(this.#options.clock);
     const obstacle = await this.#run(request, page, pace);
     page.workedMs += pace.workedMs;
-    // The client gets the error, or waits for the download, when it continues.
+    // If the search has made progress, return that page. The client meets the error or the download with its
+    // next request.
     if (obstacle !== undefined && page.nextOffset === request.fromOffset) return obstacle;
     const { responseBudget } = this.#options.replicas;
     if (page.foundBytes === 0 || (await responseBudget.acquire(page.foundBytes))) return page;
@@ -126,7 +127,7 @@ export class RecordSearch {
   ): Promise<Failure | PendingDownload | undefined> {
     const { clock, codecs } = this.#options;
     const endMs = clock.monotonicMs() + SEARCH_MS;
-    // The log has checked the batches.
+    // Skip the CRC check, because the log has already checked the batches.
     const cursor = new RecordCursor({ codecs, checkCrcs: false });
     while (!page.isDone() && clock.monotonicMs() < endMs && !request.isCancelled()) {
       const partition = this.#options.replicas.findPartition(request.address);
@@ -137,7 +138,7 @@ export class RecordSearch {
       pace.begin();
       const maxBytes = await this.#skip(partition, request, page);
       await pace.keep();
-      // The next segment may have an index, too.
+      // If the index has ruled out the rest of the segment, try the index of the next segment before reading.
       if (maxBytes === 0 || page.isDone()) continue;
       const outcome = await this.#read(partition, request.isolationLevel, page.nextOffset, maxBytes);
       if (isFailure(outcome)) return outcome;
@@ -162,14 +163,16 @@ export class RecordSearch {
    */
   async #skip(partition: Partition, request: RecordSearchRequest, page: SearchPage): Promise<number> {
     const { terms, nextOffset } = page;
-    // Later records may not be committed yet, and may still be replaced by others.
+    // Skip no further than the readable end. Later records may not be committed yet, and could still be
+    // replaced.
     const upTo = Math.min(request.endOffset, readableEnd(partition, request.isolationLevel)) as Offset;
-    // Only the leader may respond. The read returns the error.
+    // Do not use the index unless this broker leads and the offset is readable. The following read then
+    // returns the error.
     const isRejected = nextOffset >= upTo || partition.checkLeader(undefined) !== undefined;
     if (terms.length === 0 || isRejected) return READ_BYTES;
     const { log } = partition;
     const plan = await log.search.plan({ from: nextOffset, upTo, terms, maxBytes: READ_BYTES });
-    // The index of a thinned segment lacks records that the object store has.
+    // Ignore the index of a thinned segment, because it lacks the records that are only in the object store.
     if (nextOffset < log.localCompleteFrom) return READ_BYTES;
     if (!plan.isIndexed) {
       if (plan.indexable !== undefined) this.#indexing.request(partition.localLog, plan.indexable);
@@ -180,7 +183,10 @@ export class RecordSearch {
     return plan.offset === upTo ? READ_BYTES : plan.sizeBytes;
   }
 
-  /** The partition can be deleted or move away during a pause. */
+  /**
+   * Reads the next batches. This checks the leadership again, because the partition can be deleted or move
+   * away while the search pauses.
+   */
   async #read(
     partition: Partition,
     isolationLevel: IsolationLevel,

@@ -6,10 +6,13 @@ import type { PartitionLog } from '@tidemark/log';
 import type { Codecs } from '@tidemark/record';
 import { CpuThrottle } from './cpu-throttle.ts';
 
-/** Later searches request the others again. */
+/**
+ * Maximum number of segments that wait for an index. Further requests are dropped, and later searches repeat
+ * them.
+ */
 const MAX_WAITING = 1_000;
 const REST_FACTOR = 4;
-/** After an index could not be written, for example because the disk is full. */
+/** How long indexing pauses after an index could not be written, for example because the disk is full. */
 const RETRY_MS = 10 * 60_000;
 
 interface Request {
@@ -20,7 +23,7 @@ interface Request {
 export class SearchIndexing {
   readonly #clock: Clock;
   readonly #options: { readonly codecs: Codecs };
-  /** Includes the one that is being worked on. */
+  /** The segments that wait for an index. The first one is being indexed. */
   readonly #waiting: Request[] = [];
   #isRunning = false;
   #retryMs = -Infinity;

@@ -16,7 +16,7 @@ export interface FoundRecord {
 export interface SearchLimits {
   readonly endOffset: number;
   readonly maxRecords: number;
-  /** Exceeded by less than a record. */
+  /** Limit for the total size of the found records. The last record can exceed it. */
   readonly maxBytes: number;
 }
 
@@ -34,9 +34,12 @@ export class SearchPage {
   searchedBytes = 0;
   /** Approximate size of the batches that were not read, because an index shows that they have no matching record. */
   skippedBytes = 0;
-  /** How long the search has kept the event loop busy, without the last 2 ms. */
+  /**
+   * How long the search has kept the event loop busy. Up to 2 ms of work after the last pause are not
+   * counted.
+   */
   workedMs = 0;
-  /** Every matching record has all of them. */
+  /** The index terms that every matching record must have. */
   readonly terms: readonly SearchTerm[];
   readonly #filters: readonly RecordFilter[];
   readonly #limits: SearchLimits;
@@ -61,7 +64,10 @@ export class SearchPage {
     return isFull || this.#nextOffset >= endOffset;
   }
 
-  /** There are no further records before this offset. */
+  /**
+   * Moves `nextOffset` forward to `offset`, at most to the end of the range. No unsearched match may lie
+   * before `offset`.
+   */
   advance(offset: number): void {
     this.#nextOffset = Math.min(Math.max(this.#nextOffset, offset), this.#limits.endOffset);
   }

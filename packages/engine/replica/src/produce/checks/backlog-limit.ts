@@ -10,12 +10,15 @@ export interface BacklogRejection extends Failure {
   readonly fittingRecords?: number;
 }
 
-/** `BacklogLimits` in `coordinators` implements it. */
+/** Enforces the backlog limits of share groups. `BacklogLimits` in `delivery` implements it. */
 export interface BacklogAdmission {
   /**
-   * Call this in the turn of the append. Returns the retriable THROTTLING_QUOTA_EXCEEDED if a record is for a group that has no space. `dropped`: the
-   * indexes of the records that will not be appended. Without `canSplit`, space for one record is enough, or a large batch would never pass.
-   * See `ProduceRequest` for `sourceQueue`.
+   * Returns the retriable THROTTLING_QUOTA_EXCEEDED if a record is meant for a group whose backlog is full.
+   * Call this synchronously before the append.
+   *
+   * `dropped` holds the indexes of the records that will not be appended. If the producer cannot split its
+   * batch (`canSplit` is false), space for one record is enough, because a large batch would otherwise never
+   * pass. See `ProduceRequest` for `sourceQueue`.
    */
   check(
     partition: Partition,

@@ -37,7 +37,11 @@ export function checkProducible(image: MetadataImage, topic: TopicName): Failure
   );
 }
 
-/** What was prepared holds for one leadership. Another broker may have led in between, and have ended the producer's transaction. */
+/**
+ * Returns the error for an append whose leader epoch has ended during a wait, even though this broker leads
+ * again. The results of its earlier stages are invalid: another broker may have led in between, and may have
+ * ended the producer's transaction.
+ */
 function newLeadership({ partition, leaderEpoch }: PendingAppend): Failure {
   const name = partitionName(partition.topic, partition.index);
   const message = `leader epoch ${leaderEpoch} of ${name} ended before the batch was appended: try again`;

@@ -4,7 +4,10 @@ import type { Failure } from '@tidemark/core';
 import { isRetryOfStored, type AppendCheck } from '../pending-append.ts';
 
 export interface StorageLimit {
-  /** Returns an error if the topic must not grow. A reserve above the limit is for writes without which consumers could not free space. */
+  /**
+   * Returns an error if the topic must not grow. With `usesReserve`, a higher limit applies. That is for
+   * writes, such as dead letters, without which consumers could not free space.
+   */
   checkStorage(topic: string, options?: { readonly usesReserve: boolean }): Failure | undefined;
 }
 

@@ -1,5 +1,6 @@
-// Finds the records that the partition has already stored with their ID. Like duplicate jobs, they leave gaps in
-// their batch, which is appended even if it is empty. So a retry is acknowledged only when its original is.
+// Drops the records whose record ID the partition has already stored. Like duplicate jobs, they leave gaps in
+// their batch. The batch is appended even if it is then empty, so that a retry cannot be acknowledged before
+// the original records.
 //
 // Contract: while a request waits until the IDs are loaded, later requests of its producer wait behind it.
 
@@ -34,7 +35,10 @@ export interface RecordIdIndexes {
 export function checkRecordIds(
   options: RulesOptions & { readonly recordIds: RecordIdIndexes },
 ): AppendPreparation {
-  /** What each producer waits for. Its requests await the same promise, so they resume in their order. */
+  /**
+   * Map from partition and producer ID to the loading of record IDs that the producer waits for. All its
+   * requests await the same promise, so they resume in order.
+   */
   const waits = new Map<Partition, Map<number, Promise<unknown>>>();
 
   const waitForLoad = (partition: Partition, producerId: number): Promise<unknown> | undefined => {
@@ -75,8 +79,9 @@ const findIdHeader = (headers: readonly RecordHeader[]): RecordHeader | undefine
   headers.findLast(({ key }) => key === RECORD_ID_HEADER);
 
 /**
- * Sets `append.recordIds`, and gives the records their stored headers. It removes those that a client has sent,
- * because their IDs would take memory without having been admitted.
+ * Sets `append.recordIds`, and replaces each record ID header with its stored form. Headers that a client has
+ * sent in the stored form are removed, because their IDs would take memory without having passed the limit
+ * check.
  */
 function stampRecordIds(options: RulesOptions, append: PendingAppend): Failure | undefined {
   const { partition, sent, nowMs } = append;
@@ -113,7 +118,8 @@ function validateId(
   if (sizeBytes === 0 || sizeBytes > MAX_JOB_ID_BYTES)
     return `has ${sizeBytes} bytes: use 1 to ${MAX_JOB_ID_BYTES}`;
   if (batch.isTransactional) return 'cannot be used in a transaction: remove it';
-  // New leaders and the cleaner would have to decompress all recent batches to find the IDs.
+  // Compression is not allowed, because new leaders and the log cleaner would have to decompress all recent
+  // batches to find the IDs.
   if (batch.compression !== 'none') return 'cannot be used in a compressed batch: set compression.type=none';
   const isJob = headers.some(({ key }) => key === JOB_ID_HEADER);
   return isJob

@@ -17,12 +17,21 @@ interface ClaimOptions extends RulesOptions {
   readonly jobIds: JobIdClaims;
 }
 
-/** Undefined: the earlier requests of the producer have ended. */
+/**
+ * The result of a wait in this stage. It is undefined after the wait for the producer's earlier requests, and
+ * otherwise the result of the claim.
+ */
 type Outcome = JobIdClaim | Failure | undefined;
 
-/** The IDs of a request are sent to other brokers in one message. */
+/**
+ * Maximum number of job IDs per partition of a request, because they are sent to other brokers in one
+ * message.
+ */
 const MAX_IDS = 20_000;
-/** How long a request waits for other jobs with its IDs. Shorter than the timeouts of transactions, so that these can be repeated. */
+/**
+ * How long a request waits for undecided jobs with the same IDs. This is shorter than transaction timeouts,
+ * so that a transaction can still be retried.
+ */
 const MAX_WAIT_MS = 5_000;
 
 export function claimJobIds(options: ClaimOptions): AppendPreparation<Outcome> {
@@ -76,7 +85,8 @@ function beginClaim(
     return replaceRecords(options, append, bytes) ?? beginClaim(options, append, jobs);
   }
   jobs.ids = ids;
-  // The log responds to a repeated batch with its offset. If the write of the first one fails during a wait, the next pass claims the IDs.
+  // The retry of a stored batch needs no claim, because the log only responds with its offset. If the write
+  // of the original batch fails while the retry waits in a later stage, the next pass claims the IDs.
   if (ids.size === 0 || partition.log.producers.isDuplicate(first)) return undefined;
   if (ids.size > MAX_IDS) {
     const message = `the request has more than ${MAX_IDS} job IDs for one partition: send smaller batches`;

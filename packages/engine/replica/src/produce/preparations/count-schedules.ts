@@ -5,7 +5,10 @@ import type { ValidatedBatch } from '@tidemark/record';
 import type { Partition } from '../../partition.ts';
 import type { AppendPreparation } from '../pending-append.ts';
 
-/** Both methods get the first batch of a request, the number of its scheduled records, which may be 0, and their owner. */
+/**
+ * Limits the number of waiting scheduled records. Both methods get the first batch of a request, the number
+ * of its scheduled records, which may be 0, and their owner.
+ */
 export interface ScheduleLimit {
   /** Returns a promise if the request must wait for a count. Requests of a producer resume in the order of their arrival. */
   count(
@@ -30,7 +33,7 @@ export function countSchedules({
 }): AppendPreparation<void> {
   const owner = (principal: string | undefined, count: number) => (count > 0 ? principal : undefined);
   return {
-    // Without a promise, the records fit.
+    // If `count` returns no promise, the records are within the limits, so no `check` is needed.
     prepare: ({ request, partition, sent, stored: { scheduledCount = 0 } }) =>
       schedules.count(partition, sent.batches[0]!, scheduledCount, owner(request.principal, scheduledCount)),
     recheck: ({ request, partition, sent, stored: { scheduledCount = 0 } }) =>
