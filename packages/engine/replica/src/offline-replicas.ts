@@ -24,7 +24,7 @@ export interface OfflineReplicasOptions {
     command: ReportOfflineReplicasCommand,
     timeoutMs: number,
   ) => Promise<ReportedOfflineReplicas | Failure>;
-  /** Called with an unexpected exception, which indicates a bug. The process must end. */
+  /** Logs an unexpected exception from `submit`, which indicates a bug. */
   readonly onError: (cause: unknown, doing: string) => void;
 }
 

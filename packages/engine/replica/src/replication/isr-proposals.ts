@@ -30,7 +30,7 @@ export interface IsrProposalsOptions {
     command: AlterPartitionCommand,
     timeoutMs: number,
   ) => Promise<AlterPartitionResponse | Failure>;
-  /** Called with an unexpected exception, which indicates a bug. The process must end. */
+  /** Logs an unexpected exception from `submit`, which indicates a bug. */
   readonly onError: (cause: unknown, doing: string) => void;
 }
 
