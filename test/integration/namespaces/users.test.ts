@@ -40,8 +40,8 @@ describe('users of namespaces, without ACLs @extended', () => {
     );
   });
 
-  it('see only their own topics and counts, and cannot send replies elsewhere', async () => {
-    const options = await broker.create('own', { limits: { maxPartitions: 1 } });
+  it('see only their own topics and counts', async () => {
+    await broker.create('own', { limits: { maxPartitions: 1 } });
     const user = await broker.secured.as('own');
     await user.call(clusterService.GetMetadata, {
       topics: ['own.a', 'own.b', 'owner.c'].map((name) => ({ name })),

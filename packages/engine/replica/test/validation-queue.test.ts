@@ -1,7 +1,7 @@
 // Produce with compressed batches that are too large or too many for one turn of the event loop.
 
 import { expect } from 'chai';
-import { encodeUtf8, failure } from '@tidemark/core';
+import { failure } from '@tidemark/core';
 import {
   BatchBuilder,
   readBatchHeader,

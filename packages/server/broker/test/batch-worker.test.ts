@@ -40,7 +40,7 @@ describe('a batch worker', () => {
       const header = { at: 7, ...readBatchHeader(batch) };
       const tasks: BatchTask[] = [
         ...compressionTypes.map((type) => keysTask(type)),
-        { name: 'check', batch, options: { header, rules, keyPrefix: Uint8Array.of(97) } },
+        { name: 'check', batch, options: { header, rules } },
         { name: 'compact', batch, options: { kept: Uint8Array.of(0, 1), deleteHorizonMs: 9 } },
       ];
       const expected = tasks.map((task) => runBatchTask(task, codecs));
