@@ -21,6 +21,7 @@ import type { Partition, ProduceOutcome } from '@tidemark/replica';
 import { at, batch, codecs, ReplicaNode } from '../../replica/test/replica-node.ts';
 
 const LIMIT = 3;
+const DELAY_MS = 1_000;
 const UNAVAILABLE = failure('COORDINATOR_NOT_AVAILABLE', '__schedules-0 has no leader');
 const PRODUCER = { producerId: 7 as ProducerId, producerEpoch: 0 as ProducerEpoch };
 
@@ -28,6 +29,7 @@ const PRODUCER = { producerId: 7 as ProducerId, producerEpoch: 0 as ProducerEpoc
 class ForwardingNode extends ReplicaNode {
   forwarder!: ScheduleForwarder;
   waiting: number[] = [];
+  lastDueMs: number | undefined;
   creationError: Failure | undefined;
   coordinatorError: Failure | undefined;
   readonly #owners: string[] = [];
@@ -41,6 +43,7 @@ class ForwardingNode extends ReplicaNode {
       await new Promise<void>((resolve) => void this.clock.setTimer(5, resolve));
       if (this.coordinatorError !== undefined) return this.coordinatorError;
       this.waiting.push(...records.map(({ offset }) => offset));
+      this.lastDueMs = records.at(-1)?.dueMs ?? this.lastDueMs;
       this.#accepted = records.at(-1)?.source ?? this.#accepted;
       this.#owners.push(...owners.filter((owner) => owner !== undefined));
       const ownerCounts = this.#owners.map((owner) => ({
@@ -88,7 +91,7 @@ describe('a scheduled record', () => {
   /** `kinds` has an S for each scheduled record, and a dash for each other one. */
   function records(kinds: string, options: BuildOptions = {}): Uint8Array {
     const builder = new BatchBuilder({ capacityBytes: 100 });
-    const delay = { key: 'tidemark.delay.ms', value: encodeUtf8('1000') };
+    const delay = { key: 'tidemark.delay.ms', value: encodeUtf8(`${DELAY_MS}`) };
     for (const kind of kinds) builder.append(node.clock.wallMs(), null, null, kind === 'S' ? [delay] : []);
     return builder.build(options);
   }
@@ -207,6 +210,17 @@ describe('a scheduled record', () => {
       ]);
       await node.clock.advance(400_000);
       expect(await outcome(2)).to.deep.equal({ result: 'NOT_WAITING' });
+    });
+
+    it('waits from the commit, even if the marker cannot be read at first', async () => {
+      const { log } = partition();
+      const read = log.read.bind(log);
+      log.read = () => Promise.resolve(failure('KAFKA_STORAGE_ERROR', 'the disk is busy'));
+      const committedMs = node.clock.wallMs();
+      await end(true);
+      log.read = read;
+      await node.clock.advance(2_000);
+      expect(node.lastDueMs).to.equal(committedMs + DELAY_MS);
     });
 
     it('is released when the transaction is aborted', async () => {

@@ -263,7 +263,7 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
 
   /**
    * Returns the timestamp of the marker that ends the transaction of the record at `recordOffset`. Undefined
-   * if the marker was deleted or the log cannot be read.
+   * if the marker was deleted or the forwarder is closed.
    */
   async #endOf(producerId: ProducerId, recordOffset: Offset): Promise<TimestampMs | undefined> {
     const known = this.#marker;
@@ -273,7 +273,9 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     let offset = recordOffset;
     while (offset < this.#partition.highWatermark && !this.#sleeper.isClosed) {
       const read = await this.#read(offset);
-      if (read === undefined) return undefined;
+      if (read === undefined && offset < this.#partition.log.logStartOffset) return undefined;
+      // Other errors are retried, because the record would be delivered early without the time of the commit.
+      if (read === undefined) continue;
       for (const batch of fetchedBatches(read)) {
         if (!batchIsControl(batch)) continue;
         const header = readBatchHeader(batch);
