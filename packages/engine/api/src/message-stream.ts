@@ -9,7 +9,7 @@ export interface MessageStream<Received, Sent> {
   readonly traceParent: string | undefined;
   /** True if the stream has ended for any reason. Nothing can be sent any more. */
   readonly isClosed: boolean;
-  /** True if the client has not yet taken everything that was sent. */
+  /** True under backpressure: the client has not yet read everything that was sent. */
   readonly isBehind: boolean;
   /** True if the client sends only the request with which it has opened the stream. */
   readonly hasSingleRequest?: boolean;
@@ -17,7 +17,10 @@ export interface MessageStream<Received, Sent> {
   onMessage(listener: (message: Received) => void): void;
   /** Calls `listener` when the client sends no more messages. Everything it sent has been received. */
   onHalfClose(listener: () => void): void;
-  /** Calls `listener` repeatedly while a large message arrives. The client's heartbeats wait behind it. */
+  /**
+   * Calls `listener` repeatedly while a large message is arriving. This shows that the client is alive,
+   * although its heartbeats are queued behind the message.
+   */
   onArriving?(listener: () => void): void;
   /** Stops and resumes receiving. While paused, the client's messages stay with the client. Idempotent. */
   pause(): void;
@@ -26,13 +29,16 @@ export interface MessageStream<Received, Sent> {
   send(message: Sent, taken?: () => void): void;
   /** Resolves when the transport has accepted the message or the stream has ended. Only one call may be pending. */
   sent(message: Sent): Promise<void>;
-  /** A request failed whose client expects no response (`acks=0`). Kafka clients notice this when the connection is closed. */
+  /**
+   * Called when a request fails whose client expects no response (`acks=0`). Kafka clients learn of the
+   * failure because the connection is closed.
+   */
   onRejected?(): void;
   /** Ends the stream successfully. */
   end(): void;
   /** Ends the stream with an error, under the rules of `RequestDefinition.handle`. */
   fail(thrown: unknown): void;
-  /** Drops the stream with everything that has not been sent yet. For clients that do not read. */
+  /** Aborts the stream and discards all unsent messages. Use this when the client has stopped reading. */
   reset(): void;
 }
 
@@ -45,9 +51,15 @@ export interface StreamHandler {
 
 export interface StreamDefinition<Context, Received, Sent> {
   readonly name: string;
-  /** The bytes of a received message are pooled, so the handler must retain them to use them later. */
+  /**
+   * If true, received messages point into pooled buffers, so the handler must retain the bytes to use them
+   * later.
+   */
   readonly borrowsBytes?: boolean | undefined;
-  /** `onDenied`: see `runRequest`. For streams whose messages are requests of their own. */
+  /**
+   * Creates the handler of a new stream. If each message is a request of its own, the handler passes
+   * `onDenied` to `runRequest`.
+   */
   open(context: Context, stream: MessageStream<Received, Sent>, onDenied?: OnDenied): StreamHandler;
 }
 

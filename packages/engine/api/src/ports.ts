@@ -40,7 +40,7 @@ export interface RequestSpan {
 export interface RequestTracing {
   /** `receivedMs` is on the monotonic clock, so that the span includes the time the request waited for memory. */
   produce(traceParent: string | undefined, receivedMs: number): (RequestSpan & ProduceTrace) | undefined;
-  /** `fetch` is a long poll, and `push` one message of a stream. */
+  /** Starts the span of a read. `name` is `fetch` for a long poll, or `push` for one message of a stream. */
   fetch(name: 'fetch' | 'push', traceParent: string | undefined): RequestSpan | undefined;
 }
 

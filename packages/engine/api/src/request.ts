@@ -23,9 +23,12 @@ export interface ApiCall {
    * not wait for each other.
    */
   readonly onNextRequest?: (listener: () => void) => void;
-  /** Calls `listener` when the client asks for a response without further waiting, or at once if it has. Undefined if it cannot ask. */
+  /**
+   * Calls `listener` when the client asks to end a long poll early, or at once if the client has already
+   * asked. Undefined if the client has no way to ask.
+   */
   onEndWait?(listener: () => void): void;
-  /** Drops the call with everything that has not been sent yet. For clients that do not read their response. */
+  /** Aborts the call and discards unsent data. Use this when the client does not read its response. */
   reset(): void;
 }
 
@@ -52,13 +55,19 @@ export interface RequestDefinition<Context, Request, Response> {
    * its work, so a limited number of such requests does not wait for `request_percentage`.
    */
   readonly isKeepAlive?: (request: Request) => boolean;
-  /** Set it to `forwardToController` if only that node can respond. Others forward the request if the client cannot reach it. */
+  /**
+   * Set this to `forwardToController` if only the active controller can respond. Other nodes then forward the
+   * request when the client cannot be redirected to the controller.
+   */
   readonly forwarded?: ForwardingFields<Request, Response>;
   /** Throws `MalformedRequest` or `TidemarkError` if the request fails as a whole. Any other error is a bug and ends the process. */
   readonly handle: (context: Context, request: Request, call: ApiCall) => Promise<Response> | Response;
 }
 
-/** The quota of mutations rejects a request item by item, so it needs a rule that names the items. */
+/**
+ * A request that declares `mutations` must have a per-item access rule, because the quota
+ * `controller_mutation_rate` uses that rule to return one error per item.
+ */
 type MutationsHaveItems<Request, Response> =
   | { readonly mutations?: undefined }
   | { readonly allow: PerItemAccessRule<Request, Response> };

@@ -51,7 +51,8 @@ async function respond<Context extends NodeContext, Request, Response extends ob
   onDenied: OnDenied,
 ): Promise<Response> {
   const { authorizer, clock, metadata, metrics, quotas } = context;
-  // Its metadata is frozen, and would send clients back to this node as their leader or coordinator.
+  // A node that has withdrawn because its disk hangs rejects all requests. Its metadata is frozen, and would
+  // keep directing clients to this node as their leader or coordinator.
   if (context.disk?.isWithdrawn === true) {
     throw new TidemarkError('NETWORK_EXCEPTION', `the disk of node ${context.self} hangs: use another node`);
   }

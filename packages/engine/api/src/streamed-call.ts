@@ -6,7 +6,10 @@ import type { ApiCall } from './request.ts';
 
 type Stream = Pick<MessageStream<never, never>, 'caller' | 'isClosed' | 'reset' | 'traceParent'>;
 
-/** Ends when the transport has accepted the response, or with the stream. */
+/**
+ * One request on a stream. The call ends when the transport has accepted its response, or when the stream
+ * ends.
+ */
 export class StreamedCall implements ApiCall {
   readonly caller: Caller;
   readonly traceParent: string | undefined;

@@ -9,7 +9,10 @@ import type { ErrorField, FieldOf, ListField, ListItem, ResultsField } from '../
 /** The resource that one item of a request refers to. */
 export interface AccessItem<Result = unknown> {
   readonly type: AclResourceType;
-  /** The operation must be allowed on all of these. Empty if the requested resource does not exist; the handler then returns the error. */
+  /**
+   * Names of the resources, on each of which the operation must be allowed. The list is empty if the
+   * requested resource does not exist; the handler then returns the error.
+   */
   readonly names: readonly string[];
   /** The fields that identify the item in the response if it is denied. */
   readonly identity: { readonly [Key in keyof Result]?: Result[Key] | undefined };
@@ -33,9 +36,9 @@ type TopicItem = TopicFields & ({ readonly topic: string } | { readonly name: st
 export type TopicNameResolver = (item: TopicFields) => readonly string[];
 
 interface Alternatives {
-  /** This operation on the cluster allows all items. */
+  /** A client that may perform this operation on the cluster is allowed all items of the request. */
   readonly orCluster?: AclOperation;
-  /** This operation on the resource of an item allows it, too. */
+  /** An alternative operation: permission to perform it on an item's resource also allows the item. */
   readonly orOperation?: AclOperation;
 }
 
@@ -52,7 +55,10 @@ export interface PerItemAccessRule<Request, Response> extends Alternatives {
   ) => readonly AccessItem<ListItem<Response>>[];
 }
 
-/** One denied item rejects the whole request. For responses whose items have no error field. */
+/**
+ * A rule under which one denied item rejects the whole request. It is used where the items of the response
+ * have no error field.
+ */
 export interface EveryItemRule<Request, Response> {
   readonly kind: 'everyItem';
   readonly operation: AclOperation;
@@ -67,7 +73,7 @@ export interface ResourceRule<Request, Response> {
   readonly type: AclResourceType;
   readonly name: FieldOf<Request, string>;
   readonly error: ErrorField<Response>;
-  /** Applies instead if the name is empty. */
+  /** The rule that applies instead of this one if the request leaves the resource name empty. */
   readonly ifUnnamed?: AccessRule<Request, Response>;
 }
 
@@ -139,7 +145,10 @@ const topicsIn =
       given: { name: item.topic ?? item.name ?? '', topicId: item.topicId },
     }));
 
-/** Requires the operation on the topic of each item in the field `request`. The response has the errors in `results`. */
+/**
+ * Requires the operation on the topic of each item in the list that `request` names. Errors for denied items
+ * are returned in the `results` of the response.
+ */
 export const onTopics = <Field extends string>(
   request: Field,
   operation: AclOperation,
@@ -157,7 +166,10 @@ const named = <Identity>(type: AclResourceType, name: string, identity: Identity
   given: { name },
 });
 
-/** Requires the operation on each group of `groupIds`. The field `response` has the errors. */
+/**
+ * Requires the operation on each group in `groupIds`. Errors for denied groups are returned in the list that
+ * `response` names.
+ */
 export const onGroups = <Field extends string>(response: Field, operation: AclOperation) =>
   ({
     kind: 'items',
@@ -168,7 +180,10 @@ export const onGroups = <Field extends string>(response: Field, operation: AclOp
       groupIds.map((groupId) => named('group', groupId, { groupId })),
   }) as const;
 
-/** Requires the operation on each transactional ID of `transactionalIds`. The field `response` has the errors. */
+/**
+ * Requires the operation on each ID in `transactionalIds`. Errors for denied IDs are returned in the list
+ * that `response` names.
+ */
 export const onTransactionalIds = <Field extends string>(response: Field, operation: AclOperation) =>
   ({
     kind: 'items',

@@ -19,10 +19,16 @@ const actions: Readonly<Record<AclOperation, string>> = {
   'idempotent-write': 'get producer IDs from',
 };
 
-/** Names of groups can be as long as a request. */
+/**
+ * Error messages truncate resource names to this length, because a group name can be as long as a whole
+ * request.
+ */
 const MAX_NAME_CHARACTERS = 249;
 
-/** For example `User:alice may not write to topic orders`. Without `resource`, the text refers to the cluster or to all of the type. */
+/**
+ * Returns a message such as `User:alice may not write to topic orders`. Without `resource`, the message
+ * refers to the cluster, or to any resource of the type.
+ */
 export function authorizationErrorMessage(
   { principal }: Caller,
   operation: AclOperation,
@@ -47,8 +53,9 @@ function resourceText(type: AclResourceType, name: string | undefined): string {
 }
 
 /**
- * The same for a topic. A request that contains only a topic ID must not reveal the name of a topic that the client may not describe.
- * `isKnown` returns whether the client may describe a topic.
+ * Returns the authorization error message for a topic. If the request contains only a topic ID, the message
+ * must not reveal the name of a topic that the client may not describe. `isKnown` returns whether the client
+ * may describe a topic.
  */
 export function topicAuthorizationErrorMessage(
   caller: Caller,

@@ -30,7 +30,10 @@ export interface AccessDecision {
 export interface Authorizer {
   /** False if no check is needed now, because the caller may do everything. */
   restricts(caller: Caller): boolean;
-  /** What to add to the caller's authorization errors, if ACLs are not their only cause. */
+  /**
+   * Returns an explanation to append to the caller's authorization errors if something other than ACLs, such
+   * as a namespace, restricts the caller.
+   */
   hint?(caller: Caller): string | undefined;
   /** Returns the same decision as `allows` with its reason. Slower, because it does not use the cache. */
   explain(caller: Caller, operation: AclOperation, type: AclResourceType, name: string): AccessDecision;
@@ -52,7 +55,10 @@ export interface AclAuthorizerOptions {
   readonly allowIfNoAclFound: boolean;
 }
 
-/** An ACL that allows one of the listed operations also allows the key. An ACL that denies one does not deny the key. */
+/**
+ * Map from an operation to the operations that imply it. For example, an ACL that allows `read` also allows
+ * `describe`. An ACL that denies `read` does not deny `describe`.
+ */
 const IMPLIED_BY: Partial<Readonly<Record<AclOperation, readonly AclOperation[]>>> = {
   describe: ['read', 'write', 'delete', 'alter'],
   'describe-configs': ['alter-configs'],

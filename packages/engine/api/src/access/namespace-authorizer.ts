@@ -1,11 +1,15 @@
-// Confines the users of a namespace to it, with or without ACLs. They may do everything with its topics, groups and transactional IDs that no ACL
-// denies, and nothing else: neither an ACL nor `super.users` gives them more. Other principals are left to the ACLs.
+// Confines the users of a namespace to that namespace, whether or not ACLs are enabled. These users may do
+// anything with the namespace's topics, groups and transactional IDs unless an ACL denies it. Neither an ACL
+// nor `super.users` gives them access to other resources. For all other principals, the ACLs alone decide.
 import type { AccessImage } from '@tidemark/controller';
 import { type AclOperation, type AclResourceType, isInNamespace } from '@tidemark/core';
 import type { AccessDecision, Authorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 
-/** Undefined for a user outside of namespaces, and null for a locked one. */
+/**
+ * Returns the caller's namespace, undefined if the user belongs to no namespace, or null if the user is
+ * locked because it was removed from its namespace.
+ */
 export const namespaceOfCaller = (
   { namespaceUsers }: AccessImage,
   { principal }: Pick<Caller, 'principal'>,

@@ -1,4 +1,5 @@
-// Applies the ACLs and quotas of a client to what brokers write for it later. Its Produce requests use the same ones.
+// Applies a client's ACLs and quotas to records that brokers write later on the client's behalf, such as
+// scheduled records. These are the same ACLs and quotas that apply to the client's Produce requests.
 
 import type { Owner } from '@tidemark/codec';
 import { scramCredential } from '@tidemark/controller';
@@ -13,7 +14,10 @@ function hasPassword({ image }: NodeContext['metadata'], principal: string): boo
   return scramMechanisms.some((mechanism) => scramCredential(image.access, user, mechanism) !== undefined);
 }
 
-/** The caller as the owner of a setting or a record that brokers act on later. */
+/**
+ * Returns the identity to store with a setting or record that brokers act on later, so that they can check
+ * the caller's permissions at that time.
+ */
 export function callerAsOwner(
   { metadata }: Pick<NodeContext, 'metadata'>,
   { principal, host, clientId }: Caller,

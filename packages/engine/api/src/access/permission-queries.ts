@@ -1,4 +1,5 @@
-// What a client may do, for protocol adapters. These queries run no request, so they count no denial and use no quota.
+// Lets protocol adapters look up a client's permissions. A lookup is not a request, so it neither counts as a
+// denial in the metrics nor uses a quota.
 
 import type { AclOperation, AclResourceType } from '@tidemark/core';
 import type { NodeContext } from '../node-context.ts';
@@ -46,7 +47,9 @@ export const groupsWithVisibleConfigs = (
     .configuredGroups()
     .filter((groupId) => authorizer.allows(caller, 'describe-configs', 'group', groupId));
 
-/** Empty if the topic does not exist or the client may not describe it. */
+/**
+ * Returns the topic's ID, or an empty string if the topic does not exist or the client may not describe it.
+ */
 export const visibleTopicId = (
   { authorizer, metadata }: Pick<NodeContext, 'authorizer' | 'metadata'>,
   caller: Caller,

@@ -1,5 +1,6 @@
-// Gives the dead-letter topic and the event log of a queue the permissions of the queue's topic. An ACL that matches one of them can allow more, and a
-// denial of either topic wins. Brokers write their records, so permission to add jobs does not include writing there.
+// Lets a queue's dead-letter topic and event log inherit the permissions of the queue's job topic. An ACL on
+// the inheriting topic can allow more, and a denial on either topic wins. Write permission is not inherited,
+// because the brokers write these two topics themselves.
 
 import type { MetadataImage } from '@tidemark/controller';
 import type { AclOperation, AclResourceType } from '@tidemark/core';

@@ -6,7 +6,10 @@ import { authorizationErrorMessage, withHint } from './authorization-messages.ts
 import { authorizationErrors } from './authorization.ts';
 import type { Caller } from './caller.ts';
 
-/** Topics have `topicPermission`, which does not reveal the name that belongs to an ID. */
+/**
+ * Throws an authorization error unless the caller may perform the operation on the group or transactional ID.
+ * For topics, use `topicPermission`, which avoids revealing the name behind a topic ID.
+ */
 export function requirePermission(
   { authorizer, metrics }: Pick<NodeContext, 'authorizer' | 'metrics'>,
   caller: Caller,

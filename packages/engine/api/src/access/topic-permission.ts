@@ -25,7 +25,8 @@ export function topicPermission(
   const isKnown = (topic: string): boolean => authorizer.allows(caller, 'describe', 'topic', topic);
   const topicNames = topicNameResolver(() => metadata.image);
   return (wire) => {
-    // A user can be added to a namespace while its stream is open.
+    // This check is repeated on every call, because a user can be added to a namespace while its stream is
+    // open.
     if (!authorizer.restricts(caller)) return undefined;
     const denied = topicNames(wire).find(isDenied);
     if (denied === undefined) return undefined;

@@ -1,4 +1,5 @@
-// What a broker knows about one connection of a client, with either protocol. Its size is limited, whatever the client sends.
+// The state that a broker keeps for one gRPC or Kafka client connection. The size of this state is bounded,
+// whatever the client sends.
 
 /** The part of a connection that its protocol adapter provides. */
 export interface ConnectionEndpoint {
@@ -16,7 +17,10 @@ export interface TopicUsage {
   readBytes: number;
 }
 
-/** Further topics are counted together, under the empty name. */
+/**
+ * Maximum number of topics whose traffic is tracked separately per connection. Further topics are counted
+ * together under the empty name.
+ */
 const MAX_TOPICS = 32;
 const MAX_GROUPS = 8;
 const MAX_GROUP_ID_LENGTH = 255;
@@ -24,7 +28,7 @@ const MAX_SOFTWARE_LENGTH = 64;
 
 export class ClientConnection {
   readonly id: string;
-  /** Increases with each connection of the process. */
+  /** Serial number of the connection within this process. Later connections have higher numbers. */
   readonly sequence: number;
   readonly endpoint: ConnectionEndpoint;
   readonly connectTimestampMs: number;
@@ -32,7 +36,9 @@ export class ClientConnection {
   readonly #groupIds = new Set<string>();
   readonly #standaloneUsesMs = new Map<string, number>();
   #software = { name: '', version: '' };
-  /** Of the latest request. Only `ClientConnections.identify` changes it. */
+  /**
+   * Principal and client ID of the latest request. Only `ClientConnections.identify` may change this field.
+   */
   identity = { principal: '', clientId: '' };
 
   constructor(id: string, sequence: number, endpoint: ConnectionEndpoint, connectTimestampMs: number) {
@@ -50,7 +56,7 @@ export class ClientConnection {
     return this.#groupIds;
   }
 
-  /** The client library as it names itself. Empty if unknown. */
+  /** Name and version of the client library, as reported by the client. Both are empty if unknown. */
   get software(): { readonly name: string; readonly version: string } {
     return this.#software;
   }
@@ -70,13 +76,16 @@ export class ClientConnection {
     this.#usageOf(topic).readBytes += bytes;
   }
 
-  /** The client has acted as a member of this group. */
+  /** Records that the client has acted as a member of this group. */
   addGroup(groupId: string): void {
     if (this.#groupIds.size < MAX_GROUPS && groupId.length <= MAX_GROUP_ID_LENGTH)
       this.#groupIds.add(groupId);
   }
 
-  /** The client uses the offsets of this group without being a member. `nowMs` is monotonic. */
+  /**
+   * Records that the client uses the offsets of this group without being a member. `nowMs` is a time on the
+   * monotonic clock.
+   */
   addStandaloneUse(groupId: string, nowMs: number): void {
     this.addGroup(groupId);
     if (this.#groupIds.has(groupId)) this.#standaloneUsesMs.set(groupId, nowMs);

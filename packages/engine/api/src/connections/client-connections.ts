@@ -11,7 +11,10 @@ const REJECTION_GRACE_MS = 1_000;
 
 export class ClientConnections {
   readonly #clock: Clock;
-  /** Contains the start time, so that an ID from before a restart does not name the connection of another client. */
+  /**
+   * Prefix of all connection IDs. It contains the node's start time, so that an ID from before a restart
+   * cannot refer to another client's connection.
+   */
   readonly #idPrefix: string;
   readonly #open = new Map<string, ClientConnection>();
   readonly #countByPrincipal = new Map<string, number>();
@@ -55,7 +58,7 @@ export class ClientConnections {
     return undefined;
   }
 
-  /** Idempotent. */
+  /** Stops tracking the connection. Calling this method again has no effect. */
   remove(connection: ClientConnection): void {
     if (this.#open.delete(connection.id)) this.#count(connection, -1);
   }
@@ -65,7 +68,10 @@ export class ClientConnections {
     connection.endpoint.destroy();
   }
 
-  /** Closes a connection that `identify` has rejected once the client has had time to read the error, unless it was accepted by then. */
+  /**
+   * Closes a connection that `identify` has rejected, after a grace period in which the client can read the
+   * error. The connection stays open if `identify` accepts a new principal in the meantime.
+   */
   closeRejected(connection: ClientConnection): void {
     const { principal } = connection.identity;
     this.#clock.setTimer(REJECTION_GRACE_MS, () => {
@@ -73,7 +79,11 @@ export class ClientConnections {
     });
   }
 
-  /** Closes the connections of users that were locked since `previous`. They would count for the next namespace that has a user with the same name. */
+  /**
+   * Closes the connections of users that have been locked (removed from their namespace) since the image
+   * `previous`. Otherwise, these connections would count against the limit of the next namespace that gets a
+   * user with the same name.
+   */
   closeLocked(previous: AccessImage): void {
     const access = this.#access();
     if (access.namespaceUsers === previous.namespaceUsers) return;
@@ -88,7 +98,7 @@ export class ClientConnections {
     return this.#open.get(id);
   }
 
-  /** The oldest connection comes first. */
+  /** Returns all open connections, oldest first. */
   all(): Iterable<ClientConnection> {
     return this.#open.values();
   }
@@ -102,7 +112,7 @@ export class ClientConnections {
     const namespace = namespaceUsers.get(principal)?.namespace;
     const limit = namespace == null ? undefined : namespaces.get(namespace)?.limits.maxConnections;
     if (limit === undefined) return undefined;
-    // Several users can share a gRPC connection, which counts once.
+    // Several users of one namespace can share a gRPC connection, which counts only once against the limit.
     if (namespaceUsers.get(previousPrincipal)?.namespace === namespace) return undefined;
     let open = 0;
     for (const [user, count] of this.#countByPrincipal) {

@@ -12,7 +12,10 @@ import type { ProbeResult } from './node-report.ts';
 
 const PROBERS = 2;
 const CHECKED_KINDS = ['CLIENT', 'KAFKA', 'PEER'];
-/** The first outcome that any prober has seen counts. */
+/**
+ * Probe outcomes in order of precedence. If several nodes probe an address and disagree, the outcome that is
+ * listed first wins.
+ */
 const OUTCOMES: readonly ProbeResult['outcome'][] = [
   'ok',
   'wrong-identity',
@@ -41,10 +44,14 @@ const checkedEndpoints = (image: MetadataImage, brokerId: number): readonly Endp
 const peerHost = (image: MetadataImage, brokerId: number): string =>
   image.broker(brokerId)?.endpoints.find(({ name }) => name === 'PEER')?.host ?? '';
 
-/** A loopback address means the same for all brokers only if they also reach each other in that way. */
+/**
+ * Returns true if the brokers reach each other over loopback addresses. Only then does an advertised loopback
+ * address refer to the same machine for all brokers.
+ */
 function isOnOneMachine(image: MetadataImage): boolean {
   const ids = image.brokers().map(({ id }) => id);
-  // The brokers of a single host may be in a container whose ports are published under other numbers.
+  // A cluster with a single host does not qualify, because its brokers may run in a container whose ports are
+  // published under other numbers.
   const hostCount = new Set(ids.map(hostLookup(image.brokers()))).size;
   return hostCount > 1 && ids.every((id) => isLoopbackHost(peerHost(image, id)));
 }
@@ -55,7 +62,10 @@ export function probedEndpoints(image: MetadataImage, brokerId: number): readonl
   );
 }
 
-/** The next brokers on other hosts probe a broker. Without any, it probes itself. */
+/**
+ * Returns the brokers that probe the addresses of `brokerId`: the running brokers on other hosts that follow
+ * it in ID order, wrapping around. If there are none, the broker probes itself.
+ */
 export function proberIds(
   image: MetadataImage,
   brokerId: number,
@@ -77,7 +87,8 @@ export function addressFindings(inputs: HealthInputs): AddressFindings {
     return cause === undefined ? [] : [{ ...each, cause }];
   });
   const reasons = [...groupBy(faulty, ({ brokerId }) => brokerId)].map(([brokerId, found]): HealthReason => ({
-    // The nodes still reach this broker, on open connections or at its address in controller.quorum.voters.
+    // A bad PEER address is only a warning, because the other nodes still reach this broker over open
+    // connections or at its address in controller.quorum.voters.
     severity: found.every(({ name }) => name === 'PEER') ? 'warning' : 'critical',
     what: 'unusable-addresses',
     detail: `broker ${brokerId} advertises ${found.map(({ name, address, cause }) => `${name}://${address}, ${cause}`).join('; and ')}`,
@@ -102,7 +113,10 @@ export function addressFindings(inputs: HealthInputs): AddressFindings {
   };
 }
 
-/** Leaves out stopped brokers, whose addresses may have passed to others, and probes over a broken link. */
+/**
+ * Returns the advertised addresses with their probe results. Stopped brokers are skipped, because their
+ * addresses may have been reassigned. Probes from a node that cannot ping the broker are ignored.
+ */
 function advertisedAddresses({ image, reports = [] }: HealthInputs): readonly Advertised[] {
   const probes = reports
     .flatMap((report) => report.probes.filter(({ nodeId }) => !report.unreached.includes(nodeId)))
@@ -142,7 +156,10 @@ function misdirection(advertised: Advertised, inputs: HealthInputs): string | un
   return `which is the ${receiver.name} listener of node ${receiver.nodeId}`;
 }
 
-/** Finds the problems that need no probe. */
+/**
+ * Returns a problem that is evident from the addresses alone: a loopback address that other machines cannot
+ * reach, or an address that two brokers advertise.
+ */
 function conflict(
   advertised: Advertised,
   all: readonly Advertised[],
@@ -170,7 +187,8 @@ function failure(
   { image }: HealthInputs,
 ): string | undefined {
   if (probe === undefined || probe.outcome === 'ok') return undefined;
-  // Brokers need not trust the authority that their clients trust.
+  // An untrusted certificate still shows that an address is reachable, because brokers need not trust the
+  // certificate authority that their clients trust.
   const isBetter = ({ probe: other }: Advertised): boolean =>
     other?.outcome === 'ok' || (other?.outcome === 'untrusted' && probe.outcome !== 'untrusted');
   const isClosedPort =

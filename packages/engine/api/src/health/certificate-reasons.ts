@@ -4,7 +4,10 @@ import { groupBy } from '@tidemark/core';
 import { listed, type HealthInputs, type HealthReason } from './health-reason.ts';
 import type { CertificateValidity } from './node-report.ts';
 
-/** Tools usually renew a certificate 30 days before it expires, so the warning means that they have failed. */
+/**
+ * The health check warns this long before a certificate expires. Tools usually renew certificates 30 days
+ * ahead, so the warning means that renewal has failed.
+ */
 export const CERTIFICATE_WARNING_MS = 21 * 86_400_000;
 
 const ROLES = {

@@ -19,14 +19,19 @@ import {
 } from './unavailable-nodes.ts';
 
 export interface ClusterHealth {
-  /** Causes come first, and then their consequences, the critical ones first. */
+  /** The problems found. Root causes come first, then other critical problems, then warnings. */
   readonly reasons: readonly HealthReason[];
   readonly notes: readonly string[];
-  /** The brokers that a client should reach, because no reason says otherwise. */
+  /**
+   * The active brokers for which no connectivity problem was found, so clients should be able to reach them.
+   */
   readonly reachableBrokerIds: readonly number[];
 }
 
-/** Each of these problems can cause the later ones, and most others. */
+/**
+ * Root causes, in the order in which they are reported. Each can cause the problems after it in this list,
+ * and most unlisted problems.
+ */
 const CAUSES: readonly HealthProblem[] = [
   'hanging-disks',
   'full-disks',

@@ -8,9 +8,14 @@ import { ping, PING, REPORT, type ReportRequest } from './health-calls.ts';
 import { inspectNode } from './inspect-node.ts';
 import type { ClusterSurvey } from './node-report.ts';
 
-/** Allows for a lost SYN, which is sent again after a second, and a TLS handshake over a long distance. */
+/**
+ * Maximum timeout of one check. It allows for a lost SYN, which is retransmitted after a second, and for a
+ * TLS handshake over a long distance.
+ */
 const MAX_WAIT_MS = 2_000;
-/** The time for a report, as a multiple of the time for its checks. */
+/**
+ * Timeout for a node's whole report, as a multiple of the timeout of the checks that the node runs for it.
+ */
 const REPORT_WAITS = 1.5;
 export const MAX_SURVEY_MS = MAX_WAIT_MS * REPORT_WAITS;
 

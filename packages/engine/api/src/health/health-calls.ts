@@ -1,4 +1,4 @@
-// The calls between nodes that check the health of the cluster. Nodes send them only while it is requested.
+// The RPCs between nodes that check the health of the cluster. Nodes send them on demand, not periodically.
 
 import { listOf, struct, type CodecValue } from '@tidemark/codec';
 import { isFailure, type BrokerId } from '@tidemark/core';
@@ -9,9 +9,9 @@ import { nodeReportCodec, wholeNumber } from './node-report.ts';
 
 const reportRequestCodec = struct({
   running: listOf(wholeNumber),
-  /** The nodes that the controller already takes for dead. */
+  /** IDs of the nodes that the controller already considers dead. */
   suspected: listOf(wholeNumber),
-  /** The time for each check of a running node. */
+  /** Timeout for each check of a running node. */
   waitMs: wholeNumber,
 });
 export type ReportRequest = CodecValue<typeof reportRequestCodec>;
@@ -25,11 +25,17 @@ export const REPORT = {
 };
 export const PING = { kind: requestKinds.healthPing, request: struct<object>({}), response: () => pongCodec };
 
-/** A suspected node is checked only to find the cause, so it may hardly delay the response. */
+/**
+ * Timeout for checks of a node that is already considered dead. These checks only look for the cause of the
+ * failure, so they must not delay the response much.
+ */
 export const SUSPECTED_WAIT_MS = 250;
 
 export interface Pong {
-  /** How far the clock of the other node is ahead at least. Undefined while that node starts. */
+  /**
+   * How far the other node's clock is ahead of this node's (negative if behind), counting only the difference
+   * that the round trip cannot explain. Undefined while the other node is starting.
+   */
   readonly clockOffsetMs: number | undefined;
 }
 
@@ -43,7 +49,8 @@ export async function ping(
   const response = await callPeer(metadata.peerRequests, { ...PING, timeoutMs }, nodeId as BrokerId, {});
   if (isFailure(response))
     return response.error === 'UNSUPPORTED_VERSION' ? { clockOffsetMs: undefined } : undefined;
-  // The other node has read its clock at some time during the call, so a slow call never looks like an offset.
+  // The other node read its clock at an unknown moment during the call. Comparing with the nearest local time
+  // in that interval ensures that a slow call is never mistaken for a clock offset.
   const nearestMs = Math.min(Math.max(response.wallMs, sentMs), clock.wallMs());
   return { clockOffsetMs: response.wallMs - nearestMs };
 }

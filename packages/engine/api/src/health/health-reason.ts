@@ -71,7 +71,7 @@ export const MAX_NAMED = 5;
 
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
-/** Names the first few of `count` items. */
+/** Formats a list such as "1, 2, 3, 4, 5 and 7 more". `count` is the total number of items. */
 export function named(items: readonly (string | number)[], count = items.length): string {
   const first = items.slice(0, MAX_NAMED);
   return `${first.join(', ')}${count > first.length ? ` and ${count - first.length} more` : ''}`;

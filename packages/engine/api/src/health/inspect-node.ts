@@ -67,7 +67,10 @@ async function probeAddresses(
   return Promise.all(probes);
 }
 
-/** A disk that hangs or fails is reported in other ways, and each call to it would block another thread. */
+/**
+ * Returns the free disk space, or undefined if it is unknown. A disk that hangs or fails is not queried: it
+ * is already reported elsewhere, and each query would block another thread.
+ */
 async function readFreeDiskBytes(
   { clock, disk, logDirSpace }: NodeContext,
   { waitMs }: ReportRequest,

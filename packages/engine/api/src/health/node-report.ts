@@ -29,13 +29,16 @@ const listenerCodec = struct({
   boundAddresses: listOf(text),
   connectionCount: wholeNumber,
   certificates: listOf(certificateCodec),
-  /** Why changed certificate files are not in use. Empty if they are. */
+  /** The error that prevented loading changed certificate files, or an empty string if there was none. */
   reloadError: text,
 });
 export type ListenerStatus = CodecValue<typeof listenerCodec>;
 
 const probeCodec = struct({
-  /** After `wrong-identity`, a server has responded with the ID or the certificate of another one. */
+  /**
+   * `wrong-identity` means that a server responded, but its ID or certificate is not that of the expected
+   * node.
+   */
   outcome: text as FieldCodec<'ok' | 'wrong-identity' | 'untrusted' | 'refused' | 'failed'>,
   cause: text,
   /** The `ip:port` that has accepted the connection, if it is known. */
@@ -63,20 +66,25 @@ export const nodeReportCodec = struct({
   settings: listOf(struct({ name: text, value: text })),
   slowFollowers: listOf(slowFollowerCodec),
   hasRefusedCallers: flag,
-  /** The largest ones among the partitions that the node leads. */
+  /**
+   * The largest logs that are kept beyond their retention limits, among the partitions that the node leads.
+   */
   oversizedLogs: listOf(struct({ name: text, holder: text, heldBytes: wholeNumber })),
   freeDiskBytes: optional(wholeNumber),
 });
 export type NodeReport = CodecValue<typeof nodeReportCodec>;
 
 export interface ClusterSurvey {
-  /** Sorted by node ID. A node that is still starting has none. */
+  /** The nodes' reports, sorted by node ID. A node that is still starting sends no report. */
   readonly reports: readonly NodeReport[];
-  /** By node ID, relative to the clock of this node. */
+  /** Map from node ID to the offset of that node's clock from the local clock. */
   readonly clockOffsetsMs: ReadonlyMap<number, number>;
 }
 
-/** The port for the sockets and certificates of a node. The simulator has none. */
+/**
+ * Gives the health check access to a node's sockets and certificates. The simulator does not implement this
+ * port.
+ */
 export interface ListenerInspector {
   statuses(): readonly ListenerStatus[];
   /** Connects to the advertised address of a node, without logging in. It never rejects. */

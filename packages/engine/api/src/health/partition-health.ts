@@ -25,15 +25,21 @@ export interface UnhealthyPartitionCount {
 }
 
 export interface PartitionHealth {
-  /** Without a leader, or with a leader that cannot open its replica. */
+  /** Partitions that have no leader, or whose leader cannot open its replica. */
   readonly offline: UnhealthyPartitionCount;
-  /** With a leader, but with fewer in-sync replicas than min.insync.replicas: writes with acks=all are rejected. */
+  /**
+   * Partitions that have a leader but fewer in-sync replicas than min.insync.replicas, so they reject writes
+   * with acks=all.
+   */
   readonly underMinIsr: UnhealthyPartitionCount;
-  /** With fewer in-sync replicas than replicas, but neither offline nor below min.insync.replicas. */
+  /** Partitions that have an out-of-sync replica but are neither offline nor below min.insync.replicas. */
   readonly underReplicated: UnhealthyPartitionCount;
   /** The under-replicated partitions that cannot lose another in-sync replica. */
   readonly atMinIsr: UnhealthyPartitionCount;
-  /** The under-replicated partitions that miss a replica on a broker that is not fenced, and those brokers. */
+  /**
+   * The under-replicated partitions with an out-of-sync replica on a broker that is not fenced.
+   * `laggingBrokerIds` lists these brokers.
+   */
   readonly lagging: UnhealthyPartitionCount;
   readonly laggingBrokerIds: readonly number[];
 }

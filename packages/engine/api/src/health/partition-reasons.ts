@@ -5,7 +5,10 @@ import { partitionName } from '@tidemark/core';
 import { counted, listed, MAX_NAMED, named, type HealthInputs, type HealthReason } from './health-reason.ts';
 import type { PartitionHealth, UnhealthyPartitionCount } from './partition-health.ts';
 
-/** Replicas on unavailable nodes are reported with those nodes, as long as their partitions work. */
+/**
+ * Returns the problems of partitions and replicas. A working partition that only lacks replicas on
+ * unavailable nodes is left out, because `unavailableNodeReasons` already reports it.
+ */
 export function partitionReasons(
   { image, unopened = [], damaged = [] }: HealthInputs,
   { offline, underMinIsr, lagging, laggingBrokerIds }: PartitionHealth,

@@ -38,7 +38,8 @@ export function quorumReasons({ self, quorum, config }: HealthInputs): HealthRea
   }
   if (quorum.role !== 'leader') return [];
   const reasons = laggingReasons(quorum, self, config.get('controller.quorum.fetch.timeout.ms'));
-  // A single voter is a choice, unless the configuration names more, as after a recovery.
+  // A quorum with a single voter is taken as deliberate and causes no warning, unless the configuration lists
+  // more voters, as it does after a quorum recovery.
   const isRedundant = voters.length > 1 || config.get('controller.quorum.voters').length > 1;
   if (isRedundant && voters.length === majority) {
     reasons.push({
@@ -52,7 +53,10 @@ export function quorumReasons({ self, quorum, config }: HealthInputs): HealthRea
   return reasons;
 }
 
-/** AddVoter prevents this, but the initial voters are chosen before their hosts are known. */
+/**
+ * Warns about voters that share a host. AddVoter rejects such voters, but the initial voters are chosen
+ * before their hosts are known.
+ */
 export function hostReasons({ image, quorum: { voters } }: HealthInputs): HealthReason[] {
   const hostOf = hostLookup(image.brokers());
   const shared = voters.filter(({ nodeId }) =>

@@ -3,7 +3,10 @@
 import { groupBy, type NodeId } from '@tidemark/core';
 import { counted, listed, named, type HealthInputs, type HealthReason } from './health-reason.ts';
 
-/** A write fails when it does not fit, so a full disk rarely has no free byte at all. */
+/**
+ * A disk with less free space than this counts as full. The threshold is above zero, because writes start to
+ * fail before the last byte is used.
+ */
 const FULL_DISK_MIB = 4;
 
 export function resourceReasons(inputs: HealthInputs): HealthReason[] {

@@ -1,12 +1,15 @@
-// Finds settings and clocks that differ between nodes. A client then gets another result from each broker,
-// or after each failover.
+// Finds settings and clocks that differ between nodes. With such differences, the result of a request depends
+// on the broker that serves it, and can change after a failover.
 
 import type { BrokerConfig } from '@tidemark/config';
 import { groupBy } from '@tidemark/core';
 import { listed, type HealthInputs, type HealthReason } from './health-reason.ts';
 import type { NodeReport } from './node-report.ts';
 
-/** Paths and memory limits are left out, because they may depend on the machine. Secrets are never sent. */
+/**
+ * The settings that must be equal on all nodes. Paths and memory limits are left out because they may depend
+ * on the machine, and secrets because they must never be sent.
+ */
 const SHARED_SETTINGS = [
   'authorizer.class.name',
   'allow.everyone.if.no.acl.found',
@@ -55,8 +58,9 @@ export function sharedSettings(config: BrokerConfig): NodeReport['settings'] {
 }
 
 /**
- * Compares brokers with brokers, and the other nodes with each other. The values are not shown, because
- * reading them needs another permission than reading the health.
+ * Warns about settings that differ between brokers, or between nodes without the broker role. The warning
+ * omits the values, because reading settings requires a different permission than reading the cluster's
+ * health.
  */
 export function settingReasons({ image, reports = [] }: HealthInputs): HealthReason[] {
   const byRole = groupBy(reports, ({ nodeId }) => image.broker(nodeId) !== undefined);
@@ -92,7 +96,10 @@ export function settingReasons({ image, reports = [] }: HealthInputs): HealthRea
   });
 }
 
-/** Compares with the median, because the wrong clock may be that of this node. */
+/**
+ * Warns about nodes whose clock is off. Each clock is compared with the median of all nodes, because the
+ * local clock may be the wrong one.
+ */
 export function clockReasons({ clockOffsetsMs }: HealthInputs): HealthReason[] {
   const sorted = [...(clockOffsetsMs ?? [])].sort(([, one], [, other]) => one - other);
   return sorted.flatMap(([nodeId, offsetMs]) => {

@@ -15,7 +15,10 @@ const FURTHER_SAMPLES = 4;
 /** A follower is also slow if it lags this much once. */
 const LONG_LAG_MS = 3_000;
 
-/** Runs on a leader. It takes half of the requested time if a follower lags, and otherwise none. */
+/**
+ * Returns the slow followers of the partitions that this broker leads. If a follower lags, sampling takes up
+ * to half of `waitMs`; otherwise the function returns at once.
+ */
 export async function findSlowFollowers(
   { clock, replicas }: NodeContext,
   { running, waitMs }: ReportRequest,
@@ -34,7 +37,7 @@ export async function findSlowFollowers(
   return [...lagging.filter(({ lagMs }) => lagMs >= LONG_LAG_MS), ...steady];
 }
 
-/** Returns the partition with the longest lag, by follower. */
+/** Returns a map from the ID of each lagging in-sync follower to the partition in which it lags most. */
 function laggingFollowers(replicas: ReplicaManager): ReadonlyMap<number, SlowFollower> {
   const longest = new Map<number, SlowFollower>();
   for (const { topic, partition, roleState } of replicas.describeReplicas()) {
@@ -47,7 +50,10 @@ function laggingFollowers(replicas: ReplicaManager): ReadonlyMap<number, SlowFol
   return longest;
 }
 
-/** Leaves out followers that their leader cannot reach, because that is reported as the cause. */
+/**
+ * Warns about slow followers. A follower that its leader cannot reach is left out, because the lost
+ * connection is already reported as the root cause.
+ */
 export function slowFollowerReasons({ reports = [] }: HealthInputs): HealthReason[] {
   const slow = reports.flatMap(({ nodeId, reached, slowFollowers }) =>
     slowFollowers

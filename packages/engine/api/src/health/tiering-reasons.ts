@@ -80,7 +80,10 @@ const TIERING_REASONS = [
   },
 ] as const;
 
-/** Only warnings, because writes and local reads continue. */
+/**
+ * Returns the problems with the object store and backups. All are warnings rather than critical, because
+ * writes and local reads continue.
+ */
 export function tieringReasons({ tiering = [] }: HealthInputs): HealthReason[] {
   return TIERING_REASONS.flatMap(({ activity, summary, ...reason }) => {
     const reports = tiering.filter((each) => each.activity === activity);

@@ -1,5 +1,5 @@
-// Reports the nodes that do not serve as a single problem, with the consequence of losing another one, and
-// the links that are broken between running nodes.
+// Reports all unavailable nodes as a single problem, including what would happen if one more node failed.
+// Also reports broken links between running nodes.
 
 import { groupBy } from '@tidemark/core';
 import { majorityOf } from '@tidemark/raft';
@@ -12,7 +12,10 @@ const ownReport = ({ self, reports }: HealthInputs) => reports?.find(({ nodeId }
 const isReached = (nodeId: number, { self, reports = [] }: HealthInputs): boolean =>
   nodeId === self.nodeId || reports.some(({ reached }) => reached.includes(nodeId));
 
-/** Without an active controller, a dead broker is not fenced, so the pings count too. */
+/**
+ * Returns the fenced brokers, the silent voters and the nodes that answer no ping. Pings are needed because a
+ * dead broker is not fenced while there is no active controller.
+ */
 export function unavailableNodeIds(inputs: HealthInputs): readonly number[] {
   const fenced = inputs.image.brokers().flatMap((broker) => (broker.fenced ? [broker.id] : []));
   const unreached = ownReport(inputs)?.unreached.filter((id) => !isReached(id, inputs)) ?? [];

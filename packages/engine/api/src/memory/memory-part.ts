@@ -1,7 +1,8 @@
-// One part of `StreamMemory`: a number of bytes that namespaces share, and the callers that wait for them.
+// One of the memory pools of `StreamMemory`: a byte budget that namespaces share, with the callers that wait
+// for memory.
 //
-// Contract: waiters of one namespace are served in order, and namespaces take turns. A namespace that has used
-// up its share delays no other.
+// Contract: the waiters of one namespace are served in order, and namespaces take turns. A namespace that has
+// used up its share does not delay other namespaces.
 
 import { SharedCapacity } from '@tidemark/core';
 
@@ -17,9 +18,15 @@ interface Waiter {
 
 export class MemoryPart {
   readonly #capacity: SharedCapacity;
-  /** The first entry has the next turn. No set is empty. */
+  /**
+   * Map from namespace to its queue of waiters, which is never empty. The first namespace in the map is
+   * served next.
+   */
   readonly #waiters = new Map<Namespace, Set<Waiter>>();
-  /** True while the waiter whose turn it is needs more than is free. Smaller requests must not starve it. */
+  /**
+   * True while the next waiter needs more memory than is free. New reservations are refused meanwhile, so
+   * that small requests cannot starve that waiter.
+   */
   #isSaving = false;
 
   constructor(maxBytes: number) {
@@ -45,7 +52,7 @@ export class MemoryPart {
     return wouldOvertake || !this.#fits(namespace, bytes) ? undefined : this.charge(namespace, bytes);
   }
 
-  /** True if the bytes would also fit into a part of only `maxBytes`. */
+  /** Returns true if `bytes` would fit even if this pool were limited to `maxBytes`. */
   fitsWithin(namespace: Namespace, bytes: number, maxBytes: number): boolean {
     return this.#capacity.fits(namespace, bytes, maxBytes);
   }
@@ -80,14 +87,18 @@ export class MemoryPart {
     };
   }
 
-  /** An empty part admits any size, because a request that is larger than the part could never run otherwise. */
+  /**
+   * Returns true if `bytes` can be reserved now. An unused pool admits any size, because a request that is
+   * larger than the whole pool could otherwise never run.
+   */
   #fits(namespace: Namespace, bytes: number): boolean {
     return this.#capacity.fits(namespace, bytes) || (this.usedBytes === 0 && this.maxBytes > 0);
   }
 
   #serveWaiters(): void {
     this.#isSaving = false;
-    // The loop also visits the entries that it moves to the end.
+    // A namespace that was served moves to the end of the map, where this loop visits it again. This gives
+    // round-robin order.
     for (const [namespace, queue] of this.#waiters) {
       const waiter = queue.values().next().value!;
       if (this.#fits(namespace, waiter.bytes)) {

@@ -8,7 +8,10 @@ import type { MemoryPart, ReleaseMemory } from './memory-part.ts';
 
 /** How long a response may stay unread while others wait for memory. */
 const PATIENCE_MS = 5_000;
-/** The same at twice the limit. Long polls that were admitted while idle can all return data at once. */
+/**
+ * How long a response may stay unread while memory usage exceeds twice the limit. Usage can get that high
+ * when many idle long polls return data at once.
+ */
 const OVERDRAWN_PATIENCE_MS = 1_000;
 const CHECK_MS = 250;
 
@@ -22,7 +25,7 @@ export class StalledReaders {
   readonly #clock: Clock;
   readonly #part: MemoryPart;
   readonly #timer: DeadlineTimer;
-  /** The first one is the oldest. */
+  /** The responses that clients have not read yet, oldest first. */
   readonly #unread = new Set<Unread>();
 
   constructor(clock: Clock, part: MemoryPart) {
@@ -31,7 +34,10 @@ export class StalledReaders {
     this.#timer = new DeadlineTimer(clock, () => this.#check());
   }
 
-  /** Returns the function to call instead of `release`. */
+  /**
+   * Starts tracking an unread response. Returns a wrapper of `release` that also stops the tracking, and that
+   * the caller must use instead.
+   */
   watch(call: Unread['call'], release: ReleaseMemory): ReleaseMemory {
     const unread = { sinceMs: this.#clock.monotonicMs(), release, call };
     this.#unread.add(unread);
@@ -53,7 +59,8 @@ export class StalledReaders {
     for (const unread of this.#unread) {
       if (nowMs - unread.sinceMs < this.#patienceMs) break;
       this.#unread.delete(unread);
-      // A status would wait behind the unread response.
+      // Reset the call instead of failing it, because an error status would be queued behind the unread
+      // response.
       unread.call.reset();
       unread.release();
     }

@@ -11,14 +11,20 @@ import { StalledReaders } from './stalled-readers.ts';
 export type MemoryUse = 'read' | 'write';
 export type MemoryPartName = MemoryUse | 'streams';
 
-/** The memory of an open gRPC stream and its handler, without data and without a client in the broker. */
+/**
+ * Estimated memory of an open gRPC stream and its handler. It excludes record data and any client that the
+ * broker runs on behalf of the stream.
+ */
 export const STREAM_BYTES = 16 * 1024;
 
 /** How `record.streams.max.bytes` is divided. Streams are objects in the heap, and data is outside of it. */
 export const STREAM_MEMORY_SHARES = { streams: 7 / 8, read: 1 / 16, write: 1 / 16 } as const;
-/** Readers are admitted only up to this share of the part for streams. The rest is kept for writers. */
+/**
+ * Reading streams are admitted only up to this fraction of the budget for open streams. The rest is reserved
+ * for writers.
+ */
 const READER_SHARE = 15 / 16;
-/** A part has spare memory while less than this share is in use. */
+/** Optional allocations (see `spareBytes`) may fill a memory pool only up to this fraction. */
 const SPARE_SHARE = 2 / 3;
 /** Streams get this much even if other parts of the node have filled the heap. */
 const MIN_HEAP_BYTES = 4 * 1024 * 1024;
@@ -43,10 +49,16 @@ export class StreamMemory {
   readonly #parts: Readonly<Record<MemoryPartName, MemoryPart>>;
   readonly #stalled: StalledReaders;
   readonly #rejections = { streams: 0, read: 0, write: 0 };
-  /** What the heap has room for, which can be less than the part for streams. */
+  /**
+   * Limit on the memory of open streams that follows from the free heap space. It can be lower than the
+   * configured budget.
+   */
   #heapBytes = Infinity;
   #lastRejectionMs = -Infinity;
-  /** Ends admissions that are only kept in case they are needed again. The first one is the oldest. */
+  /**
+   * Callbacks registered with `offer`, oldest first. Each one frees memory that its holder keeps only in case
+   * it is needed again.
+   */
   readonly #reclaimable = new Set<() => void>();
 
   constructor(clock: Clock, maxBytes: number, findNamespace: (caller: Caller) => string | undefined) {
@@ -86,15 +98,17 @@ export class StreamMemory {
   }
 
   /**
-   * Admits only `freeHeapBytes` more than now, until the next call. Charges are estimates: a reader of a thousand
-   * partitions needs more than one of three, and the rest of the node uses the same heap.
+   * Limits open streams to their current usage plus `freeHeapBytes`, until this method is called again. The
+   * configured budget alone cannot protect the heap: the cost of a stream is an estimate (reading a thousand
+   * partitions takes more memory than reading three), and the rest of the node uses the same heap.
    */
   limitGrowth(freeHeapBytes: number): void {
     this.#heapBytes = Math.max(MIN_HEAP_BYTES, this.#parts.streams.usedBytes + freeHeapBytes);
   }
 
   /**
-   * Calls `reclaim` if `admit` needs memory. It must release its admission at once. Returns the function that
+   * Offers memory that the caller has obtained from `admit` but can do without. When `admit` runs out of
+   * memory, it calls `reclaim`, which must release that memory synchronously. Returns a function that
    * withdraws the offer.
    */
   offer(reclaim: () => void): () => void {
@@ -132,12 +146,18 @@ export class StreamMemory {
     return this.#parts[use].charge(this.#findNamespace(caller), bytes);
   }
 
-  /** Counts a response until its client has taken it. Resets the call if that takes long while memory is short. */
+  /**
+   * Charges a response to the read budget until the client has read it. If the client takes too long while
+   * memory is short, the call is reset.
+   */
   chargeUnsent(call: { readonly caller: Caller; reset(): void }, bytes: number): ReleaseMemory {
     return this.#stalled.watch(call, this.charge(call.caller, bytes, 'read'));
   }
 
-  /** Returns how much a stream may take only to be faster. The rest of the part is kept for streams that need it. */
+  /**
+   * Returns how many bytes a stream may take for optional speed-ups. The rest of the pool is kept for streams
+   * that need memory to make progress.
+   */
   spareBytes(use: MemoryUse): number {
     const { maxBytes, usedBytes, waiterCount } = this.#parts[use];
     return waiterCount > 0 ? 0 : Math.max(0, maxBytes * SPARE_SHARE - usedBytes);
@@ -147,7 +167,7 @@ export class StreamMemory {
     return this.#parts[use].waiterCount > 0;
   }
 
-  /** Shows in the metrics and the health check that a caller has got an error for lack of memory. */
+  /** Records, for the metrics and the health check, that a caller was rejected for lack of memory. */
   countRejection(part: MemoryPartName): void {
     this.#rejections[part] += 1;
     this.#lastRejectionMs = this.#clock.monotonicMs();

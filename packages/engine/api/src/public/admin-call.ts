@@ -8,10 +8,13 @@ import { checkedByHandler } from '../access/access-rule.ts';
 import type { ApiCall, RequestDefinition } from '../request.ts';
 import { timeLeftMs } from './call-deadline.ts';
 
-/** Applies if the caller has set no earlier deadline. */
+/** Timeout of an admin call, unless the caller has set an earlier deadline. */
 const MAX_CALL_MS = 30_000;
 
-/** `handle` gets the time that it has, in ms. After that time, the call fails with REQUEST_TIMED_OUT. */
+/**
+ * Declares a call of the public AdminService. `handle` receives the timeout for its internal requests. If it
+ * does not finish before the call's deadline, the call fails with REQUEST_TIMED_OUT.
+ */
 export function defineAdminCall<Context extends { readonly clock: Clock }, Request, Response extends object>(
   name: string,
   handle: (context: Context, request: Request, call: ApiCall, timeoutMs: number) => Promise<Response>,
@@ -21,7 +24,8 @@ export function defineAdminCall<Context extends { readonly clock: Clock }, Reque
     allow: checkedByHandler,
     async handle(context, request, call) {
       const timeoutMs = timeLeftMs(context.clock, call, MAX_CALL_MS);
-      // The internal requests give up earlier, because their errors name the cause.
+      // The internal requests get a shorter timeout than the call, so that the client receives their specific
+      // error instead of the generic timeout below.
       const work = () => handle(context, request, call, Math.ceil(0.9 * timeoutMs));
       const response = call.isClosed
         ? undefined
@@ -44,7 +48,10 @@ export function throwIfFailed(failed: Failure | undefined): void {
   if (failed !== undefined) throw TidemarkError.from(failed);
 }
 
-/** Throws INVALID_REQUEST. In internal requests, an empty name can stand for all resources. */
+/**
+ * Throws INVALID_REQUEST if `name` is empty, because internal requests can interpret an empty name as all
+ * resources.
+ */
 export function requireName(field: string, name: string): void {
   if (name === '') throw new TidemarkError('INVALID_REQUEST', `${field} is empty; set it to a name`);
 }

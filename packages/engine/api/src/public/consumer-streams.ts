@@ -1,6 +1,7 @@
-// Finds the consumers that this broker serves, so that they learn of transactions that acknowledge their records.
+// A registry of the consumer streams that this broker serves. It is used to notify a stream when a
+// transaction has acknowledged the stream's records.
 
-/** The group has stored `offset` as the next one to read. */
+/** A group's committed position in one partition. `offset` is the next offset to read. */
 export interface StoredPosition {
   readonly topicId: string;
   readonly partition: number;
@@ -21,7 +22,10 @@ export class ConsumerStreams {
     return () => void this.#byMemberId.delete(memberId);
   }
 
-  /** A stream that misses this call finds the positions itself, about a second later. */
+  /**
+   * Notifies the member's stream of newly committed offsets. A lost notification is harmless, because the
+   * stream looks up the offsets itself about a second later.
+   */
   onCommitted(groupId: string, memberId: string, positions: readonly StoredPosition[]): void {
     const stream = this.#byMemberId.get(memberId);
     if (stream?.groupId === groupId) stream.onCommitted(positions);

@@ -12,11 +12,15 @@ export interface RecordDelivery {
   readonly offset: number;
   readonly leaderEpoch: number;
   /**
-   * The offset after the previous delivery, or the committed offset at which the stream began. The group gets
-   * no record from here to `offset`. So this delivery is the next one if `fromOffset <= committed <= offset`.
+   * The offset after the previously delivered record, or the committed offset at which the stream began. The
+   * range from `fromOffset` up to, but excluding, `offset` contains no record for the group. So this record
+   * is the next one to acknowledge if `fromOffset <= committed <= offset`.
    */
   readonly fromOffset: number;
-  /** A stream that resumes counts this size against its window while the client holds the record. */
+  /**
+   * The size that a resumed stream counts against its flow-control window while the client has not
+   * acknowledged the record.
+   */
   readonly heldBytes: number;
 }
 
@@ -35,7 +39,10 @@ export function encodeRecordDelivery(delivery: RecordDelivery): Uint8Array {
   return writer.finish();
 }
 
-/** Throws INVALID_REQUEST with the name of the `field`. */
+/**
+ * Parses a delivery ID. If the ID is malformed, throws INVALID_REQUEST with a message that names the
+ * request's `field`.
+ */
 export function decodeRecordDelivery(field: string, id: Uint8Array): RecordDelivery {
   const reader = new FieldReader(id);
   try {

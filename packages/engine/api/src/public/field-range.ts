@@ -2,7 +2,10 @@
 
 import { TidemarkError } from '@tidemark/core';
 
-/** Returns undefined for 0. Throws INVALID_REQUEST. */
+/**
+ * Returns `value`, or undefined if it is 0, which means not set. Throws INVALID_REQUEST if it is outside of
+ * `min` to `max`.
+ */
 export function fieldInRange(name: string, value: number, min: number, max: number): number | undefined {
   if (value === 0) return undefined;
   if (value >= min && value <= max) return value;

@@ -14,7 +14,10 @@ const DEFAULT_PAGE_SIZE = 100;
 const MAX_PAGE_SIZE = 1_000;
 const TOKEN_PREFIX = 'after:';
 
-/** Throws INVALID_REQUEST. */
+/**
+ * Returns one page of the items whose names begin with `prefix`, sorted by name. Throws INVALID_REQUEST for
+ * an invalid page size or token.
+ */
 export function pageByName<Item>(
   { prefix, pageSize, pageToken }: PageRequest,
   all: readonly Item[],

@@ -1,5 +1,6 @@
-// Decides whether this broker serves the public API, and ends its streams when it no longer can. Their clients know
-// only one address, so they try another broker only after a status has told them to.
+// Decides whether this broker can serve the public API, and ends the open streams when it no longer can.
+// Clients of that API know only one address, so they try another broker only after they receive an error
+// status.
 
 import { settledWithin } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';

@@ -11,7 +11,10 @@ import { StreamLiveness, type LivenessListener } from './stream-liveness.ts';
 
 export type PublicStreamContext = Pick<NodeContext, 'clock' | 'publicCalls' | 'streamMemory'>;
 
-/** A new stream keeps its memory for this long, because its first request is probably on its way. */
+/**
+ * The memory of a new stream cannot be reclaimed for this long, because the stream's first request is
+ * probably on its way.
+ */
 const UNSTARTED_GRACE_MS = 1_000;
 
 interface PublicResponse {
@@ -60,7 +63,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   readonly #context: PublicStreamContext;
   readonly #transport: MessageStream<Received, Sent>;
   readonly #liveness: StreamLiveness;
-  /** This function is removed when the first request has arrived. */
+  /** Extracts the heartbeat settings from the first request. Undefined once the first request has arrived. */
   #findLiveness: ((first: Received) => LivenessOutput | null | undefined) | undefined;
   #handler: StreamHandler | undefined;
   #onHalfClose: (() => void) | undefined;
@@ -158,7 +161,8 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   }
 
   fail(thrown: unknown): void {
-    // Only the first status reaches the client, but a bug must be reported at any time.
+    // On a closed stream, an expected error is dropped, because only the first status reaches the client. Any
+    // other exception is a bug, and is still passed on so that it gets reported.
     if (!this.isClosed || !(thrown instanceof TidemarkError)) this.#transport.fail(thrown);
     this.#stop();
   }
@@ -184,12 +188,17 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   }
 
   onClientSilent(error: TidemarkError): void {
-    // A status would wait behind the unread messages, and the handler would keep the client's work meanwhile.
+    // If the client is not reading, reset the stream. An error status would be queued behind the unread
+    // messages, and the handler would hold on to the client's work meanwhile.
     if (this.isBehind) this.reset();
     else this.fail(error);
   }
 
-  /** Handlers admit a stream at its first request. Until then, it gives way to any caller that needs the memory. */
+  /**
+   * Reserves memory for the stream until its first request, at which the handler makes its own reservation.
+   * If that request has not arrived after a grace period, the stream is failed as soon as another caller
+   * needs the memory.
+   */
   #admitUnstarted(): void {
     const { clock, streamMemory } = this.#context;
     const release = streamMemory.admit(this.caller, STREAM_BYTES, 'write');

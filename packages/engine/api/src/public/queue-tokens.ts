@@ -7,13 +7,19 @@ import { tokenCodec } from './token-codec.ts';
 const int32 = integer<number>(2 ** 31 - 1);
 const int53 = integer<number>(Number.MAX_SAFE_INTEGER);
 
-/** A queue that is created again has another ID. `memberId` is that of the stream that has issued the token. */
+/**
+ * The token with which a worker resumes. `queueId` distinguishes the queue from a re-created one with the
+ * same name. `memberId` identifies the stream that issued the token.
+ */
 export const workerToken = tokenCodec('worker', struct({ queueId: uuid<string>(), memberId: text }));
 
 export const jobDeliveryId = tokenCodec(
   'worker',
   struct({
-    /** These two numbers order the deliveries to a worker. A released job comes back with the same delivery count. */
+    /**
+     * `streamNumber` and `sequence` order the deliveries to a worker. The delivery count cannot do that,
+     * because a released job is redelivered with the same count.
+     */
     streamNumber: int32,
     sequence: int53,
     topicId: uuid<string>(),
@@ -27,5 +33,7 @@ export const jobDeliveryId = tokenCodec(
   }),
 );
 
-/** The token has a position in the event log of a queue. */
+/**
+ * The token with which a client resumes watching a queue. It contains a position in the queue's event log.
+ */
 export const watcherToken = tokenCodec('watcher', text);

@@ -10,7 +10,7 @@ const STARTS_PER_TURN = 4;
 
 export class StartQueue {
   readonly #clock: Clock;
-  /** The first one is the oldest. */
+  /** The start callbacks of the waiting streams, oldest first. */
   readonly #waiting = new Set<() => void>();
   #startedInTurn = 0;
 

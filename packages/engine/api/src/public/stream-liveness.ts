@@ -8,8 +8,8 @@ const DEFAULT_HEARTBEAT_INTERVAL_MS = 10_000;
 /** A stream has no heartbeats before its first request, so that request must arrive in time. */
 const FIRST_REQUEST_TIMEOUT_MS = 30_000;
 /**
- * After a pause of this process, timers run before the messages that have arrived meanwhile are read. So a client
- * counts as silent only if it still is after this time.
+ * Delay before a client timeout is checked a second time and takes effect. After a pause of this process,
+ * timers fire before the messages that arrived meanwhile are read, so a live client can briefly look silent.
  */
 const RECHECK_MS = 100;
 
@@ -25,7 +25,10 @@ export class StreamLiveness {
   #heartbeatIntervalMs = Infinity;
   #clientTimeoutMs = FIRST_REQUEST_TIMEOUT_MS;
   #sentMs: number;
-  /** This time is Infinity while no message of the client can arrive. */
+  /**
+   * Monotonic time from which the client timeout is measured. Infinity while the timeout is suspended because
+   * no message from the client can arrive.
+   */
   #silentSinceMs: number;
   #isRechecking = false;
   #isStopped = false;
@@ -53,14 +56,17 @@ export class StreamLiveness {
     this.#sentMs = this.#clock.monotonicMs();
   }
 
-  /** Starts the client's time again, because a message has arrived or the broker has resumed reading. */
+  /** Restarts the client timeout. Called when a message has arrived or the broker has resumed reading. */
   expectClient(): void {
     this.#silentSinceMs = this.#clock.monotonicMs();
     this.#isRechecking = false;
     this.#schedule();
   }
 
-  /** Stops the client's time, because it has closed its side or the broker does not read. */
+  /**
+   * Suspends the client timeout. Called when the client has half-closed the stream or the broker has paused
+   * reading.
+   */
   excuseClient(): void {
     this.#silentSinceMs = Infinity;
   }

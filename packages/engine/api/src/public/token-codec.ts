@@ -3,12 +3,15 @@
 import { FieldReader, FieldWriter, MalformedRecord, type FieldCodec } from '@tidemark/codec';
 import { invalidTokenError, openToken, sealToken, type TokenKind } from './token.ts';
 
-/** This limits the objects into which a hostile token is decoded. */
+/** Maximum size of a token. It bounds the memory that decoding a malicious token can allocate. */
 const MAX_TOKEN_BYTES = 256 * 1024;
 
 export interface TokenCodec<T> {
   encode(clusterId: string, value: T): Uint8Array;
-  /** Throws INVALID_REQUEST with the name of the `field`. */
+  /**
+   * Parses a token. If the token is invalid, throws INVALID_REQUEST with a message that names the request's
+   * `field`.
+   */
   decode(clusterId: string, field: string, token: Uint8Array): T;
 }
 

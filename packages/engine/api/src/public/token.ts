@@ -34,7 +34,10 @@ export function openToken(kind: TokenKind, clusterId: string, field: string, tok
   return payload;
 }
 
-/** Handlers also throw this error for a payload that they cannot decode. */
+/**
+ * Returns the error for an invalid token. Handlers also use it if the checksum is valid but the payload
+ * cannot be decoded.
+ */
 export function invalidTokenError(kind: TokenKind, field: string): TidemarkError {
   const text = `${field} is not the token of a ${kind} in this cluster; send the last token unchanged, or start without one`;
   return new TidemarkError('INVALID_REQUEST', text);

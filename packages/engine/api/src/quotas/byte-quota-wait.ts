@@ -1,10 +1,15 @@
-// For requests other than Produce and Fetch that count against the byte rates, such as those for scheduled records and resends.
+// Applies the byte-rate quotas to requests other than Produce and Fetch, such as requests that schedule or
+// redeliver records.
 
 import type { BrokerContext } from '../node-context.ts';
 import type { ApiCall } from '../request.ts';
 import type { CallerQuotas } from './client-quotas.ts';
 
-/** Waits until the quota allows the call. `heldBytes`: the content in the request. Throws THROTTLING_QUOTA_EXCEEDED if the call cannot wait. */
+/**
+ * Waits until the quota allows the call. `heldBytes` is the size of the request's content, which stays in
+ * memory meanwhile. Throws THROTTLING_QUOTA_EXCEEDED if too many calls are already waiting or the call is
+ * cancelled.
+ */
 export async function waitForByteQuota(
   { quotas }: BrokerContext,
   call: ApiCall,

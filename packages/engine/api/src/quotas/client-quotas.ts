@@ -36,9 +36,15 @@ const CHECK_INTERVAL_MS = 1000;
 const MAX_HELD_BYTES = 64 * 1024 * 1024;
 /** Estimated memory for a waiting call in addition to its records, in bytes. */
 const CALL_BYTES = 64 * 1024;
-/** The largest transaction of the client library, 32 MiB of records and a result, fits into this overdraft. */
+/**
+ * How far open transactions may exceed `producer_byte_rate`. This is enough for the client library's largest
+ * transaction: 32 MiB of records and a result.
+ */
 const MAX_OVERDRAFT_BYTES = 34 * 1024 * 1024;
-/** How many keep-alive requests per second pass a used-up `request_percentage`. A larger quota has more clients. */
+/**
+ * Rate limit for keep-alive requests (heartbeats and renewals) while `request_percentage` is exhausted. The
+ * limit grows by `perPercent` for each percent of the quota, because a larger quota serves more clients.
+ */
 const KEEP_ALIVES = { perSecond: 100, perPercent: 10, burstMs: 5_000 };
 
 interface Bucket {
@@ -58,11 +64,15 @@ export interface CallerQuotas {
   /** Remaining throttle time in ms, or 0. */
   waitMs(name: QuotaName): number;
   /**
-   * Whether an open transaction may write although `producer_byte_rate` is used up. Its readers would otherwise wait
-   * for the quota, too. The bytes still count, and the debt is limited, so the average rate holds.
+   * Returns true if an open transaction may write although `producer_byte_rate` is exhausted. Throttling the
+   * transaction would also stall the consumers that wait for its end. The bytes are still charged and the
+   * debt is capped, so the average rate stays within the quota.
    */
   mayOverdraw(): boolean;
-  /** Whether `request_percentage` is used up, and a heartbeat or a renewal may run all the same. Counts it if so. */
+  /**
+   * Returns true if `request_percentage` is exhausted but a heartbeat or renewal may run anyway. The request
+   * is then charged to a separate rate limit for keep-alives.
+   */
   admitKeepAlive(): boolean;
   /** Resolves when the quota allows the next request. If `isClosed` becomes true, resolves within about a second. */
   ready(name: QuotaName, isClosed?: () => boolean): Promise<void>;

@@ -36,7 +36,10 @@ export function findQuota(
   return undefined;
 }
 
-/** The quota for new connections of an address: its own, or the default of all addresses. Addresses do not share it. */
+/**
+ * Returns the connection-rate quota of an IP address: its own quota, or else the default for all addresses.
+ * Usage is always counted per address.
+ */
 export function findIpQuota({ quotas }: AccessImage, ip: string): ResolvedQuota | undefined {
   for (const target of [{ ip }, { ip: '' }]) {
     const entity = quotaKey(target);
@@ -46,7 +49,7 @@ export function findIpQuota({ quotas }: AccessImage, ip: string): ResolvedQuota 
   return undefined;
 }
 
-/** No `quotaKey` has this value. */
+/** The `entity` of a namespace's quota. It cannot collide with any value that `quotaKey` returns. */
 export const NAMESPACE_ENTITY = 'namespace';
 
 /** The limit that all users of a namespace share. It applies in addition to their own quotas. */

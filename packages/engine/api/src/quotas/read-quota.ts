@@ -17,7 +17,7 @@ export class ReadQuota implements ScanMeter {
     return Math.max(forTime, this.#quotas.waitMs('consumer_byte_rate'));
   }
 
-  /** See `CallerQuotas.ready`. */
+  /** Resolves when the quotas allow the next read, or within about a second after `isClosed` becomes true. */
   async ready(isClosed: () => boolean): Promise<void> {
     await this.#quotas.ready('consumer_byte_rate', isClosed);
     if (this.#hasScanned) await this.#quotas.ready('request_percentage', isClosed);
@@ -29,7 +29,7 @@ export class ReadQuota implements ScanMeter {
     this.#quotas.use('consumer_byte_rate', removedBytes);
   }
 
-  /** Returns the throttle time in ms. */
+  /** Charges sent bytes to `consumer_byte_rate`, and returns the resulting throttle time in ms. */
   sent(bytes: number): number {
     return this.#quotas.use('consumer_byte_rate', bytes);
   }

@@ -7,8 +7,9 @@ import type { NodeContext } from '../node-context.ts';
 import type { ApiCall, RequestDefinition } from '../request.ts';
 
 /**
- * This much of a keep-alive request that passes a used-up quota is not charged. Under a small quota, renewals would
- * otherwise keep the client in debt, and the results for which it renews would wait for ever.
+ * Processing time that is not charged for a keep-alive request that runs despite an exhausted
+ * `request_percentage`. Under a small quota, lock renewals alone would otherwise keep the client throttled,
+ * so it could never report the results of the locked jobs.
  */
 export const FREE_KEEP_ALIVE_MS = 1;
 

@@ -31,7 +31,10 @@ export async function catchUp(
   return isFailure(barrier) ? barrier : undefined;
 }
 
-/** A public call waits through the election of a controller, as the client library does with its retries. */
+/**
+ * Timeout of `syncMetadata`. It lets a public call outlast a controller election, which the client library
+ * achieves with retries.
+ */
 const PUBLIC_CALL_TIMEOUT_MS = 5_000;
 
 /** Like `catchUp`, for public calls. It throws the error, which is retriable. */

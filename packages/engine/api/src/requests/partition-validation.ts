@@ -24,7 +24,10 @@ export interface WirePartition {
   readonly partition: number;
 }
 
-/** A small cluster still accepts requests of clients that remember deleted topics. */
+/**
+ * A request may name this many partitions even if `max.cluster.partitions` is lower, because clients can
+ * still include partitions of deleted topics.
+ */
 const MIN_PARTITION_LIMIT = 10_000;
 
 /** Throws `MalformedRequest` if a request names more partitions than the cluster can have. */
@@ -124,7 +127,10 @@ const MAX_COMPARED = 16;
 const topicOf = ({ topic, topicId }: WirePartition): string => (topicId === '' ? topic : topicId);
 const partitionKey = (wire: WirePartition): string => `${topicOf(wire)}/${wire.partition}`;
 
-/** False only if all partitions are different. Always true for long lists. */
+/**
+ * A cheap pre-check for duplicate partitions. Returns false only if all partitions are distinct. For long
+ * lists, it returns true without checking.
+ */
 export function mayRepeatPartition(wires: readonly WirePartition[]): boolean {
   if (wires.length > MAX_COMPARED) return true;
   for (let at = 1; at < wires.length; at++) {

@@ -22,7 +22,7 @@ export interface ClientTraffic extends TrafficRates {
   readonly clientId: string;
 }
 
-/** Of all clients, since the start of the broker. */
+/** Total traffic of all clients since the broker started. */
 export type TrafficTotals = Readonly<Record<'bytesIn' | 'bytesOut' | 'recordsIn' | 'recordsOut', number>>;
 
 type Fetched = Pick<FetchOutcome, 'parts' | 'sizeBytes' | 'nextOffset'> & {
@@ -51,7 +51,7 @@ export class TrafficMeter {
     this.#clients = new TrafficTable(clients);
   }
 
-  /** Call once for each stream or unary call. */
+  /** Returns the traffic counters of one client. Call this once for each stream or unary call. */
   of({ principal, clientId, connection }: Caller): CallerTraffic {
     // The client's window is looked up every time, because its entry may have been removed in the meantime.
     const addOut = (

@@ -36,7 +36,10 @@ const OPERATIONS = {
   CONFIG_OPERATION_SUBTRACT: 'subtract',
 } as const;
 
-/** Whether the changes hold deliveries back. They are in force on all brokers when the request returns. */
+/**
+ * Returns true if the changes pause or limit a group's deliveries. The request then waits until all brokers
+ * have applied them.
+ */
 const restrictsDeliveries = ({ changes }: AlterConfigsResourceOutput): boolean =>
   changes.some(({ name, value }) =>
     name === PAUSED_CONFIG
@@ -45,7 +48,10 @@ const restrictsDeliveries = ({ changes }: AlterConfigsResourceOutput): boolean =
         [MAX_ACTIVE_CONFIG, RATE_LIMIT_MAX_CONFIG, RATE_LIMIT_WINDOW_CONFIG].includes(name),
   );
 
-/** Settings that cause errors which clients do not retry. Their changes, too, are in force when the request returns. */
+/**
+ * Settings that can make brokers reject requests with errors that clients do not retry. A request that
+ * changes one of them waits until all brokers have applied the change.
+ */
 const ADMISSION_CONFIGS: ReadonlySet<string> = new Set([
   ACCESS_MODE_CONFIG,
   UNROUTABLE_POLICY_CONFIG,
@@ -74,7 +80,10 @@ function checked(resource: ConfigResourceOutput | null): ConfigResource | Failur
   }
 }
 
-/** The rules that the controller does not check. */
+/**
+ * Checks the permissions and cross-resource rules of config changes that the controller does not check
+ * itself.
+ */
 function checkChanges(
   context: NodeContext,
   { caller }: ApiCall,

@@ -1,5 +1,6 @@
-// A topic rejects records only for the groups in its `share.retention.groups`, so that a mere reader cannot stop its producers. These rules keep
-// limits and bindings from silently having no effect for that reason.
+// Validates backlog limits. A topic enforces a group's limit by rejecting records only if the group is in the
+// topic's `share.retention.groups`, so that a mere reader cannot block the producers. The checks here prevent
+// a limit from silently having no effect because the group is missing from that list.
 
 import {
   BACKLOG_MAX_BYTES_CONFIG,
@@ -26,7 +27,7 @@ const ALTERNATIVE = `or use ${BACKLOG_OVERFLOW_CONFIG}=dead-letter`;
 export const setsBacklogLimit = (changes: Changes): boolean =>
   changes.some(({ name, value }) => SIZE_CONFIGS.some((size) => size === name) && Number(value ?? -1) !== -1);
 
-/** Undefined without a limit. */
+/** Returns the group's policy for a full backlog, or undefined if the group has no backlog limit. */
 function overflowPolicyOf({ config }: NodeContext, overrides: ConfigOverrides): OverflowPolicy | undefined {
   const group = groupConfigOf(config, overrides);
   return SIZE_CONFIGS.every((name) => group.get(name) === NO_LIMIT)
@@ -34,7 +35,10 @@ function overflowPolicyOf({ config }: NodeContext, overrides: ConfigOverrides): 
     : group.get(BACKLOG_OVERFLOW_CONFIG);
 }
 
-/** Checks the changes of a group's configs. The image must be current. */
+/**
+ * Returns an error if the changes give the group a backlog limit that would not be enforced. The caller must
+ * first bring this node's metadata up to date.
+ */
 export function checkBacklogLimit(
   context: NodeContext,
   groupId: string,
@@ -70,7 +74,11 @@ export function checkBacklogLimit(
   );
 }
 
-/** Whether a new binding must add its group to `share.retention.groups` of the topic. An error if it must, but may not. The image must be current. */
+/**
+ * Returns true if a new binding must add its group to the topic's `share.retention.groups` to enforce the
+ * group's backlog limit. Returns an error if that is needed but not permitted. The caller must first bring
+ * this node's metadata up to date.
+ */
 export function limitNeedsRetention(
   context: NodeContext,
   caller: Caller,
@@ -79,7 +87,8 @@ export function limitNeedsRetention(
 ): boolean | Failure {
   const { authorizer, metadata } = context;
   if (overflowPolicyOf(context, metadata.image.groupConfigs(groupId)) !== 'reject') return false;
-  // The limit may be the default of a namespace, and this a consumer group.
+  // Skip a group for which no topic retains records: it may be a consumer group that has only inherited the
+  // limit from the defaults of its namespace.
   if (retainingTopics(metadata.image, groupId).length === 0) return false;
   const value = metadata.image.topicConfigs(topic).get(RETENTION_GROUPS_CONFIG);
   if (hasRetentionGroup(value, groupId)) return false;

@@ -16,7 +16,10 @@ import {
 const NONE: ConfigOverrides = new Map();
 const DEFAULTS: BrokerConfig = new Config(brokerConfigs, new Map());
 
-/** `node` is the configuration with which the node started. The other two are the dynamic configs of all brokers and of this one. */
+/**
+ * Returns a function that lists a config's values at each level. `node` is the node's static configuration;
+ * `allBrokers` and `thisBroker` are the dynamic overrides.
+ */
 export function configSynonyms(
   node: BrokerConfig,
   allBrokers: ConfigOverrides,
@@ -37,9 +40,9 @@ export function configSynonyms(
       descriptor,
     });
     const overrides = source.kind === 'dynamic-topic' || source.kind === 'dynamic-group' ? [entry] : [];
-    // Only topics or groups have these configs.
+    // This config exists only for topics or groups, so it has no values at the broker level.
     if (['topic', 'group'].includes(descriptor.scope) && descriptor.brokerDefault === undefined) {
-      // Kafka lists the default of these only for groups.
+      // Like Kafka, list the default below an override for groups, but not for topics.
       const defaults = source.kind === 'dynamic-group' ? groupConfigOf(node, NONE).entries() : [];
       return [entry, ...defaults.filter((each) => each.name === entry.name)];
     }

@@ -70,7 +70,10 @@ export const createTopics = defineRequest({
   },
 });
 
-/** What creates each internal topic, and the beginning of its settings. */
+/**
+ * Map from each internal topic to the feature whose first use creates the topic, and the prefix of the
+ * topic's settings. Both appear in the error message.
+ */
 const createdWith: ReadonlyMap<string, readonly [string, string]> = new Map([
   [OFFSETS_TOPIC, ['consumer group', 'offsets.topic']],
   [SCHEDULES_TOPIC, ['scheduled record', 'schedules.topic']],
@@ -79,7 +82,7 @@ const createdWith: ReadonlyMap<string, readonly [string, string]> = new Map([
 ]);
 
 function errorOf({ metadata }: NodeContext, name: string): CreateTopicResult {
-  // Clients that create the topic in advance accept this error.
+  // Some clients try to create internal topics in advance, and tolerate TOPIC_ALREADY_EXISTS.
   if (metadata.image.topicByName(name) !== undefined) {
     return { name, error: errorDetail('TOPIC_ALREADY_EXISTS', `Topic ${name} already exists.`) };
   }

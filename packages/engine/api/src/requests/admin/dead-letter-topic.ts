@@ -8,7 +8,9 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { retainingTopics } from '../groups/retention-groups.ts';
 
-/** Checks the changes of a group's configs. */
+/**
+ * Returns an error if the changes set a dead-letter topic that is unsuitable or that the caller may not use.
+ */
 export function checkDeadLetterTopic(
   context: NodeContext,
   caller: Caller,
@@ -16,7 +18,8 @@ export function checkDeadLetterTopic(
   changes: readonly { readonly name: string; readonly value?: string | undefined }[],
 ): Failure | undefined {
   const topic = changes.find(({ name }) => name === SETTING)?.value ?? '';
-  // The controller checks the setting of a queue, whose dead letters have no owner.
+  // For a queue, the controller checks this setting. A queue's dead letters are not written with any client's
+  // permissions.
   if (topic === '' || context.metadata.image.queue(groupId) !== undefined) return undefined;
   const denied = topicPermission(context, caller, 'write')({ topic, topicId: '' });
   if (denied !== undefined) return denied;
@@ -27,7 +30,8 @@ export function checkDeadLetterTopic(
   if (image.topicByName(topic) === undefined) {
     return failure('INVALID_CONFIG', `${SETTING}: topic ${topic} does not exist. Create it first.`);
   }
-  // The caller would become the owner, and all dead letters of the group would be paused.
+  // Brokers will write the dead letters with this caller's permissions. If the caller could not read a source
+  // topic, dead-lettering would pause for the whole group.
   for (const source of [image.topicByName(groupId), ...retainingTopics(image, groupId)]) {
     if (source === undefined || source.name === topic) continue;
     const unreadable = topicPermission(context, caller, 'read')({ topic: source.name, topicId: '' });

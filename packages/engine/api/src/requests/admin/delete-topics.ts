@@ -38,7 +38,8 @@ export const deleteTopics = defineRequest({
     call: ApiCall,
   ): Promise<DeleteTopicsResponse> {
     const wanted = request.topics.map((topic) =>
-      // The controller checks its own setting, too.
+      // Deletion must be enabled both on this node and on the controller, which checks its own value of the
+      // setting.
       context.config.get('delete.topic.enable') ? checked(topic) : failure('TOPIC_DELETION_DISABLED'),
     );
     const response = await withRequestTimeout(context.clock, request.timeoutMs, () =>

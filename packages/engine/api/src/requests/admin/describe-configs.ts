@@ -132,7 +132,8 @@ function entriesOf(context: NodeContext, resource: ConfigResourceOutput): readon
 
 function synonymsIn({ config, metadata: { image }, self }: NodeContext) {
   const synonymsOf = configSynonyms(config, image.brokerConfigs(''), image.brokerConfigs(self));
-  // The configs of all brokers do not depend on the configuration of this one.
+  // The cluster-wide broker configs (empty name) are listed without synonyms, because they do not depend on
+  // this broker's configuration.
   return (entry: Entry, { type, name }: ConfigResourceOutput): readonly Entry[] =>
     type === 'CONFIG_RESOURCE_TYPE_BROKER' && name === '' ? [entry] : synonymsOf(entry);
 }

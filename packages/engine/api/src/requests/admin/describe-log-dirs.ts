@@ -30,7 +30,10 @@ export const describeLogDirs = defineRequest({
   },
 });
 
-/** Only in Kafka's protocol (KIP-113). A broker has a single log directory, so nothing moves, and the response names that directory. */
+/**
+ * Handles AlterReplicaLogDirs, which exists only in Kafka's protocol (KIP-113). A broker has a single log
+ * directory, so nothing moves, and the response names that directory.
+ */
 export const alterReplicaLogDirs = defineRequest({
   name: 'AlterReplicaLogDirs',
   allow: onCluster('alter'),

@@ -76,7 +76,10 @@ function retentionOf(context: NodeContext, { topic, partition: index }: HostedRe
   });
 }
 
-/** Without the error of the store, which can name its address and needs more than DESCRIBE on a topic. */
+/**
+ * Returns the replica's tiered-storage status. Errors of the object store are omitted, because they can
+ * reveal the store's address to a client that may only describe the topic.
+ */
 function tiersOf(context: NodeContext, { topic, partition: index }: HostedReplica): ReplicaTiers | null {
   const partition = context.replicas?.partition(topic, index);
   if (partition?.settings.tiering === undefined || !isBrokerContext(context)) return null;

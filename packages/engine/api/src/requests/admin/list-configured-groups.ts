@@ -1,4 +1,5 @@
-// AdminService.ListConfiguredGroups. Coordinators do not know a group before its first member, but it can have configs by then.
+// AdminService.ListConfiguredGroups: lists the groups that have config overrides. This includes groups that
+// no coordinator knows yet because no member has joined.
 
 import type { ListConfiguredGroupsRequestOutput, ListConfiguredGroupsResponse } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';

@@ -1,4 +1,5 @@
-// Brokers move the unroutable records of all producers. To choose the target, a client must be allowed to do that itself.
+// Authorizes the setting `unroutable.topic.name`. Brokers move every producer's unroutable records to that
+// topic, so the client that sets it must be allowed to read the source topic and to write to the target.
 
 import { UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import { failure, type Failure } from '@tidemark/core';
@@ -6,7 +7,10 @@ import type { Caller } from '../../access/caller.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { NodeContext } from '../../node-context.ts';
 
-/** `value`: that of `unroutable.topic.name` in the request. The controller checks the rest. */
+/**
+ * Checks the caller's permissions for the target topic `value`, as given in the request. The controller does
+ * the remaining validation.
+ */
 export function checkUnroutableTopic(
   context: NodeContext,
   caller: Caller,

@@ -81,8 +81,9 @@ function mayRespond(context: QuorumContext, { allowStale }: { readonly allowStal
 }
 
 /**
- * Without the address of the controller, this node forwards the request. A redirect would fail if that address
- * is the problem, or if the client is behind a proxy.
+ * Returns NOT_CONTROLLER without the controller's address, which makes this node forward the request instead
+ * of redirecting the client. A redirect would fail if that address is itself the problem, or if the client is
+ * behind a proxy.
  */
 function forwardingError(context: QuorumContext): DescribeClusterHealthResponse {
   const leaderId = context.metadata.quorum.leader?.nodeId ?? -1;

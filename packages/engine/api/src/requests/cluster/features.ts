@@ -14,8 +14,9 @@ export const METADATA_FEATURE = `tidemark.${METADATA_VERSION}`;
 const KAFKA_METADATA_LEVEL = 30;
 
 /**
- * Features of Kafka are missing until they are complete. With `transaction.version` 2, brokers add partitions to transactions, and Java
- * producers send no AddPartitionsToTxn (KIP-890).
+ * Returns the cluster's features and their levels. A Kafka feature is listed only if Tidemark implements it
+ * completely. With `transaction.version` 2, brokers add partitions to transactions, and Java producers send
+ * no AddPartitionsToTxn (KIP-890).
  */
 export const featuresOf = (image: MetadataImage) => [
   {

@@ -42,7 +42,8 @@ export async function autoCreateTopics(
       topicId === '' &&
       isTopicName(name) &&
       !isInternalTopic(name) &&
-      // A client that looks for the results of a missing queue would otherwise keep that queue from being created.
+      // Never auto-create a queue's event log. Otherwise, a client that looks for the results of a missing
+      // queue would create a topic that blocks the queue's creation.
       parseQueueTopicName(name).role !== 'job-events' &&
       image.topicByName(name) === undefined &&
       mayCreate(name),

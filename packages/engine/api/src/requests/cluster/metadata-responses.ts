@@ -20,7 +20,10 @@ export interface MetadataQuery {
   readonly allTopics: boolean;
 }
 
-/** Stands in for the PEER listener that a single node may lack. Only clients in its own process get it. */
+/**
+ * Placeholder address for a single node that has no PEER listener. Only clients inside the node's own process
+ * receive it.
+ */
 export const IN_PROCESS_ENDPOINT: Endpoint = { name: 'PEER', host: 'this-node.invalid', port: 1 };
 
 /**

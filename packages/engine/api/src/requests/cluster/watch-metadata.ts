@@ -28,7 +28,7 @@ export const watchMetadata = defineStream({
       stream.fail(new TidemarkError('NETWORK_EXCEPTION', message));
     };
     const named = new WatchedTopics();
-    /** Undefined before the first request. */
+    /** Whether the client watches all topics. Undefined until its first request arrives. */
     let allTopics: boolean | undefined;
     let sending = false;
     let shown = '';
@@ -52,7 +52,8 @@ export const watchMetadata = defineStream({
       show().catch((thrown: unknown) => stream.fail(thrown));
     };
     const stop = context.metadata.onImage((image, previous) => {
-      // ACLs decide which topics the client may see, and brokers which replicas are offline.
+      // Two kinds of change affect every watched topic: ACLs determine which topics the client may see, and
+      // the brokers' states determine which replicas are offline.
       const affectsAll =
         image.parts.brokers !== previous.parts.brokers ||
         havePermissionsChanged(image.access, previous.access);

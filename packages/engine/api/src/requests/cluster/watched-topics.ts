@@ -4,7 +4,10 @@
 import type { TopicImage } from '@tidemark/controller';
 import { MalformedRequest, type TopicMetadata, type TopicRefOutput } from '@tidemark/messages';
 
-/** About as much as one request can name. */
+/**
+ * Limit on the total size of the topic names and IDs that one stream watches. It is about what fits into one
+ * request.
+ */
 const MAX_REFERENCE_BYTES = 1024 * 1024;
 
 interface Watched {
@@ -26,7 +29,10 @@ export class WatchedTopics {
     return this.#outdated.size > 0;
   }
 
-  /** The topics are sent again, also if they were watched before. */
+  /**
+   * Starts watching the topics. The next response includes their metadata, even for topics that were already
+   * watched.
+   */
   add(references: readonly TopicRefOutput[]): void {
     for (const reference of references) {
       const known = this.#watched.get(watchKey(reference));

@@ -1,4 +1,5 @@
-// GroupService.AlterBindings. It needs the permissions of a member, which could also skip any record of the group.
+// GroupService.AlterBindings: adds or removes the bindings that select which records of a topic a group
+// receives. A member's permissions suffice, because a member could skip any record of the group anyway.
 
 import { encodeUtf8, errorTable, failure, type Failure, isFailure } from '@tidemark/core';
 import {
@@ -15,7 +16,7 @@ import { requestedBindings } from '../requested-bindings.ts';
 import { checkKafkaMembers } from './filter-support.ts';
 import { addRetentionGroup, queueNeedsRetention } from './retention-groups.ts';
 
-/** Each binding stores both IDs. */
+/** Size limits of the group ID and the request ID, which are stored with every binding. */
 const MAX_BYTES = { group_id: 1_024, request_id: 64 };
 
 export const alterBindings = defineRequest({
@@ -42,7 +43,8 @@ export const alterBindings = defineRequest({
       bindings,
       requestId,
     } as const;
-    // A queue creates its topic and sets its limit just before it binds.
+    // Bring the metadata up to date, because a queue creates its topic and sets its backlog limit just before
+    // it sends this request.
     const barrier = await context.metadata.readBarrier(
       context.config.get('controller.quorum.request.timeout.ms'),
     );
@@ -55,7 +57,8 @@ export const alterBindings = defineRequest({
     if (isFailure(needsRetention)) return errorResponse(needsRetention);
     const outcome = await context.bindings.alter(change, call);
     if (isFailure(outcome)) return errorResponse(outcome);
-    // Before the binding, the limit would subscribe the group to all records of the topic.
+    // Add the group to `share.retention.groups` only after the binding exists. In the other order, all
+    // records of the topic would count against the group's backlog limit in between.
     const error = needsRetention ? await addRetentionGroup(context, call, groupId, topic) : undefined;
     return error === undefined ? { isChanged: outcome } : errorResponse(error);
   },
@@ -79,7 +82,10 @@ function checkSize(field: keyof typeof MAX_BYTES, value: string): Failure | unde
   return failure('INVALID_REQUEST', `${field} has ${length} bytes: use 1 to ${MAX_BYTES[field]}`);
 }
 
-/** Clients of a coordinator do not expect the retriable errors of partition leaders and the controller. */
+/**
+ * Maps retriable errors of partition leaders and the controller to COORDINATOR_NOT_AVAILABLE, because clients
+ * do not expect them from a coordinator.
+ */
 function asCoordinatorError(error: Failure): Failure {
   const isFinal = !errorTable[error.error].retriable || error.error === 'UNKNOWN_TOPIC_OR_PARTITION';
   return isFinal || error.error === 'NOT_COORDINATOR'

@@ -4,7 +4,10 @@ import type { BoundTopicsOutput } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
 import type { NodeContext } from '../../node-context.ts';
 
-/** Undefined if the member knows the current topics. */
+/**
+ * Returns the topics to which the group is bound, or undefined if they equal the list that the member already
+ * knows.
+ */
 export function changedBoundTopics(
   { authorizer, metadata }: Pick<NodeContext, 'authorizer' | 'metadata'>,
   caller: Caller,

@@ -57,7 +57,9 @@ export const commitOffsets = defineRequest({
     });
     if (!response.ok) return { error: failureDetail(response) };
     const { connection } = call.caller;
-    // Kafka's protocol has no RefreshOffsets, which tells a consumer from an admin client.
+    // Treat a Kafka client that commits without a member ID as a standalone consumer. It could also be an
+    // admin client, but Kafka's protocol lacks the RefreshOffsets request by which the two are otherwise told
+    // apart.
     if (request.memberId === '' && connection?.endpoint.protocol === 'kafka')
       connection.addStandaloneUse(request.groupId, context.clock.monotonicMs());
     return {

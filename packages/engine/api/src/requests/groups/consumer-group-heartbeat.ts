@@ -26,7 +26,7 @@ export const consumerGroupHeartbeat = defineRequest({
   ): Promise<ConsumerGroupHeartbeatResponse> {
     call.caller.connection?.addGroup(request.groupId);
     const { memberEpoch, clientId, rackId, rebalanceTimeoutMs, maxWaitMs, ownedPartitions } = request;
-    // A member can always leave.
+    // A negative epoch means that the member is leaving, which is always allowed.
     const rejected =
       memberEpoch < 0
         ? undefined

@@ -15,18 +15,27 @@ import { submitToController } from '../controller-submit.ts';
 import { callGroupCoordinator, checkGroupIds, outcomeError, groupIdOf } from './group-requests.ts';
 import { releaseRetention, retainingTopics } from './retention-groups.ts';
 
-/** Deletions of one request that wait for the coordinator at the same time. Its queue is limited, and members need it, too. */
+/**
+ * Maximum number of concurrent deletions per request. The coordinator's queue is bounded, and must keep room
+ * for the requests of group members.
+ */
 const MAX_IN_FLIGHT = 1_000;
 
 const OK = { ok: true } as const;
 
-/** Such a group has taken the name of a share group by mistake, and is deleted so that the share group can start. */
+/**
+ * Returns true if the group exists and is not a share group. A consumer group that has taken a share group's
+ * name by mistake is deleted without its bindings and retention settings, so that the share group can start.
+ */
 function isConsumerGroup({ groups }: BrokerContext, groupId: string): boolean {
   const described = groups.describe(groupIdOf(groupId));
   return described.ok && described.group.type !== 'share';
 }
 
-/** Waits for all brokers, which would otherwise accept records that only these bindings match. */
+/**
+ * Deletes the group's bindings and waits until all brokers have applied the change. Until then, a broker
+ * would accept records that match only the deleted bindings.
+ */
 async function deleteBindings(
   context: BrokerContext,
   call: ApiCall,
@@ -69,7 +78,8 @@ export const deleteGroups = defineRequest({
         type: 'deleteGroup',
         groupId: groupIdOf(groupId),
       });
-      // A group that has never started can have bindings, and retention waits for it.
+      // Clean up even if the coordinator does not know the group: a group that has never had a member can
+      // still have bindings and hold back retention.
       const isGone = outcome.ok || outcome.error === 'GROUP_ID_NOT_FOUND';
       if (!isGone || !(isRetained || isBound)) return { groupId, error: outcomeError(outcome) };
       const failed =

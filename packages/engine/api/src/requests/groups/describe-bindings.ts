@@ -37,7 +37,10 @@ export const describeBindings = defineRequest({
   },
 });
 
-/** IDs are offsets of the metadata log. */
+/**
+ * Returns the active bindings in creation order. Sorting by ID gives that order, because a binding's ID is
+ * its offset in the metadata log.
+ */
 const described = (bindings: GroupBindings): Binding[] =>
   [...bindings.entries()]
     .filter(([, { removedBy }]) => removedBy === undefined)

@@ -9,7 +9,10 @@ import type { NodeContext } from '../../node-context.ts';
 
 type Embedding = { readonly metadata: Uint8Array } | { readonly assignment: Uint8Array };
 
-/** For the subscriptions or assignments of a group with the protocol type `consumer`. */
+/**
+ * Returns an error if a subscription or assignment names a topic outside of the caller's namespace. It
+ * applies to groups with the protocol type `consumer`.
+ */
 export function checkEmbeddedTopics(
   { metadata }: NodeContext,
   caller: Caller,

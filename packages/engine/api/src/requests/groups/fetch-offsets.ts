@@ -1,8 +1,8 @@
 // GroupService.FetchOffsets: returns a group's committed offsets.
 //
-// If another broker has just become the coordinator, this one may not know that yet, and its offsets may be outdated. Consumers would read
-// records again. In a group that uses transactions, that would break their promise, so the broker first makes sure that it is still the
-// coordinator.
+// If another broker has just become the coordinator, this broker may not know that yet and return outdated
+// offsets, so consumers would read records again. In a group that uses transactions, that would break
+// exactly-once processing, so the broker first confirms that it is still the coordinator.
 
 import type { ResolvedOffset } from '@tidemark/coordinators';
 import { failure, isFailure, type Failure } from '@tidemark/core';
@@ -17,7 +17,10 @@ import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { checkDistinctPartitions, groupIdOf, memberIdOf, toOffsetPartition } from './group-requests.ts';
 
-/** The election of a controller takes less. */
+/**
+ * Timeout for confirming that this broker is still the coordinator. It is long enough to outlast a controller
+ * election.
+ */
 const CURRENT_WITHIN_MS = 5_000;
 
 const unsure = ({ message }: Failure): Failure =>
@@ -55,7 +58,8 @@ export const fetchOffsets = defineRequest({
     );
     if (!fetched.ok) return { error: failureDetail(fetched) };
     const isUnstable = ({ isPending }: ResolvedOffset): boolean => requireStable && isPending;
-    // A partition whose only offset is that of an open transaction has none without `requireStable`.
+    // A partition whose only offset belongs to an open transaction is listed only with `requireStable`, and
+    // then with an error.
     const isListed = (served: ResolvedOffset): boolean =>
       served.committed !== undefined || isUnstable(served);
     const offsets = allPartitions ? fetched.offsets.filter(isListed) : fetched.offsets;

@@ -1,11 +1,15 @@
-// Keeps consumers out of a group with bindings or a filter if they would get all records: Kafka's Fetch request does not name the group.
+// Keeps consumers that cannot use filters out of groups with bindings or a filter. A Kafka consumer would
+// receive all records, because Kafka's Fetch request does not name the group.
 
 import type { BindingChange } from '@tidemark/coordinators';
 import { failure, type ErrorName, type Failure } from '@tidemark/core';
 import type { BrokerContext } from '../../node-context.ts';
 import { groupIdOf } from './group-requests.ts';
 
-/** `error`: what the clients of the request's protocol understand. */
+/**
+ * Rejects a consumer without filter support if its group filters records. The caller passes an `error` that
+ * clients of its protocol understand.
+ */
 export function checkFilterSupport(
   { replicas }: BrokerContext,
   { groupId, supportsFilters = false }: { readonly groupId: string; readonly supportsFilters?: boolean },
@@ -18,7 +22,10 @@ export function checkFilterSupport(
   );
 }
 
-/** NON_EMPTY_GROUP if the change would stop Kafka consumers that are running in the group. Only its coordinator knows them. */
+/**
+ * Returns NON_EMPTY_GROUP if the change of bindings would lock out Kafka consumers that are running in the
+ * group. Only the group's coordinator can detect these consumers.
+ */
 export function checkKafkaMembers(context: BrokerContext, change: BindingChange): Failure | undefined {
   const { groupId } = change;
   if (!beginsFiltering(context, change)) return undefined;

@@ -39,7 +39,10 @@ export function callGroupCoordinator<T extends GroupReply['type']>(
   return pending.response;
 }
 
-/** A consumer group with the name of a queue would keep its workers out. One that existed before the queue is left alone. */
+/**
+ * Returns `error` if the request would create a consumer group with the name of a queue, because that group
+ * would lock out the queue's workers. A group that already exists is not affected.
+ */
 export function checkNotQueue(
   { groups, metadata }: BrokerContext,
   groupId: string,

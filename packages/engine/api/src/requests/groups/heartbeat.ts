@@ -18,7 +18,9 @@ export const heartbeat = defineRequest({
     call: ApiCall,
   ): Promise<HeartbeatResponse> {
     call.caller.connection?.addGroup(request.groupId);
-    // The group was bound after the member had joined. The member stops reading, and learns the reason when it joins again.
+    // This check fails if the group got bindings after a member without filter support joined.
+    // REBALANCE_IN_PROGRESS makes the member stop reading and rejoin, and the join then reports the real
+    // error.
     const rejected = checkFilterSupport(context, request, 'REBALANCE_IN_PROGRESS');
     if (rejected !== undefined) return { error: outcomeError(rejected) };
     const response = await callGroupCoordinator<'heartbeat'>(context, call, {

@@ -39,7 +39,7 @@ export const joinGroup = defineRequest({
       checkNotQueue(context, request.groupId, 'INCONSISTENT_GROUP_PROTOCOL') ??
       checkFilterSupport(context, request, 'INCONSISTENT_GROUP_PROTOCOL');
     if (rejected !== undefined) {
-      // Kafka's response has no field for the message.
+      // Log the reason, because Kafka's JoinGroup response has no field for an error message.
       context.log.warn(
         { groupId: request.groupId, clientId, reason: rejected.message },
         'rejected a group member',

@@ -18,7 +18,10 @@ import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { groupIdOf } from './group-requests.ts';
 
-/** Share states are on other brokers. One that is down must not hide the other groups. */
+/**
+ * Timeout for reading a share group's state from other brokers, so that a broker that is down does not block
+ * the results for all other groups.
+ */
 const SHARE_STATE_TIMEOUT_MS = 1_000;
 
 type Reader = Omit<ListedGroup, 'state'>;
@@ -54,7 +57,10 @@ export const listTopicGroups = defineRequest({
   },
 });
 
-/** A queue has a backlog before its first worker creates its group. */
+/**
+ * Returns the share groups for which the topic retains records and which this broker coordinates. This finds
+ * a queue's backlog even before the first worker has created the group.
+ */
 function retainedFor({ groups, metadata }: BrokerContext, { name }: TopicImage): Map<GroupId, Reader> {
   const ids = retentionGroupsOf(metadata.image.topicConfigs(name).get(RETENTION_GROUPS_CONFIG)).map(
     groupIdOf,

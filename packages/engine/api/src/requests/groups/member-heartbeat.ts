@@ -14,16 +14,21 @@ type Heartbeat = Omit<
   'type' | 'requestId' | 'clientHost' | 'principal' | 'mayDescribe'
 >;
 
-/** Members may only subscribe to topics that they may describe. The response waits until there is news or the client sends another request. */
+/**
+ * Passes a heartbeat to the coordinator. Members may subscribe only to topics that they may describe. The
+ * coordinator can hold the response as a long poll, which ends early if the client sends another request.
+ */
 export async function memberHeartbeat(
   context: BrokerContext,
   call: ApiCall,
   heartbeat: Heartbeat,
 ): Promise<ConsumerGroupHeartbeatResponse> {
   const { groupId, memberId, topics } = heartbeat;
-  // The coordinator keeps the function, which must not keep the call.
+  // The coordinator stores this callback. It is created in a separate function so that its closure does not
+  // keep `call` in memory.
   const mayDescribe = describePermission(context, call.caller);
-  // For members, the coordinator decides: they can repeat topics that they have subscribed to before.
+  // Only joining members are checked here. The coordinator checks existing members, because they may repeat
+  // topics to which they are already subscribed.
   const denied = heartbeat.memberEpoch > 0 ? undefined : topics?.find((topic) => !mayDescribe(topic));
   if (denied !== undefined) return { error: failureDetail(deniedTopic(denied)), memberEpoch: 0 };
   const result = callGroupCoordinator<'consumerHeartbeat'>(context, call, {
@@ -52,7 +57,10 @@ const describePermission =
 const deniedTopic = (topic: string): Failure =>
   failure('TOPIC_AUTHORIZATION_FAILED', `The client may not describe topic ${topic}.`);
 
-/** The name is empty if this broker does not know the topic, for example because it was just deleted. */
+/**
+ * Converts an assignment for the response. A topic's name is empty if this broker does not know the topic,
+ * for example because it was just deleted.
+ */
 function placesOf({ metadata }: BrokerContext, keys: PartitionSet) {
   return [...keys]
     .map(parsePartitionKey)

@@ -19,7 +19,10 @@ import { submitToController } from '../controller-submit.ts';
 const groupsOf = ({ configs }: TopicImage): readonly string[] =>
   retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG));
 
-/** The topics that each group retains, cached by image, because one request can name many groups. */
+/**
+ * Cache, per metadata image, of the map from group ID to the topics that retain records for that group. It
+ * avoids scanning all topics for each group in a request.
+ */
 const indexes = new WeakMap<MetadataImage, ReadonlyMap<string, readonly TopicImage[]>>();
 
 export function retainingTopics(image: MetadataImage, groupId: string): readonly TopicImage[] {
@@ -37,8 +40,9 @@ export function retainingTopics(image: MetadataImage, groupId: string): readonly
 }
 
 /**
- * The records of a topic count towards the backlog limits of the groups in `value`. So only a user who could join a group may add it, except to the
- * topic of its own queue.
+ * Authorizes a new `value` of a topic's `share.retention.groups`. The topic's records count towards the
+ * backlog limit of each listed group, so adding a group requires `read` on that group. A group with the
+ * topic's own name is exempt, because it belongs to the same queue.
  */
 export function authorizeRetentionGroups(
   { authorizer, metadata }: NodeContext,
@@ -59,8 +63,9 @@ export function authorizeRetentionGroups(
 }
 
 /**
- * Whether a new binding adds its group to the list of the topic, because the group is a queue. An error if the caller may not do that, or if the list
- * is full: retention would delete the jobs of the queue.
+ * Returns true if the group belongs to a queue, and a new binding must therefore add it to the topic's
+ * `share.retention.groups`. Returns an error if the caller may not change that list or the list is full,
+ * because retention would then delete the queue's unfinished jobs.
  */
 export function queueNeedsRetention(
   { authorizer, metadata: { image } }: NodeContext,
@@ -84,7 +89,9 @@ export function queueNeedsRetention(
   );
 }
 
-/** The change is in force on all brokers when this resolves without an error. */
+/**
+ * Adds the group to the topic's `share.retention.groups`. On success, all brokers have applied the change.
+ */
 export async function addRetentionGroup(
   context: NodeContext,
   call: ApiCall,
@@ -112,7 +119,8 @@ export async function releaseRetention(
   const name = RETENTION_GROUPS_CONFIG;
   const edits = retainingTopics(context.metadata.image, groupId).map((topic) => ({
     resource: { type: 'topic', name: topic.name } as const,
-    // An empty list would mean that an operator has switched the setting off.
+    // With the last group, the whole setting is removed, because an empty list would mean that an operator
+    // has disabled it.
     isLast: groupsOf(topic).every((group) => group === groupId),
   }));
   const command = {

@@ -14,7 +14,10 @@ import { runRequest, type OnDenied } from '../../run-request.ts';
 import { StreamedCall } from '../../streamed-call.ts';
 import { shareGroupHeartbeat } from './share-group-heartbeat.ts';
 
-/** Maximum number of heartbeats whose response the client has not received yet. Further messages stay with the client. */
+/**
+ * Maximum number of heartbeats whose response the client has not received yet. At this limit, the broker
+ * stops reading the stream.
+ */
 const MAX_IN_FLIGHT = 1_000;
 
 type Stream = MessageStream<ShareGroupHeartbeatStreamRequestOutput, ShareGroupHeartbeatStreamResponse>;

@@ -5,11 +5,17 @@ import type { Failure } from '@tidemark/core';
 import { blockedByMembers } from '@tidemark/group';
 import type { NodeContext } from '../../node-context.ts';
 
-/** Tidemark's consumer refreshes its offsets at least once a minute. */
+/**
+ * A standalone consumer counts as active for this long after it last used the group's offsets. Tidemark's
+ * consumer refreshes its offsets at least once a minute.
+ */
 const ACTIVE_MS = 90_000;
 const CAUSE = `clients have used its offsets without joining it in the last ${ACTIVE_MS / 1_000} s, and could undo the move`;
 
-/** NON_EMPTY_GROUP with the names of the clients. */
+/**
+ * Returns NON_EMPTY_GROUP, naming the clients, if standalone consumers have recently used the group's
+ * offsets.
+ */
 export function checkNoStandaloneConsumers(
   { clock, connections }: NodeContext,
   groupId: string,

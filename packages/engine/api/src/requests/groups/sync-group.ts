@@ -17,7 +17,8 @@ export const syncGroup = defineRequest({
     call: ApiCall,
   ): Promise<SyncGroupResponse> {
     const { protocolType, protocolName, assignments } = request;
-    // The coordinator rejects a protocol type that is not the group's. Older clients send none.
+    // An empty protocol type is checked too, because older clients send none. A client cannot evade the check
+    // with a false type, because the coordinator rejects any type but the group's.
     const denied = ['', CONSUMER_PROTOCOL_TYPE].includes(protocolType)
       ? checkEmbeddedTopics(context, call.caller, assignments)
       : undefined;

@@ -1,4 +1,5 @@
-// LogService.AddParents. It needs `write` on the parents' queue, and `read` on those of the children, whose results the parents get.
+// LogService.AddParents: registers parent jobs, which wait for their child jobs. The caller needs `write` on
+// the parents' queue, and `read` on the children's queues because parents receive their children's results.
 
 import { queueNotFound } from '@tidemark/controller';
 import {
@@ -80,7 +81,8 @@ async function add(
   if (isFailure(barrier)) return barrier;
   const unknown = missing();
   if (unknown !== undefined) return queueNotFound(unknown);
-  // An ACL can deny the results of a queue, and allow its jobs.
+  // Check the event logs separately, because an ACL can deny reading a queue's results even though its jobs
+  // are readable.
   for (const child of childQueues) denied ??= mayRead({ topic: jobEventsTopicName(child), topicId: '' });
   if (denied !== undefined) return denied;
   const full = namespaces.limiter.checkStorage(jobEventsTopicName(queue));

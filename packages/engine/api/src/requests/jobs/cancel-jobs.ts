@@ -1,4 +1,5 @@
-// LogService.CancelJobs. As for scheduled records, a writer may cancel its own jobs, and a user who may delete records any job.
+// LogService.CancelJobs. A user with `write` on the topic may cancel its own jobs, and a user with `delete`
+// may cancel any job. Scheduled records follow the same rule.
 
 import { isFailure, type Offset } from '@tidemark/core';
 import type { CancelJobsRequestOutput, CancelJobsResponse } from '@tidemark/messages';

@@ -1,4 +1,5 @@
-// LogService.CloseDeadLetters: resends or discards open dead letters. A resend moves content, so it needs permission at both ends.
+// LogService.CloseDeadLetters: copies, redelivers or discards unresolved dead letters. Copying and
+// redelivering move content, so they need permissions on both the dead-letter topic and the destination.
 
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import type { ClosedDeadLetters, DeadLetterAction } from '@tidemark/delivery';

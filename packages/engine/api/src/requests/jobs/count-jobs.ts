@@ -46,7 +46,8 @@ async function count(
   if (isFailure(address)) return address;
   const partition = replicas.findPartition(address);
   if (isFailure(partition)) return partition;
-  // Delayed jobs that were just added are counted, too.
+  // Wait until the scheduler has accepted the partition's latest delayed jobs, so that the count includes
+  // jobs that were just added.
   const late = await scheduleForwarder.accepted(partition, partition.lastStableOffset, ACCEPTED_MS);
   return late ?? jobs.queries.count(request.groupId, address, clock.monotonicMs() + JOB_COUNT_TIMEOUT_MS);
 }

@@ -1,4 +1,5 @@
-// LogService.DescribeReaders: see event-readers.ts. Only the leader responds, because readers have their streams there.
+// LogService.DescribeReaders: reports which of the given clients have stopped reading job events (see
+// event-readers.ts). Only the partition's leader responds, because the readers' streams are connected to it.
 
 import { failure, isFailure } from '@tidemark/core';
 import {

@@ -1,21 +1,25 @@
-// Tracks the clients that read job events from this broker, so that a worker can ask whether the caller of a request is gone.
+// Tracks the clients that read job events from this broker, so that a worker can ask whether the caller of a
+// request is gone.
 //
-// Contract: a reader is gone if it has had no stream for `READER_EXPIRY_MS`, because clients connect again after errors. For an unknown reader, such as
-// one of an earlier leader, the time begins with the first question. The oldest absent readers are forgotten above `MAX_ABSENT`.
+// Contract: a reader counts as gone only after it has had no stream for `READER_EXPIRY_MS`, because clients
+// reconnect after errors. For an unknown reader, such as a client of the previous leader, that period starts
+// with the first `isGone` call.
 
 import type { Clock } from '@tidemark/core';
 import { MalformedRequest } from '@tidemark/messages';
 
 export const READER_EXPIRY_MS = 5_000;
 const MAX_READER_ID_LENGTH = 64;
-/** This many absent readers take about 2 MB. */
+/**
+ * Maximum number of disconnected readers to remember, which takes about 2 MB. The oldest are forgotten first.
+ */
 const MAX_ABSENT = 10_000;
 
 export class EventReaders {
   readonly #clock: Clock;
   /** Number of streams by reader. */
   readonly #streams = new Map<string, number>();
-  /** Since when readers have had no stream, oldest first. */
+  /** Map from reader ID to the monotonic time since which the reader has had no stream, oldest first. */
   readonly #absentSinceMs = new Map<string, number>();
 
   constructor(clock: Clock) {

@@ -1,4 +1,5 @@
-// LogService.FindJobs. It returns no content, and a producer learns by adding a job whether its ID is taken, so `describe` is enough.
+// LogService.FindJobs: looks up the positions of jobs by ID. The permission `describe` is enough, because the
+// response has no job content, and a producer could also find out whether an ID is taken by adding a job.
 
 import { isFailure } from '@tidemark/core';
 import type { DerivedJobIds } from '@tidemark/delivery';
@@ -20,7 +21,10 @@ export const findJobs = defineRequest({
     { caller }: ApiCall,
   ): Promise<FindJobsResponse> {
     const permission = topicPermission(context, caller, 'describe');
-    /** The derived IDs of a queue in a partition share their reads. */
+    /**
+     * One lookup per queue and partition, so that all derived job IDs of the request in that partition share
+     * the same log reads.
+     */
     const lookups = new Map<string, ReturnType<DerivedJobIds['find']>>();
     const findDerived = async (wire: JobToFindOutput, partition: Partition) => {
       const queue = wire.queue || partition.topic;

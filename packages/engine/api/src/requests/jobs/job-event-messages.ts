@@ -30,7 +30,7 @@ const DEFAULT_TYPES = SERVED_TYPES.filter((type) => type !== 'parent' && type !=
 
 const MAX_COUNT = { ofJob: 100, ofQueue: 1_000 };
 
-/** Throws `MalformedRequest`. */
+/** Validates a query and converts it from its wire format. Throws `MalformedRequest` if it is invalid. */
 export function parseJobEventQuery(wire: JobEventQueryOutput): JobEventQuery {
   const { correlationId, id, fromOffset, maxCount, wait, last } = wire;
   const fault = id === '' ? undefined : validateJobId(id);

@@ -32,7 +32,7 @@ export const jobEventStream = defineStream({
 class JobEventStream implements StreamHandler {
   readonly #context: BrokerContext;
   readonly #stream: Stream;
-  /** From the first message. */
+  /** The queue that the stream's first message has named. Undefined before that message. */
   #queue: { readonly name: string; readonly topicId: string } | undefined;
   #session: JobEventSession | undefined;
   #unregister: (() => void) | undefined;
@@ -70,7 +70,7 @@ class JobEventStream implements StreamHandler {
     if (session === undefined) return;
     const full = this.#context.jobs.results.checkRoom(session, queries.length);
     if (full === undefined) for (const query of queries) session.add(query);
-    // The rejections of a client that does not read must not pile up.
+    // If the client is not reading, reset the stream so that error responses do not pile up in memory.
     else if (this.#stream.isBehind) this.#stream.reset();
     else {
       const error = failureDetail(full);
@@ -78,7 +78,10 @@ class JobEventStream implements StreamHandler {
     }
   }
 
-  /** Opens the session before its first `await`. */
+  /**
+   * Opens the session and sends its results until it ends. The session must be opened before the first
+   * `await`, because `#receive` adds the first queries right after calling this method.
+   */
   async #run(readerId: string): Promise<Failure | undefined> {
     const [context, stream] = [this.#context, this.#stream];
     const partition = this.#checkAccess() ?? this.#findPartition();
@@ -104,7 +107,8 @@ class JobEventStream implements StreamHandler {
     quota: ReadQuota,
   ): Promise<Failure | undefined> {
     const { replicas, metrics } = this.#context;
-    // Before any wait, during which the log could be truncated.
+    // Build the messages before any `await`: they look up leader epochs in the log, which could be truncated
+    // during a wait.
     const messages = results.map((result) => jobEventResultMessage(result, log));
     let bytes = 0;
     for (const { events } of results) for (const { sizeBytes } of events) bytes += sizeBytes;
@@ -124,7 +128,8 @@ class JobEventStream implements StreamHandler {
 
   #checkAccess(): Failure | undefined {
     const topic = jobEventsTopicName(this.#queue!.name);
-    // Without the queue, its event log inherits no permissions.
+    // The event log of a missing queue inherits no permissions, so in that case `describe` on the queue's
+    // name is checked instead.
     const isKnown = this.#context.metadata.image.queue(this.#queue!.name) !== undefined;
     const permission = topicPermission(this.#context, this.#stream.caller, isKnown ? 'read' : 'describe');
     return (
@@ -147,7 +152,11 @@ class JobEventStream implements StreamHandler {
     });
   }
 
-  /** Tells the client whether to try again. This broker may not know a new queue yet, and a partition of a deleted one fails like a moved one. */
+  /**
+   * Ends the stream with an error that tells the client whether to retry. If the queue seems to be missing,
+   * this broker first updates its metadata, because it may not know a new queue yet. That check also runs for
+   * other errors, because a deleted queue's partition fails in the same way as a moved partition.
+   */
   async #end(failed: Failure): Promise<void> {
     const stream = this.#stream;
     const isMissing = (): boolean => {

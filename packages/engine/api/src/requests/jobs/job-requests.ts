@@ -11,11 +11,14 @@ import { releaseMemoryWhenSent } from '../log/fetch.ts';
 import { checkPartitionAddress, type WirePartition } from '../partition-validation.ts';
 import { checkTopicNotRecreated } from '../share/share-redeliver.ts';
 
-/** How long a request reads the log for a count. */
+/** Time limit for scanning the log to count jobs. */
 export const JOB_COUNT_TIMEOUT_MS = 2_000;
 const MAX_COUNT = 1_000;
 
-/** Checks the names in the request, the permission for its topic, and the level of the cluster. */
+/**
+ * Validates the partition and the group ID, authorizes `operation` on the topic, and checks that the topic
+ * was not re-created. Returns the partition's address or the first error.
+ */
 export function checkJobRequest(
   context: BrokerContext,
   { caller }: ApiCall,
@@ -32,7 +35,11 @@ export function checkJobRequest(
   return checkTopicNotRecreated(context, address) ?? address;
 }
 
-/** The client may have seen the dead-letter topic in metadata that this broker does not have yet. */
+/**
+ * Returns the group's index of dead letters in a partition. If the lookup is rejected as invalid, it is
+ * repeated with up-to-date metadata, because the client may have learned of the dead-letter topic before this
+ * broker.
+ */
 export async function findDeadLetters(
   { jobs, metadata }: BrokerContext,
   groupId: string,

@@ -77,7 +77,8 @@ export function decodeFetchedRecords(
 ): FetchPartitionResponse[] {
   const withBatches = [...results.keys()].filter((at) => results[at]!.sizeBytes > 0);
   const progress = withBatches.reduce((sum, at) => (sum + partitions[at]!.fetchOffset) % 2 ** 32, 0);
-  // Fibonacci hashing, because a reader that advances in equal steps must not get the same start each time.
+  // The starting partition is chosen by Fibonacci hashing of the offsets. With a plain remainder, a reader
+  // that advances in equal steps could start at the same partition every time.
   const start = Math.floor(((Math.imul(progress, 0x9e3779b1) >>> 0) / 2 ** 32) * withBatches.length);
   const allowance = { leftBytes: maxBytes };
   const all = [...results];

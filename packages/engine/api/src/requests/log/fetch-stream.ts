@@ -44,7 +44,8 @@ export const fetchStream = defineStream({
     stream.onMessage((message) => {
       const location = readerLocationOf(stream.caller, message.rackId);
       instruct(context, session, message, permission, filterOf(message), location);
-      // Data that is already being sent serves the probe as well as an empty message.
+      // Answer a liveness probe with an empty message, unless data is already on its way to the reader and
+      // serves as the answer.
       if (message.probe && !stream.isBehind) stream.send({ results: [] });
     });
     // When the reader half-closes the stream, it can grant no more credit. The remaining credit is still used until the reader cancels.
@@ -55,7 +56,11 @@ export const fetchStream = defineStream({
 
 type CheckedFilter = ReaderFilter | Failure | undefined;
 
-/** The first message names the filter. The permission for a group is checked again whenever partitions are added. */
+/**
+ * Returns a function that yields the stream's record filter for each message. Only the first message can set
+ * the filter. If the filter is a group's, the permission on the group is checked again whenever partitions
+ * are added.
+ */
 function streamFilter(context: BrokerContext, { caller }: Stream, quota: ReadQuota) {
   let first: FetchStreamRequestOutput | undefined;
   let filter: CheckedFilter;

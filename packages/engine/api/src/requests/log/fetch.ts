@@ -110,7 +110,8 @@ async function fetched(
     request.partitions,
     (wire, address) => permission(wire) ?? checkFetchPartition(wire, address),
     async (partitions): Promise<readonly (FetchOutcome | Failure)[]> => {
-      // Records are decoded even if the call has ended.
+      // Use no pooled buffers if the records will be decoded. The lease is released when the call ends, and
+      // decoding can still run after that.
       const lease = request.decodeRecords ? undefined : new BufferLease();
       const fetching = context.replicas.fetch({
         // If a partition was rejected during validation, respond immediately so that the client learns of the error.

@@ -31,7 +31,7 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 
 export interface InFlightProduce {
   readonly acks: AcksLevel;
-  /** In request order. */
+  /** One result per partition, in request order. */
   readonly results: Promise<readonly (ProducePartitionResponse & Pick<StoredPrefix, 'storedRecords'>)[]>;
   /** Resolves when the log no longer needs the request's bytes. */
   readonly released: Promise<void>;
@@ -117,7 +117,10 @@ export function toProducePartitionResponse(
   return Object.assign(response, errorFields(failed), currentLeader && { currentLeader });
 }
 
-/** The queue whose job the transaction completes. Only a worker of that queue gets the privileges of such a write. */
+/**
+ * Returns the queue whose job the request's transaction completes. Returns undefined unless the caller is a
+ * worker of that queue, because these writes have privileges, such as exceeding the byte quota.
+ */
 export const sourceQueue = (
   { queue, transactionalId }: ProduceRequestOutput,
   permission: ProducePermission,
@@ -132,7 +135,10 @@ export interface ProduceArrival {
   readonly traceParent: string | undefined;
   readonly traffic: CallerTraffic;
   readonly quota: CallerQuotas;
-  /** See `ForwardedBatch.resend_age_ms`. */
+  /**
+   * For a resent batch, the time since the earliest attempt that may have stored its records. See
+   * `ForwardedBatch.resend_age_ms`.
+   */
   readonly resendAgeMs?: number | undefined;
 }
 
@@ -193,8 +199,9 @@ function endWith(
 }
 
 /**
- * Keeps the records of a borrowed request valid until the lease is released. They have `sizeBytes`, and are replaced by copies if their
- * message is mostly padding.
+ * Keeps a request's records, which point into a pooled buffer, valid until the returned lease is released.
+ * `sizeBytes` is their total size. If they fill only a small part of the buffer, they are copied instead, so
+ * that they do not pin it.
  */
 export function retainRecords({ partitions }: ProduceRequestOutput, sizeBytes: number): BufferLease {
   const lease = new BufferLease();
@@ -230,7 +237,10 @@ export function recordBytes(request: ProduceRequestOutput): number {
   return bytes;
 }
 
-/** What the request counts against the memory limits: as while it arrived, the whole buffer that its records of `sizeBytes` keep in use. */
+/**
+ * Returns the bytes to charge to the memory limits for a request: the size of its records, or of the whole
+ * receive buffer that they pin if that is larger.
+ */
 export function requestMemoryBytes(request: ProduceRequestOutput, sizeBytes = recordBytes(request)): number {
   let bytes = sizeBytes;
   const count = (view: Uint8Array | null | undefined): void => {

@@ -9,7 +9,10 @@ import type { BrokerContext } from '../../node-context.ts';
 export interface ProducePermission {
   readonly principal: string;
   readonly topic: TopicPermission;
-  /** Returns undefined if the request has no transactional ID (''). */
+  /**
+   * Returns an error if the caller may not write with this transactional ID. The empty ID of a
+   * non-transactional request is always allowed.
+   */
   readonly transactionalId: (id: string) => Failure | undefined;
   /** Whether the caller may process the jobs of this queue, and the queue exists. */
   readonly isWorker: (queue: string) => boolean;

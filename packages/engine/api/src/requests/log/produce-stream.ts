@@ -61,7 +61,10 @@ class ProduceStream implements StreamHandler {
   #draining = false;
   /** The client is over a quota. Nothing is read until the quota allows it. */
   #throttled = false;
-  /** The last request has continued the commit of a job, so the next one is read although the stream is throttled. */
+  /**
+   * True if the last request belongs to a transaction that completes a job and may exceed the byte quota. The
+   * next request is then read even though the stream is throttled.
+   */
   #overdraws = false;
   /** End of the throttle time that was last sent to the client, in ms on the monotonic clock. */
   #reportedUntilMs = -Infinity;

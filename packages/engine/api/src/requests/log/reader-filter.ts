@@ -1,4 +1,5 @@
-// The filter that a fetch names: a group, or bindings of its own.
+// Resolves the record filter of a fetch, which comes either from a group or from bindings in the request
+// itself.
 
 import { failure, type Failure, isFailure } from '@tidemark/core';
 import { BindingMatcher } from '@tidemark/filter';
@@ -9,7 +10,10 @@ import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { requestedBindings } from '../requested-bindings.ts';
 
-/** Undefined if the request names none. */
+/**
+ * Returns the filter that the request specifies, or undefined if it specifies neither a group nor inline
+ * bindings.
+ */
 export function readerFilterOf(
   context: BrokerContext,
   caller: Caller,
@@ -31,7 +35,10 @@ export function readerFilterOf(
   return filter;
 }
 
-/** The records that a group gets reveal its bindings. */
+/**
+ * Requires `describe` on the group whose filter a reader uses, because the filtered records reveal the
+ * group's bindings.
+ */
 export function checkReaderGroup(
   { authorizer, metrics }: BrokerContext,
   caller: Caller,

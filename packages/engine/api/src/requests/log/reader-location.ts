@@ -1,4 +1,5 @@
-// The rack that a fetch names, with which followers may serve it (KIP-392).
+// Extracts the client's rack from a fetch, so that a follower in the same rack can serve the client
+// (KIP-392).
 
 import type { ReaderLocation } from '@tidemark/replica';
 import type { Caller } from '../../access/caller.ts';

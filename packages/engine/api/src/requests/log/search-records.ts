@@ -1,5 +1,5 @@
-// LogService.SearchRecords: finds records without sending the others. The response's memory is released when it has been sent or the client has
-// disconnected.
+// LogService.SearchRecords: searches a partition on the broker, and returns only the matching records. The
+// response's memory is released when it has been sent or the client has disconnected.
 
 import { isFailure, type Failure } from '@tidemark/core';
 import {
@@ -21,7 +21,7 @@ import { isolationLevelOf } from './isolation-level.ts';
 
 /** Used when `max_records` is 0. */
 const DEFAULT_RECORDS = 500;
-/** Each one has its own limits. */
+/** Maximum number of selectors in a request. The size of each selector is limited separately. */
 const MAX_SELECTORS = 100;
 
 export const searchRecords = defineRequest({
@@ -91,7 +91,7 @@ function accepted(
   };
 }
 
-/** Without the key or value if it is null. */
+/** Converts a record for a response. Null keys and values are omitted. */
 export function toWireRecord({
   offset,
   leaderEpoch,

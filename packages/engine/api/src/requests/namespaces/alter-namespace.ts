@@ -54,7 +54,10 @@ function checkLimits(limits: NamespaceLimits): Failure | undefined {
   return name && failure('INVALID_REQUEST', `${name} is ${limits[name]}; use 1 to 2^51`);
 }
 
-/** Operators must not lock themselves out. */
+/**
+ * Refuses to confine the caller, a super user or the anonymous user to a namespace, so that operators cannot
+ * lock themselves out.
+ */
 function checkUsers(
   { config }: NodeContext,
   { caller }: ApiCall,
@@ -79,7 +82,7 @@ async function checkCreation(
   const { image } = context.metadata;
   const isNew =
     validateNamespaceName(namespace) === undefined && image.access.namespaces.get(namespace) === undefined;
-  // The controller rejects an invalid name.
+  // The remaining checks apply only to a valid, unused name. Other names are left to the controller.
   if (!isNew) return undefined;
   const open = allowAnonymous ? [] : anonymousListeners(context, namespace);
   if (open.length > 0) {

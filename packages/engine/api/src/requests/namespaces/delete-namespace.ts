@@ -1,4 +1,5 @@
-// SecurityService.DeleteNamespace. Every step can be repeated.
+// SecurityService.DeleteNamespace: locks the namespace's users and then deletes its contents. Every step is
+// idempotent, so an interrupted deletion can be retried.
 import { failure, type Failure, isFailure } from '@tidemark/core';
 import {
   type DeleteNamespaceRequestOutput,
@@ -31,7 +32,8 @@ export const deleteNamespace = defineRequest({
 });
 
 async function purge(context: BrokerContext, name: string, call: ApiCall): Promise<Failure | undefined> {
-  // A broker that has not locked the users yet would let them create groups again.
+  // Wait for all brokers before deleting anything, because a broker that has not locked the users yet would
+  // let them create groups again.
   const failed =
     (await waitForBrokersToApply(context, call)) ?? (await context.namespaces.contents.delete(name));
   if (failed !== undefined) return failed;

@@ -65,7 +65,10 @@ function requestedResource({
   return { type: topic === undefined ? 'CONFIG_RESOURCE_TYPE_GROUP' : 'CONFIG_RESOURCE_TYPE_TOPIC', name };
 }
 
-/** The internal request ignores an unknown name, as Kafka does, which would hide a spelling mistake. */
+/**
+ * Throws INVALID_CONFIG if the request removes an unknown setting. The internal AlterConfigs request ignores
+ * unknown names, as Kafka does, which would hide a typo.
+ */
 function checkRemovals({ config }: NodeContext, { topic, removeConfigs }: AlterConfigRequestOutput): void {
   const defaults = (topic === undefined ? groupConfigOf : topicConfigOf)(config, new Map());
   const known = new Set<string>(defaults.entries().map(({ name }) => name));

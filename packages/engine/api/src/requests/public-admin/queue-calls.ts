@@ -33,7 +33,8 @@ export const declareQueue = defineAdminCall(
     const { queue, options } = request;
     requireName('queue', queue);
     checkOptions(options);
-    // The permission to create a queue does not include that to describe it, so only the declaration reports errors.
+    // Errors of this lookup are ignored, because a caller may be allowed to create a queue but not to
+    // describe it. The declaration below reports its own errors.
     const { results = [] } = await runRequest(context, describeQueues, { queue, allowStale: false }, call);
     for (const existing of results) {
       requireAtLeast('partition_count', request.partitionCount, existing.partitionCount!);
@@ -95,7 +96,10 @@ export const listQueues = defineAdminCall(
   },
 );
 
-/** The controller checks the values. It gets them as settings, in which this contradiction would be lost. */
+/**
+ * Rejects a backoff that sets both `initial_ms` and `delays_ms`. The controller validates everything else,
+ * but it receives the options as group settings, in which this conflict is no longer visible.
+ */
 function checkOptions(options: QueueOptionsOutput | null): void {
   const backoff = options?.backoff;
   if (backoff != null && backoff.initialMs !== 0 && backoff.delaysMs.length > 0)

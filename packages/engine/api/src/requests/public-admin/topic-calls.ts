@@ -40,7 +40,8 @@ export const createTopic = defineAdminCall(
       call,
     );
     const result = results![0]!;
-    // A caller that has lost the race to create the topic uses it at once, too.
+    // Wait for all brokers even if the topic already exists: a caller that has lost a race to create the
+    // topic will also use it immediately.
     if (result.error == null || result.error.name === 'TOPIC_ALREADY_EXISTS')
       throwIfFailed(await waitForBrokersToApply(context, call));
     const { topicId, partitionCount, replicationFactor } = orThrow(result);
@@ -58,7 +59,8 @@ export const deleteTopic = defineAdminCall(
   ): Promise<DeleteTopicResponse> => {
     requireName('topic', topic);
     throwIfFailed(await catchUp(context));
-    // A caller without the permission gets the denial of the internal request, whether or not the ID matches.
+    // Compare the topic ID only for an authorized caller. Any other caller gets the authorization error of
+    // the internal request, and so cannot learn whether the ID matches.
     const isById = topicId !== '' && context.authorizer.allows(call.caller, 'delete', 'topic', topic);
     if (isById && context.metadata.image.topicByName(topic)?.id !== topicId)
       throw new TidemarkError('UNKNOWN_TOPIC_ID', `there is no topic ${topic} with the ID ${topicId}`);

@@ -78,7 +78,10 @@ async function declare(
   return differs ? { optionsError: failureDetail(denied) } : {};
 }
 
-/** Outlasts a failover of the group's coordinator. The controller reports an invalid name. */
+/**
+ * Checks that no existing group conflicts with the new queue, retrying long enough to outlast a coordinator
+ * failover. An invalid queue name is left for the controller to report.
+ */
 async function checkGroup(
   context: NodeContext,
   { queue, adopt }: EnsureQueueRequestOutput,
@@ -105,7 +108,8 @@ async function submitDeclaration(
     validateOnly,
   } = request;
   const adopted = topicsToAdopt(metadata.image, name).map(({ topic }) => topic.name);
-  // A Kafka client may create one of these topics at this moment.
+  // Include the job and dead-letter topics even if they do not exist yet, because a Kafka client may create
+  // one before the controller handles this command.
   const alterableTopics = [...new Set([name, deadLetterTopicName(name), ...adopted])].filter((topic) =>
     authorizer.allows(call.caller, 'alter-configs', 'topic', topic),
   );
@@ -113,14 +117,18 @@ async function submitDeclaration(
   const command = { type: 'declareQueue', ...fields, adopt, mayCreate, alterableTopics } as const;
   const response = await submitToController(context, call, command, 0);
   if (isFailure(response) || validateOnly) return response;
-  // Other brokers already serve the topics, with the previous settings.
+  // If existing topics were adopted, wait for all brokers, because they are still serving these topics with
+  // the previous settings.
   const unconfirmed = adopted.length > 0 ? await waitForBrokersToApply(context, call) : undefined;
   const topic = metadata.image.topicByName(name);
   if (topic !== undefined) await waitForLocalReplicas(context, [topic.id]);
   return unconfirmed ?? response;
 }
 
-/** A share group with the name may exist, and its settings change with the creation. */
+/**
+ * Creating a queue requires permission to create its topic and to alter its group's configs, because a share
+ * group with that name may already exist and would have its settings changed.
+ */
 function authorizeCreation(context: NodeContext, caller: Caller, name: string): Failure | undefined {
   const { authorizer } = context;
   const mayCreateTopic =

@@ -9,7 +9,10 @@ import type { NodeContext } from '../../node-context.ts';
 export const onQueue = (operation: AclOperation) =>
   ({ kind: 'resource', operation, type: 'topic', name: 'queue', error: 'error' }) as const;
 
-/** The options of a queue are settings of its group. */
+/**
+ * Requires `alter-configs` on the queue's group, because the options of a queue are stored as settings of
+ * that group.
+ */
 export function authorizeOptions(
   { authorizer }: NodeContext,
   caller: Caller,

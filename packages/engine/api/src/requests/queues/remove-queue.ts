@@ -1,4 +1,5 @@
-// AdminService.RemoveQueue. It waits for all brokers, which would otherwise tell the next declaration that the queue exists.
+// AdminService.RemoveQueue: deletes a queue. The request waits until all brokers have applied the deletion,
+// because a lagging broker would tell a client that declares the queue again that it still exists.
 
 import { queueNotFound, type QueueImage } from '@tidemark/controller';
 import { deadLetterTopicName, failure, isFailure, jobEventsTopicName, type Failure } from '@tidemark/core';
@@ -38,13 +39,17 @@ async function remove(
     chargeMutations(context, call.caller, image.topicByName(name)!.partitions.length + 2) ??
     (await submitToController(context, call, { type: 'deleteQueue', name, id: queue.id }, 0));
   if (isFailure(response)) return response;
-  // The queue is deleted, whatever these steps return. A repeated request would not find it.
+  // Errors of the remaining steps are ignored: the queue is already deleted, so a retry by the client would
+  // only fail to find it.
   await waitForBrokersToApply(context, call);
   await removeGroup(context, queue, call);
   return undefined;
 }
 
-/** The permission for the queue includes its other topics, unless an ACL denies it for one of them. */
+/**
+ * Returns an error if an ACL explicitly denies deleting the queue's dead-letter topic or event log.
+ * Otherwise, permission to delete the queue covers both.
+ */
 function checkNotDenied(
   { authorizer, metadata }: NodeContext,
   caller: Caller,
@@ -59,7 +64,10 @@ function checkNotDenied(
   return failure('TOPIC_AUTHORIZATION_FAILED', authorizationErrorMessage(caller, 'delete', 'topic', denied));
 }
 
-/** The group stays while workers run. It gets no records, and its coordinator deletes it and its bindings after the workers have left. */
+/**
+ * Tries to delete the queue's share group and its bindings. If workers are still running, the group remains
+ * but gets no records, and its coordinator deletes it and the bindings after the workers have left.
+ */
 async function removeGroup(context: NodeContext, { name, id }: QueueImage, call: ApiCall): Promise<void> {
   if (!isBrokerContext(context) || (await context.removeQueueGroup({ name, id })) !== undefined) return;
   if (context.metadata.image.boundTopics(name).length > 0)

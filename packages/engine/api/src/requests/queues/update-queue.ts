@@ -1,4 +1,6 @@
-// AdminService.UpdateQueue. It waits for all brokers, also if nothing has changed: an earlier request may not have waited to the end.
+// AdminService.UpdateQueue: changes a queue's options. The request waits until all brokers have applied them,
+// even if nothing has changed, because an earlier request may have made the same change without finishing
+// that wait.
 
 import { sleep } from '@tidemark/async';
 import { queueOptionChanges } from '@tidemark/config';
@@ -38,7 +40,8 @@ async function alter(
   if (isFailure(response)) return response;
   if (validateOnly) return undefined;
   const unapplied = await waitForBrokersToApply(context, call);
-  // A worker that is cut off gets no notice of the pause, and can still start the jobs that it has fetched ahead.
+  // After a pause, wait until prefetched jobs have expired. A disconnected worker is not notified of the
+  // pause, and could otherwise start them after this request has returned.
   if (unapplied === undefined && options?.paused === true) await sleep(context.clock, MAX_PREFETCHED_MS);
   return unapplied;
 }

@@ -37,7 +37,10 @@ function checked({ nodeId, directoryId, host, port }: AddVoterRequestOutput): Vo
   return { nodeId: nodeId as NodeId, directoryId: directory, endpoint: { host, port } };
 }
 
-/** A host with two votes could take the majority with it. */
+/**
+ * Rejects a voter whose host already runs another voter, because the failure of that one host could cost the
+ * quorum its majority.
+ */
 function checkHost({ metadata: { image, quorum } }: QuorumContext, id: number): Failure | undefined {
   const hostId = image.broker(id)?.hostId;
   if (hostId === undefined) return undefined;

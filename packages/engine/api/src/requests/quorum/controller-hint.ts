@@ -14,7 +14,8 @@ export function controllerHint({
   const leader = metadata.quorum.leader;
   if (leader === undefined) return undefined;
   const broker = metadata.image.broker(leader.nodeId);
-  // Kafka clients do not follow the address. Without one, this node forwards the request.
+  // Kafka clients do not follow redirects to the controller, so they get no address. Without an address, this
+  // node forwards the request itself.
   const isFollowed = broker !== undefined && listenerKind !== 'KAFKA';
   const endpoint = isFollowed ? clientEndpoint(broker, listenerName) : undefined;
   return { leaderId: leader.nodeId, host: endpoint?.host ?? '', port: endpoint?.port ?? 0 };

@@ -102,7 +102,7 @@ function progress({ metadata }: QuorumContext, key: ReplicaKey): Partial<QuorumR
   return {
     matchOffset: found.matchOffset,
     lag: Math.max(0, end - found.matchOffset),
-    // No contact since this leader was elected.
+    // -1 means that the replica has had no contact with this leader since the election.
     lastContactMs: Number.isFinite(found.lastContactMsAgo) ? Math.round(found.lastContactMsAgo) : -1,
     state: STATES[found.state],
   };

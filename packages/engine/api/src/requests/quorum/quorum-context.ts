@@ -39,6 +39,6 @@ export interface QuorumContext {
   readonly metadata: ClusterMetadataNode;
   readonly disk?: Pick<DiskStatus, 'hangingNodes'> | undefined;
   readonly surveyCluster?: (timeoutMs: number) => Promise<ClusterSurvey>;
-  /** Only on brokers. */
+  /** Returns this node's problems with the object store. Undefined on a node without the broker role. */
   readonly storeProblems?: BrokerServices['storeProblems'];
 }

@@ -1,4 +1,5 @@
-// Decides what the result of a batch means for its records. This function is pure.
+// Classifies the leader's response to a batch, which tells `PartitionWriter` whether to confirm, retry, split
+// or fail the records. This file is pure.
 
 import { errorName, errorTable, failure, type ErrorName, type Failure } from '@tidemark/core';
 import type { ForwardedResult } from '@tidemark/messages';
@@ -11,7 +12,7 @@ export type BatchVerdict =
   /** Nothing was appended, but a batch of only `count` records may be accepted. */
   | { readonly kind: 'split'; readonly count: number }
   | { readonly kind: 'retry'; readonly cause: Failure; readonly mayBeStored: boolean }
-  /** The first record is not stored. */
+  /** The batch's first record was rejected and will not be retried. */
   | { readonly kind: 'refused'; readonly cause: Failure }
   /** The records are not stored, and the log expects another sequence. */
   | { readonly kind: 'outOfSequence'; readonly cause: Failure }
@@ -22,7 +23,10 @@ export interface SentBatch {
   readonly recordCount: number;
   /** An earlier attempt may have stored some of the records. */
   readonly isResend: boolean;
-  /** Unrelated calls wait behind the batch, so it must not wait for space in a queue. */
+  /**
+   * True if unrelated calls share the writer. A full queue then rejects the records instead of causing
+   * retries, which would block the other calls.
+   */
   readonly isShared: boolean;
 }
 
@@ -32,7 +36,10 @@ const BEFORE_APPEND: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'THROTTLING_QUOTA_EXCEEDED',
   'UNKNOWN_LEADER_EPOCH',
 ]);
-/** The leader has older or newer metadata than this broker. These errors must not reach a client as NOT_FOUND. */
+/**
+ * Errors that only mean that the leader's metadata is older or newer than this broker's. They are retried,
+ * and must not reach a client as NOT_FOUND.
+ */
 const UNKNOWN_TO_LEADER: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_TOPIC_ID',
   'UNKNOWN_TOPIC_OR_PARTITION',
@@ -50,7 +57,8 @@ export function judgeBatch(
   const { error, throttleMs = 0, storedRecords = 0, acceptableRecords = -1, duplicate = false } = result;
   if (throttleMs > 0) return { kind: 'throttled', waitMs: throttleMs };
   if (error == null) {
-    // The log compares only sequences. If it knows those of a first attempt, they belong to other records.
+    // The log detects duplicates by sequence number alone. If a first attempt is reported as a duplicate,
+    // other records have used its sequence numbers, and this batch was not stored.
     if (duplicate && !isResend) return { kind: 'outOfSequence', cause: failure('DUPLICATE_SEQUENCE_NUMBER') };
     const { baseOffset = -1, droppedRecords: dropped = [] } = result;
     return { kind: 'stored', count: recordCount, baseOffset, wasStored: duplicate, dropped };
@@ -73,11 +81,12 @@ export function judgeBatch(
   }
   if (recordCount > 1)
     return { kind: 'split', count: isFull || acceptableRecords === 0 ? 1 : recordCount >> 1 };
-  // The leader checks permissions before it looks for an earlier attempt.
+  // If a resent batch is denied, its outcome is unknown: the leader checks permissions before duplicates, so
+  // an earlier attempt may have stored the record.
   return { kind: isResend && name === 'TOPIC_AUTHORIZATION_FAILED' ? 'unknown' : 'refused', cause };
 }
 
-/** The router has not sent the batch. */
+/** Classifies an error that kept the router from sending the batch, so this attempt has stored nothing. */
 export function judgeUnsentBatch(recordCount: number, cause: Failure): BatchVerdict {
   if (errorTable[cause.error].retriable) return { kind: 'retry', cause, mayBeStored: false };
   return recordCount > 1 ? { kind: 'split', count: recordCount >> 1 } : { kind: 'refused', cause };

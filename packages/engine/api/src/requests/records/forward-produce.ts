@@ -25,7 +25,8 @@ export const forwardProduce = defineStream({
   name: 'ForwardProduce',
   borrowsBytes: true,
   open(context: BrokerContext, stream: Stream): StreamHandler {
-    // Each batch names its own principal, so a client could act as any user.
+    // Only brokers may open this stream. Each batch names its own principal, so a client could use it to
+    // impersonate any user.
     if (context.listenerKind !== 'PEER') {
       const text = 'only brokers can call ForwardProduce; use ProduceRecords';
       stream.fail(new TidemarkError('CLUSTER_AUTHORIZATION_FAILED', text));
@@ -48,7 +49,10 @@ export const forwardProduce = defineStream({
   },
 });
 
-/** Appends a borrowed batch with the permissions and quotas of its client, and resolves when its `acks` are satisfied. */
+/**
+ * Appends a batch with the permissions and quotas of the original client, and resolves when its `acks` are
+ * satisfied. The batch may be in a pooled buffer, which this function retains or copies.
+ */
 export async function appendForwarded(
   context: BrokerContext,
   forwarded: ForwardedBatchOutput,
@@ -66,7 +70,8 @@ export async function appendForwarded(
   const bytes = forwarded.batch.length;
   if (!replicas.requestBudget.tryAcquire(bytes)) return { correlationId, throttleMs: MEMORY_BACKOFF_MS };
 
-  // A small batch must not keep its whole message in memory.
+  // Copy a batch that is a small part of a large message, so that it does not keep the whole message in
+  // memory.
   const isSparse = isSparseView(forwarded.batch);
   const batch = isSparse ? replicas.buffers.copy(forwarded.batch) : forwarded.batch;
   if (!isSparse) retainBytes(batch);

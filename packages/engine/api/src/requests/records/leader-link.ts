@@ -87,7 +87,10 @@ export class LeaderLink {
     return this.#isClosed;
   }
 
-  /** The batch is borrowed. It is sent by the next `flush` at the latest. */
+  /**
+   * Queues a batch, which is sent by the next `flush` at the latest. The link retains the batch's pooled
+   * buffer until it calls `onResult`.
+   */
   add(batch: ForwardedBatchOutput, onResult: OnResult): void {
     const bytes = forwardedBytes(batch);
     retainBytes(batch.batch);
@@ -133,7 +136,7 @@ export class LeaderLink {
     pending.onResult(result);
   }
 
-  /** Returns an upper bound for the batches in the oldest message without a result. */
+  /** Returns an upper bound for the total size of the batches in the oldest unanswered message. */
   #oldestMessageBytes(): number {
     let bytes = 0;
     for (const { batch } of this.#pending.values()) {

@@ -15,7 +15,10 @@ export type OpenForwardStream = (address: string) => ForwardStream;
 
 export type RoutedBatch = Omit<ForwardedBatchOutput, 'correlationId' | 'leaderEpoch'>;
 
-/** While this many writes wait for their leaders, batches are sent at most once in the interval. */
+/**
+ * While at least `BUSY_WRITES` writes are in flight, the router flushes at most once per `BUSY_INTERVAL_MS`,
+ * to form larger batches.
+ */
 const BUSY_WRITES = 8;
 const BUSY_INTERVAL_MS = 5;
 
@@ -39,7 +42,7 @@ export class LeaderRouter {
     context.metadata.onImage((image) => this.#leaveFormerLeaders(image));
   }
 
-  /** Counts the turns in which batches were sent. */
+  /** The number of flushes so far. Requests that see the same value are sent together. */
   get turn(): number {
     return this.#turn;
   }
@@ -49,8 +52,9 @@ export class LeaderRouter {
   }
 
   /**
-   * Calls `sender` at the end of this turn, when all requests that have arrived together are queued. A busy broker
-   * collects them for a little longer, because a message and a write cost as much as dozens of records.
+   * Calls `sender` at the end of this turn of the event loop, when all requests that arrived together are
+   * queued. A busy broker lingers a little longer, because the fixed cost of a message and a log write equals
+   * that of dozens of records.
    */
   schedule(sender: () => void): void {
     if (this.#senders.push(sender) > 1) return;
@@ -60,7 +64,10 @@ export class LeaderRouter {
     else clock.setTimer(0, this.#flush);
   }
 
-  /** A writer adds its waiting writes when it sends a batch, and subtracts them when the result arrives. */
+  /**
+   * Adjusts the number of writes in flight, which decides whether the router lingers. A writer adds its
+   * number of queued writes when it sends a batch, and subtracts it when the result arrives.
+   */
   addWritesInFlight(count: number): void {
     this.#writesInFlight += count;
     if (this.#writesInFlight > 0 || this.#linger === undefined) return;
@@ -69,7 +76,10 @@ export class LeaderRouter {
     this.#context.clock.setTimer(0, this.#flush);
   }
 
-  /** Only a scheduled sender may call this. Returns an error if nothing was sent, and otherwise calls `onResult` later. */
+  /**
+   * Sends a batch to its partition's leader, and later calls `onResult`. If nothing can be sent, returns an
+   * error instead. Call this only from a callback passed to `schedule`, after which the links are flushed.
+   */
   send(batch: RoutedBatch, onResult: OnResult): Failure | undefined {
     if (this.#isClosed) return failure('NETWORK_EXCEPTION', 'this broker is shutting down');
     const { metadata, self } = this.#context;
@@ -81,7 +91,8 @@ export class LeaderRouter {
       correlationId: this.#nextCorrelationId++,
       leaderEpoch: partition.leaderEpoch,
     });
-    // A larger message would end the stream that all clients share. The result must not depend on the leader.
+    // An oversized message would break the forwarding stream that all clients share. The limit also applies
+    // if the leader is local, so that the result does not depend on which broker leads.
     const bytes = forwardedBytes(forwarded);
     if (bytes > this.#maxRequestBytes) {
       const text = `the record needs ${bytes} bytes, above socket.request.max.bytes (${this.#maxRequestBytes}); send a smaller one`;
@@ -127,7 +138,10 @@ export class LeaderRouter {
     return link;
   }
 
-  /** A frozen or isolated leader never responds, so its batches must not wait for a timeout. */
+  /**
+   * Fails the batches in flight to brokers that were fenced or have lost leadership. A frozen or isolated
+   * leader never responds, so these batches would otherwise wait for a timeout before they are retried.
+   */
   #leaveFormerLeaders(image: MetadataImage): void {
     for (const [broker, link] of this.#links) {
       if (peerAddress(image, broker) !== link.address) link.close(`broker ${broker} was fenced`);
@@ -144,7 +158,7 @@ const findPartition = (
   { topicId, partition }: RoutedBatch,
 ): PartitionImage | undefined => image.topicById(topicId as TopicId)?.partitions[partition];
 
-/** Returns undefined for a fenced broker. */
+/** Returns the `host:port` of a broker's PEER listener, or undefined if the broker is unknown or fenced. */
 export function peerAddress(image: MetadataImage, id: BrokerId): string | undefined {
   const broker = image.broker(id);
   const endpoint = broker === undefined || broker.fenced ? undefined : clientEndpoint(broker, 'PEER');

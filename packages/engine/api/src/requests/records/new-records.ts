@@ -34,12 +34,18 @@ export interface Partitioning {
   readonly allowsIds: boolean;
 }
 
-/** Upper bounds for the lengths and deltas in a record and in a header, and for a header that a field adds. */
+/**
+ * Upper bounds for the encoding overhead of a record, of a header, and of the header that stores a record's
+ * ID or delay.
+ */
 const RECORD_FRAME_BYTES = 32;
 const HEADER_FRAME_BYTES = 8;
 const FIELD_HEADER_BYTES = 48;
 
-/** The caller must check that `write.partition` exists. Throws INVALID_REQUEST or INVALID_TIMESTAMP. */
+/**
+ * Validates the records of a write and groups them by partition. The caller must check that `write.partition`
+ * exists. Throws INVALID_REQUEST or INVALID_TIMESTAMP.
+ */
 export function partitionRecords(
   write: Pick<TopicRecordsOutput, 'partition' | 'records'>,
   { partitionCount, keylessPartition, allowsIds }: Partitioning,

@@ -1,8 +1,9 @@
-// Stores the records of one identity in one partition, once and in order, through changes of its leader.
+// Writes the records of one client to one partition, exactly once and in order, across leader changes.
 //
-// Contract: one batch is in flight, and the records that arrive meanwhile form the next one. So nothing can overtake
-// a refused record. Each record has a sequence, and the leader reports how many records of a resent batch it has.
-// Another broker can therefore resend the same records in batches with other boundaries.
+// Contract: only one batch is in flight, and records that arrive meanwhile form the next batch, so no record
+// can overtake a rejected one. Each record has a sequence number, and the leader reports how many records of
+// a resent batch it has already stored. Another broker can therefore resend the same records with different
+// batch boundaries.
 
 import { Backoff } from '@tidemark/async';
 import type { TopicImage } from '@tidemark/controller';
@@ -28,9 +29,15 @@ export interface PartitionWriterOptions {
   readonly acks: AcksOutput;
   readonly topic: Pick<TopicImage, 'id' | 'name'>;
   readonly partition: number;
-  /** Without a producer, the writer borrows one whenever it has records. */
+  /**
+   * The producer ID and sequence to write with. If undefined, the writer borrows a producer from the
+   * `ProducerPool` while it has records.
+   */
   readonly producer?: PartitionProducer | undefined;
-  /** The writes are unrelated calls. Otherwise, all writes fail after the first error. */
+  /**
+   * True if the writes come from unrelated calls, so the writer continues after an error. If false, the first
+   * error also fails all later writes.
+   */
   readonly isShared: boolean;
   readonly onIdle?: () => void;
 }
@@ -52,17 +59,26 @@ export class PartitionWriter {
   #producer: PartitionProducer | undefined;
   /** The writer is scheduled, or waits for a result, a producer ID or a timer. */
   #isActive = false;
-  /** The numbers of records at the head of the queue that are in flight, and that earlier attempts may have stored. */
+  /**
+   * Both counts refer to the head of the queue. `#flightCount` records are in flight. `#doubtCount` records
+   * are in doubt, which means that an earlier attempt may have stored them.
+   */
   #flightCount = 0;
   #doubtCount = 0;
-  /** No attempt to store the doubtful records began before this monotonic time. */
+  /**
+   * Lower bound, on the monotonic clock, for the start of the first attempt to store the records that are in
+   * doubt.
+   */
   #doubtSinceMs = 0;
-  /** The limit is lowered to find a refused record, and doubles with each stored batch. */
+  /**
+   * Maximum number of records in the next batch. It is lowered after a rejection to isolate the offending
+   * record, and doubles with each stored batch.
+   */
   #maxRecords = Infinity;
   #failing: { readonly sinceMs: number; readonly backoff: Backoff } | undefined;
   #lastCause: Failure | undefined;
   #hasSyncedMetadata = false;
-  /** The error for all further records. */
+  /** Once the writer is stopped, the error with which all remaining records fail. */
   #stopped: Failure | undefined;
 
   constructor(context: WriterContext, options: PartitionWriterOptions) {
@@ -73,7 +89,10 @@ export class PartitionWriter {
     this.#producer = options.producer;
   }
 
-  /** Resent writes must be added before all others. The write is never settled during this call. */
+  /**
+   * Queues the records of a write. Resent writes must be added before all new writes. The write's `onSettled`
+   * is never called synchronously from here.
+   */
   add(write: PendingWrite, group: PartitionRecords): void {
     this.#queue.add(write, group);
     const { isResent, notBeforeMs = 0 } = write.options;
@@ -85,12 +104,18 @@ export class PartitionWriter {
     if (!this.#isActive) this.#schedule();
   }
 
-  /** Fails the records of `write` if none of them may have reached the log. Only shared writers support this. */
+  /**
+   * Removes and fails the records of `write`, unless any of them is in flight or may already be stored. Only
+   * shared writers support this.
+   */
   withdraw(write: PendingWrite): void {
     this.#queue.withdraw(write, Math.max(this.#flightCount, this.#doubtCount), this.#lastCause ?? NOT_SENT);
   }
 
-  /** Sends no further batch. With `NOT_ATTEMPTED`, the remaining records count as refused. */
+  /**
+   * Stops sending batches, and fails the remaining records with `cause`. If the cause is `NOT_ATTEMPTED`, the
+   * records are reported as rejected rather than as interrupted.
+   */
   stop(cause = NOT_SENT): void {
     this.#stopped ??= cause;
   }
@@ -111,7 +136,8 @@ export class PartitionWriter {
       onIdle?.();
     } else if (this.#stopped !== undefined) this.#interrupt(this.#stopped);
     else if (this.#context.metadata.image.topicById(topic.id) === undefined) {
-      // Records that were stored are gone, too.
+      // The topic was deleted with all its records, so it no longer matters whether an earlier attempt stored
+      // any.
       this.#doubtCount = 0;
       this.#interrupt(failure('UNKNOWN_TOPIC_ID', `topic ${topic.name} was deleted`));
     } else {
@@ -210,8 +236,12 @@ export class PartitionWriter {
   }
 
   /**
-   * A former leader lacks the batches that its successor has stored, and reports a gap until it learns of its
-   * replacement. So the verdict counts only if it is repeated after this broker has updated its metadata.
+   * Handles a sequence error or an unknown outcome. The error can be spurious:
+   * 1. A new leader stores a batch.
+   * 2. This broker, with stale metadata, sends the next batch to the former leader.
+   * 3. The former leader lacks the first batch, and reports a gap in the sequence.
+   *
+   * So the writer first updates its metadata and retries, and acts on the error only if it occurs again.
    */
   async #leaveSequence(kind: 'outOfSequence' | 'unknown', cause: Failure): Promise<void> {
     if (!this.#hasSyncedMetadata && cause.error !== 'DUPLICATE_SEQUENCE_NUMBER') {
@@ -228,7 +258,8 @@ export class PartitionWriter {
       this.#interrupt(cause);
       return;
     }
-    // The log has lost batches of the borrowed producer, or a client has used its ID.
+    // The borrowed producer's sequence no longer matches the log, because the log has lost batches or a
+    // client has used the same producer ID. Continue with a new producer ID.
     this.#producer = undefined;
     this.#doubtCount = 0;
     this.#hasSyncedMetadata = false;
@@ -246,7 +277,8 @@ export class PartitionWriter {
   }
 
   #sleep(delayMs: number): void {
-    // A quota or a full queue can last long, and must not take the memory of writers to other topics.
+    // Throttling by a quota or a full queue can last long. Move the waiting writes to the memory budget for
+    // throttled requests, so that they do not block writers to other topics.
     if (this.#lastCause?.error === 'THROTTLING_QUOTA_EXCEEDED')
       for (const { options } of this.#queue.writes) options.memory?.moveToThrottled();
     this.#context.clock.setTimer(delayMs, () => this.#schedule());

@@ -9,23 +9,29 @@ export interface PendingWriteOptions {
   readonly recordCount: number;
   /** An earlier stream may have stored the records. */
   readonly isResent: boolean;
-  /** No stream has received the write before this wall time. */
+  /** Lower bound for the wall-clock time at which any stream first received this write. */
   readonly notBeforeMs?: number;
   readonly traceParent: string | undefined;
   readonly connection: ClientConnection | undefined;
-  /** It is released when all records have a receipt. */
+  /** The memory reserved for the records. It is released when all records have a receipt. */
   readonly memory?: Pick<WriteMemory, 'bytes' | 'moveToThrottled' | 'release'>;
   readonly onSettled: () => void;
 }
 
-/** After this many errors, a repeated one has no message, because clients limit the size of a response. */
+/**
+ * After this many errors in one write, an error that repeats the previous one is sent without its message
+ * text, because clients limit the size of a response.
+ */
 const MAX_ERROR_MESSAGES = 1_000;
 
 export class PendingWrite {
   readonly options: PendingWriteOptions;
-  /** The receipts have the order of the records. There are gaps until the write is settled. */
+  /** One receipt per record, in request order. Entries are missing until the write is settled. */
   readonly receipts: RecordReceipt[];
-  /** The first error for which the client has to send records again. Refusals of records do not count. */
+  /**
+   * The first error that interrupted the write, after which the client must resend records. The rejection of
+   * an individual record is not an interruption.
+   */
   interruption: Failure | undefined;
   #missing: number;
   #errorCount = 0;

@@ -23,7 +23,10 @@ import { WriteMemory } from './write-memory.ts';
 
 type Stream = MessageStream<ProduceRecordStreamRequestOutput, ProduceRecordStreamResponse>;
 
-/** Reading pauses while the writes whose results the client has not taken have this size. */
+/**
+ * Flow-control window. The broker stops reading when the writes whose results the client has not yet received
+ * reach this total size.
+ */
 const WINDOW_BYTES = 4 * 1024 * 1024;
 
 export const produceRecordStream = definePublicStream({
@@ -39,7 +42,7 @@ class ProduceRecordStream implements StreamHandler {
   readonly #call: StreamedCall;
   readonly #release: ReleaseMemory;
   #producer: StreamProducer | undefined;
-  /** A write that is not accepted yet. Nothing is read in the meantime. */
+  /** A received write that waits for memory or metadata. The stream is paused in the meantime. */
   #held: { readonly write: TopicRecordsOutput; readonly memory: WriteMemory } | undefined;
   /** The last message waits for metadata or a producer ID. Nothing is read in the meantime. */
   #isPreparing = false;

@@ -1,5 +1,6 @@
-// RecordService.ProduceRecords: stores the records of one call. Concurrent calls of an identity share batches and a
-// borrowed producer ID, so a call leaves no state behind, and the retries of this broker store nothing twice.
+// RecordService.ProduceRecords: stores the records of one call. Concurrent calls with the same principal,
+// host and client ID share batches and a producer ID from a pool. So a call leaves no state behind, and this
+// broker's retries create no duplicates.
 
 import type { TopicImage } from '@tidemark/controller';
 import { errorName, TidemarkError } from '@tidemark/core';
@@ -52,7 +53,8 @@ export const produceRecords = defineRequest({
     if (call.isClosed) throw new TidemarkError('REQUEST_TIMED_OUT', 'the call has ended');
     const receipts = await store(context, request, call, topic, acks);
     if (receipts.some(({ error }) => error == null)) return { receipts };
-    // Any other status would tell the client that nothing was stored.
+    // All records have failed. Report a timeout in preference to other errors, because a timed-out record may
+    // have been stored, and any other status tells the client that nothing was.
     const { error } = receipts.find((each) => each.error!.name === 'REQUEST_TIMED_OUT') ?? receipts[0]!;
     throw new TidemarkError(errorName(error!.code!), error!.message);
   },

@@ -1,5 +1,6 @@
-// Producer IDs for writes that have none of their own. A partition remembers each ID for a day, so short calls
-// borrow one. The number of IDs for a partition is the highest number of identities that wrote to it at once.
+// A pool of producer IDs for writes that have no ID of their own. A partition remembers each producer ID for
+// a day, so short calls reuse IDs instead of allocating new ones. A partition then needs only as many IDs as
+// it has had concurrent writers.
 
 import { RecentMap } from '@tidemark/core';
 
@@ -23,8 +24,9 @@ export class ProducerPool {
   }
 
   /**
-   * `isInDoubt` means that a batch with the next sequence may be stored, now or later. The leader would take the
-   * next borrower's records for a retry of that batch, so the producer continues in a new epoch.
+   * Returns a producer to the pool. `isInDoubt` means that a batch with the producer's next sequence may have
+   * been stored, or may still be. The leader would mistake the next borrower's records for a retry of that
+   * batch, so the producer's epoch is incremented.
    */
   release(partitionKey: string, producer: PartitionProducer, isInDoubt: boolean): void {
     const { producerId, producerEpoch } = producer;

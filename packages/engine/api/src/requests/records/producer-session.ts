@@ -12,7 +12,10 @@ import type { TopicRecordsOutput } from '@tidemark/messages';
 import { partitionRecords, spreadPartition, type PartitionRecords } from './new-records.ts';
 
 export const MAX_SESSION_TOPICS = 100;
-/** Replaces the sequence of a partition that has refused a record, and takes no further ones. */
+/**
+ * Sentinel stored in place of a partition's next sequence after a record was rejected there. The session
+ * writes no further records to that partition.
+ */
 export const REFUSED = 2 ** 31;
 const MAX_TIME_MS = 2 ** 48;
 const MAX_INT32 = 2 ** 31 - 1;
@@ -27,7 +30,7 @@ export interface SessionTopic {
 export class ProducerSession {
   readonly producerId: number;
   readonly topics = new Map<TopicId, SessionTopic>();
-  /** No broker has received a write without a result before this wall time. */
+  /** Lower bound for the wall-clock time at which any broker received a write that still has no result. */
   notBeforeMs = 0;
   /** The number of writes with a result. It wraps around like a sequence. */
   #writeCount = 0;
@@ -85,7 +88,7 @@ export class ProducerSession {
     return writer.handOver();
   }
 
-  /** Returns whether the session is about exactly these topics, and names only partitions that they have. */
+  /** Returns true if the session covers exactly these topics, and refers only to partitions that exist. */
   matches(topics: readonly TopicImage[]): boolean {
     const matchesTopic = ({ id, partitions: { length } }: TopicImage): boolean => {
       const topic = this.topics.get(id);
@@ -95,7 +98,10 @@ export class ProducerSession {
     return topics.length === this.topics.size && topics.every(matchesTopic);
   }
 
-  /** Partitions a write that follows `pendingCount` writes without a result. Throws like `partitionRecords`. */
+  /**
+   * Assigns the records of a write to partitions. `pendingCount` is the number of earlier writes that have no
+   * result yet. Throws the errors of `partitionRecords`.
+   */
   plan(
     { partitionCount }: SessionTopic,
     write: TopicRecordsOutput,
@@ -106,7 +112,10 @@ export class ProducerSession {
     return partitionRecords(write, { partitionCount, keylessPartition, allowsIds: false });
   }
 
-  /** Moves the session past the oldest write without a result. `isStored` takes the index of one of its records. */
+  /**
+   * Updates the sequences when the oldest pending write gets its result. `isStored` returns whether the
+   * record at an index of that write was stored.
+   */
   advance(
     topic: SessionTopic,
     groups: readonly Omit<PartitionRecords, 'records'>[],

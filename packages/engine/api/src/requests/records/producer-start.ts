@@ -17,7 +17,10 @@ export interface StartedProducer {
   readonly resendCount: number;
 }
 
-/** Throws the error for the client. */
+/**
+ * Validates the `start` message, and begins or resumes a session. On failure, throws the `TidemarkError` to
+ * send to the client.
+ */
 export async function startProducer(
   context: BrokerContext,
   call: ApiCall,
@@ -79,7 +82,8 @@ async function resume(
     const topics = names.flatMap((topic) => findWritableTopic(context, caller, { topic }) ?? []);
     const session = ProducerSession.decode(openToken('producer', context.clusterId, 'resume_token', token));
     if (session === undefined) throw invalidTokenError('producer', 'resume_token');
-    // An ID that is not allocated yet would later belong to another producer.
+    // Reject a token whose producer ID has not been allocated yet, because that ID would later be given to
+    // another producer.
     const isKnown =
       session.producerId < context.metadata.image.nextProducerId && topics.length === names.length;
     return isKnown && session.matches(topics) ? { session, topics } : undefined;

@@ -19,7 +19,10 @@ export interface StoredRecords {
   readonly baseOffset: number;
   /** An earlier attempt has stored the records. */
   readonly wasStored: boolean;
-  /** The positions of the records that the leader has dropped because of their IDs. */
+  /**
+   * Positions in the batch of the records that the leader has dropped because their record IDs are
+   * duplicates.
+   */
   readonly dropped: readonly number[];
 }
 

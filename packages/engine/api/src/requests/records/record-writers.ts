@@ -12,14 +12,20 @@ export interface RecordsContext extends BrokerContext {
 export class RecordWriters {
   readonly router: LeaderRouter;
   readonly producers = new ProducerPool();
-  /** A writer is removed as soon as it has no records. */
+  /**
+   * The writers that unary calls share, keyed by partition, `acks` and client. A writer is removed as soon as
+   * it has no records.
+   */
   readonly #shared = new Map<string, PartitionWriter>();
 
   constructor(context: BrokerContext, open: OpenForwardStream) {
     this.router = new LeaderRouter(context, open);
   }
 
-  /** Returns the writer for the unary calls of an identity. The caller must add records to it at once. */
+  /**
+   * Returns the writer that the client's unary calls share for this partition and `acks`. The caller must add
+   * records synchronously, because idle writers are removed.
+   */
   shared(
     context: RecordsContext,
     {

@@ -16,9 +16,12 @@ import type { WriteMemory } from './write-memory.ts';
 interface AcceptedWrite {
   readonly write: PendingWrite;
   readonly topic: SessionTopic;
-  /** The records are left out, because their memory is released while the result may still wait for its turn. */
+  /**
+   * The write's record indexes, grouped by partition. The records themselves are not kept, because their
+   * memory is released while the result may still wait behind earlier writes.
+   */
   readonly groups: readonly Omit<PartitionRecords, 'records'>[];
-  /** The number of partitions that the token of this write's result has for the topic. */
+  /** The topic's partition count to store in the resume token that accompanies this write's result. */
   readonly partitionCount: number;
 }
 
@@ -38,7 +41,10 @@ export class StreamProducer {
   readonly #started: StartedProducer;
   readonly #onSettled: () => void;
   readonly #pending: AcceptedWrite[] = [];
-  /** The writers are dropped whenever all writes have a result, because the session then has their state. */
+  /**
+   * One writer per partition. The map is cleared whenever all writes have a result, because the session then
+   * holds the sequences from which new writers continue.
+   */
   readonly #writers = new Map<string, PartitionWriter>();
   #resendsLeft: number;
   #firstRecordError: TidemarkError | undefined;
@@ -83,7 +89,10 @@ export class StreamProducer {
     return partition < (this.#partitionCount(this.#findTopic(topic)) ?? Infinity);
   }
 
-  /** Throws if no record of the write is stored by this stream. */
+  /**
+   * Accepts a write and passes its records to the partition writers. If this method throws, this stream has
+   * stored none of the write's records.
+   */
   add(request: TopicRecordsOutput, memory: WriteMemory): void {
     if (this.#hasNewPartitions) {
       throw new TidemarkError(
@@ -95,8 +104,11 @@ export class StreamProducer {
     const named = this.#findTopic(request.topic);
     const topic = session.topics.get(named.id)!;
     const isResent = this.#resendsLeft > 0;
-    // A resent record must go to the same partition as before. So the first new write still uses the old count, and
-    // its token has the new one. No stream has seen a later write, and the next stream must present that token.
+    // A resent record must go to the same partition as before, even if the topic has gained partitions. So
+    // the partition count changes in steps:
+    // 1. The first new write after the change still uses the old count.
+    // 2. The resume token in its result contains the new count, and this stream accepts no further write.
+    // 3. The client resumes with that token, so later writes are only ever partitioned with the new count.
     const partitionCount = (isResent ? undefined : this.#partitionCount(named)) ?? topic.partitionCount;
     if (acks !== 'ACKS_ALL') topic.partitionCount = partitionCount;
     const groups = session.plan(topic, request, this.#pending.length);
@@ -153,7 +165,10 @@ export class StreamProducer {
     );
   }
 
-  /** Returns undefined for a deleted topic, which its writers report. */
+  /**
+   * Returns the topic's current partition count, or undefined if it was deleted. The partition writers report
+   * the deletion to the client.
+   */
   #partitionCount({ id }: PartitionWriterOptions['topic']): number | undefined {
     return this.#context.metadata.image.topicById(id)?.partitions.length;
   }
@@ -168,7 +183,8 @@ export class StreamProducer {
     if (writer !== undefined) return writer;
     const { acks, session } = this.#started;
     const nextSequence = sequences.get(partition) ?? 0;
-    // With weaker acks, a failover can leave a gap in the sequences. A borrowed producer is then replaced.
+    // Only acks=all uses the session's producer ID. With weaker acks, a failover can leave a gap in the
+    // sequences, so the writer borrows a producer from the pool, which it can replace after a gap.
     const producer =
       acks === 'ACKS_ALL' ? { producerId: session.producerId, producerEpoch: 0, nextSequence } : undefined;
     const { caller } = this.#call;

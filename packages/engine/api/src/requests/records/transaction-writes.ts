@@ -42,11 +42,15 @@ export class TransactionWrites {
     };
   }
 
-  /** Rejects with an error that names the write. */
+  /**
+   * Validates and authorizes the writes, and assigns their records to partitions. An error's message includes
+   * the index of the offending write.
+   */
   async add(writes: readonly TopicRecordsOutput[]): Promise<void> {
     for (const [at, write] of writes.entries()) {
       try {
-        // A step that has filtered out all its records need not leave out the write.
+        // Empty writes are allowed here, so that a processing step that has filtered out all its records
+        // needs no special case.
         if (write.records.length > 0) checkWrite(write);
         const known = findWritableTopic(this.#context, this.#call.caller, write);
         this.#assign(write, known ?? (await resolveWritableTopic(this.#context, this.#call, write)));

@@ -15,14 +15,17 @@ import { spreadPartition } from './new-records.ts';
 
 type Target = Pick<TopicRecordsOutput, 'partition' | 'topic'>;
 
-/** Throws INVALID_REQUIRED_ACKS. */
+/**
+ * Returns the request's `acks`, with ACKS_ALL as the default. Throws INVALID_REQUIRED_ACKS for an unknown
+ * value.
+ */
 export function requestedAcks(acks: AcksOutput): AcksOutput {
   const level = acksLevel(acks);
   if (isFailure(level)) throw TidemarkError.from(level);
   return level === 'all' ? 'ACKS_ALL' : acks;
 }
 
-/** Throws INVALID_REQUEST. */
+/** Throws INVALID_REQUEST if the write has no records or a negative partition. */
 export function checkWrite({ partition = 0, records }: TopicRecordsOutput): void {
   if (records.length === 0) throw new TidemarkError('INVALID_REQUEST', 'records is empty; send at least one');
   if (partition >= 0) return;
@@ -65,7 +68,10 @@ export async function resolveWritableTopic(
   );
 }
 
-/** The calls of one turn use the same partition for their records without a key, so that they share a batch. */
+/**
+ * Chooses the partition for records without a key, preferring partitions that have a leader. Calls that the
+ * router flushes together (the same `turn`) get the same partition, so that they can share a batch.
+ */
 export function availablePartition({ partitions }: TopicImage, turn: number): number {
   const chosen = spreadPartition(turn, partitions.length);
   if (partitions[chosen]!.leader >= 0) return chosen;

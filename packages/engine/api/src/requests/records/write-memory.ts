@@ -7,15 +7,21 @@ import type { ReleaseMemory } from '../../memory/memory-part.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { maxPackedBytes } from './new-records.ts';
 
-/** Estimates for the objects of a request, and for those of a record or header. */
+/** Estimated heap overhead of a request, and of each record or header. */
 const REQUEST_BYTES = 4 * 1024;
 const ITEM_BYTES = 512;
-/** Smaller requests stay where they are while they are throttled, because a move would cost more than they do. */
+/**
+ * `moveToThrottled` ignores smaller requests, because the fixed charge for a throttled request would exceed
+ * their own size.
+ */
 const MIN_MOVED_BYTES = 32 * 1024;
 
 type Context = Pick<NodeContext, 'quotas' | 'streamMemory'>;
 
-/** Returns any bytes of the records. All of them are views of the same message. */
+/**
+ * Returns the first key, value or header value of the records. Any one identifies the receive buffer, because
+ * all are views into the same message.
+ */
 function findMessageView(records: readonly NewRecordOutput[]): Uint8Array | undefined {
   for (const { key, value, headers } of records) {
     const view = value ?? key ?? headers.find((header) => header.value !== undefined)?.value;
@@ -24,7 +30,10 @@ function findMessageView(records: readonly NewRecordOutput[]): Uint8Array | unde
   return undefined;
 }
 
-/** Keys and values are views, which keep the whole message in memory even if it is mostly padding. */
+/**
+ * Estimates the memory that the records occupy. Keys and values are views that pin the whole receive buffer,
+ * so the buffer's size counts if it is larger than the content.
+ */
 export function writeMemoryBytes(records: readonly NewRecordOutput[]): number {
   let contentBytes = 0;
   let items = records.length;
@@ -39,12 +48,15 @@ export function writeMemoryBytes(records: readonly NewRecordOutput[]): number {
 export class WriteMemory {
   readonly bytes: number;
   readonly #context: Context;
-  /** Keeps a borrowed message valid. */
+  /** Keeps the pooled buffer that holds the records from being reused. */
   readonly #lease = new BufferLease();
   #release: ReleaseMemory | undefined;
   #state: 'waiting' | 'granted' | 'throttled' | 'released' = 'waiting';
 
-  /** Calls `onGranted` later if the request has to wait. Throws THROTTLING_QUOTA_EXCEEDED if it cannot wait. */
+  /**
+   * Reserves memory for the records. If none is free, `isWaiting` is true until `onGranted` is called. Throws
+   * THROTTLING_QUOTA_EXCEEDED if there is no room even for a waiting request.
+   */
   constructor(context: Context, caller: Caller, records: readonly NewRecordOutput[], onGranted: () => void) {
     const { streamMemory } = context;
     this.#context = context;
@@ -70,7 +82,10 @@ export class WriteMemory {
     this.#state = 'throttled';
   }
 
-  /** The keys and values of the records must not be read afterwards. */
+  /**
+   * Releases the reservation and the pooled buffer. The keys and values of the records must not be read
+   * afterwards.
+   */
   release(): void {
     this.#lease.release();
     this.#release?.();

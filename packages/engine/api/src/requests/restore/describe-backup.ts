@@ -1,4 +1,5 @@
-// AdminService.DescribeBackup. Like the health of the cluster, it names topics without asking for permissions on each.
+// AdminService.DescribeBackup: returns the status of the cluster's backup. As in DescribeClusterHealth, the
+// response can name topics on which the caller has no permission.
 
 import { isFailure, type Failure } from '@tidemark/core';
 import { failureDetail, type DescribeBackupResponse } from '@tidemark/messages';

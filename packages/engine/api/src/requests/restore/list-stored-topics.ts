@@ -1,4 +1,5 @@
-// AdminService.ListStoredTopics. It needs the permission of a restore, because no ACL covers the topics of other clusters.
+// AdminService.ListStoredTopics: lists the topics in the object store. Like a restore, it requires `alter` on
+// the cluster, because no ACL covers the topics of other clusters.
 
 import { isFailure } from '@tidemark/core';
 import {

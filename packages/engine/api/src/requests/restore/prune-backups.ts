@@ -1,4 +1,5 @@
-// AdminService.PruneBackups. It deletes objects of other clusters, so it needs the same permission as a take-over.
+// AdminService.PruneBackups. It can delete objects that other clusters have written, so it requires `alter`
+// on the cluster.
 
 import { isFailure } from '@tidemark/core';
 import type { PruneBackupsRequestOutput, PruneBackupsResponse } from '@tidemark/messages';

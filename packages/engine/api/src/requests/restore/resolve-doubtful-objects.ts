@@ -1,4 +1,5 @@
-// AdminService.ResolveDoubtfulObjects. It needs the permission of a restore, because no ACL covers objects without a topic.
+// AdminService.ResolveDoubtfulObjects: handles objects in the bucket that another cluster may still need.
+// Like a restore, it requires `alter` on the cluster, because no ACL covers objects without a topic.
 
 import { isFailure } from '@tidemark/core';
 import {

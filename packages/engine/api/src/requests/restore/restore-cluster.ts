@@ -1,4 +1,5 @@
-// AdminService.RestoreCluster. It creates users and ACLs, so it needs the same permission as a change of those.
+// AdminService.RestoreCluster: restores the cluster from a backup. A restore creates users and ACLs, so it
+// requires `alter` on the cluster, as changing them directly does.
 
 import { isFailure } from '@tidemark/core';
 import {

@@ -36,7 +36,8 @@ export const cancelScheduledRecords = defineRequest({
         const cancel = () =>
           changeScheduledRecord(context, 'cancel', { destination, offset, leaderEpoch, dueMs: 0, requester });
         if (context.eventLogs.logOf(topic) === undefined) return cancel();
-        // Only the record has the ID of a delayed job.
+        // The topic belongs to a queue, so the cancellation must be recorded under the job's ID. That ID
+        // comes from the scheduled record's headers, so read the record first.
         const none = { isWaiting: false, leaderEpoch: -1, dueMs: 0, payload: new Uint8Array(0) };
         const read = await callScheduleCoordinator(context, 'read', { destination, offset }, none);
         if (isFailure(read)) return read;

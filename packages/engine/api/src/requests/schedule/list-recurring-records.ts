@@ -25,7 +25,8 @@ export const listRecurringRecords = defineRequest({
     { partitions, name: wanted }: ListRecurringRecordsRequestOutput,
     call: ApiCall,
   ): Promise<ListRecurringRecordsResponse> {
-    // Limits the content of a response to one record.
+    // A request with a name returns the record's content. Allowing only one partition limits the response to
+    // the content of one record.
     if (wanted !== '' && partitions.length !== 1) {
       throw new MalformedRequest(`a request with a name has ${partitions.length} partitions: send one`);
     }

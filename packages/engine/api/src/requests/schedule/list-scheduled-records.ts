@@ -11,7 +11,10 @@ import { decodeScheduleContent } from './schedule-content.ts';
 import { handleScheduleItems, callScheduleCoordinator } from './schedule-requests.ts';
 
 const MAX_COUNT = 1_000;
-/** Further records are listed without content, and can be requested alone. */
+/**
+ * Limit on the record content in one response. Records beyond the limit are listed without content, which the
+ * client can request separately.
+ */
 const MAX_CONTENT_BYTES = 1_048_576;
 
 export const listScheduledRecords = defineRequest({
@@ -24,7 +27,7 @@ export const listScheduledRecords = defineRequest({
   ): Promise<ListScheduledRecordsResponse> {
     const maxCount = requested <= 0 ? MAX_COUNT : Math.min(requested, MAX_COUNT);
     const quota = includeContent ? await waitForByteQuota(context, call, 'consumer_byte_rate') : undefined;
-    // For all partitions of the request.
+    // Total size of the content included so far, over all partitions of the request.
     let contentBytes = 0;
     const results = await handleScheduleItems(
       context,
@@ -60,7 +63,7 @@ export const listScheduledRecords = defineRequest({
           const none = { isWaiting: false, leaderEpoch, dueMs, payload: new Uint8Array(0) };
           const found = await callScheduleCoordinator(context, 'read', { destination, offset }, none);
           if (isFailure(found)) return found;
-          // It was delivered in the meantime otherwise.
+          // Skip a record that has stopped waiting since it was listed, for example because it was delivered.
           if (found.isWaiting) records.push({ ...record, content: decodeScheduleContent(found.payload) });
         }
         return { records, topicId: destination.topicId };

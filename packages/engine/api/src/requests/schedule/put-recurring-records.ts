@@ -43,7 +43,8 @@ export const putRecurringRecords = defineRequest({
         const payload = encodeScheduleContent(content ?? {});
         const tooLarge = checkScheduledSize(payload);
         if (tooLarge !== undefined) return tooLarge;
-        // Workers repeat this request when they start, also in a full namespace.
+        // This request may use the namespace's storage reserve, because workers repeat it at every start, and
+        // must be able to start in a full namespace.
         const full = context.namespaces.limiter.checkStorage(topic, { usesReserve: true });
         if (full !== undefined) return full;
         const nowMs = context.clock.wallMs();

@@ -35,12 +35,16 @@ export const MAX_RECURRING_NAME_LENGTH = 249;
 const MAX_ITEMS = 1_000;
 const TIMEOUT_MS = 10_000;
 const ACCEPTED_MS = 1_000;
-/** With these results, the coordinator only knows that the record does not wait and was not cancelled. */
+/**
+ * Inconclusive results. They only mean that the coordinator knows the record neither as waiting nor as
+ * cancelled, so the leader has to find out what happened to it.
+ */
 const MISSING = ['NOT_FOUND', 'ALREADY_DELIVERED'];
 
 /**
- * Calls `respond` for each item whose partition this broker leads, after `__schedules` has accepted the records below `endOf`. `deleted` is the
- * result for the ID of a topic that was deleted.
+ * Calls `respond` for each item whose partition this broker leads. Before that, it waits until the internal
+ * topic `__schedules` has accepted the partition's scheduled records below the offset that `endOf` returns.
+ * `deleted` is the result for an item that names the ID of a deleted topic.
  */
 export async function handleScheduleItems<Wire extends WirePartition, Fields extends object>(
   { metadata, replicas, scheduleForwarder }: BrokerContext,
@@ -85,7 +89,10 @@ export async function handleScheduleItems<Wire extends WirePartition, Fields ext
   );
 }
 
-/** The coordinator decides whether the caller may change a record, because only it knows the owner. */
+/**
+ * Returns the caller's identity, and whether the caller may also change other users' scheduled records. The
+ * coordinator makes the final decision, because only it knows a record's owner.
+ */
 export const requesterOf = (
   { authorizer }: BrokerContext,
   caller: Caller,
@@ -95,14 +102,17 @@ export const requesterOf = (
   mayDelete: authorizer.allows(caller, 'delete', 'topic', topic),
 });
 
-/** A receipt that lacks the leader epoch has -1 instead. */
+/**
+ * Returns the leader epoch in a request, or undefined if there is none. Clients copy the value from a produce
+ * receipt, in which an unknown epoch is -1.
+ */
 export const requestedLeaderEpoch = ({
   leaderEpoch = -1,
 }: {
   readonly leaderEpoch?: number;
 }): number | undefined => (leaderEpoch < 0 ? undefined : leaderEpoch);
 
-/** Changes a waiting record. */
+/** Cancels or reschedules a scheduled record that has not been delivered yet. */
 export async function changeScheduledRecord(
   context: BrokerContext,
   call: 'cancel' | 'reschedule',
@@ -112,7 +122,8 @@ export async function changeScheduledRecord(
     callScheduleCoordinator(context, call, request, { result: 'NOT_FOUND' });
   const first = await send();
   if (isFailure(first) || !MISSING.includes(first.result)) return first;
-  // If there is a new leader that this broker has not heard of, the record can still be on its way from there to the coordinator.
+  // Confirm this broker's leadership before trusting the result. If a new leader has taken over unnoticed,
+  // the record may still be on its way from that leader to the coordinator.
   const confirmed = await context.metadata.readBarrier(TIMEOUT_MS);
   if (isFailure(confirmed)) return confirmed;
   const partition = context.replicas.findPartition({ topic: undefined, ...request.destination });

@@ -20,11 +20,17 @@ const known = <T extends Named>(each: T): (T & { readonly mechanism: ScramMechan
     ? { ...each, mechanism: each.mechanism }
     : failure('UNSUPPORTED_SASL_MECHANISM', `${JSON.stringify(each.mechanism)} is not a supported mechanism`);
 
-/** Commands between nodes cannot encode negative iteration counts. The controller rejects 0 as well. */
+/**
+ * Converts a credential. A negative iteration count becomes 0, because commands between nodes cannot encode
+ * negative counts and the controller rejects 0 too.
+ */
 const credentialOf = (each: ScramCredentialOutput): ScramCredential | Failure =>
   known({ ...each, iterations: Math.max(0, each.iterations) });
 
-/** Larger than the controller's limit, so that it rejects the value, but small enough to encode in a command between nodes. */
+/**
+ * `overlap_ms` is clamped to this value so that it can be encoded in a command to the controller. The value
+ * is above the controller's own limit, so a clamped overlap is still rejected.
+ */
 const MAX_OVERLAP_MS = 2 ** 50;
 
 function rotationOf({ credential, overlapMs }: ScramRotationOutput): ScramRotation | Failure {

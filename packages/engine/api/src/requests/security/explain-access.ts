@@ -40,7 +40,8 @@ export const explainAccess = defineRequest({
     const caller = { principal, host, clientId: '' };
     const decision = context.authorizer.explain(caller, requested, type, resourceName);
     if (decision.reason !== 'no-authorizer') return decision;
-    // Operators test their ACLs before they enable the authorizer.
+    // No authorizer is enabled. Also report what the ACLs would decide, so that operators can test them
+    // before enabling one.
     const { allowed, reason, ...rest } = aclAuthorizerOf(context).explain(
       caller,
       requested,

@@ -10,9 +10,12 @@ import { producePermission } from '../log/produce-permission.ts';
 
 type JobContent = Pick<Acknowledgement, 'logs' | 'progress' | 'result' | 'stack' | 'successorIds'>;
 
-/** Every event of an attempt repeats it. */
+/**
+ * The client ID in a worker's name is truncated to this length, because the name is stored in every event of
+ * a job attempt.
+ */
 const MAX_CLIENT_ID_LENGTH = 100;
-/** A log line is an event of its own. */
+/** Overhead that is charged for each log line, because each line is stored as a separate event. */
 const EVENT_BYTES = 64;
 
 export const workerName = ({ clientId, host }: Caller): string =>
@@ -32,7 +35,10 @@ export function jobContentBytes({ partitions }: ShareAcknowledgeRequestOutput): 
   return bytes;
 }
 
-/** Undefined if there is none. Errors: INVALID_REQUEST. */
+/**
+ * Validates and returns the job data attached to an acknowledgement. Returns undefined if nothing is
+ * attached, or INVALID_REQUEST if the data is invalid.
+ */
 export function jobContentOf(wire: ShareAcknowledgementOutput): JobContent | Failure | undefined {
   if (contentBytes(wire) === 0) return undefined;
   const { firstOffset, lastOffset, result, stack, progress, logs } = wire;
@@ -57,7 +63,10 @@ export function jobContentOf(wire: ShareAcknowledgementOutput): JobContent | Fai
 const sizeProblem = (what: string, bytes: number, maxBytes: number): string | undefined =>
   bytes > maxBytes ? `the ${what} has ${bytes} bytes, above the limit of ${maxBytes}` : undefined;
 
-/** Every reader of the event log relies on this check. */
+/**
+ * Returns a message if the bytes are too large or are not valid JSON. Readers of the event log rely on this
+ * check when they parse results and progress.
+ */
 function jsonProblem(what: string, bytes: Uint8Array, maxBytes: number): string | undefined {
   if (bytes.length === 0 || bytes.length > maxBytes) return sizeProblem(what, bytes.length, maxBytes);
   try {
@@ -68,7 +77,10 @@ function jsonProblem(what: string, bytes: Uint8Array, maxBytes: number): string 
   }
 }
 
-/** Errors: INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, LEADER_NOT_AVAILABLE. */
+/**
+ * Validates and returns the transaction in which the request completes a job, or undefined if it has none.
+ * Errors: INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, LEADER_NOT_AVAILABLE.
+ */
 export function transactionOf(
   context: BrokerContext,
   caller: Caller,
@@ -82,14 +94,18 @@ export function transactionOf(
     others.length > 0
   )
     return failure('INVALID_REQUEST', 'a request with a transaction must accept exactly one record');
-  // The request would wait for the event log, and its open transaction would stop the readers of other topics.
+  // Fail fast if the queue's event log has no leader. Otherwise the request would wait for one, and its open
+  // transaction would meanwhile block read_committed consumers of other topics.
   const eventLog = context.metadata.image.topicByName(jobEventsTopicName(groupId));
   if (eventLog?.partitions[0]?.leader === -1)
     return failure('LEADER_NOT_AVAILABLE', `${eventLog.name} has no leader`);
   return checkJobTransaction(context, caller, transaction);
 }
 
-/** Errors: INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED. */
+/**
+ * Checks that the transaction's fields are valid and that the caller may use its transactional ID. Errors:
+ * INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
+ */
 export function checkJobTransaction(
   context: BrokerContext,
   caller: Caller,

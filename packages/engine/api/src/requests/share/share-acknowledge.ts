@@ -1,4 +1,5 @@
-// A member of a share group says what became of the records that it has received (KIP-932).
+// LogService.ShareAcknowledge: a member of a share group reports the outcome of records that it has received
+// (KIP-932).
 
 import { failure, isFailure, MAX_WORKER_DELIVERIES, type Failure } from '@tidemark/core';
 import type { KeptRecord } from '@tidemark/delivery';
@@ -25,20 +26,26 @@ import { checkMemberIds, checkShareMember, toSharePartitionResponse } from './sh
 interface Accepted {
   readonly address: PartitionAddress;
   readonly acknowledgements: readonly Acknowledgement[];
-  /** These records are set for a transfer of locks. */
+  /**
+   * The records whose locks are transferred to this member, which has resumed a worker's stream. Undefined
+   * unless the request is a lock transfer.
+   */
   readonly kept: readonly KeptRecord[] | undefined;
   readonly inventory: ShareAcknowledgePartitionOutput['inventory'];
 }
 
 /** Upper limit for `retry_delay_ms`, as for the delays of a group. */
 const MAX_RETRY_DELAY_MS = 7 * 24 * 60 * 60_000;
-/** The lock duration of a group has the same limit. */
+/** Upper limit for `lock_duration_ms`, equal to the limit for a group's lock duration. */
 const MAX_LOCK_MS = 3_600_000;
 
 /** Limits the reason for a rejection, which is kept in memory until the dead letter is stored. */
 const MAX_REASON_BYTES = 4_096;
 
-/** Results wait this long for their quota at most, because the client's other acknowledgements wait behind them. */
+/**
+ * A request with job results is rejected if it would have to wait longer than this for its quota, because it
+ * would block the client's other acknowledgements.
+ */
 const MAX_QUOTA_WAIT_MS = 1_000;
 const OVER_QUOTA = failure(
   'THROTTLING_QUOTA_EXCEEDED',
@@ -67,7 +74,8 @@ export const shareAcknowledge = defineRequest({
   ): Promise<ShareAcknowledgeResponseData> {
     const { groupId, memberId, partitions, leaving, mayLinger } = request;
     checkPartitionCount(context.config, request);
-    // Locks outlast the membership. A result must count although the group has removed its sender, or its coordinator is failing over.
+    // Acknowledgements do not require group membership, because record locks outlast it. A job's result must
+    // be accepted even if the group has removed the worker or the coordinator is failing over.
     const rejected =
       partitions.length > 0 ? checkMemberIds(request) : await checkShareMember(context, request);
     if (rejected !== undefined) return rejected;
@@ -119,7 +127,10 @@ export const shareAcknowledge = defineRequest({
   },
 });
 
-/** A transfer renews the locks of a worker that has resumed. */
+/**
+ * Returns true if the request only renews locks. A lock transfer counts as a renewal, because it keeps the
+ * locks of a worker that has resumed.
+ */
 function onlyRenews(request: ShareAcknowledgeRequestOutput): boolean {
   const isRenewal = ({ types }: ShareAcknowledgementOutput): boolean =>
     types.every((type) => type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW');

@@ -1,5 +1,5 @@
-// A member of a share group gets records, which it has locked then (KIP-932). The response's memory is released when it has been sent or the
-// client has disconnected.
+// LogService.ShareFetch: locks records for a member of a share group and returns them (KIP-932). The
+// response's memory is released when it has been sent or the client has disconnected.
 
 import { isFailure, type Failure } from '@tidemark/core';
 import { sizeOfDeliveries, type AcquiredBatches, type SharePartitionLeader } from '@tidemark/delivery';
@@ -107,7 +107,7 @@ function checkLimits(request: ShareFetchRequestOutput): void {
   }
 }
 
-/** The client has disconnected before it could receive the records. */
+/** Releases records that were locked for a client that disconnected before it could receive them. */
 function takeBack(
   memberId: string,
   partitions: readonly SharePartitionLeader[],

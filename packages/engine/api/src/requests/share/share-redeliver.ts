@@ -1,4 +1,5 @@
-// An operator lets a share group have records again that it has finished or archived. Only this group gets them.
+// LogService.ShareRedeliver: makes records that a share group has finished or archived available to that
+// group again. Other groups are not affected.
 
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import type { ShareRedeliverRequestOutput, ShareRedeliverResponse } from '@tidemark/messages';
@@ -16,7 +17,10 @@ interface Accepted {
   readonly offsets: readonly number[];
 }
 
-/** The leader reads each record from the log to check it. */
+/**
+ * Maximum number of offsets per partition in a request, because the leader reads each record from the log to
+ * check it.
+ */
 const MAX_OFFSETS = 5_000;
 
 export const shareRedeliver = defineRequest({
@@ -51,7 +55,10 @@ export const shareRedeliver = defineRequest({
   },
 });
 
-/** UNKNOWN_TOPIC_ID would make the client retry until its timeout. */
+/**
+ * Returns OFFSET_OUT_OF_RANGE if the topic was deleted and re-created with another ID. The error is not
+ * UNKNOWN_TOPIC_ID, because the client would retry that until its timeout.
+ */
 export function checkTopicNotRecreated(
   { metadata }: BrokerContext,
   { topic, topicId }: PartitionAddress,

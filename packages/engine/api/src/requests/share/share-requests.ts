@@ -62,7 +62,8 @@ function leaderOf(
   { topicId, partition }: WirePartition,
 ): LeaderHintData | undefined {
   const found = metadata.image.topicById(topicId as TopicId)?.partitions[partition];
-  // This broker may not know yet that another one leads.
+  // Give no leader hint if the metadata still names this broker, which may not have learned of the new leader
+  // yet.
   if (found === undefined || found.leader === -1 || found.leader === self) return undefined;
   return { leaderId: found.leader, leaderEpoch: found.leaderEpoch };
 }

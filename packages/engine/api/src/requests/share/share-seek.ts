@@ -38,7 +38,11 @@ export const shareSeek = defineRequest({
   },
 });
 
-/** A queue has jobs in its topics before any worker has subscribed to them. The retry finds the state that the subscription creates. */
+/**
+ * Moves the group in one partition. A queue can have jobs before any worker has subscribed, and then has no
+ * state to move. In that case, this function subscribes the group and returns a retriable error, so that the
+ * client's retry finds the new state.
+ */
 async function move(
   { metadata, sharePartitions, subscribeShareGroup }: BrokerContext,
   groupId: string,

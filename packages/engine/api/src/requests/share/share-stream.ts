@@ -19,12 +19,16 @@ import { shareFetch } from './share-fetch.ts';
 
 const MAX_CALLS_PER_MESSAGE = 16;
 /**
- * While the client has not received the results of this many calls, further messages stay with it. A quota can hold
- * back the 16 commits of a worker, its fetch and its results, and its renewals must still be read.
+ * The broker stops reading the stream while the client has not received the results of this many calls. The
+ * limit leaves room for lock renewals even when a quota delays a worker's 16 commits, its fetch and its job
+ * results.
  */
 const MAX_IN_FLIGHT = 24;
 const MAX_UNSENT_NOTICES = 64;
-/** This is enough for the two commits that add and lock the next job of a caller. */
+/**
+ * How long an acknowledgement's response may wait to share a message with the next fetched job. It is long
+ * enough for the two commits that add and lock that job.
+ */
 const RESULT_LINGER_MS = 20;
 
 type Stream = MessageStream<ShareStreamRequestOutput, ShareStreamResponseData>;
@@ -40,10 +44,13 @@ class ShareStream implements StreamHandler {
   readonly #stream: Stream;
   readonly #onDenied: OnDenied | undefined;
   readonly #calls = new Set<StreamedCall>();
-  /** These results wait for others, with which they can share a message. */
+  /** Completed calls whose results are held back so that several can be sent in one message. */
   #finished: { readonly call: StreamedCall; readonly result: ShareCallResultData }[] = [];
   #sendTimer: Timer | undefined;
-  /** The member of the latest call that was accepted. */
+  /**
+   * The group member whose cancellation notices this stream forwards. It is the sender of the latest
+   * successful call.
+   */
   #listening: { readonly groupId: string; readonly memberId: string; readonly stop: () => void } | undefined;
   #hasEnded = false;
   #onDrained: (() => void) | undefined;
@@ -107,8 +114,10 @@ class ShareStream implements StreamHandler {
   }
 
   /**
-   * The write that has stored an acknowledgement often completes a fetch, too, so the result waits for the end of
-   * the turn. A worker without jobs has nothing else to acknowledge, so its result can even wait for the next job.
+   * Delays an acknowledgement's response so that it can share a message with a fetch response. The write that
+   * stores an acknowledgement often completes a fetch too, so the response waits until the end of this
+   * event-loop turn. A worker without jobs has nothing else to acknowledge, so its response may even wait
+   * briefly for the next job.
    */
   #sendWithFetch({ groupId, mayLinger }: ShareAcknowledgeRequestOutput): void {
     const { clock, sharePartitions } = this.#context;
@@ -122,7 +131,8 @@ class ShareStream implements StreamHandler {
     this.#listening?.stop();
     let unsentCount = 0;
     const stop = this.#context.sharePartitions.onCancelled(groupId, memberId, (notice) => {
-      // A client that does not read gets the notice again with its next renewal.
+      // Drop the notice if the client is not reading. The client learns of the cancellation with its next
+      // lock renewal.
       if (this.#stream.isClosed || unsentCount >= MAX_UNSENT_NOTICES) return;
       unsentCount += 1;
       this.#stream.send({ results: [], ...notice }, () => void (unsentCount -= 1));

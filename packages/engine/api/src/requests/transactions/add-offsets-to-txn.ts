@@ -1,4 +1,5 @@
-// TransactionService.AddOffsetsToTxn, for producers of before Kafka 4.0: announces the offsets of a consumer group.
+// TransactionService.AddOffsetsToTxn: adds the partition that stores a consumer group's offsets to a
+// transaction. Producers older than Kafka 4.0 send this request.
 
 import { isFailure } from '@tidemark/core';
 import {

@@ -17,7 +17,7 @@ interface Transaction {
 }
 
 export interface AddedPartitions {
-  /** Applies to all partitions. */
+  /** An error that applies to all partitions of the transaction. */
   readonly error?: Partial<ResponseError> | null;
   readonly results?: readonly { readonly error?: Partial<ResponseError> | null }[];
 }

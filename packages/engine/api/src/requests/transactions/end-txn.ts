@@ -14,7 +14,7 @@ export const endTxn = defineRequest({
       type: 'endTransaction',
       ...producerOf(request),
       commit: request.commit,
-      // A view would keep the whole request in memory.
+      // Copy the bytes, because a view would keep the whole request buffer in memory.
       commitMetadata: request.commitMetadata && new Uint8Array(request.commitMetadata),
       clientVersion: toTransactionVersion(request.transactionVersion),
     });

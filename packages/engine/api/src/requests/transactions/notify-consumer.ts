@@ -1,5 +1,6 @@
-// TransactionService.NotifyConsumer, at the broker of a consumer's stream. A caller with these permissions could
-// commit the offsets itself, so the stream can believe them.
+// TransactionService.NotifyConsumer: tells a consumer stream on this broker which offsets a transaction has
+// committed for it. The stream can trust these offsets, because a caller with the required permissions could
+// commit them itself.
 
 import type { NotifyConsumerRequestOutput, NotifyConsumerResponse } from '@tidemark/messages';
 import { allOf, onGroup, onEveryTopic } from '../../access/access-rule.ts';
@@ -13,7 +14,8 @@ export const notifyConsumer = defineRequest({
     { metadata, publicCalls }: BrokerContext,
     { groupId, memberId, offsets }: NotifyConsumerRequestOutput,
   ): NotifyConsumerResponse {
-    // ACLs apply to the name of a topic, but the stream uses its ID.
+    // Ignore offsets whose topic name and ID do not match. The ACLs were checked for the name, but the stream
+    // uses the ID.
     const valid = offsets.filter(
       ({ topic, topicId, offset }) =>
         metadata.image.topicByName(topic)?.id === topicId && Number.isSafeInteger(offset),

@@ -1,4 +1,5 @@
-// TransactionService.PollPreparedTransactions: the coordinator's questions about the outcome of prepared transactions.
+// TransactionService.PollPreparedTransactions: returns the prepared transactions for which the coordinator
+// needs the application to decide between commit and abort.
 
 import { failure } from '@tidemark/core';
 import {
@@ -10,7 +11,10 @@ import { checkedByHandler } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 
-/** A client finds out the outcomes one after the other, so more would wait too long. */
+/**
+ * Maximum number of transactions per response. A client resolves them one by one, so further transactions
+ * would wait too long.
+ */
 const MAX_CHECK_BACKS = 100;
 
 export const pollPreparedTransactions = defineRequest({
@@ -26,7 +30,8 @@ export const pollPreparedTransactions = defineRequest({
         error: failureDetail(failure('INVALID_REQUEST', 'the prefix of the transactional IDs is empty')),
       };
     }
-    // Checked before the question is taken, because other clients do not get it for a while.
+    // Authorize inside the poll instead of filtering its result, because a polled transaction is hidden from
+    // other clients for a while.
     const requested = transactions.pollCheckBacks(
       MAX_CHECK_BACKS,
       (transactionalId) =>

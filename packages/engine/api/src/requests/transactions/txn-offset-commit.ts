@@ -32,12 +32,14 @@ export const txnOffsetCommit = defineRequest({
     const groupId = groupIdOf(request.groupId);
     const { producerId, producerEpoch } = producerOf(request);
     const { expected } = request;
-    // The counts also differ if ACLs have removed some of the offsets.
+    // `expected` needs one entry per offset. This check also fails if authorization has removed denied
+    // offsets from the request.
     if (expected.length > 0 && expected.length !== request.offsets.length) {
       const message = `there are ${expected.length} expected offsets for ${request.offsets.length} permitted ones`;
       return { error: failureDetail(failure('INVALID_REQUEST', message)) };
     }
-    // Only the coordinator of the group may add it to the transaction.
+    // Add the group's offsets partition to the transaction, but only if this broker is the group's
+    // coordinator.
     const error =
       checkNotQueue(context, groupId, 'INVALID_GROUP_ID') ??
       (await context.groups.joined(groupId, () => join(context, request), producerId));
@@ -66,7 +68,10 @@ export const txnOffsetCommit = defineRequest({
   },
 });
 
-/** Errors that producers expect here. They retry COORDINATOR_LOAD_IN_PROGRESS. */
+/**
+ * Map from errors of the transaction coordinator to the errors that producers expect from TxnOffsetCommit.
+ * Temporary errors become COORDINATOR_LOAD_IN_PROGRESS, which producers retry.
+ */
 const replaced: Partial<Record<ErrorName, ErrorName>> = {
   PRODUCER_FENCED: 'INVALID_PRODUCER_EPOCH',
   CONCURRENT_TRANSACTIONS: 'COORDINATOR_LOAD_IN_PROGRESS',

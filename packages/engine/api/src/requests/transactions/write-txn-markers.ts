@@ -1,5 +1,5 @@
-// WriteTxnMarkers, only in Kafka's protocol: aborts hanging transactions (KIP-664). In Kafka, coordinators send it, too. Here they have their
-// own messages, so a marker that commits is rejected.
+// WriteTxnMarkers, which exists only in Kafka's protocol, lets an operator abort hanging transactions
+// (KIP-664). Unlike Kafka's coordinators, Tidemark's do not use this request, so commit markers are rejected.
 
 import {
   failure,
@@ -24,7 +24,9 @@ interface Marker {
 }
 
 const TIMEOUT_MS = 5_000;
-/** Each partition takes a request to all transaction coordinators. */
+/**
+ * Maximum number of markers in a request, because each one causes a request to every transaction coordinator.
+ */
 const MAX_PARTITIONS = 100;
 
 /** `errors` has an entry for each marker, which is undefined if it was written. */
