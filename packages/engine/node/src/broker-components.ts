@@ -169,7 +169,10 @@ export function createFeatureContext(
   };
 }
 
-/** The features use the partitions, and the write path uses both. So it is created last. */
+/**
+ * Creates the pipeline for produce requests. It depends on the replica manager and on the features, so it is
+ * created after both.
+ */
 export function createProducePath(
   { replicas, internalProducer }: FeatureContext,
   services: FeatureServices,

@@ -1,8 +1,9 @@
-// Tracks whether a node that started or returned has caught up, so that the cluster can do without the next one: its metadata is current,
-// it has its vote, and its replicas are in sync. Supervisors wait for this before they stop another node.
+// Tracks whether a node has caught up after starting or rejoining: its metadata is current, it can vote, and
+// its replicas are in sync. A rolling restart waits for this before it stops the next node.
 //
-// Contract: a node waits only for what it can achieve itself, so nodes never wait for each other in a cycle. Once it has caught up, lag of
-// a replica does not change the result, or an overload would take all nodes out of service. Only fencing and `reset` start the wait again.
+// Contract: a node waits only for conditions that it can reach by itself, so nodes never wait for each other
+// in a cycle. Once a node has caught up, replica lag does not change the result, because an overload would
+// otherwise take all nodes out of service. Only fencing and `reset` restart the wait.
 
 import { fixedBackoff, retryUntilDone, Sleeper } from '@tidemark/async';
 import { NO_LEADER, type MetadataImage, type PartitionImage } from '@tidemark/controller';
@@ -26,7 +27,7 @@ export interface CatchUpTrackerOptions {
 /** What a node still waits for. */
 export interface CatchUpStep {
   readonly what: 'metadata' | 'vote' | 'replicas';
-  /** For operators. */
+  /** Explanation of the wait, to be shown to operators. */
   readonly message: string;
 }
 
@@ -43,7 +44,10 @@ export class CatchUpTracker {
   readonly #sleeper: Sleeper;
   readonly #unsubscribe: () => void;
   #isMetadataCurrent = true;
-  /** Local replicas that were not seen in sync since the wait began. Undefined: all of them. */
+  /**
+   * The local replicas that have not been seen in sync since the wait began. Undefined means that all
+   * replicas must be checked.
+   */
   #awaited: readonly Replica[] | undefined;
 
   constructor(options: CatchUpTrackerOptions) {
@@ -56,7 +60,10 @@ export class CatchUpTracker {
     this.reset();
   }
 
-  /** Undefined if the node has caught up. The cost is proportional to the number of replicas that are still awaited. */
+  /**
+   * The step that the node still waits for, or undefined if it has caught up. The cost is proportional to the
+   * number of awaited replicas.
+   */
   get pending(): CatchUpStep | undefined {
     const { metadata, broker } = this.#options;
     if (!this.#isMetadataCurrent) {
@@ -123,7 +130,10 @@ function* partitionsOfTopicsOn(image: MetadataImage, broker: BrokerId): Iterable
   }
 }
 
-/** A replica that a reassignment adds does not count: the partition still has its previous replicas. */
+/**
+ * Returns true if the broker has a replica that is not in the ISR. A replica that a reassignment is adding
+ * does not count, because the partition still has its previous replicas.
+ */
 function isOutOfSync({ replicas, isr, addingReplicas }: PartitionImage, broker: BrokerId): boolean {
   return replicas.includes(broker) && !isr.includes(broker) && !addingReplicas.includes(broker);
 }

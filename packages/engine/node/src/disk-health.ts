@@ -9,11 +9,17 @@ import { watchedDisk, watchedStore } from './disk/watched-storage.ts';
 import { METADATA_STORE_NAME } from './log-directory.ts';
 import type { DiskStatus, NodePorts } from './node-ports.ts';
 
-/** A shutdown stops waiting for the disk after this multiple of `disk.hang.timeout.ms`. Its last sync may have much to write. */
+/**
+ * A shutdown gives up on a stalled disk after this multiple of `disk.hang.timeout.ms`. The limit is generous
+ * because the final fsync may have much data to write.
+ */
 const SHUTDOWN_TIMEOUTS = 4;
 
 export class DiskHealth implements DiskStatus {
-  /** The node must use this disk, and the store of `openStore`. */
+  /**
+   * The disk, wrapped by the watchdog. The node must do its I/O through this disk and the store from
+   * `openStore`, or hangs go undetected.
+   */
   readonly disk: Disk;
   readonly #ports: NodePorts;
   readonly #watchdog: DiskWatchdog;
@@ -47,7 +53,10 @@ export class DiskHealth implements DiskStatus {
     return this.#failover?.isWithdrawn === true;
   }
 
-  /** See `DiskFailover`. */
+  /**
+   * Monotonic time at which the node last returned from a withdrawal. Infinity while it is withdrawn, and
+   * -Infinity if it never was.
+   */
   get withdrawnUntilMs(): number {
     return this.#failover?.withdrawnUntilMs ?? -Infinity;
   }
@@ -91,7 +100,7 @@ export class DiskHealth implements DiskStatus {
     });
   }
 
-  /** Ends what `start` has started. Operations are still watched. */
+  /** Stops the probes and the failover. The watchdog keeps running until `close`. */
   async stop(): Promise<void> {
     this.#failover?.close();
     await this.#probe?.close();

@@ -66,7 +66,10 @@ export async function checkDirectory(
   return undefined;
 }
 
-/** The directory of a host's first broker contains those of the others. Each of them must belong to a broker that runs. */
+/**
+ * Throws `StartupError` if the directory holds the data of a broker that this host no longer runs. With
+ * several brokers per host, the first broker's directory contains the directories of the other brokers.
+ */
 function checkHostDirectories(config: BrokerConfig, directory: string, names: readonly string[]): void {
   const count = config.get('host.brokers');
   const running = Array.from({ length: count }, (_, index) => hostNodeId(config, index));
@@ -106,8 +109,9 @@ export function openLogManager(
 }
 
 /**
- * If a directory contains only its identity, the node gets a new directory ID. With the old one it could vote twice in the same term, and
- * would count as a replica of records that it has lost. The caller must hold the directory's lock.
+ * Returns the node's identity, and creates one for a new or emptied directory. An emptied directory gets a
+ * new directory ID: with the old ID, the node could vote twice in the same term, and would count as a replica
+ * of records that it has lost. The caller must hold the directory's lock.
  */
 export async function ensureNodeIdentity(
   ports: NodePorts,
@@ -118,7 +122,8 @@ export async function ensureNodeIdentity(
   if (known?.isEmptied === false) return known.meta;
   const clusterId = known?.meta.clusterId ?? initialClusterId(config);
   const made = await createMetaProperties(ports, clusterId, config.get('node.id'));
-  // The cluster expects no records from the new ID.
+  // Forget the partitions whose data is missing, because the cluster expects no records in a directory with a
+  // new ID.
   for (const { name } of logManager.listMissingPartitions()) await logManager.deletePartition(name);
   if (known !== undefined) {
     ports.log.warn(

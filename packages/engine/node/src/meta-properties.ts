@@ -45,7 +45,8 @@ function parse(text: string, folder: string): MetaProperties {
     }
     return value;
   };
-  // Checked first, because another version may have changed the rest.
+  // Check the metadata version first, because another version of Tidemark may have changed the format of the
+  // other fields.
   const metadataVersion = checkLevel(values.get(METADATA_VERSION), folder);
   const nodeId = Number(read('node.id'));
   if (!Number.isInteger(nodeId) || nodeId < 0) {

@@ -49,7 +49,7 @@ export class MetadataVersionRecorder {
         this.#stored = raised;
       }
     } catch (cause) {
-      // The next change of the metadata tries again.
+      // A full disk is not fatal here, because the write is retried at the next metadata change.
       if (cause instanceof DiskError && cause.code === 'ENOSPC') return;
       this.#unsubscribe();
       failure.raise(cause, 'the log directory has failed and cannot be written; the process exits');

@@ -29,14 +29,18 @@ export interface NodePorts {
   readonly directory: string;
   /** Maximum number of file descriptors for the log directory, see `LogDirSettings`. */
   readonly maxOpenFiles?: number | undefined;
-  /** Shared with the listeners of the process. Default: a pool of its own. */
+  /**
+   * The buffer pool that the node shares with the process's listeners. By default, the node creates its own.
+   */
   readonly buffers?: BufferPool | undefined;
   readonly codecs: Codecs;
-  /** Without it, large batches are validated and compacted on the event loop. */
+  /**
+   * Validates and compacts large batches off the event loop. If undefined, that work runs on the event loop.
+   */
   readonly batchWorker?: BatchWorker | undefined;
   /** The bucket for tiered storage. The node closes it. Undefined unless `remote.log.storage.system.enable` is set. */
   readonly objectStore?: ObjectStore | undefined;
-  /** Encrypts the credentials in backups. Without it, they are left out. */
+  /** Encrypts the credentials in backups. Without a cipher, backups omit the credentials. */
   readonly backupCipher?: Cipher | undefined;
   /** Opens the metadata store. Called while the log directory is locked. */
   readonly openStore: () => Promise<KeyValueStore>;
@@ -74,11 +78,16 @@ export interface FatalErrorHandler {
 export interface DiskStatus {
   /** Why the node is not alive: its disk hangs, or it is withdrawn. Undefined if neither is the case. */
   readonly problem: string | undefined;
-  /** How long the disk has made no progress with its oldest operation, in ms. Measured in tenths of `disk.hang.timeout.ms`. */
+  /**
+   * How long the disk has made no progress with its oldest operation, in ms. The resolution is one twentieth
+   * of `disk.hang.timeout.ms`.
+   */
   readonly stalledMs: number;
   /** The node has relinquished its partitions and the controller role, because its disk hangs and other nodes can take over. */
   readonly isWithdrawn: boolean;
-  /** The nodes that have a `problem`, including this one. Only voters know all of them. */
+  /**
+   * The nodes, possibly including this one, whose disk has a `problem`. The list is complete only on voters.
+   */
   readonly hangingNodes: readonly NodeId[];
 }
 

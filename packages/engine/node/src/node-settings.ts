@@ -48,7 +48,11 @@ export interface NodeSettings extends FeatureSettings {
 
 /** Number of leader heartbeats in one election timeout. */
 const HEARTBEATS = 5;
-/** A start writes up to 4 MiB for the metadata store, and needs 1 MiB to count as not full. Snapshots of producers need less. */
+/**
+ * Disk space held in reserve so that a node can start on a full disk. Startup writes up to 4 MiB to the
+ * metadata store, and the disk counts as full unless another 1 MiB is free. Producer snapshots need less than
+ * that.
+ */
 const RESERVE_BYTES = 8 * 1024 * 1024;
 
 export function nodeSettings(config: BrokerConfig): NodeSettings {

@@ -62,7 +62,8 @@ export async function openMetadata(
     openMetadataLog(logManager, metadataLog, role.isController, log),
   );
   const network = openNetwork(directory);
-  // The network must be open first: other nodes, and this one, query it for its ID.
+  // Voter discovery needs the network to be open, because other nodes, and this node itself, connect to this
+  // node to ask for its ID.
   if (role.bootstrapServers.length > 0) {
     invariant(identifyPeer !== undefined, 'bootstrap servers need a way to identify peers');
     configuredVoters = await discoverVoters({
@@ -119,7 +120,11 @@ export async function openMetadata(
   });
 }
 
-/** A node that cannot vote replaces a log that has lost records. The quorum may have counted on those of a controller. */
+/**
+ * Opens the metadata log. If the log has lost records, a node without the controller role discards it and
+ * replicates it again. A controller refuses to start instead, because the quorum may have counted the lost
+ * records towards a commit.
+ */
 export async function openMetadataLog(
   logManager: LogManager,
   config: LogConfig,

@@ -57,7 +57,7 @@ export interface OpenNode {
   readonly clusterId: string;
   readonly codecs: Codecs;
   readonly metadata: MetadataNode;
-  /** A node serves clients before it has caught up. */
+  /** Tracks whether the node has caught up with the cluster. The node already serves clients before that. */
   readonly catchUp: CatchUpTracker;
   readonly disk: DiskStatus;
   /** Undefined on a node without the broker role. */
@@ -93,7 +93,8 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   const { config } = settings;
   const known = await checkDirectory(ports, config);
   const onDiskFull = (): void => {
-    // Retention frees space only in a node that has started.
+    // If the disk fills up during startup, release the reserved space, because retention cannot free any
+    // space until the node has started.
     if (!parts.hasStarted) void parts.logManager?.lendReserve();
     parts.fullDisk?.onDiskFull();
   };
@@ -219,7 +220,9 @@ async function shutDown(
   await parts.close(epoch);
 }
 
-/** The parts that are open, also while the node starts. */
+/**
+ * Holds the parts that have been opened so far, so that both a failed startup and a shutdown can close them.
+ */
 class NodeParts {
   readonly diskHealth: DiskHealth;
   hasStarted = false;
@@ -244,7 +247,10 @@ class NodeParts {
     await features?.close();
   }
 
-  /** With the epoch of a broker that was running, so that its next registration can refer to it. */
+  /**
+   * Closes all open parts. Pass `brokerEpoch` if the broker was running: it is stored in the clean-shutdown
+   * marker, and reported at the next registration.
+   */
   async close(brokerEpoch?: BrokerEpoch): Promise<void> {
     try {
       await this.#closeInOrder(brokerEpoch);

@@ -1,7 +1,8 @@
-// Finds the node IDs behind `controller.quorum.bootstrap.servers`, so that the node can continue as with `controller.quorum.voters`.
+// Finds the node IDs behind `controller.quorum.bootstrap.servers`, so that the node can continue as with
+// `controller.quorum.voters`.
 //
-// Contract: the result contains this node only if all addresses have responded. A node forms a new quorum only if it is among the voters,
-// so it never forms one with a part of them.
+// Contract: the result contains this node only if all addresses have responded. A node forms a new quorum
+// only if it is in the result, so it never forms a quorum from an incomplete list of voters.
 
 import { Sleeper } from '@tidemark/async';
 import { hostAndPort } from '@tidemark/config';
@@ -15,7 +16,11 @@ const RETRY_BACKOFF_MS = 250;
 export interface VoterDiscovery {
   readonly self: VoterAddress;
   readonly servers: readonly PeerEndpoint[];
-  /** A new controller needs `all`, because it may have to form the quorum. One with a log knows the voters and needs `none`. */
+  /**
+   * How many of the servers must respond. A new controller needs `all`, because it may have to form the
+   * quorum. A controller with a metadata log already knows the voters and needs `none`. A node without the
+   * controller role needs `one`.
+   */
   readonly needs: 'all' | 'one' | 'none';
   /** Resolves with the ID of the node at an address, or with the reason why it is unknown. */
   readonly identify: (server: PeerEndpoint) => Promise<NodeId | string>;
@@ -54,7 +59,10 @@ export async function discoverVoters(options: VoterDiscovery): Promise<readonly 
 
 const addressOf = ({ host, port }: PeerEndpoint): string => hostAndPort(host, port);
 
-/** A name for several controllers could lead each of them to itself, and each would form a cluster of its own. */
+/**
+ * Throws `StartupError` unless each address names exactly one controller. A DNS name shared by several
+ * controllers could lead each controller to itself, and each would then form its own cluster.
+ */
 function checkServers({ self, servers }: VoterDiscovery, found: readonly VoterAddress[]): void {
   const remedy = 'list every controller with an address of its own, or set controller.quorum.voters';
   for (const { nodeId, endpoint } of found) {

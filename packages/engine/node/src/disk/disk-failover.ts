@@ -23,11 +23,20 @@ export interface DiskFailoverOptions {
   readonly onChange: () => void;
 }
 
-/** Another disk works if its stalls are this many times shorter. Disks that become slow together notice it at slightly different times. */
+/**
+ * Another node's disk counts as working only if its stalls are shorter than the local stall by this factor.
+ * The margin is needed because nodes whose disks slow down together notice it at slightly different times.
+ */
 const WORKING_FACTOR = 3;
-/** The remaining constants are multiples of `disk.hang.timeout.ms`. */
+/**
+ * How long a report about a disk stays valid. Constants that end in `_TIMEOUTS` are multiples of
+ * `disk.hang.timeout.ms`.
+ */
 const REPORT_VALID_TIMEOUTS = 0.5;
-/** A node returns when its disk has not hung for the hold time. That time doubles if it hangs again soon, so that leaders do not flap. */
+/**
+ * Initial hold time: a withdrawn node rejoins once its disk has not hung for this long. The hold time doubles
+ * if the disk hangs again soon, so that leadership does not flap.
+ */
 const FIRST_HOLD_TIMEOUTS = 0.4;
 const MAX_HOLD_TIMEOUTS = 12;
 /** The validity of reports on a node that does not watch its own disk, in ms. */
@@ -57,7 +66,9 @@ export class DiskFailover {
         isWithdrawn: this.isWithdrawn,
         isFull: options.isFull(),
       }),
-      // The node's own heartbeat may not find this controller: it learns of a new one only after it has persisted the term.
+      // Treat the report as the sender's request to be fenced. The sender's heartbeat may not reach this
+      // controller, because a node learns of a new controller only after persisting the new term, which needs
+      // a working disk.
       onReport: (from, { isWithdrawn, isFull }) => {
         if (isWithdrawn || isFull) metadata.brokerWithdrew(from as number as BrokerId, validMs);
       },
@@ -75,7 +86,10 @@ export class DiskFailover {
     return this.#withdrawnUntilMs;
   }
 
-  /** The nodes whose disk hangs or that have not returned yet, including this one. Only voters know all of them. */
+  /**
+   * The nodes, possibly including this one, whose disk hangs or that are still withdrawn. The list is
+   * complete only on voters.
+   */
   get hangingNodes(): readonly NodeId[] {
     const { hang, timeoutMs } = this.#options.watchdog;
     const own = this.isWithdrawn || hang !== undefined ? [this.#self] : [];
@@ -98,7 +112,8 @@ export class DiskFailover {
       if (isFull()) this.#reports.report(this.#otherVoters());
       return;
     }
-    // While the next operation stalls, it is too early to tell whether the disk works.
+    // Rejoin after the hold time, but not while an operation is stalled, because that stall may turn into
+    // another hang.
     if (nowMs - this.#lastHangMs >= this.#holdMs && watchdog.stalledMs === 0) {
       this.#withdrawnUntilMs = nowMs;
       onChange();
@@ -127,12 +142,16 @@ export class DiskFailover {
     const { image, quorum } = this.#options.metadata;
     const isVoter = quorum.voters.some(({ nodeId }) => nodeId === this.#self);
     if (isVoter && !this.#hasWorkingMajority()) return false;
-    // The whole cluster depends on the active controller, even if no other broker can take over its partitions.
+    // The active controller withdraws even if no other broker can take over its partitions, because the whole
+    // cluster depends on it.
     if (quorum.role === 'leader' || image.broker(this.#self) === undefined) return true;
     return this.#witnesses().some((node) => this.#hasWorkingDisk(node));
   }
 
-  /** If this node leads the quorum: the voter with a working disk and the longest log. */
+  /**
+   * Returns the voter that should take over if this node leads the quorum: among the voters with a working
+   * disk, the one with the longest log.
+   */
   #successor(): NodeId | undefined {
     if (!this.#hasWorkingMajority()) return undefined;
     return this.#options.metadata.quorum.replicas
@@ -157,8 +176,9 @@ export class DiskFailover {
   }
 
   /**
-   * The brokers that probe this one. Connections to them are open, as are those between voters. A new connection could need a DNS lookup,
-   * which waits for the same threads as the disk.
+   * Returns the brokers that monitor this broker. Disk reports go only to these brokers and the voters,
+   * because those connections are already open. A new connection could need a DNS lookup, which would wait
+   * for the thread pool that the hanging disk blocks.
    */
   #witnesses(): readonly NodeId[] {
     const { image } = this.#options.metadata;

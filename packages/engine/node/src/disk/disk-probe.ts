@@ -8,9 +8,12 @@ export interface DiskProbeOptions {
   /** The watched disk. The caller must hold the lock of the log directory. */
   readonly disk: Disk;
   readonly watchdog: DiskWatchdog;
-  /** Called when probes start to fail. The disk responds, so the operation that needs it next decides what the error means. */
+  /**
+   * Called when probes start to fail. A failed probe is not a hang, because the disk has responded, so
+   * handling the error is left to the next real disk operation.
+   */
   readonly onError: (cause: DiskError) => void;
-  /** A bug. The process must end. */
+  /** Called for an unexpected error, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 

@@ -49,7 +49,7 @@ export class DiskReports {
     });
   }
 
-  /** The other nodes whose current report matches. */
+  /** Returns the other nodes whose latest report has not expired and satisfies `matches`. */
   reporters(matches: (state: DiskState) => boolean): readonly NodeId[] {
     return [...this.#reports]
       .filter(([, { state, atMs }]) => this.#isValid(atMs) && matches(state))

@@ -1,5 +1,8 @@
-// Detects a disk operation that does not return. Contract: waiting in a queue does not count while the queue moves, and neither does a pause
-// of this process. So a busy disk does not hang, however long its queue is.
+// Detects a disk operation that does not return.
+//
+// Contract: time in the I/O queue does not count as a stall while the queue makes progress, and neither does
+// a pause of this process. So a busy disk is not mistaken for a hanging one, unless a single operation stays
+// the oldest for `MAX_OLDEST_TICKS`.
 
 import type { Clock, Timer } from '@tidemark/core';
 
@@ -16,11 +19,22 @@ interface PendingOperation extends DiskOperation {
 
 /** Time is counted in ticks, because a paused process sees one tick however long the pause was. */
 const TICKS_PER_TIMEOUT = 20;
-/** A shorter stall is suspect if no sync has returned for half of it. One long sync among short ones is usual. */
+/**
+ * A stall of this many ticks, although shorter than the timeout, makes the disk suspect if no fsync has
+ * completed for half as long. The second condition is needed because one slow fsync among fast ones is
+ * normal.
+ */
 const SUSPECT_TICKS = 8;
-/** If an operation returns after this many ticks, there is a queue that moves. Operations of several system calls pass it several times. */
+/**
+ * If another operation completes after waiting at least this many ticks, the I/O queue is long but moving, so
+ * the stall timer restarts. The oldest operation may simply consist of several system calls, each of which
+ * waits in the queue.
+ */
 const QUEUED_TICKS = 4;
-/** The oldest operation hangs after this time even if the queue moves. */
+/**
+ * An operation that has been the oldest for this many ticks counts as hanging, even if other operations
+ * complete.
+ */
 const MAX_OLDEST_TICKS = 12 * TICKS_PER_TIMEOUT;
 
 export class DiskWatchdog {
@@ -30,10 +44,13 @@ export class DiskWatchdog {
   readonly suspectMs: number;
   readonly tickMs: number;
   readonly #clock: Clock;
-  /** In the order of their start. Threads take them in this order, so the first one never waits for a later one. */
+  /**
+   * The operations in flight, oldest first. I/O threads take them in this order, so the first never waits for
+   * a later one.
+   */
   readonly #pending = new Set<PendingOperation>();
   readonly #listeners = new Set<() => void>();
-  /** `#stalledTicks` at each of the last ticks, for one timeout. */
+  /** Ring buffer with the value of `#stalledTicks` at each tick of the last timeout period. */
   readonly #recent = new Array<number>(TICKS_PER_TIMEOUT).fill(0);
   #timer: Timer | undefined;
   #tick = 0;

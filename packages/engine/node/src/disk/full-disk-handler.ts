@@ -17,7 +17,7 @@ export interface FullDiskHandlerOptions {
   readonly onSpaceAvailable: () => void;
   /** Called when the disk becomes full or has free space again, for the process log. */
   readonly onFullChanged: (isFull: boolean) => void;
-  /** A bug. The process must end. */
+  /** Called for an unexpected error, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
@@ -26,7 +26,10 @@ const POLL_INTERVAL_MS = 1_000;
 export class FullDiskHandler {
   readonly #options: FullDiskHandlerOptions;
   #isFull = false;
-  /** Every request reads `wantsFence`, so the partitions are searched only once for each image. */
+  /**
+   * Cached result of `isNeeded` for one metadata image. The cache avoids scanning all partitions each time
+   * `wantsFence` is read.
+   */
   #checked: { readonly image: MetadataImage; readonly isNeeded: boolean } | undefined;
   #timer: Timer | undefined;
   #isClosed = false;

@@ -70,7 +70,8 @@ export function openFeatures(context: FeatureContext, settings: FeatureSettings)
       ...backups.services,
     },
     close: async () => {
-      // Members can wait for a rebalance longer than the grace period, so their requests end before anything waits.
+      // Close the groups early, so that their pending requests end before the shutdown waits for other
+      // features. A member can wait for a rebalance for longer than the shutdown's grace period.
       for (const feature of [
         backups,
         groups,

@@ -15,7 +15,7 @@ export interface FeatureContext extends Pick<
   readonly replicas: ReplicaManager;
   readonly producerIds: ProducerIdManager;
   readonly internalProducer: InternalProducer;
-  /** For requests to other brokers. */
+  /** The context with which a feature sends requests to other brokers. */
   readonly calls: CallContext;
   /** `MetadataNode.readBarrier` with `controller.quorum.request.timeout.ms`. */
   readonly readBarrier: () => ReturnType<MetadataNode['readBarrier']>;

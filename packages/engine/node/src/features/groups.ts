@@ -82,7 +82,8 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
     prng,
     shareOffsets: {
       start: async (partition) => {
-        // The start is decided only once, and the group may have got its settings just before its first member joined.
+        // Update the metadata first. The start offset is chosen only once, and the group's reset policy may
+        // have been set just before its first member joined.
         const current = await readBarrier();
         const reset = current.ok
           ? await starts.find({ ...partition, ...resetOf(partition.groupId) })

@@ -78,7 +78,8 @@ export function shareFeatureSettings(config: BrokerConfig, limits: CoordinatorLi
       const overrides = image.groupConfigs(groupId);
       const before = known.get(overrides);
       if (before !== undefined) return before;
-      // A queue never shares its overrides with another kind of group, because they include the defaults of queues.
+      // Caching by the overrides object is safe although the result also depends on `isQueue`. A queue's
+      // overrides include the queue defaults, so that object is never shared with another kind of group.
       const isQueue = image.queue(groupId) !== undefined;
       const settings = (isQueue ? queueSettings : shareGroupSettings)(groupConfigOf(config, overrides));
       known.set(overrides, settings);
@@ -176,7 +177,8 @@ export function openShareGroups(
     if (havePermissionsChanged(image.access, previous.access)) sharePartitions.endWaits();
     backlogLimits.imageChanged(previous);
     const groupIds = changedGroupConfigs(image, previous);
-    // A queue is paused in a topic to which it is not bound.
+    // When bindings change, refresh the settings of all groups, because a queue's deliveries from a topic are
+    // paused while the queue is not bound to that topic.
     sharePartitions.settingsChanged(haveBindingsChanged(image, previous) ? undefined : groupIds);
     shareStateCoordinator.settingsChanged(groupIds);
   });

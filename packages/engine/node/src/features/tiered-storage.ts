@@ -20,7 +20,10 @@ const reject = (operation: keyof ObjectStore) => (key: string) =>
     ),
   );
 
-/** A broker that lacks the setting behaves as in an outage, and so keeps its records. */
+/**
+ * Stand-in for a broker without `remote.log.storage.url`. Every operation fails as in an outage of the object
+ * store, so the broker keeps its records on disk.
+ */
 const NO_STORE: ObjectStore = {
   put: reject('put'),
   get: reject('get'),
