@@ -83,11 +83,13 @@ export class LogCleanup implements BackgroundWork {
       await this.#times.learnUntimed(nowMs - config.retentionMs);
     return this.#maintenance.run(async () => {
       if (this.#maintenance.isStopped) return 0;
-      // Monotonic, because a producer that is forgotten after a jump of the wall clock could skip or repeat records.
+      // Producers expire by the monotonic clock. A jump of the wall clock could otherwise expire an active
+      // producer, whose skipped or repeated records would then go undetected.
       const monotonicMs = this.#context.clock.monotonicMs();
       if (this.#state.producers.expire(monotonicMs, this.#state.config.producerIdExpirationMs))
         this.#files.outdateProducers();
-      // Kafka uses the high watermark, and so can delete a part of a transaction that is committed later.
+      // Retention stops at the last stable offset. Kafka stops at the high watermark, and so can delete part
+      // of a transaction that is committed later.
       const stable = lastStableOffset(this.#state, highWatermark);
       const limit = Math.min(stable, this.#writer.acknowledgeable, this.#state.flushedOffset);
       if (await this.#retention.isActiveExpired(nowMs, limit)) await this.#writer.rollIdle();
@@ -124,7 +126,8 @@ export class LogCleanup implements BackgroundWork {
       const { config } = this.#state;
       if (this.#maintenance.isStopped) return undefined;
       if (!isCompacted(config) || this.compaction.uncleanable !== undefined) return undefined;
-      // Normally an append rolls an old segment. Without new appends, its records would never be cleaned. Kafka does not do this.
+      // Roll an active segment that has exceeded its maximum age. Normally the next append does that, but in
+      // an idle log the segment would stay active and never be compacted. Kafka does not roll in this case.
       const { active } = this.#state.segments;
       if (active.sizeBytes > 0 && active.ageMs(nowMs) > maxSegmentMs(config)) await this.#writer.rollIdle();
       const limit = Math.min(lastStableOffset(this.#state, highWatermark), this.#writer.acknowledgeable);

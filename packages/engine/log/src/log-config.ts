@@ -17,9 +17,15 @@ export interface LogConfig {
   readonly retentionMs: number;
   /** `retention.bytes`. */
   readonly retentionBytes: number;
-  /** Retention closes an active segment of this age, so that a trickle of appends cannot keep its records. Default: no limit. */
+  /**
+   * Retention rolls the active segment once it is older than this, in ms. Otherwise occasional appends could
+   * keep its old records from expiring. Default: no limit.
+   */
   readonly maxActiveMs?: number | undefined;
-  /** Removed records stay readable elsewhere, so a segment ages from its last write even if it has later timestamps. Default: false. */
+  /**
+   * Whether records that retention removes stay readable in tiered storage. If so, record timestamps after a
+   * segment's last write do not delay its removal. Default: false.
+   */
   readonly isOffloaded?: boolean | undefined;
   /** `ack`: data counts as persisted once it is synced. `os`: once it is in the page cache, as in Kafka. */
   readonly flushPolicy: 'ack' | 'os';

@@ -39,14 +39,20 @@ export interface LogContext {
   readonly buffers: BufferPool;
   readonly batchWorker: BatchWorker | undefined;
   readonly space: DiskSpace;
-  /** The only log that may use a lent reserve. */
+  /**
+   * Name of the only log that accepts appends while the disk reserve is freed for the start of a node
+   * (`LogManager.lendReserve`).
+   */
   readonly urgentPartition: string | undefined;
   readonly files: OpenFiles;
   readonly indexes: IndexCache;
   readonly searchIndexes: SearchIndexCache;
   readonly tailBudget: TailCacheBudget;
   readonly limits: WriteLimits;
-  /** See `LogDirSettings`. */
+  /**
+   * A checkpoint saves the indexes, epochs and producer state of a log once it has grown by this many bytes.
+   * See `LogDirSettings`.
+   */
   readonly checkpointBytes: number;
   readonly maxProducerIds: number;
   readonly producerBudget: ProducerBudget;
@@ -79,17 +85,23 @@ export interface LogContext {
   /** The first offset that was never cleaned; undefined if the log was never cleaned. */
   firstDirtyOffset(name: string): number | undefined;
   saveFirstDirtyOffset(name: string, offset: number): Promise<void>;
-  /** The end of the dirty part that was compacted around held records; 0 if there is none. */
+  /**
+   * The offset up to which the log was compacted by passes that had to keep certain records
+   * (`CleanableRange.held`). It can be above the first dirty offset. 0 if there was no such pass.
+   */
   compactedEnd(name: string): number;
   raiseCompactedEnd(name: string, offset: number): Promise<void>;
-  /** See `LogThinning.offloadedEnd`. */
+  /**
+   * The offset below which a gap can stand for records that are only in tiered storage. See
+   * `LogThinning.offloadedEnd`.
+   */
   offloadedEnd(name: string): number;
   raiseOffloadedEnd(name: string, offset: number): Promise<void>;
-  /** Persisted with the next checkpoint. */
+  /** Resets the log's `offloadedEnd` to 0. The change is persisted with the next checkpoint. */
   clearOffloadedEnd(name: string): void;
   /** Durably saves the partition's log start offset. Rejects if the disk is full; the next successful checkpoint then includes it. */
   saveLogStart(name: string, offset: number): Promise<void>;
-  /** Persisted with the next checkpoint. */
+  /** Sets the partition's log start offset in memory. It is persisted with the next checkpoint. */
   setLogStart(name: string, offset: number): void;
 }
 
@@ -97,7 +109,10 @@ export interface LogContext {
 export const logClosedFailure = (name: string): Failure =>
   failure('UNKNOWN_TOPIC_OR_PARTITION', `The log ${name} is closed.`);
 
-/** A function, so that the state is read again after every await. */
+/**
+ * Whether the log folder has failed. This is a function, so that TypeScript does not assume that the result
+ * of an earlier check still holds after an await.
+ */
 export function isOffline(context: LogContext): boolean {
   return context.offline !== undefined;
 }

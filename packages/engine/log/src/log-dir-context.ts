@@ -32,9 +32,11 @@ const MAX_IDLE_FILES = 256;
 export interface LogDirSettings {
   /** Codecs for `offsetForTimestamp` in compressed batches. Without them the result is the first offset of the batch. */
   readonly codecs?: Codecs | undefined;
-  /** For reads and for the tail cache. Default: a pool of its own. */
+  /** The buffer pool for reads and for the tail cache. Default: a new pool for this folder. */
   readonly buffers?: BufferPool | undefined;
-  /** Without it, large batches are compacted on the event loop. */
+  /**
+   * Compacts large batches outside the event loop. Without a worker, they are compacted on the event loop.
+   */
   readonly batchWorker?: BatchWorker | undefined;
   /** Memory for recently appended batches of all partitions, in bytes. Default: that of `log.tail.bytes`. 0 disables the cache. */
   readonly tailBytes?: number | undefined;
@@ -57,7 +59,10 @@ export interface LogDirSettings {
    * opening the log reads these bytes again. Default: 64 KiB.
    */
   readonly checkpointBytes?: number | undefined;
-  /** Disk space that is kept for saving the producers of records that are deleted on a full disk, in bytes. Default: 0. */
+  /**
+   * Size of the reserve file in bytes. On a full disk, the file is deleted to make room for the producer
+   * snapshot that must be written before segments are removed. Default: 0.
+   */
   readonly reserveBytes?: number | undefined;
   /** Maximum number of producer ids to remember per partition. Default: 100,000. */
   readonly maxProducerIds?: number | undefined;
@@ -174,7 +179,8 @@ export class LogDirContext implements LogContext {
 
   async lowerRecoveryPoint(name: string, offset: number, end: number): Promise<void> {
     const { recoveryPoints, flushedOffsets, firstDirty, compactedEnds, highWatermarks } = this.checkpoints;
-    // Happens only after an unclean leader election. A restart would otherwise treat new records at these offsets as committed.
+    // A log is truncated below its saved high watermark only after an unclean leader election. Lower the
+    // saved value, or a restart would treat new records at these offsets as committed.
     if ((highWatermarks.get(name) ?? 0) > end) highWatermarks.set(name, end);
     await this.#save(highWatermarks);
     if ((recoveryPoints.get(name) ?? 0) > offset) recoveryPoints.set(name, offset);
@@ -186,7 +192,8 @@ export class LogDirContext implements LogContext {
       compactedEnds.set(name, Math.min(offset, this.compactedEnd(name)));
       await this.#save(compactedEnds);
     }
-    // Repeats a save that failed earlier. Nothing is written if the file is up to date.
+    // Save even if this call has changed nothing, because an earlier save may have failed. Nothing is written
+    // if the file is up to date.
     await this.#save(recoveryPoints);
     await this.#save(flushedOffsets);
   }
@@ -198,7 +205,8 @@ export class LogDirContext implements LogContext {
   raiseFlushedOffset(name: string, offset: number): void {
     const { recoveryPoints, flushedOffsets } = this.checkpoints;
     flushedOffsets.set(name, offset);
-    // A log without a recovery point counts as one whose recovery point was lost.
+    // Make sure that the log has a recovery point entry, even if it is 0. The next start would take a missing
+    // entry for a lost one.
     recoveryPoints.set(name, recoveryPoints.get(name) ?? 0);
   }
 

@@ -19,7 +19,7 @@ import type { Segment } from './segment/segment.ts';
 interface LogPosition {
   readonly segment: Segment;
   readonly sizeBytes: number;
-  /** See `LogState.truncations`. */
+  /** The value of `LogState.truncations` at that time, which reveals later truncations and segment swaps. */
   readonly truncations: number;
 }
 
@@ -38,10 +38,16 @@ export class LogFiles {
    */
   #rollSnapshots: RollSnapshot[] = [];
   #snapshotOffset = -1;
-  /** Up to where the files describe the log. Undefined if one of them is missing or outdated for another reason than appends. */
+  /**
+   * The log position up to which the indexes, epochs and producer snapshot are saved. Undefined if one of
+   * these files is missing, or outdated for another reason than appends.
+   */
   #saved: LogPosition | undefined;
 
-  /** See `RecoveredLog.unsavedBytes`. */
+  /**
+   * `unsavedBytes` is the size of the batches at the log end that no checkpoint covers. See
+   * `RecoveredLog.unsavedBytes`.
+   */
   constructor(context: LogContext, state: LogState, unsavedBytes: number | undefined) {
     this.#context = context;
     this.#state = state;
@@ -80,7 +86,8 @@ export class LogFiles {
     const { disk } = this.#context;
     for (const [index, segment] of segments.all().entries()) {
       const endOffset = segments.endOffsetOf(index, nextOffset);
-      // Strictly below: a failed write can still revert the roll of an empty segment.
+      // A segment is final only once a record after it is synced. Until then, a failed write can revert the
+      // roll and make the segment active again.
       if (segment === segments.active || endOffset >= flushedOffset) break;
       if (!hasUnsaved(segment)) continue;
       await this.#persist(segment, endOffset, true);
@@ -98,7 +105,8 @@ export class LogFiles {
     const { disk } = this.#context;
     const { name, segments, directory, flushedOffset } = this.#state;
     invariant(offset <= flushedOffset, 'a checkpoint is synced', { name, offset, flushedOffset });
-    // Without a segment file, recovery creates a new log and ignores other files.
+    // There is nothing to save before the first segment file exists. Recovery would create a new log and
+    // ignore the other files.
     if (segments.count === 1 && !segments.active.isCreated) return;
     await this.#finishRolled();
     for (const [index, segment] of segments.all().entries()) {
@@ -133,9 +141,13 @@ export class LogFiles {
   }
 
   /**
-   * Call this before the log start offset moves to or beyond `offset`, where a segment begins or will begin. Recovery drops the segments
-   * below it, so their producers must be in a snapshot. That of the roll may not be written yet, or was lost in a crash. Resolves with the
-   * offset below which segments can be removed, which is lower only if the disk is full. A damaged batch does not prevent the deletion.
+   * Makes sure that a producer snapshot exists at `offset`, where a segment begins or will begin. Call this
+   * before the log start offset moves to or beyond `offset`, because recovery drops the earlier segments and
+   * cannot rebuild the producer state from them. The snapshot that was captured when the segment rolled may
+   * not be written yet, or may have been lost in a crash.
+   *
+   * Resolves with the offset below which segments can be removed. That is `offset`, unless the disk is full.
+   * A damaged batch does not prevent the deletion.
    */
   async saveProducersBelow(offset: number): Promise<number> {
     const { disk, space, maxProducerIds } = this.#context;
@@ -145,7 +157,8 @@ export class LogFiles {
     try {
       const saved = new Set(await listSnapshots(disk, directory));
       if (saved.has(offset)) return offset;
-      // Recovery may begin at the first segment, and then cannot use a snapshot inside it.
+      // If the new snapshot cannot be written, fall back to the latest snapshot at a segment's base offset.
+      // Recovery may begin at the start of the first segment, and then cannot use a snapshot inside it.
       const bases = segments.all().map(({ baseOffset }) => baseOffset);
       savedOffset = bases.findLast((base) => base < offset && saved.has(base)) ?? savedOffset;
       const producers = new ProducerState(maxProducerIds);
@@ -163,8 +176,9 @@ export class LogFiles {
   }
 
   /**
-   * Captures the current state for `checkpoint`. Returns undefined if the files lack only less than `minBytes` at the end of the active
-   * segment: reading these when the log is opened is cheaper than writing and syncing five files.
+   * Captures the current state for `checkpoint`. Returns undefined if the only unsaved change is fewer than
+   * `minBytes` appended to the active segment. Replaying these bytes when the log is opened is cheaper than
+   * writing and syncing five files.
    */
   capture(minBytes: number): Checkpoint | undefined {
     const { nextOffset, producers } = this.#state;
@@ -183,7 +197,10 @@ export class LogFiles {
     this.#snapshotOffset = -1;
   }
 
-  /** Infinity if the files lack more than appends to the active segment. */
+  /**
+   * Returns the number of bytes appended to the active segment since the last checkpoint. Returns Infinity if
+   * anything else has changed, such as a roll or a truncation.
+   */
   #unsavedBytes({ segment, sizeBytes, truncations }: LogPosition): number {
     const { segments, manifest } = this.#state;
     const saved = this.#saved;
@@ -223,7 +240,10 @@ export class LogFiles {
     }
   }
 
-  /** Writes the index entries below `endOffset`. `isComplete`: the segment has rolled there. */
+  /**
+   * Writes the segment's index entries below `endOffset`, and records their checksums for the manifest.
+   * `isComplete` means that the segment was rolled and ends at `endOffset`.
+   */
   async #persist(segment: Segment, endOffset: number, isComplete: boolean): Promise<void> {
     const { disk } = this.#context;
     const { baseOffset, directory } = segment;

@@ -11,13 +11,19 @@ import type { LogState } from './log-state.ts';
 import { readProducerSnapshot } from './producer/producer-snapshot.ts';
 import { truncateFully, truncateLog } from './recovery/truncation.ts';
 
-/** A closing log may leave this many times `checkpointBytes` unsaved, because a shutdown has a deadline. */
+/**
+ * When a log is closed, its indexes and producer state are saved only if it has grown by this multiple of
+ * `checkpointBytes`, because a shutdown has a deadline. The records are always synced.
+ */
 const CLOSING_FACTOR = 16;
 
 export interface LogStart {
   /** The first appended batch may begin as low as this offset if it contains the log start offset. */
   readonly firstBatchOffset?: Offset;
-  /** From `LogProducers.snapshotAtStart` of a log with the same start offset. Ignored if it is damaged, like a snapshot file. */
+  /**
+   * The initial producer state, from `LogProducers.snapshotAtStart` of a replica with the same log start
+   * offset. Like a snapshot file, it is ignored if it is damaged.
+   */
   readonly producers?: Uint8Array | undefined;
 }
 
@@ -35,7 +41,10 @@ export class LogMaintenance {
   readonly #onClosed: () => void;
   readonly #mutex = new Mutex();
   #isDiscarded = false;
-  /** For the cleaner and the indexer, which work concurrently and take a turn only to replace files. */
+  /**
+   * Callbacks for compaction and search indexing. Both run concurrently with other maintenance, and take its
+   * mutex only to replace files.
+   */
   readonly host = {
     isClosed: (): boolean => this.#writer.admission.isClosed || this.#writer.admission.isTruncating,
     exclusively: <T>(work: () => Promise<T>): Promise<T> => this.run(work),
@@ -60,7 +69,7 @@ export class LogMaintenance {
     return this.#context.offline !== undefined || this.#writer.admission.isClosed;
   }
 
-  /** Runs `work` when it is its turn. Converts disk errors to KAFKA_STORAGE_ERROR. */
+  /** Runs `work` under the maintenance mutex. Converts disk errors to KAFKA_STORAGE_ERROR. */
   run<T>(work: () => Promise<T>): Promise<T> {
     return this.#mutex.run(async () => {
       try {
@@ -112,7 +121,8 @@ export class LogMaintenance {
 
   async checkActiveSegment(): Promise<void> {
     const { segments, truncations } = this.#state;
-    // A full truncation leaves the log without segments for a moment.
+    // Skip the check during a truncation, because a full truncation leaves the log without segments for a
+    // moment.
     if (this.#writer.admission.isTruncating) return;
     const { active } = segments;
     if (!active.isCreated) return;
@@ -175,7 +185,8 @@ export class LogMaintenance {
     const { offset, syncedOffset } = this.#end();
     const checkpoint = this.#files.capture(this.#context.checkpointBytes * CLOSING_FACTOR);
     await this.#writer.sync.through(offset);
-    // A segment may have been created without any record. After a clean shutdown, its name counts as synced.
+    // Sync the directory if necessary, because a segment file may have been created without any record that
+    // would cause a sync. After a clean shutdown, recovery assumes that all directory entries are durable.
     await this.#writer.sync.idle();
     if (this.#state.isDirectoryDirty && this.#context.offline === undefined)
       await this.#context.disk.syncDirectory(directory);
@@ -189,7 +200,9 @@ export class LogMaintenance {
   /** The end of all appends so far, and the offset to record once they are synced. */
   #end(): { readonly offset: number; readonly syncedOffset: number } {
     const { nextOffset, segments } = this.#state;
-    // The first batch of an empty log may begin below its end. If that batch is torn, recovery must not take it for synced.
+    // For an empty log, record the segment's base offset as synced rather than the log end. A follower's
+    // first batch may begin below the log end, and if a crash tears that batch, recovery must not take it for
+    // synced data.
     return {
       offset: nextOffset,
       syncedOffset: segments.sizeBytes === 0 ? segments.active.baseOffset : nextOffset,
@@ -209,7 +222,8 @@ export class LogMaintenance {
         this.#assertUsable();
         await this.#writer.idle();
         await this.#writer.sync.hold();
-        // An operation in progress may have failed. The disk contents are then unknown, so the log must not be truncated.
+        // Check again, because the write or sync that was just awaited may have failed. The disk contents are
+        // then unknown, so the log must not be truncated.
         this.#assertUsable();
         await work();
       } finally {

@@ -40,7 +40,10 @@ const DEFAULT_MAX_OPEN_FILES = 2_048;
 export interface LogManagerOptions extends LogDirSettings, LogDirEvents {
   readonly disk: Disk;
   readonly clock: Clock;
-  /** For the names of deleted folders. Without it, they use the time and a counter. */
+  /**
+   * Generates unique names for deleted partition directories. By default, the names use the time and a
+   * counter.
+   */
   readonly prng?: Prng | undefined;
   /** Relative to the Disk's root. Created if missing. */
   readonly directory: string;
@@ -68,7 +71,7 @@ export class LogManager {
   readonly #untouched = new Set<string>();
   readonly #semaphore = new Semaphore(LOGS_AT_ONCE);
   readonly #timers = new Set<Timer>();
-  /** The running check, which concurrent callers share. */
+  /** The free space check of `hasSpace` that is in progress. Concurrent callers share it. */
   #probe: Promise<boolean> | undefined;
   #deletions = 0;
   /** The log end offset of each log when its active segment was last checked. */
@@ -93,13 +96,17 @@ export class LogManager {
     this.#directories = new PartitionDirectories(this.#context, this.directory, () => this.#deletionId());
   }
 
-  /** Rejects with DiskError ELOCKED if another process uses the folder, or with any other disk error. On a full disk, it lends the reserve. */
+  /**
+   * Locks and opens the log folder. If the disk is full, retries after freeing the reserve (see
+   * `lendReserve`). Rejects with DiskError ELOCKED if another process uses the folder, or with any other disk
+   * error.
+   */
   static async open(options: LogManagerOptions): Promise<LogManager> {
     try {
       return await LogManager.#openFolder(options, false);
     } catch (error) {
       if (!isCausedByFullDisk(error) || (options.reserveBytes ?? 0) === 0) throw error;
-      // Even the lock needs space.
+      // Delete the reserve file before locking the folder, because even the lock needs disk space.
       await removeReserve(options.disk, options.directory);
       return LogManager.#openFolder(options, true);
     }
@@ -123,7 +130,8 @@ export class LogManager {
         ),
     });
     try {
-      // A killed process may have replaced files without syncing their names. What is read here counts as durable.
+      // Sync the directory first. A killed process may have renamed files without syncing it, and the
+      // checkpoints that are read next are assumed to be durable.
       await disk.syncDirectory(directory);
       const damaged: string[] = [];
       const checkpoints = await LogDirCheckpoints.load(disk, directory, (path) => {
@@ -155,18 +163,26 @@ export class LogManager {
     return this.#context.offline;
   }
 
-  /** Frees the space of the reserve for the start of a node. Until `reclaimReserve`, only `urgentPartition` accepts appends. Never rejects. */
+  /**
+   * Deletes the reserve file, so that a node can start on a full disk. Until `reclaimReserve`, only
+   * `urgentPartition` accepts appends. Never rejects.
+   */
   async lendReserve(): Promise<void> {
     await this.#context.attempt('The reserve', () => this.#context.space.lend());
   }
 
-  /** Never rejects. */
+  /**
+   * Recreates the reserve file after `lendReserve`, and lets all partitions accept appends again. Never
+   * rejects.
+   */
   async reclaimReserve(): Promise<void> {
     const { space } = this.#context;
     if (space.isReserveLent) await this.#context.attempt('The reserve', () => space.reclaim());
   }
 
-  /** Runs `step`, and once more with the lent reserve if the disk is full. */
+  /**
+   * Runs `step`. If it fails because the disk is full, frees the reserve with `lendReserve` and retries once.
+   */
   async withLentReserve<T>(step: () => Promise<T>): Promise<T> {
     try {
       return await step();
@@ -253,7 +269,8 @@ export class LogManager {
    * not created it.
    */
   async deletePartition(name: string): Promise<boolean> {
-    // The caller that opened the log gets its error.
+    // Wait for an open that is in progress. Its error is ignored here, because the caller of `openPartition`
+    // receives it.
     const known = await this.#logs.get(name)?.catch(() => undefined);
     await known?.discard();
     this.#forget(name);
@@ -294,19 +311,23 @@ export class LogManager {
     const saved = this.#context.checkpoints.highWatermarks;
     for (const [name, offset] of highWatermarks) {
       const log = this.#open.get(name);
-      // Recovery expects the records below the saved offset, so it must not be raised again while a truncation removes them.
+      // Skip a log that is being truncated. The truncation lowers the saved high watermark, which must not be
+      // raised again, because recovery requires all records below it to exist.
       if (log?.isTruncating === false) saved.set(name, Math.min(offset, log.logEndOffset));
     }
     await this.#context.attempt('The high watermarks', () => saved.save());
     await this.#checkActiveSegments([...highWatermarks.keys()].flatMap((name) => this.#open.get(name) ?? []));
   }
 
-  /** Checks the logs whose end has moved since their last check. The others take turns. */
+  /**
+   * Checks that the active segment files still exist. Each call checks all logs whose end has moved since
+   * their last check, and up to `IDLE_CHECKS` idle logs in rotation.
+   */
   async #checkActiveSegments(logs: readonly PartitionLog[]): Promise<void> {
     const first = this.#nextIdleCheck < logs.length ? this.#nextIdleCheck : 0;
     this.#nextIdleCheck = first + IDLE_CHECKS;
     for (const [at, log] of logs.entries()) {
-      // The next start finds a missing segment, too.
+      // Skip the remaining checks during a shutdown. Recovery detects a missing segment at the next start.
       if (this.#context.isStopping) return;
       const hasTurn = at >= first && at < first + IDLE_CHECKS;
       if (!hasTurn && this.#checkedEnds.get(log) === log.logEndOffset) continue;
@@ -321,7 +342,7 @@ export class LogManager {
    */
   async checkpoint(): Promise<void> {
     for (const log of [...this.#open.values()]) {
-      // Closing does the rest, with less work and for several logs at a time.
+      // Stop early during a shutdown. `close` syncs the remaining logs, with less work and several at a time.
       if (this.#context.isStopping) return;
       await log.checkpoint();
     }
@@ -434,7 +455,8 @@ export class LogManager {
         mayHaveGaps: isCompacted(config) || checkpoints.mayBeCleaned(name),
         onProgress: (scannedBytes) => this.#options.onProgress?.(name, scannedBytes),
       });
-      // It may have come from the manifest, which the next truncation withdraws.
+      // Persist the recovered log start offset in the checkpoint file. Its only copy may be in the manifest,
+      // which the next truncation deletes.
       if (recovered.logStartOffset > 0)
         await this.#context.attempt('The log start offsets', () => checkpoints.logStarts.save());
       if (acceptsLoss) {
@@ -450,7 +472,7 @@ export class LogManager {
       this.#untouched.delete(name);
       return log;
     } catch (error) {
-      // An operator may replace the files before the next attempt.
+      // Drop the cached file handles, because an operator may replace the files before the next attempt.
       await this.#context.files.forgetIn(directory);
       // Nothing was acknowledged based on this log yet, so an error that affects only this log does not take the folder offline.
       if (error instanceof DiskError && classifyDiskError(error) !== 'refused')

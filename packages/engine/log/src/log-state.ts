@@ -36,7 +36,10 @@ export interface LogState {
   readonly purges: PurgeTracker;
   /** The first damage that the reader has found. */
   damage: LogDamage | undefined;
-  /** A scan other than the reader's has found an invalid batch, and the log was not verified since. */
+  /**
+   * Set when recovery, compaction or a lookup has found an invalid batch. Cleared when `LogReader.verify`
+   * starts to check the log.
+   */
   isDamageSuspected: boolean;
   /** Incremented by every truncation, swap of cleaned segments and close, so that concurrent reads notice. */
   truncations: number;

@@ -1,5 +1,8 @@
-// The partition directories of a log folder, and which of them the folder has created. Contract: only those are ever deleted; others are
-// left alone, or renamed if their name is needed. A directory that was created and is gone is lost, not new.
+// Tracks the partition directories of a log folder, and which of them were created by this folder.
+//
+// Contract: only directories that this folder has created are ever deleted. Any other directory is left
+// alone, or renamed if its name is needed. If a directory was created here and has disappeared, that counts
+// as data loss, and the partition is not recreated as an empty one.
 
 import { Semaphore } from '@tidemark/async';
 import {
@@ -34,7 +37,10 @@ import {
 /** A partition that has a directory in this folder, or has lost it. It need not be open. */
 export interface HostedPartition extends PartitionName {
   readonly name: string;
-  /** Undefined if it is recorded neither in the directory nor in the folder. */
+  /**
+   * Undefined if the topic ID is neither in the directory's `partition.metadata` nor in the folder's
+   * `topic-id-checkpoint`.
+   */
   readonly topicId: TopicId | undefined;
 }
 
@@ -82,7 +88,8 @@ export class PartitionDirectories {
     );
     for (const [at, name] of names.entries()) this.#found.set(name, topicIds[at]);
     if (deleted.length === 0) return;
-    // A crash after the rename has left their entries.
+    // A crash right after a directory was renamed for deletion leaves the partition's checkpoint entries
+    // behind. Remove them, or the partition would count as lost.
     for (const { name } of this.missing()) {
       if (deleted.some((each) => isRenamedFrom(each, name))) this.#checkpoints.forget(name);
     }
@@ -111,7 +118,10 @@ export class PartitionDirectories {
     return [...names].filter((name) => !this.has(name)).map((name) => hosted(name, topicIds.get(name)));
   }
 
-  /** Creates the partition's directory, or checks that it belongs to the topic. `isClean`: the flushed offsets are the log end offsets. */
+  /**
+   * Creates the partition's directory, or checks that the existing one belongs to the topic. `isClean` means
+   * that the last shutdown was clean, so the checkpointed flushed offsets equal the log end offsets.
+   */
   async claim(name: string, topicId: TopicId, isClean: boolean): Promise<ClaimedDirectory> {
     const { topicIds, recoveryPoints, flushedOffsets } = this.#checkpoints;
     const path = this.#pathOf(name);
@@ -145,15 +155,20 @@ export class PartitionDirectories {
       await writePartitionMetadata(this.#disk, path, topicId);
     }
     this.#found.set(name, topicId);
-    // Only now: an entry means that the directory has existed.
+    // Record the topic ID only after the directory is complete, because an entry without a directory is
+    // reported as data loss.
     topicIds.set(name, topicId);
     await this.#context.attempt('The list of partitions', () => topicIds.append());
-    // The directory may have been set aside since it was listed.
+    // List the directory again if it had no topic ID, because `#create` may have renamed it and created a new
+    // one.
     const current = exists && found === undefined ? await this.#disk.list(path) : (entries ?? []);
     return { files: fileNames(current), acceptsLoss };
   }
 
-  /** The file is not read twice during the start. It is read for later attempts, because an operator may have replaced the directory. */
+  /**
+   * Returns the topic ID in `partition.metadata`. The first attempt to open the log reuses the ID that `load`
+   * has read. Later attempts read the file again, because an operator may have replaced the directory.
+   */
   async #readTopicId(name: string, expected: TopicId): Promise<TopicId | undefined> {
     if (this.#unclaimed.delete(name) && this.#found.get(name) === expected) return expected;
     return readPartitionMetadata(this.#disk, this.#pathOf(name));
@@ -173,7 +188,8 @@ export class PartitionDirectories {
     const { topicIds, recoveryPoints } = this.#checkpoints;
     const [found, known] = [this.#found.get(name), topicIds.get(name)];
     if (known !== undefined) return found === undefined ? this.#hasOnlyLogFiles(name) : found === known;
-    // The list was deleted. Only logs that were open in this folder have a recovery point.
+    // The partition is not in `topic-id-checkpoint`, but that file may have been deleted. Fall back to the
+    // recovery points, which exist only for logs that were open in this folder.
     return found !== undefined && !topicIds.isDamaged && recoveryPoints.get(name) !== undefined;
   }
 
@@ -210,7 +226,10 @@ export class PartitionDirectories {
     await this.#saveCheckpoints();
   }
 
-  /** `files` are in a directory of this name that is not a log. */
+  /**
+   * Creates the directory of a new log. `files` lists the contents of an existing directory of that name,
+   * which has no segments. If it contains foreign files, it is renamed and kept.
+   */
   async #create(name: string, files: readonly string[]): Promise<void> {
     if (!files.every(isFileOfLog)) await this.rename(name, 'stray');
     await this.#disk.makeDirectory(this.#pathOf(name));

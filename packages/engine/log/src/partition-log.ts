@@ -89,7 +89,10 @@ export class PartitionLog {
     return this.#state.logStartOffset as Offset;
   }
 
-  /** Records below this offset do not reappear after a crash. Below `logStartOffset` only while the disk is too full to save that. */
+  /**
+   * Records below this offset do not reappear after a crash. It lags behind `logStartOffset` until the new
+   * start offset is saved, which a full disk can prevent.
+   */
   get durableLogStartOffset(): Offset {
     return this.#state.durableStartOffset as Offset;
   }
@@ -202,7 +205,10 @@ export class PartitionLog {
     return this.#committedReader.read(offset, options);
   }
 
-  /** A damaged batch that a read has found, until `recheckDamage` can read it. It is not stored: the next read finds it again. */
+  /**
+   * The first damaged batch that a read has found, until `recheckDamage` clears it. It is not persisted,
+   * because the next read of that batch finds the damage again.
+   */
   get damage(): LogDamage | undefined {
     return this.#state.damage;
   }
@@ -253,7 +259,10 @@ export class PartitionLog {
     return this.#times.atOrAfter(timestampMs, upTo, from);
   }
 
-  /** This replica has written all records below the result before `sinceMs`, by its wall clock. */
+  /**
+   * Returns an offset below which all records were written to this replica before `sinceMs`, by the broker's
+   * wall clock. The result can be lower than the exact offset.
+   */
   firstOffsetWrittenSince(sinceMs: number): number {
     const { segments, logStartOffset, nextOffset } = this.#state;
     const offset = segments.writeTimes.firstOffsetSince(sinceMs, segments.all());
@@ -285,8 +294,9 @@ export class PartitionLog {
   }
 
   /**
-   * Producers below `endProducerId` may continue their sequences from a deleted topic of the same name. A new log stores them as forgotten.
-   * Call this before the first append.
+   * Marks all producer IDs below `endProducerId` as forgotten in a new log, so that their first batch need
+   * not have sequence 0. These producers may be continuing their sequences from a deleted topic of the same
+   * name. Call this before the first append.
    */
   inheritProducers(endProducerId: ProducerId): Promise<void> {
     return this.#maintenance.inheritProducers(endProducerId);
@@ -330,8 +340,10 @@ export class PartitionLog {
   }
 
   /**
-   * Removes segments below the last stable offset that exceed the retention time or size, and producers that have expired. Returns the number of
-   * segments. `nowMs` is the wall clock. `keptFrom` is a further limit, which is read in the turn in which the log start offset moves.
+   * Removes the segments below the last stable offset that exceed the retention time or size, and expired
+   * producers. Resolves with the number of removed segments. `nowMs` is the wall clock. Records from
+   * `keptFrom()` on are kept. That callback is evaluated immediately before the log start offset moves, with
+   * no await in between.
    */
   runRetention(nowMs: number, highWatermark: Offset, keptFrom = () => Infinity): Promise<number> {
     return this.#cleanup.runRetention(nowMs, highWatermark, keptFrom);
@@ -342,12 +354,19 @@ export class PartitionLog {
     return this.#cleanup.expiredSegments(nowMs, endOffset, limits);
   }
 
-  /** Removes expired records between those that have to stay. */
+  /**
+   * The log's thinning, which removes expired records from the middle of the log when older records must be
+   * kept.
+   */
   get thinning(): LogThinning {
     return this.#cleanup.thinning;
   }
 
-  /** The end of the part that the cleaner of this log has compacted, also around held records. The log start offset if there is none, or if that is unknown. */
+  /**
+   * The end of the part of this log that has been compacted, including by passes that had to keep certain
+   * records (`CleanableRange.held`). It is the log start offset if nothing was compacted, or if the end is
+   * unknown.
+   */
   get firstDirtyOffset(): Offset {
     const compactedEnd = Math.min(this.#context.compactedEnd(this.name), this.nextOffset);
     return Math.max(firstDirtyOffsetOf(this.#context, this.#state), compactedEnd) as Offset;
@@ -392,7 +411,10 @@ export class PartitionLog {
     this.#state.purges.delayMs = delayMs;
   }
 
-  /** A lower bound of the first offset that compaction may have removed from batches that were read at `offset`; Infinity if they have no gap. */
+  /**
+   * Checks the batches in `parts`, which were read from `offset` on, for offsets that compaction may have
+   * removed. Returns an offset at or below the first gap, or Infinity if there is no gap.
+   */
   firstGap(parts: readonly Uint8Array[], offset: Offset): number {
     return firstCompactionGap(this.#context, this.#state, parts, offset);
   }

@@ -57,7 +57,10 @@ export class AppendAdmission {
     this.#disk = 'writable';
   }
 
-  /** Called when a write failed, before its remains are truncated. Returns whether the disk had free space before. */
+  /**
+   * Called when a write has failed on a full disk, before the partially written bytes are truncated. Returns
+   * true for the first such failure since the last successful write.
+   */
   onTruncating(): boolean {
     const isNew = this.#disk === 'writable';
     this.#disk = 'truncating';

@@ -38,7 +38,10 @@ export type AppendBatch = Pick<
 > & { readonly at: number };
 
 export interface AppendOptions {
-  /** Written into the batches by a leader. A follower's batches already contain theirs. */
+  /**
+   * The epoch that a leader writes into the batch headers. Ignored for a follower, whose batches already
+   * contain their epochs.
+   */
   readonly leaderEpoch: LeaderEpoch;
   /**
    * A leader assigns offsets. A follower keeps the offsets in the batches, which must not begin below the log end. They can begin above it
@@ -181,7 +184,8 @@ export class Appender {
     addToWriteGroup(group, segment, partPosition, partAt === 0 ? bytes : bytes.subarray(partAt));
     const endOffset = state.nextOffset;
     const isOwned = options.handOver === true;
-    // Begin at the previous log end, so that the tail cache stays contiguous even if the batches leave a gap.
+    // The append's offset range begins at the previous log end rather than at the first batch, so that the
+    // tail cache stays contiguous even if the batches leave a gap.
     this.#queue.added(group, {
       bytes,
       baseOffset: endBefore,
@@ -263,7 +267,8 @@ export class Appender {
     let offset = nextOffset;
     let error: Failure | undefined;
     for (const batch of batches) {
-      // Markers are appended alone, after `checkMarker`.
+      // Transaction markers have no sequence to check. The caller validates them with `checkMarker` and
+      // appends them on their own.
       const checked =
         batch.isControl && !isScheduledBatch(batch) ? SEQUENCE_ACCEPTED : producers.check(batch);
       if (!checked.ok) {
@@ -276,7 +281,9 @@ export class Appender {
       }
       const lastOffset = offset + batch.lastOffsetDelta;
       if (batches.length > 1 && batch.producerId >= 0) {
-        // Reverted below. A `writtenOffset` of 0 prevents older batches from being dropped to free memory.
+        // Add the batch to the producer state temporarily, so that the next batch is checked against it. The
+        // `rollback` after the loop reverts this. Passing 0 as `writtenOffset` keeps `add` from evicting the
+        // producer's older batches.
         producers.add(batch, offset, lastOffset, 0);
       }
       offset = lastOffset + 1;

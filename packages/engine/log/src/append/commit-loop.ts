@@ -103,7 +103,8 @@ export class CommitLoop {
     const groups = this.#queue.takeAll();
     if (this.#admission.onTruncating()) this.#context.warn(DISK_FULL_MESSAGE, error);
     const discarded = this.#rollBack(groups, rejection);
-    // Read it now, because retention may roll the log before the truncation runs.
+    // Capture the active segment now, because retention may roll the log before the partial write is
+    // truncated.
     const { active } = this.#state.segments;
     try {
       await this.#truncate(discarded, active);
@@ -125,7 +126,8 @@ export class CommitLoop {
     first.mark.segment.restore(first.mark);
     producers.rollback(first.baseOffset);
     epochs.truncateFromEnd(first.baseOffset);
-    // An epoch that began at this offset without any records is still the leader's current epoch.
+    // `truncateFromEnd` also removes an epoch that began at this offset and had no records yet. Restore that
+    // epoch, because it is still the leader's current one.
     if (first.epochBefore !== undefined) epochs.assign(first.epochBefore.epoch, first.baseOffset);
     this.#state.nextOffset = first.baseOffset;
     for (const group of groups) this.#context.pendingBytes -= group.sizeBytes;

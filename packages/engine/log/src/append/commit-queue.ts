@@ -121,7 +121,8 @@ export class CommitQueue {
   takeAll(): WriteGroup[] {
     const groups = this.#inFlight === undefined ? this.#groups : [this.#inFlight, ...this.#groups];
     const all = [...groups];
-    // The disk may still be reading the group in flight.
+    // Keep the buffers of the group in flight from being reused by the pool, because the pending disk write
+    // may still be reading them.
     for (const { bytes } of this.#inFlight?.appends ?? []) unpoolBytes(bytes);
     for (const { appends } of all) for (const { bytes } of appends) releaseBytes(bytes);
     this.#groups.length = 0;

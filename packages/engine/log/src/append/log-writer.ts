@@ -28,7 +28,10 @@ export class LogWriter {
   #recordsSinceFlush = 0;
   #flushTimer: Timer | undefined;
 
-  /** `onRolledSynced` is called after a sync if the files of rolled segments are not written yet. */
+  /**
+   * `onRolledSynced` is called after a sync if rolled segments are still waiting for their index and producer
+   * snapshot files to be written.
+   */
   constructor(context: LogContext, state: LogState, files: LogFiles, onRolledSynced: () => void) {
     this.#context = context;
     this.#state = state;
@@ -127,7 +130,8 @@ export class LogWriter {
   #flushed(): void {
     const { config, flushedOffset, writtenOffset } = this.#state;
     this.cancelFlushTimer();
-    // Data written during the sync waits for the next one.
+    // Records that were written while the sync was running are not covered by it, so they count towards the
+    // next sync.
     this.#recordsSinceFlush = writtenOffset - flushedOffset;
     if (this.#recordsSinceFlush > 0 && config.flushPolicy === 'os') this.#startFlushTimer();
     this.#advance();

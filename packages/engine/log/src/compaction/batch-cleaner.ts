@@ -1,5 +1,7 @@
-// Reads and rewrites the batches of a cleaning without blocking the event loop. A small batch is handled during the call. For a large one, the
-// worker extracts the keys, the event loop visits them with pauses, and the worker rewrites the batch. Without a worker, every batch is small.
+// Reads and rewrites batches for compaction without blocking the event loop. A small batch is processed
+// synchronously. For a large batch, the `BatchWorker` extracts the keys, the event loop looks them up with
+// pauses, and the worker rewrites the batch. If no worker is configured, all batches are processed
+// synchronously.
 
 import { TidemarkError } from '@tidemark/core';
 import {
@@ -16,7 +18,10 @@ import type { LogContext } from '../log-context.ts';
 import type { BatchWorker } from '../offload/batch-worker.ts';
 import { EventLoopBudget } from '../offload/event-loop-budget.ts';
 
-/** Compressing takes several times as long as decompressing. */
+/**
+ * Factor by which the event loop budget is reduced for compaction. Rewriting a batch compresses it again,
+ * which takes several times as long as decompressing it.
+ */
 const REWRITE_COST = 4;
 /** Looking up a key takes about as long as validating this many bytes. */
 const KEY_COST_BYTES = 128;
@@ -39,7 +44,10 @@ export class BatchCleaner {
     );
   }
 
-  /** Wait for this between batches. */
+  /**
+   * A promise that is defined while the event loop budget is used up. Callers must await it before the next
+   * batch.
+   */
   get pause(): Promise<void> | undefined {
     return this.#budget.pause;
   }

@@ -25,13 +25,17 @@ export interface CleanableRange {
   readonly dirtyRatio: number;
   /** Whether the ratio exceeds `min.cleanable.dirty.ratio` or a record has waited longer than `max.compaction.lag.ms`. */
   readonly isDue: boolean;
-  /** These records stay even if they are replaced. */
+  /** Offsets of records that compaction must keep even if a later record has the same key. */
   readonly held?: OffsetSet;
 }
 
 const DEFAULT_DIRTY_RATIO = 0.5;
 
-/** Returns undefined if nothing is dirty or nothing can be cleaned yet. Segments below `visitedEnd` do not make a pass due. */
+/**
+ * Returns the part of the log that can be compacted now, or undefined if that part has no dirty bytes.
+ * Segments that end at or below `visitedEnd` were processed by an earlier pass, and do not count as dirty
+ * here.
+ */
 export async function findCleanableRange(
   context: LogContext,
   state: LogState,
@@ -77,7 +81,10 @@ export async function findCleanableRange(
   return { segments: part, firstDirtyOffset, endOffset, dirtyRatio, isDue };
 }
 
-/** An impossible checkpoint (the log was recreated, or the file comes from a backup) makes the whole log dirty, which is always safe. */
+/**
+ * Returns the first offset that was never compacted. If the checkpointed offset is above the log end (the log
+ * was recreated, or the checkpoint comes from a backup), the whole log counts as dirty, which is always safe.
+ */
 export function firstDirtyOffsetOf(context: LogContext, state: LogState): number {
   const { logStartOffset, nextOffset, name } = state;
   const saved = context.firstDirtyOffset(name) ?? 0;

@@ -9,12 +9,18 @@ export class CleanedTransactions {
   /** Aborted transactions whose first record is not read yet, in the order of their first offsets. */
   #upcoming: readonly AbortedTransaction[] = [];
   #nextUpcoming = 0;
-  /** Aborted transactions being read, by producer. */
+  /** Map from producer ID to the aborted transaction that is open at the current read position. */
   readonly #aborted = new Map<number, { readonly transaction: AbortedTransaction; hasBatches: boolean }>();
-  /** Producers of committed transactions with at least one batch. */
+  /**
+   * IDs of the producers with a committed transaction of which a batch has been read, but not yet the commit
+   * marker.
+   */
   readonly #committed = new Set<number>();
 
-  /** `aborted`: the aborted transactions with records in the next segment or a marker in it or after it. */
+  /**
+   * Call this before reading a segment. `aborted` lists the aborted transactions that overlap the segment:
+   * they begin before its end, and their marker is in it or after it.
+   */
   enter(aborted: readonly AbortedTransaction[]): void {
     const left = this.#upcoming.slice(this.#nextUpcoming);
     const known = new Set(left.map(({ lastOffset }) => lastOffset));
@@ -29,7 +35,8 @@ export class CleanedTransactions {
     this.#begin(lastOffset);
     if (!isTransactional) return false;
     const aborted = this.#aborted.get(producerId);
-    // A later transaction of the same producer is never removed, even if the marker of the aborted one is missing.
+    // A batch after the end of the aborted transaction belongs to a later transaction of the same producer.
+    // It must be kept, even if the abort marker is missing from the log.
     if (aborted === undefined || aborted.transaction.lastOffset < lastOffset) {
       this.#committed.add(producerId);
       return false;
@@ -54,7 +61,7 @@ export class CleanedTransactions {
     return { isUnneeded: false, aborted: aborted.transaction };
   }
 
-  /** Transactions that begin at or before `offset` are being read from now on. */
+  /** Moves the aborted transactions that begin at or before `offset` from `#upcoming` to `#aborted`. */
   #begin(offset: number): void {
     for (;;) {
       const transaction = this.#upcoming[this.#nextUpcoming];

@@ -44,7 +44,10 @@ export interface CleaningResult {
   readonly segmentsAfter: number;
   readonly bytesBefore: number;
   readonly bytesAfter: number;
-  /** Only records below this offset have replaced earlier ones. */
+  /**
+   * End of the range whose keys the pass has collected. Only records below this offset have caused older
+   * records with the same key to be removed.
+   */
   readonly mappedEnd: number;
   /** Everything below this offset is clean. */
   readonly firstDirtyOffset: number;
@@ -168,7 +171,9 @@ export class CleaningPass {
     // tombstones are not removed yet.
     if (header.lastOffset >= this.#mappedEnd) return batch;
     const { deleteRetentionMs = DAY_MS } = this.#state.config;
-    // A horizon in the dirty part was copied from a leader. This log still has the deleted values, and their readers need the tombstone.
+    // Tombstones in the dirty part are never removed, and get a new delete horizon. Any horizon that they
+    // already have was copied from a leader. This log still contains the values that they delete, and
+    // consumers that read those values need the tombstones.
     const isDirty = header.lastOffset >= this.#part.firstDirtyOffset;
     const mayPurge = !isDirty && this.#mayPurge(header);
     const kept = this.#batches.compact(batch, {
@@ -197,7 +202,11 @@ export class CleaningPass {
     return isUnneeded ? this.#cleanExpiring(batch, header) : batch;
   }
 
-  /** Keeps a control batch for `delete.retention.ms`. The owner of the log lets scheduled records be cleaned only when `__schedules` has them. */
+  /**
+   * Cleans a control batch that is no longer needed: the first pass sets its delete horizon, and a pass after
+   * `delete.retention.ms` removes it. This also applies to scheduled records, because the owner of the log
+   * allows them to be cleaned only after they were copied to `__schedules`.
+   */
   #cleanExpiring(batch: Uint8Array, header: BatchHeader): CleanedBatch | Promise<CleanedBatch> {
     const { deleteRetentionMs = DAY_MS } = this.#state.config;
     if (header.recordCount === 0) return this.#withoutRecords(batch, header);
@@ -223,7 +232,11 @@ export class CleaningPass {
     return false;
   }
 
-  /** Returns undefined if the batch can be removed completely. */
+  /**
+   * Handles a batch of which no record is kept. Returns an empty batch if the header is still needed, because
+   * it is the last batch of the cleaned range or of its producer. Otherwise returns undefined, which removes
+   * the batch.
+   */
   #withoutRecords(batch: Uint8Array, header: BatchHeader): Uint8Array | undefined {
     if (header.lastOffset !== this.#part.endOffset - 1 && !this.#rewriter.isLastOfProducer(header))
       return undefined;

@@ -1,5 +1,9 @@
-// Keeps compaction away from records whose IDs still count. Otherwise: a key gets the value 1 with an ID, and
-// then 2. A follower compacts the first record, and becomes the leader. It stores the retry of 1, which undoes 2.
+// Keeps compaction from removing records whose IDs are still used for deduplication (`record.id.window.ms`).
+// Otherwise this could happen:
+// 1. A producer writes value 1 for a key, with a record ID. Then value 2 is written for that key.
+// 2. A follower removes the first record by compaction, and becomes the leader.
+// 3. The producer retries value 1. The new leader does not know the ID, so it appends the record, which
+//    overwrites value 2.
 
 import type { LogConfig } from '../log-config.ts';
 import type { Segment } from '../segment/segment.ts';

@@ -72,7 +72,8 @@ export class LogCompaction {
   /** Lets `pass` replace the segments of `part`, after any running pass, and only while `isAllowed`. */
   async runPass<T>(part: LogPrefix, pass: Pass<T>, isAllowed = (): boolean => true): Promise<T | FailedPass> {
     while (this.#running !== undefined) await this.#running;
-    // The folder may contain another log of the same name by now.
+    // A closed log must not touch its files, because the directory may belong to a new log of the same name
+    // by now.
     if (this.#state.isReleased) return { type: 'overtaken', name: this.#state.name };
     const cleaning = this.#run(part, pass, isAllowed);
     this.#running = cleaning.then(
@@ -115,7 +116,10 @@ export class LogCompaction {
     }
   }
 
-  /** A partial swap leaves memory and disk inconsistent. The folder cannot be used until it is reopened. */
+  /**
+   * Replaces the old segments with the cleaned one. A disk error takes the folder offline, because a partial
+   * swap leaves memory and disk inconsistent until the folder is reopened.
+   */
   async #swap(old: readonly Segment[], cleaned: Segment, purgedEnd: number | undefined): Promise<boolean> {
     try {
       const removed = await swapInCleanedSegment(this.#context, this.#state, old, cleaned, purgedEnd);
@@ -127,13 +131,20 @@ export class LogCompaction {
     }
   }
 
-  /** Persists that the log is being cleaned before it happens. From then on, recovery accepts gaps between segments. */
+  /**
+   * Before the first compaction of a log, persists a first dirty offset for it. That checkpoint entry tells
+   * recovery to accept gaps between the segments.
+   */
   async #begin(firstDirtyOffset: number, isWanted: () => boolean): Promise<void> {
     const { name } = this.#state;
     if (this.#context.firstDirtyOffset(name) === undefined) await this.#finish(firstDirtyOffset, isWanted);
   }
 
-  /** After an unclean election, a follower must know that it cannot truncate into this part. */
+  /**
+   * Persists the end of the range that is about to be compacted around held records (`CleanableRange.held`),
+   * because the first dirty offset does not advance past a held record. After an unclean election, a follower
+   * needs this offset to know that it cannot truncate into the range.
+   */
   async #beginBehindHeld(endOffset: number, isWanted: () => boolean): Promise<void> {
     await this.#host.exclusively(async () => {
       if (isWanted()) await this.#context.raiseCompactedEnd(this.#state.name, endOffset);
@@ -142,7 +153,8 @@ export class LogCompaction {
 
   async #finish(firstDirtyOffset: number, isWanted: () => boolean): Promise<void> {
     await this.#host.exclusively(async () => {
-      // A truncation has lowered the offset in the meantime.
+      // Skip the save if the pass was interrupted. A truncation may have lowered the first dirty offset in
+      // the meantime.
       if (!isWanted()) return;
       await this.#context.saveFirstDirtyOffset(this.#state.name, firstDirtyOffset);
     });

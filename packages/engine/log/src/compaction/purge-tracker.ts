@@ -1,6 +1,10 @@
-// To purge is to remove a tombstone or a transaction marker. A replica that has the records which they end, but has not received them,
-// would keep those records forever. Contract: nothing at or above `offset` was purged, neither from this log nor from one that it was copied
-// from. Nothing is stored: what happened before the log was opened counts as unknown, so no file can be lost, outdated or too new.
+// Tracks where compaction may have purged (removed) tombstones or transaction markers. A follower that has a
+// value but never receives its tombstone would keep that value forever. The same applies to the records of a
+// transaction and its marker.
+//
+// Contract: nothing at or above `offset` was purged, neither from this log nor from a log that it was
+// replicated from. The state is not persisted, so no file can be lost, outdated or too new. Instead, `offset`
+// starts at the log end when the log is opened.
 
 import { batchBaseOffset, batchLastOffset, batchRecordCount, batchSizeBytes } from '@tidemark/record';
 import { isCompacted, type LogConfig } from '../log-config.ts';
@@ -11,7 +15,10 @@ export class PurgeTracker {
   offset: number;
   /** Number of times that the cleaner has purged since the log was opened. */
   count = 0;
-  /** How long to keep tombstones and markers after their delete horizon, in ms. Evaluated for each of them. */
+  /**
+   * Returns how long to keep tombstones and markers after their delete horizon, in ms. The cleaner calls it
+   * again for each batch with a horizon.
+   */
   delayMs: () => number = () => 0;
   /** Number of batches whose tombstones or marker the latest complete cleaning kept only because of `delayMs`. */
   delayedBatches = 0;
@@ -20,13 +27,19 @@ export class PurgeTracker {
     this.offset = logEndOffset;
   }
 
-  /** Called when a cleaned segment becomes readable. `endOffset`: the end of the last batch that it has purged from. */
+  /**
+   * Called when a cleaned segment becomes readable. `endOffset` is the end of the last batch from which a
+   * tombstone or marker was removed.
+   */
   purged(endOffset: number): void {
     this.offset = Math.max(this.offset, endOffset);
     this.count += 1;
   }
 
-  /** Called when a batch with a gap in or before it was copied from a leader, which does not say what it has removed. */
+  /**
+   * Called when a follower appends a batch with missing offsets in or before it. The leader does not say what
+   * it has removed, so the gap may have contained a tombstone or marker.
+   */
   copiedGap(batchEndOffset: number): void {
     this.offset = Math.max(this.offset, batchEndOffset);
   }
@@ -54,7 +67,9 @@ export function firstCompactionGap(
   parts: readonly Uint8Array[],
   offset: number,
 ): number {
-  // Scheduled records also leave gaps within a batch, but never an empty batch.
+  // Missing offsets inside a batch count as a compaction gap only if the log may have been compacted, because
+  // scheduled records leave such gaps, too. An empty batch always counts, because scheduled records never
+  // leave one.
   const hasCleanedBatches = mayBeCleaned(context, log);
   let expected = offset;
   for (const bytes of parts) {

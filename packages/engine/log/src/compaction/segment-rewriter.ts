@@ -39,11 +39,20 @@ export interface LogPrefix {
 }
 
 export interface RewriteRules {
-  /** Gets the aborted transactions of each segment before its batches are cleaned. */
+  /**
+   * The transaction tracker of the pass. The rewriter passes it the aborted transactions of each segment
+   * before cleaning that segment's batches.
+   */
   readonly transactions: CleanedTransactions;
-  /** `into` is the new segment. */
+  /**
+   * Returns what remains of `batch`, or undefined to remove it. `into` is the new segment that is being
+   * written.
+   */
   readonly clean: (batch: Uint8Array, into: Segment) => CleanedBatch | Promise<CleanedBatch>;
-  /** Called after the last batch. See `PurgeTracker.purged`. */
+  /**
+   * Called after the last batch. Returns the end of the last batch from which a tombstone or marker was
+   * removed, if any, for `PurgeTracker.purged`.
+   */
   readonly purgedEnd: () => number | undefined;
 }
 
@@ -121,9 +130,10 @@ export class SegmentRewriter {
     const { producers, flushedOffset } = this.#state;
     const entry = producerId < 0 ? undefined : producers.entry(producerId);
     if (entry === undefined) return false;
-    // Batches that are not synced can still be reverted.
+    // Use the producer's last synced batch, because later batches can still be rolled back.
     const last = entry.batches.findLast((batch) => batch.lastOffset < flushedOffset);
-    // The marker has begun a new epoch.
+    // A transaction marker has raised the producer's epoch after its last data batch, so the marker is the
+    // batch to keep.
     if (entry.transactionEpoch > (last?.epoch ?? -1)) {
       return isControl && producerEpoch === entry.transactionEpoch;
     }

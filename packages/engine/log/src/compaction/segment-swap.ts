@@ -38,7 +38,8 @@ export async function swapInCleanedSegment(
   const path = `${directory}/${segmentFileName(cleaned.baseOffset, 'log')}`;
   if (!segments.isRun(old)) return undefined;
   for (const segment of old) {
-    // A reader that still uses an old segment after the swap must not load its indexes from disk.
+    // Keep the indexes of the old segments in memory. A reader may still use an old segment after the swap,
+    // when its index files are gone.
     const endOffset = segments.endOffsetOf(segments.floorIndex(segment.baseOffset), state.nextOffset);
     segment.indexes ??= await context.indexes.load(segment, endOffset);
   }
@@ -53,9 +54,12 @@ export async function swapInCleanedSegment(
   try {
     const endOffset = segments.endOffsetOf(segments.floorIndex(old.at(-1)!.baseOffset), state.nextOffset);
     segments.replace(old, cleaned);
-    // In the same turn, so that readers do not find removed records in the tail cache.
+    // Evict the old batches from the tail cache with no await after the replacement, so that readers cannot
+    // find removed records there.
     state.tail.dropRewritten(endOffset);
-    // Also in the same turn: a follower that begins its copy before this one can read what the purged records have ended.
+    // Record the removal of tombstones and markers with no await after the replacement, too. A follower that
+    // began to copy the log before this point may have read the records that they deleted or ended, and the
+    // changed purge count reveals that.
     if (purgedEnd !== undefined) state.purges.purged(purgedEnd);
     state.truncations += 1;
     cleaned.rewriteVersion = state.truncations;
@@ -74,7 +78,8 @@ export async function swapInCleanedSegment(
     await disk.syncDirectory(directory);
     const indexes = await renameTransactionIndexes(disk, old);
     removed.push(...indexes);
-    // An old entry whose marker was removed would hide later transactions of the same producer.
+    // The removal of the old `.txnindex` files must be durable before the new segment gets its name. A stale
+    // entry whose abort marker was removed would make readers skip later transactions of the same producer.
     if (indexes.length > 0) await disk.syncDirectory(directory);
     await disk.rename(path + SWAP_SUFFIX, path);
     // A reader of the old segment may have opened this path again and cached the old file.

@@ -15,12 +15,15 @@ export async function replaceFile(
   await disk.syncDirectory(directory);
 }
 
-/** Leaves syncing the directory to the caller. Until then, a power failure may restore the old file, but never leaves a partial one. */
+/**
+ * Like `replaceFile`, but leaves syncing the directory to the caller. Until then, a power failure may restore
+ * the old file, but never leaves a partial one.
+ */
 export async function replaceUnsynced(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
   const temporary = path + TEMPORARY_SUFFIX;
   const file = await disk.open(temporary, 'create');
   try {
-    // A file left by a crash may be longer.
+    // Empty the file first, because a crash may have left a longer temporary file.
     await file.truncate(0);
     if (bytes.length > 0) await writeFully(file, [bytes], 0);
     await file.sync();

@@ -7,7 +7,7 @@ type OpenMode = 'read' | 'write' | 'create';
 
 /** What a file needs from its `DescriptorCache`. */
 export interface DescriptorSource {
-  /** Runs the operation when it is its turn. */
+  /** Runs the operation once the cache's limit of concurrent operations allows it. */
   run<T>(file: CachedFile, operation: () => Promise<T>): Promise<T>;
   acquire(file: CachedFile, mode: OpenMode): Promise<DiskFile>;
   used(file: CachedFile): void;
@@ -17,7 +17,10 @@ export interface DescriptorSource {
 
 export class CachedFile implements DiskFile {
   readonly path: string;
-  /** The path may no longer name this file, so it must keep its descriptor. */
+  /**
+   * Whether the descriptor must stay open. Set when the file may have been renamed or removed, so that it
+   * cannot be reopened by its path.
+   */
   isPinned = false;
   readonly #descriptors: DescriptorSource;
   #mode: OpenMode;
@@ -26,13 +29,19 @@ export class CachedFile implements DiskFile {
   #evicting: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
   #onIdle: (() => void) | undefined;
-  /** Number of operations that were requested and have not ended, and of those that use the descriptor now. */
+  /**
+   * `#pending` counts the operations that were requested and have not ended. `#running` counts the operations
+   * that are using the descriptor now.
+   */
   #pending = 0;
   #running = 0;
-  /** Number of writes and truncations so far, and of those that a sync has covered. */
+  /**
+   * `#changes` counts all writes and truncations. `#syncedChanges` is the count that the last successful sync
+   * has covered.
+   */
   #changes = 0;
   #syncedChanges = 0;
-  /** The error of a failed sync, which is never repeated. */
+  /** The error of a failed fsync. Later syncs throw it instead of retrying the fsync. */
   #failure: { readonly cause: unknown } | undefined;
 
   constructor(path: string, mode: OpenMode, descriptors: DescriptorSource) {
@@ -77,12 +86,15 @@ export class CachedFile implements DiskFile {
     return this.#descriptor !== undefined && this.#running === 0 && !this.isPinned;
   }
 
-  /** Gets the first descriptor. */
+  /** Opens the file, which acquires its first descriptor. */
   attach(): Promise<void> {
     return this.#use(() => Promise.resolve());
   }
 
-  /** Gets a descriptor and keeps it. If that fails, the next operation reports why. */
+  /**
+   * Opens the file if necessary, and protects its descriptor from eviction. If opening fails, the next
+   * operation reports the error.
+   */
   async pin(): Promise<void> {
     this.isPinned = true;
     if (this.#closing !== undefined && this.#pending === 0) return;
@@ -158,7 +170,8 @@ export class CachedFile implements DiskFile {
     try {
       if (this.#evicting !== undefined) await this.#evicting;
       this.#descriptor = await this.#descriptors.acquire(this, this.#mode);
-      // If the file disappears, it must not come back empty.
+      // Only the first open may create the file. If the file is removed later, reopening must fail instead of
+      // creating an empty file.
       if (this.#mode === 'create') this.#mode = 'write';
       return this.#descriptor;
     } finally {

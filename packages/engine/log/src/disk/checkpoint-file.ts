@@ -18,7 +18,8 @@ function encodeLines(lines: readonly string[]): Uint8Array {
 
 function decodeLines(bytes: Uint8Array): readonly (readonly string[])[] | undefined {
   const lines = decodeUtf8(bytes).split('\n');
-  // Without the last line break, the last number may have lost digits.
+  // Reject a file that does not end with a line break. It may have been cut off in the middle of its last
+  // number.
   if (lines.pop() !== '') return undefined;
   const count = Number(lines[1]);
   if (lines[0] !== CHECKPOINT_VERSION || !Number.isSafeInteger(count) || lines.length !== count + 2)
@@ -42,7 +43,10 @@ export function encodePartitionCheckpoint(values: ReadonlyMap<string, number | s
   return encodeLines(partitionLines(values));
 }
 
-/** Lines to append to a file, which its count line does not include. See `decodeAppendedCheckpoint`. */
+/**
+ * Encodes entries for appending to an existing checkpoint file. The file's count line does not include them,
+ * so the file must be read with `decodeAppendedCheckpoint`.
+ */
 export function encodeAppendedEntries(values: ReadonlyMap<string, number | string>): Uint8Array {
   return encodeUtf8(`${partitionLines(values).join('\n')}\n`);
 }
@@ -71,7 +75,10 @@ export function decodePartitionCheckpoint<V>(
   return values;
 }
 
-/** Like `decodePartitionCheckpoint`, for a file to which entries are appended. An invalid one is the end, because a crash can tear an append. */
+/**
+ * Like `decodePartitionCheckpoint`, but also reads the entries that were appended after the counted lines.
+ * Reading stops at the first invalid appended entry, because a crash can leave a partial append.
+ */
 export function decodeAppendedCheckpoint<V>(
   bytes: Uint8Array,
   readValue: (text: string | undefined) => V | undefined,

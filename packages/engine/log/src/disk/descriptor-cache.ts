@@ -20,15 +20,24 @@ export interface DescriptorCacheOptions {
   readonly maxOpenFiles: number;
   /** Operations on files in this directory do not queue behind others. */
   readonly urgentDirectory: string | undefined;
-  /** A file could not be synced or closed when it lost its descriptor. Data that was written to it may be lost. */
+  /**
+   * Called when a file could not be synced or closed during the eviction of its descriptor. Data that was
+   * written to the file may be lost.
+   */
   readonly onFailure: (cause: unknown) => void;
   /** Operations wait because the process has no descriptors left. Called at most once a minute. */
   readonly onExhausted: (cause: DiskError) => void;
 }
 
-/** More operations would only wait in the thread pool, where an urgent one cannot overtake them. */
+/**
+ * Maximum number of concurrent disk operations. Further operations would only wait in the thread pool, where
+ * an urgent operation cannot overtake them.
+ */
 const MAX_OPERATIONS = 64;
-/** Removing a large file takes one of Node's four threads for a long time. Appends need the others. */
+/**
+ * Maximum number of concurrent directory removals. Removing a large file occupies one of Node's four I/O
+ * threads for a long time, and appends need the remaining threads.
+ */
 const MAX_TREE_REMOVALS = 2;
 const EXHAUSTED_BACKOFF_MS = 100;
 const EXHAUSTED_REPORT_MS = 60_000;
@@ -39,14 +48,23 @@ export class DescriptorCache implements Disk {
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #options: DescriptorCacheOptions;
-  /** Fewer operations run than there are descriptors, so an operation never waits for another one's descriptor. */
+  /**
+   * Limits concurrent operations to fewer than the number of descriptors, so that an operation never has to
+   * wait for another operation's descriptor.
+   */
   readonly #operations: Semaphore;
   readonly #treeRemovals = new Semaphore(MAX_TREE_REMOVALS);
-  /** The rest of the limit is for operations on directories, which use a descriptor while they run. */
+  /**
+   * The share of `maxOpenFiles` that is available for files. The rest is reserved for directory operations,
+   * which use a descriptor while they run.
+   */
   readonly #maxFileDescriptors: number;
   /** The files that have a descriptor or are getting one, least recently used first. */
   readonly #attached = new Set<CachedFile>();
-  /** The open files by their path and by each directory above it. */
+  /**
+   * Map from a path to the open files at or below it. Each file is listed under its own path and under every
+   * ancestor directory.
+   */
   readonly #files = new Map<string, Set<CachedFile>>();
   /** The paths of each rename and removal in progress. */
   readonly #changes = new Set<readonly string[]>();
@@ -67,7 +85,8 @@ export class DescriptorCache implements Disk {
     return this.#run(path, async () => {
       const file = new CachedFile(path, mode, this.#descriptors);
       const keys = this.#register(file);
-      // It is not known whether the path still names this file afterwards.
+      // If the file or one of its directories is being renamed or removed, the file may not be found under
+      // this path again. So pin its descriptor.
       for (const paths of this.#changes) if (paths.some((each) => keys.includes(each))) file.isPinned = true;
       try {
         await file.attach();
@@ -117,7 +136,8 @@ export class DescriptorCache implements Disk {
   }
 
   syncDirectory(path: string): Promise<void> {
-    // EMFILE comes from opening the directory, so this does not repeat a failed fsync.
+    // Retrying on EMFILE is safe: that error comes from opening the directory, so a failed fsync is never
+    // repeated.
     return this.#run(path, () => this.#withDescriptor(() => this.#disk.syncDirectory(path)));
   }
 
@@ -150,7 +170,10 @@ export class DescriptorCache implements Disk {
     return this.#operations.run(operation, { isUrgent });
   }
 
-  /** Open files at or below the paths cannot be opened again afterwards, so they keep a descriptor until they are closed. */
+  /**
+   * Runs a rename or removal. Open files at or below `paths` cannot be reopened afterwards, so they are
+   * pinned first and keep their descriptors until they are closed.
+   */
   #change(paths: readonly string[], change: () => Promise<void>): Promise<void> {
     return this.#run(paths[0]!, async () => {
       this.#changes.add(paths);
@@ -196,7 +219,7 @@ export class DescriptorCache implements Disk {
     return sleep(this.#clock, EXHAUSTED_BACKOFF_MS);
   }
 
-  /** Returns the paths under which the file is found. */
+  /** Adds the file to `#files` under its path and each ancestor directory. Returns these keys. */
   #register(file: CachedFile): readonly string[] {
     const keys: string[] = [];
     for (let key = file.path; key !== ''; key = parentOf(key)) {

@@ -40,7 +40,10 @@ export class DiskSpace {
     return this.#isReserveLent;
   }
 
-  /** Frees the space of the reserve until `reclaim`. */
+  /**
+   * Deletes the reserve file, so that a node can start on a full disk. The file is not recreated until
+   * `reclaim`.
+   */
   lend(): Promise<void> {
     this.#isReserveLent = true;
     return this.#mutex.run(async () => {
@@ -49,7 +52,10 @@ export class DiskSpace {
     });
   }
 
-  /** Rejects like `refill`. */
+  /**
+   * Recreates the reserve file after `lend`, as far as space allows. Rejects with any disk error other than a
+   * full disk.
+   */
   reclaim(): Promise<void> {
     return this.#mutex.run(async () => {
       this.#isReserveReleased = true;
@@ -73,12 +79,18 @@ export class DiskSpace {
     });
   }
 
-  /** Reserves as much of the missing space as is free. Rejects with any error of the disk except that it is full. */
+  /**
+   * Grows the reserve file to its full size, as far as space allows. Rejects with any disk error other than a
+   * full disk.
+   */
   refill(): Promise<void> {
     return this.#mutex.run(() => this.#refill());
   }
 
-  /** Runs `write`, and once more in the space of the reserve if the disk is full. Rejects with the disk's error. */
+  /**
+   * Runs `write`. If the disk is full, deletes the reserve file, retries `write` once, and refills the
+   * reserve. Rejects with the disk's error.
+   */
   async withReserve(write: () => Promise<void>): Promise<void> {
     try {
       await write();
@@ -94,7 +106,8 @@ export class DiskSpace {
     try {
       await removeReserve(this.#disk, this.#directory);
       await write().catch(async (error: unknown) => {
-        // Nothing may be written after any other error.
+        // Refill the reserve only after a full-disk error. After any other error, nothing more may be written
+        // to the disk.
         if (isDiskFull(error)) await this.#refill();
         throw error;
       });
@@ -104,7 +117,10 @@ export class DiskSpace {
     }
   }
 
-  /** The file is not synced, because its content means nothing. */
+  /**
+   * Grows the reserve file to its full size. The file is not synced, because it only occupies space and its
+   * content is never read.
+   */
   async #refill(): Promise<void> {
     if (this.#isReserveComplete || this.#isReserveLent) return;
     try {
@@ -122,7 +138,10 @@ export class DiskSpace {
   }
 }
 
-/** Zeros would take no space in a file system that compresses. */
+/**
+ * Returns pseudo-random bytes for the reserve file. Zeros would take no space in a file system that
+ * compresses.
+ */
 function noise(length: number): Uint8Array {
   const words = new Int32Array(Math.ceil(length / 4));
   for (let at = 0, state = 1; at < words.length; at++) {

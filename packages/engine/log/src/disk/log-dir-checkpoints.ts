@@ -34,7 +34,10 @@ class Checkpoint<V extends number | string> {
   #deletedVersion = 0;
   /** Entries that were set since the last write began. */
   #unsaved = new Map<string, V>();
-  /** Undefined unless this process has written the file, and its last write has succeeded. */
+  /**
+   * The size of the file, which is the position for the next append. Undefined unless this process has
+   * written the file and its last write has succeeded.
+   */
   #fileBytes: number | undefined;
 
   constructor(disk: Disk, directory: string, name: string, values: Map<string, V> | undefined) {
@@ -76,7 +79,7 @@ class Checkpoint<V extends number | string> {
     return this.#save(this.#version, true);
   }
 
-  /** Like `save`, but only if the file may still have a deleted entry. */
+  /** Like `save`, but writes the file only if an entry was deleted since the last save. */
   saveDeleted(): Promise<void> {
     return this.#save(this.#deletedVersion);
   }
@@ -96,14 +99,17 @@ class Checkpoint<V extends number | string> {
     });
   }
 
-  /** Resolves with the size of the file. */
+  /** Rewrites the whole file atomically. Resolves with its new size. */
   async #replace(): Promise<number> {
     const bytes = encodePartitionCheckpoint(this.#values);
     await replaceFile(this.#disk, this.#directory, this.#name, bytes);
     return bytes.length;
   }
 
-  /** Resolves with the size of the file, or with undefined if another program has removed it. */
+  /**
+   * Appends the entries to the file and syncs it. Resolves with the new size, or with undefined if another
+   * program has removed the file.
+   */
   async #append(entries: ReadonlyMap<string, V>, position: number): Promise<number | undefined> {
     const bytes = encodeAppendedEntries(entries);
     const file = await this.#disk
@@ -140,17 +146,26 @@ const UNKNOWN_FIRST_DIRTY = Number.MAX_SAFE_INTEGER;
 
 export class LogDirCheckpoints {
   readonly recoveryPoints: OffsetCheckpoint;
-  /** Each log is synced up to here. Its indexes, epochs and producer state are saved only up to its recovery point. Kafka has no such file. */
+  /**
+   * The offset up to which each log's records are synced. It can be above the recovery point, up to which the
+   * indexes, epochs and producer state are saved as well. Kafka has no such file.
+   */
   readonly flushedOffsets: OffsetCheckpoint;
   readonly logStarts: OffsetCheckpoint;
   readonly highWatermarks: OffsetCheckpoint;
   /** The first offset that was never cleaned. */
   readonly firstDirty: OffsetCheckpoint;
-  /** The end of the dirty part that was compacted around held records. Kafka has no such file. */
+  /**
+   * The offset up to which each log was compacted by passes that had to keep certain records
+   * (`CleanableRange.held`). It can be above the first dirty offset. Kafka has no such file.
+   */
   readonly compactedEnds: OffsetCheckpoint;
-  /** See `LogThinning.offloadedEnd`. Kafka has no such file. */
+  /**
+   * For each log, the offset below which a gap can stand for records that are only in tiered storage
+   * (`LogThinning.offloadedEnd`). Kafka has no such file.
+   */
   readonly offloadedEnds: OffsetCheckpoint;
-  /** The partition directories that this folder has created. Kafka has no such file. */
+  /** The topic ID of each partition directory that this folder has created. Kafka has no such file. */
   readonly topicIds: Checkpoint<TopicId>;
 
   private constructor(
@@ -176,7 +191,10 @@ export class LogDirCheckpoints {
     this.topicIds = files.topicIds;
   }
 
-  /** An unreadable file has no entries, after a call to `onDamaged`. Each log then finds its values in its own directory. */
+  /**
+   * Reads all checkpoint files. A damaged file is reported to `onDamaged` and treated as empty. Each log then
+   * relies on the files in its own directory.
+   */
   static async load(
     disk: Disk,
     directory: string,
@@ -229,10 +247,14 @@ export class LogDirCheckpoints {
     return this.firstDirty.get(name) !== undefined;
   }
 
-  /** Upper bound of the cleaned part above the recovery point. */
+  /**
+   * Returns the offset up to which recovery must accept gaps from compaction, even above the log's recovery
+   * point.
+   */
   cleanedEndOf(name: string): number {
     const firstDirty = this.firstDirty.get(name) ?? 0;
-    // Nothing is cleaned above a durable recovery point.
+    // If the first dirty offset is unknown, the recovery point is a sufficient bound, because compaction
+    // never goes beyond a durable recovery point.
     const isBounded = firstDirty === UNKNOWN_FIRST_DIRTY && this.recoveryPoints.get(name) !== undefined;
     return isBounded ? 0 : Math.max(firstDirty, this.compactedEnds.get(name) ?? 0);
   }
@@ -245,12 +267,15 @@ export class LogDirCheckpoints {
     for (const checkpoint of this.#all) await checkpoint.save();
   }
 
-  /** Resolves when no file has an entry that was forgotten. */
+  /** Saves each checkpoint file that may still contain an entry that `forget` has removed. */
   async saveForgotten(): Promise<void> {
     for (const checkpoint of this.#all) await checkpoint.saveDeleted();
   }
 
-  /** In the order of saving. Offsets never outlive the topic ID that they belong to. */
+  /**
+   * All checkpoints, in the order in which they are saved. The topic IDs come last, so that a crash during a
+   * partition's deletion never leaves its offsets without their topic ID.
+   */
   get #all(): readonly (OffsetCheckpoint | Checkpoint<TopicId>)[] {
     return [
       this.firstDirty,

@@ -21,7 +21,7 @@ export class OpenFiles {
   readonly #disk: Disk;
   readonly #maxIdle: number;
   readonly #entries = new Map<string, Entry>();
-  /** Least recently used first. */
+  /** The open files that no caller is using, least recently used first. */
   readonly #idle = new Set<Entry>();
 
   constructor(disk: Disk, maxIdle: number) {
@@ -57,7 +57,7 @@ export class OpenFiles {
     if (entry.holders === 0) await (await entry.opening).close();
   }
 
-  /** Does the same for all paths in a directory. */
+  /** Calls `forget` for every open path below `directory`. */
   async forgetIn(directory: string): Promise<void> {
     for (const path of [...this.#entries.keys()])
       if (path.startsWith(`${directory}/`)) await this.forget(path);

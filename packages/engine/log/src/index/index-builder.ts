@@ -8,7 +8,10 @@ import { BatchScanner, SCAN_BUFFER_BYTES } from '../segment/batch-scanner.ts';
 import { Segment } from '../segment/segment.ts';
 import { SegmentIndexes } from './segment-indexes.ts';
 
-/** `known` are indexes of the first part of the segment. They are completed from their last entry on. */
+/**
+ * Builds the indexes of a segment by scanning its log file. If `known` already indexes the beginning of the
+ * segment, the scan continues from its last entry.
+ */
 export async function buildIndexes(
   file: DiskFile,
   segment: Segment,

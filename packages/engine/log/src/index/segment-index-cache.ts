@@ -9,14 +9,17 @@ import type { Segment } from '../segment/segment.ts';
 const ENTRY_OVERHEAD_BYTES = 512;
 
 interface Context extends Pick<LogContext, 'disk' | 'files' | 'searchIndexes' | 'warn'> {
-  /** Reports a full disk. Any other disk error takes the folder offline. */
+  /**
+   * Runs `save` and resolves with whether it succeeded. A full disk is only reported. Any other disk error
+   * takes the folder offline.
+   */
   readonly attempt: (what: string, save: () => Promise<void>) => Promise<boolean>;
 }
 
 export class SegmentIndexCache implements IndexCache {
   readonly #context: Context;
   readonly #limitBytes: number;
-  /** Least recently used first. */
+  /** The cached indexes of each segment, least recently used first. */
   readonly #loaded = new Map<Segment, Promise<SegmentIndexes>>();
   readonly #sizes = new Map<Segment, number>();
   /** Index files that are being written. */
@@ -77,7 +80,8 @@ export class SegmentIndexCache implements IndexCache {
     const loaded = await loadIndexes(disk, directory, { baseOffset, sizeBytes, endOffset }, expected);
     if (loaded !== undefined && expected !== undefined) return loaded;
     const found = loaded?.checksumsBelow(endOffset);
-    // Either file may have lost entries at its end. Retention would then take the segment for older than it is.
+    // Without checksums, either index file may have lost entries at its end, and retention would then
+    // consider the segment older than it is. So rebuild both indexes from the last time index entry on.
     loaded?.rewindTo(loaded.times.lookup(Infinity) + 1);
     const held = await files.hold(segment.path);
     let built: SegmentIndexes;
@@ -111,7 +115,10 @@ export class SegmentIndexCache implements IndexCache {
 const isSame = (one: IndexChecksums, other: IndexChecksums): boolean =>
   one.offsets.join() === other.offsets.join() && one.times.join() === other.times.join();
 
-/** The next manifest contains the checksums. */
+/**
+ * Records the checksums of verified index files in the segment, so that the next save of the manifest
+ * includes them.
+ */
 function noteVerified(segment: Segment, indexes: IndexChecksums): void {
   if (segment.stored !== undefined) segment.stored = { ...segment.stored, indexes };
 }

@@ -53,7 +53,10 @@ export class SegmentIndexes {
     };
   }
 
-  /** Keeps the entries up to the last offset entry below `offset`, where a scan can continue. */
+  /**
+   * Truncates both indexes after the last offset index entry below `offset`. A scan of the log file can
+   * resume at that entry.
+   */
   rewindTo(offset: number): void {
     const known = this.offsets.countBelow(offset);
     this.truncateTo(known === 0 ? this.offsets.baseOffset : this.offsets.offsetAt(known - 1) + 1);
@@ -88,7 +91,8 @@ export class SegmentIndexes {
     // Treat the files as invalid until the write has succeeded.
     persisted.offsets = -1;
     persisted.times = -1;
-    // The time index first, because recovery does not read again what the offset index covers.
+    // Write the time index first. Recovery resumes its scan at the last entry of the offset index, so it
+    // would not restore earlier time index entries that a crash had lost.
     if (before.times !== times || before.hasLonger) {
       await persistIndexEntries(disk, timePath, this.times.entries, before.times, times);
     }

@@ -28,7 +28,10 @@ export class TimeIndex {
     return this.baseOffset + readInt32(this.entries.bytes, entry * TIME_INDEX_ENTRY_BYTES + 8);
   }
 
-  /** One entry is reserved for the one added when the segment rolls. */
+  /**
+   * Whether the index has reached `maxBytes`. Space is reserved for the final entry that is added when the
+   * segment rolls.
+   */
   isFull(maxBytes: number): boolean {
     return this.count >= Math.floor(maxBytes / TIME_INDEX_ENTRY_BYTES) - 1;
   }

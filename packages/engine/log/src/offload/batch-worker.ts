@@ -3,7 +3,7 @@
 import type { Failure } from '@tidemark/core';
 import type { BatchTask, BatchTaskName, BatchTaskResult } from '@tidemark/record';
 
-/** About 2 ms of validation. */
+/** The default of `BatchWorker.inlineBytes`. Validating this many bytes takes about 2 ms. */
 export const DEFAULT_INLINE_BYTES = 1024 * 1024;
 
 export interface FinishedTask<N extends BatchTaskName = BatchTaskName> {
@@ -13,7 +13,10 @@ export interface FinishedTask<N extends BatchTaskName = BatchTaskName> {
 }
 
 export interface BatchWorker {
-  /** How much work callers do themselves in one piece, in decompressed bytes of LZ4. See `EventLoopBudget`. */
+  /**
+   * The largest batch that callers process on the event loop instead of passing it to the worker. The unit is
+   * decompressed bytes of LZ4, and `EventLoopBudget` lowers the limit for slower codecs.
+   */
   readonly inlineBytes: number;
   /**
    * Runs `runBatchTask` outside the event loop. Never rejects. The batch must stay valid until the promise resolves, and is never modified or

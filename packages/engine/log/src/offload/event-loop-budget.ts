@@ -1,5 +1,8 @@
-// Limits the work on batches in one turn of the event loop. Work is counted in time and in bytes, because simulated time stands still.
-// Contract: callers start a piece of work only while `pause` is undefined, so a turn exceeds the budget by at most one piece.
+// Limits the work on batches in one turn of the event loop. Work is measured in elapsed time, and also in
+// bytes, because the simulator's clock does not advance during synchronous work.
+//
+// Contract: callers start a piece of work only while `pause` is undefined, so a turn exceeds the budget by at
+// most one piece.
 
 import type { Clock } from '@tidemark/core';
 import { BATCH_HEADER_BYTES, batchCompression, decompressBorrowed, type Codecs } from '@tidemark/record';
@@ -8,7 +11,10 @@ const TURN_MS = 4;
 const CHUNKS_PER_TURN = 4;
 /** Approximate time to decompress a byte, relative to LZ4. */
 const COST = { lz4: 1, snappy: 1, zstd: 2, gzip: 4 } as const;
-/** A batch that would exceed the limit at this ratio is not tried. */
+/**
+ * The assumed compression ratio of each codec. `inflate` does not try to decompress a batch that would exceed
+ * its size limit at this ratio.
+ */
 const LIKELY_RATIO = { lz4: 1, snappy: 1, zstd: 4, gzip: 4 } as const;
 /** `forEach` counts an item as this many bytes, and reads the clock once for each group of items. */
 const ITEM_BYTES = 64;
@@ -37,7 +43,8 @@ export class EventLoopBudget {
     this.#workedMs += workedMs;
     this.#bytes += bytes;
     if (this.#workedMs < TURN_MS && this.#bytes < CHUNKS_PER_TURN * this.#chunkBytes) return workedMs;
-    // Work of earlier turns counts, too. That causes a few needless pauses, but saves a timer in every turn.
+    // The counters are reset only after a pause, so they include work from earlier turns of the event loop.
+    // That causes a few needless pauses, but avoids setting a timer in every turn.
     this.#pause ??= new Promise((resolve) => {
       this.#clock.setTimer(0, () => {
         this.#bytes = 0;
@@ -50,8 +57,9 @@ export class EventLoopBudget {
   }
 
   /**
-   * Decompresses a batch if that is at most one piece of work. Returns its records, which are valid until the next batch
-   * is decompressed. Undefined if the batch is too large or invalid. Call `spend` afterwards.
+   * Decompresses a batch if it is small enough for the event loop. Returns the bytes of its records, which
+   * are valid until the next batch is decompressed. Returns undefined if the batch is too large or invalid.
+   * Call `spend` afterwards.
    */
   inflate(batch: Uint8Array, codecs: Codecs, maxBytes = Infinity): Uint8Array | undefined {
     const type = batchCompression(batch);
@@ -68,7 +76,7 @@ export class EventLoopBudget {
   /** Calls `visit` for each item, and lets other work run whenever the budget is used up. */
   async forEach<T>(items: Iterator<T>, visit: (item: T) => void): Promise<void> {
     for (let isDone = false; !isDone;) {
-      // Callers that are already waiting go first.
+      // Yield once before awaiting the pause, so that other callers that are already waiting resume first.
       if (this.#pause !== undefined) await Promise.resolve();
       while (this.#pause !== undefined) await this.#pause;
       const startedMs = this.#clock.monotonicMs();

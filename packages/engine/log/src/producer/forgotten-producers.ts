@@ -1,19 +1,24 @@
 // The IDs of producers that may have written to a partition although its producer state does not contain them. Contract: `has` is true for every
 // such producer. It can also be true for others, because the IDs are kept as a limited number of ranges.
 
-/** Both IDs are included. */
+/** A range of producer IDs, including both ends. */
 export type ProducerIdRange = readonly [first: number, last: number];
 
-/** Brokers hand out IDs in ascending order from their own blocks, so a few ranges separate old producers from new ones. */
+/**
+ * Maximum number of ranges. Beyond it, the two closest ranges are merged. Brokers allocate producer IDs in
+ * ascending order from their own blocks, so a few ranges suffice to separate old producers from new ones.
+ */
 export const MAX_ID_RANGES = 64;
 
 export class ForgottenProducers {
   /** Ascending, and neither overlapping nor adjacent. */
   #ranges: ProducerIdRange[] = [];
-  /** Batches are missing whose producers are not known. Any producer may then be forgotten. */
+  /**
+   * Whether every producer ID counts as forgotten, because the log lacks batches whose producers are unknown.
+   */
   isUnbounded = false;
 
-  /** Without `ranges`, nothing is known. */
+  /** Restores the set from a snapshot. If `ranges` is undefined, every producer ID counts as forgotten. */
   static from(ranges: readonly ProducerIdRange[] | undefined): ForgottenProducers {
     const forgotten = new ForgottenProducers();
     forgotten.isUnbounded = ranges === undefined;
@@ -44,7 +49,10 @@ export class ForgottenProducers {
     if (this.#ranges.length > MAX_ID_RANGES) this.#closeSmallestGap();
   }
 
-  /** The missing batches are older than the allocation of `nextProducerId`. */
+  /**
+   * Narrows an unbounded set to the IDs below `nextProducerId`. The missing batches were written before that
+   * ID was allocated, so their producers have lower IDs.
+   */
   bound(nextProducerId: number): void {
     if (this.isUnbounded && nextProducerId > 0) this.add(0, nextProducerId - 1);
     this.isUnbounded = false;

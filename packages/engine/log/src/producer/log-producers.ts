@@ -45,7 +45,11 @@ export class LogProducers {
     return snapshot.entries.length === 0 ? undefined : encodeProducerSnapshot(snapshot);
   }
 
-  /** The transactions with a record below the high watermark, but no marker there. Undefined while over 1,000 markers are not committed. */
+  /**
+   * Returns the transactions that are open as of the high watermark: they have a record below it, but no
+   * marker below it. Can be undefined while more than 1,000 markers are uncommitted, because the oldest
+   * transactions are then no longer tracked individually.
+   */
   openAt(highWatermark: Offset): readonly TransactionStart[] | undefined {
     return this.#state.producers.openAt(highWatermark);
   }

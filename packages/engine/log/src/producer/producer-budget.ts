@@ -1,8 +1,9 @@
-// Limits the idempotent producers that all partitions of a node remember together. Each short-lived client takes
-// a producer ID, and would otherwise stay in memory for `producer.id.expiration.ms`.
+// Limits the memory for the state of idempotent producers across all partitions of a node. Each short-lived
+// client takes a producer ID, whose state would otherwise stay in memory for `producer.id.expiration.ms`.
 //
-// Contract: the partitions with the most producers give way first, so a flood in one topic costs the others
-// nothing. A leader refuses new producers rather than forget one that may still repeat a batch.
+// Contract: the partitions with the most producers are trimmed first, so a flood of producers in one topic
+// does not affect other topics. A leader rejects new producers rather than evict a producer that may still
+// retry a batch.
 
 import { failure, type Clock, type Failure } from '@tidemark/core';
 import type { ProducerState } from './producer-state.ts';
@@ -11,11 +12,19 @@ import type { ProducerState } from './producer-state.ts';
 export const PRODUCER_BYTES = 768;
 /** A producer may repeat a batch for this long. It is the default of `delivery.timeout.ms`. */
 export const RETRY_WINDOW_MS = 120_000;
-/** Above this part of the limit, producers are forgotten after the retry window. */
+/**
+ * Above this fraction of the limit, producers are evicted once they have been inactive for `RETRY_WINDOW_MS`.
+ */
 const FORGETTING_PART = 1 / 2;
-/** Above this part, leaders refuse new producers. The rest is for followers, which cannot refuse a batch. */
+/**
+ * Above this fraction of the limit, leaders reject new producers. The remainder is reserved for followers,
+ * which cannot reject a batch.
+ */
 const REFUSING_PART = 3 / 4;
-/** A sweep visits all producers, so it runs only when this part of the limit was added. */
+/**
+ * An eviction sweep visits all producers, so it runs only after the producers added since the last sweep
+ * amount to this fraction of the limit.
+ */
 const SWEEP_PART = 1 / 32;
 const SWEEP_INTERVAL_WHILE_REFUSING_MS = 1_000;
 
@@ -39,8 +48,9 @@ export class ProducerBudget {
   add(state: ProducerState): void {
     this.#states.add(state);
     state.onAdded = (count) => this.#added(count, 1);
-    // Recovery also finds producers that were forgotten before, and cannot tell how long they have been silent.
-    // If they counted as active, a node would refuse new producers after each restart.
+    // Trim to `FORGETTING_PART` of the limit, regardless of the retry window. Recovery also restores
+    // producers that were evicted earlier, and cannot tell how long they have been inactive. If they counted
+    // as active, a node would reject new producers after each restart.
     this.#added(state.size, FORGETTING_PART);
   }
 
@@ -65,7 +75,10 @@ export class ProducerBudget {
     if (this.#addedSinceSweep >= this.#maxProducers * SWEEP_PART) this.#sweep(keptPart);
   }
 
-  /** Beyond `keptPart` of the limit, it also forgets producers within their retry window. */
+  /**
+   * Evicts inactive producers from the largest partitions. If the total still exceeds the fraction `keptPart`
+   * of the limit, also evicts producers that are within their retry window.
+   */
   #sweep(keptPart: number): void {
     const nowMs = this.#clock.monotonicMs();
     this.#addedSinceSweep = 0;
@@ -77,7 +90,10 @@ export class ProducerBudget {
     this.#refusingSize = this.#fairSize(REFUSING_PART);
   }
 
-  /** The size to which the largest partitions must shrink for all to fit into `part`. Infinity if they fit. */
+  /**
+   * Returns the number of producers to which the largest partitions must shrink, so that the total fits into
+   * the fraction `part` of the limit. Returns Infinity if the total already fits.
+   */
   #fairSize(part: number): number {
     const sizes = Uint32Array.from(this.#states, ({ size }) => size).sort();
     let left = this.#maxProducers * part;

@@ -51,7 +51,10 @@ export type SequenceCheck = { readonly ok: true; readonly duplicateOf?: Producer
 
 export const SEQUENCE_ACCEPTED: SequenceCheck = { ok: true };
 
-/** The batch must have a sequence, and an epoch that is not below that of the producer. */
+/**
+ * Checks whether the batch continues the producer's sequence, repeats an earlier batch or is out of order.
+ * The caller must ensure that the batch has a sequence, and that its epoch is not below the producer's.
+ */
 export function checkSequence(batch: SequencedBatch, entry: ProducerEntry): SequenceCheck {
   const { producerId, producerEpoch, baseSequence } = batch;
   if (producerEpoch > entry.epoch) {

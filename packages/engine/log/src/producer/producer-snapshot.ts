@@ -18,10 +18,10 @@ const HEADER_BYTES = 10;
 const CRC_AT = 2;
 const ENTRIES_AT = 6;
 const ENTRY_BYTES = 46;
-/** 'TMK1' */
+/** ASCII 'TMK1', which starts the trailer with the older batches of each producer. */
 const TRAILER_MAGIC = 0x544d4b31;
 const OLDER_BYTES = 24;
-/** 'TMK2', followed by the number of ranges. */
+/** ASCII 'TMK2', which starts the ID ranges of forgotten producers. The number of ranges follows it. */
 const FORGOTTEN_MAGIC = 0x544d4b32;
 const FORGOTTEN_HEADER_BYTES = 8;
 const RANGE_BYTES = 16;
@@ -139,7 +139,10 @@ function readForgotten(bytes: Uint8Array, at: number): ProducerIdRange[] | undef
   });
 }
 
-/** Both parts of the file store last sequence, last offset and offset delta consecutively. */
+/**
+ * Decodes one remembered batch. Kafka's entries and the trailer use the same layout: last sequence, last
+ * offset and offset delta.
+ */
 function batchAt(bytes: Uint8Array, at: number, epoch: number, timestamp: number): ProducerBatch {
   const lastSequence = readInt32(bytes, at);
   const lastOffset = readInt64(bytes, at + 4);

@@ -33,13 +33,14 @@ export interface ProducerMarker {
 }
 
 /**
- * The batches of scheduled records are remembered as if one producer had sent them, so that they are also in snapshots. Its sequences count these
- * batches' offsets from the first one that was found. Producer IDs are counted from 0 and never get this high.
+ * A reserved producer ID under which the positions of batches with scheduled records are tracked, so that
+ * producer snapshots include them. Its sequence numbers count the offsets in these batches, starting with the
+ * first batch found. Real producer IDs are allocated from 0 and never get this high.
  */
 export const SCHEDULED_PRODUCER_ID = Number.MAX_SAFE_INTEGER;
 
 export class ProducerState {
-  /** Called when producers were added. It may call `expire`. */
+  /** Called with the number of producers that are added to this state. The callback may call `expire`. */
   onAdded: ((count: number) => void) | undefined;
   readonly #maxProducers: number;
   /** Producers without an open transaction, least recently used first. */
@@ -68,7 +69,10 @@ export class ProducerState {
     return this.#idle.get(producerId) ?? this.#transactions.open.get(producerId);
   }
 
-  /** Called for every batch in append order, with or without a producer. The producers of skipped offsets are not known. */
+  /**
+   * Called for every batch in append order, with or without a producer. If offsets were skipped, their
+   * producers are unknown, so every producer ID counts as possibly forgotten from then on.
+   */
   advance(baseOffset: number, endOffset: number): void {
     if (baseOffset > this.#endOffset) {
       this.#forgotten.isUnbounded = true;
@@ -113,7 +117,8 @@ export class ProducerState {
   /** Checks a batch before the leader appends it. */
   check(batch: SequencedBatch): SequenceCheck {
     const entry = batch.producerId < 0 ? undefined : this.entry(batch.producerId);
-    // The caller checks the first sequence of an unknown producer, see `PartitionLog.mayHaveForgotten`.
+    // Any sequence of an unknown producer is accepted here. The caller checks whether it must be 0, with
+    // `LogProducers.mayHaveForgotten`.
     if (entry === undefined) return this.#checkTransaction(batch) ?? SEQUENCE_ACCEPTED;
     const { producerId, producerEpoch } = batch;
     if (producerEpoch < entry.epoch) {
@@ -217,7 +222,9 @@ export class ProducerState {
   }
 
   /**
-   * There are no scheduled records from `offset` up to the returned one. Undefined if there are none at all. Only the last batches are known exactly.
+   * Returns the first offset at or above `offset` that may contain scheduled records, or undefined if none
+   * follow. Only the positions of the latest batches are remembered, so for an older `offset` the result is
+   * `offset` itself.
    */
   scheduledFrom(offset: number): number | undefined {
     const batches = this.#idle.get(SCHEDULED_PRODUCER_ID)?.batches ?? [];
@@ -362,7 +369,10 @@ export class ProducerState {
     return entry;
   }
 
-  /** Each new producer evicts another one, however recent that is. */
+  /**
+   * Whether the limit of producers is reached. Each new producer then evicts the least recently used one, no
+   * matter how recently that producer was active.
+   */
   get isFull(): boolean {
     return this.#idle.size >= this.#maxProducers;
   }

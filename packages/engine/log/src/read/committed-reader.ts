@@ -11,7 +11,9 @@ import type { AbortedTransaction } from '../transaction/aborted-transaction.ts';
 import type { LogReader, ReadBatches, ReadOptions, ReadResult } from './log-reader.ts';
 
 export interface CommittedBatches extends ReadBatches {
-  /** Can contain transactions that begin below the requested offset. */
+  /**
+   * The aborted transactions that overlap the returned batches. They can begin below the requested offset.
+   */
   readonly aborted: readonly AbortedTransaction[];
 }
 
@@ -69,7 +71,7 @@ export class CommittedReader {
     if (isDataLossError(error)) this.#state.isDamageSuspected = true;
     if (error instanceof TidemarkError) return failure(error.error, error.detail);
     if (!(error instanceof DiskError)) throw error;
-    // The segment was removed or cleaned in the meantime.
+    // Retry if the disk error may be due to a segment that was removed or compacted during the read.
     const { truncations: now, logStartOffset, name } = this.#state;
     if (now !== truncations || offset < logStartOffset) return this.read(offset, options);
     const message = `The aborted transactions of ${name} cannot be read: ${error.message}.`;

@@ -36,7 +36,10 @@ export interface ReadOptions {
   readonly upTo: Offset;
   /** Return the first batch even if it is larger than `maxBytes` (KIP-74). */
   readonly atLeastOne: boolean;
-  /** The batches are valid until the lease is released. Without one they stay valid, and their buffers are not reused. */
+  /**
+   * If set, the returned batches are valid only until this lease is released. Without a lease, they stay
+   * valid, and their buffers are never returned to the pool.
+   */
   readonly lease?: BufferLease | undefined;
 }
 
@@ -100,7 +103,7 @@ export class LogReader {
     if (read.ok || read.error === 'OFFSET_OUT_OF_RANGE') this.#state.damage = undefined;
   }
 
-  /** Bypasses the tail cache. */
+  /** Reads batches from the disk, even if they are in the tail cache. */
   async #readStored(offset: number, endOffset: number, maxBytes: number): Promise<ReadResult> {
     const limit = Math.min(endOffset, this.#state.writtenOffset) as Offset;
     return (
@@ -173,7 +176,8 @@ export class LogReader {
     const maxBytes = Math.max(options.maxBytes, 0);
     const { buffers, files } = this.#context;
     const held = await files.hold(segment.path);
-    // The index leads to the previous batch. If that is large, its header is enough to skip it.
+    // The index entry can point to a batch before the requested one. If the next entry is far away, that
+    // batch may be large, so read only its header, which is enough to skip it.
     const want = lead > MAX_LEAD_BYTES ? 0 : this.#usefulBytes(segment, offsets, position, lead + maxBytes);
     let bytes = buffers.acquire(Math.max(want, BATCH_HEADER_BYTES));
     try {
@@ -223,7 +227,11 @@ export class LogReader {
     }
   }
 
-  /** How many of `maxBytes` from `position` on can belong to whole batches. A batch that begins long after an index entry has its own entry. */
+  /**
+   * Returns how many bytes to read at `position`, at most `maxBytes`. The read stops shortly after the last
+   * index entry in that range. A batch that began later would have an entry of its own, so the remaining
+   * bytes belong to a batch that does not fit.
+   */
   #usefulBytes(segment: Segment, offsets: OffsetIndex, position: number, maxBytes: number): number {
     if (position + maxBytes >= segment.sizeBytes) return segment.sizeBytes - position;
     const lastIndexed = Math.max(position, offsets.floorPosition(position + maxBytes));
@@ -259,7 +267,10 @@ function respond(parts: readonly Uint8Array[], sizeBytes: number, nextOffset: nu
 
 const OVERLAPS = 'its offsets overlap the later ones';
 
-/** Whether there is a batch at `at` that begins at or below `offset`. The next batch may not be written yet. */
+/**
+ * Whether the bytes at `at` are the header of a batch that begins at or below `offset`. The magic is checked,
+ * because the batch at that position may not be written yet.
+ */
 function beginsBy(bytes: Uint8Array, at: number, offset: number): boolean {
   return batchMagic(bytes, at) === 2 && batchBaseOffset(bytes, at) <= offset;
 }
@@ -271,7 +282,10 @@ class BatchWalk {
   readonly #checkCrc: boolean;
   #expected: number | undefined;
   #indexedLastOffset: number | undefined;
-  /** A batch that decides the result, and whose offsets must be compared with those of its successor. `end` is its end in the bytes. */
+  /**
+   * A batch whose offsets may be damaged, because it follows a gap or reaches the read limit. The caller must
+   * check that it does not overlap the next batch. `end` is the position after the batch in the bytes.
+   */
   unconfirmed: { readonly end: number; readonly lastOffset: number } | undefined;
   /** Current position in the bytes. */
   at = 0;
@@ -316,7 +330,8 @@ class BatchWalk {
         continue;
       }
       const isFirst = from < 0;
-      // Compaction leaves gaps, but so does a damaged base offset.
+      // A gap before the batch can come from compaction, or from a damaged base offset, which the CRC does
+      // not cover. An overlap with the next batch reveals damage.
       const followsGap = batchBaseOffset(bytes, this.at) > (this.#expected ?? Infinity);
       const hasSuccessor = size + BATCH_HEADER_BYTES <= left;
       if (followsGap && hasSuccessor && beginsBy(bytes, this.at + size, lastOffset)) {
@@ -325,7 +340,8 @@ class BatchWalk {
       }
       const unconfirmed = followsGap && !hasSuccessor ? { end: this.at + size, lastOffset } : undefined;
       if (lastOffset >= this.#limit) {
-        // With a damaged last offset, the batch would stay above the limit and the reader would wait forever.
+        // If even the first batch reaches the limit, let the caller verify its offsets. With a damaged last
+        // offset, the batch would stay above the limit and the reader would wait forever.
         if (isFirst) this.unconfirmed = { end: this.at + size, lastOffset };
         break;
       }

@@ -8,9 +8,12 @@ import { batchBaseOffset, batchLastOffset, batchSizeBytes } from '@tidemark/reco
 
 /** Memory overhead per entry. */
 const ENTRY_OVERHEAD_BYTES = 160;
-/** Appends up to this size are joined. */
+/** Appends up to this size are copied, so that consecutive ones can share a buffer and a cache entry. */
 const MAX_JOINED_BYTES = SLAB_BYTES / 4;
-/** Partitions with fewer entries get no spare bytes, because most would stay unused. */
+/**
+ * A partition gets buffers with spare room for further small appends only once it has this many cache
+ * entries. In a quieter partition, most of that room would stay unused.
+ */
 const BUSY_ENTRIES = 16;
 
 interface TailEntry {
@@ -25,7 +28,9 @@ interface TailEntry {
 }
 
 const NO_BYTES = new Uint8Array(0);
-/** Number of evicted entries in the queue, beyond the number of live ones, before they are removed. */
+/**
+ * Evicted entries are removed from the eviction queue once they outnumber the live entries by more than this.
+ */
 const MAX_DEAD = 1024;
 
 /** The memory budget shared by the tail caches of one folder. 0 disables caching. */
@@ -85,7 +90,10 @@ export class TailCache {
   readonly #budget: TailCacheBudget;
   #entries: TailEntry[] = [];
   #head = 0;
-  /** The last read that reached its limit. Consumers and followers at the same position share it. */
+  /**
+   * The result of the last read that returned everything up to its offset limit. It is reused for consumers
+   * and followers that read the same range.
+   */
   #shared: { readonly offset: number; readonly range: BatchRange } | undefined;
 
   constructor(budget: TailCacheBudget) {

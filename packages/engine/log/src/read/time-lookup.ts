@@ -90,8 +90,10 @@ export class TimeLookup {
   }
 
   /**
-   * Searches segments written before the last start for records without a timestamp, if these decide whether all records are older than
-   * `beforeMs`. May read whole segments, so it must not block other operations on the log. Unreadable segments stay unknown.
+   * Determines `hasUntimed` for segments from before the last start, by scanning them for records without a
+   * timestamp. A segment is scanned only if the answer decides whether all its records count as older than
+   * `beforeMs`. This can read whole segments, so the caller must not block other operations on the log
+   * meanwhile. For an unreadable segment, the flag stays unknown.
    */
   async learnUntimed(beforeMs: number, fromOffset = 0): Promise<void> {
     for (const segment of this.#state.segments.all()) {
@@ -105,7 +107,7 @@ export class TimeLookup {
           batchRecordCount(batch) > 0 && batchMaxTimestamp(batch) < 0;
         const { writtenOffset } = this.#state;
         const found = await this.#scan(segment, segment.baseOffset, writtenOffset, isUntimed);
-        // An append may have set it in the meantime.
+        // Keep the flag if an append has set it during the scan.
         segment.hasUntimed ??= found !== undefined;
       } catch (error) {
         if (error instanceof DiskError || error instanceof TidemarkError) return;
@@ -165,7 +167,8 @@ export class TimeLookup {
     if (largest < 0) return -1;
     if (lastOffset < limit && segment.baseOffset >= start) return largest;
     if (lastOffset < limit && lastOffset >= start) {
-      // The record still exists, unless the log starts inside its batch.
+      // The batch with the segment's largest timestamp is in range. Read it to confirm that the record is,
+      // too, because the range may start inside that batch.
       const batch = await this.#scan(segment, lastOffset, limit, () => true);
       const { codecs } = this.#context;
       if (batch !== undefined && largestRecordTime(batch, start, codecs) === largest) return largest;
@@ -236,7 +239,8 @@ export class TimeLookup {
 }
 
 function noteLargest(segment: Segment, times: TimeIndex): number {
-  // If the segment was truncated in the meantime, the value is already set and more accurate than the index.
+  // A truncation may have set `maxTimestamp` while the index was loading. That value is more accurate than
+  // the index, so keep it.
   if (segment.maxTimestamp === undefined) {
     const last = times.count - 1;
     segment.maxTimestamp = last < 0 ? -1 : times.timestampAt(last);

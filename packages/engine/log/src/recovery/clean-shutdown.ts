@@ -37,7 +37,8 @@ function parse(text: string): CleanShutdown | undefined {
   try {
     value = JSON.parse(text);
   } catch (error) {
-    // A clean shutdown writes valid JSON, so this is not its marker.
+    // A clean shutdown always writes valid JSON, so a marker that cannot be parsed counts as an unclean
+    // shutdown.
     if (error instanceof SyntaxError) return undefined;
     throw error;
   }

@@ -69,15 +69,20 @@ export class ManifestFile {
     return log.logStartOffset === 0 && log.segments.all().every(({ stored }) => stored === undefined);
   }
 
-  /** Writes the file if it has changed. Rejects with the disk's error; the old file is then still true. */
+  /**
+   * Writes the manifest if it has changed. Rejects with the disk's error, in which case the old manifest
+   * remains valid.
+   */
   async save(log: SavedLog): Promise<void> {
     const { name, logStartOffset, flushedOffset } = log;
-    // The first batch of an empty log may begin below its start. If that batch is torn, recovery must not take it for synced.
+    // Record 0 if the log has no synced records. A follower's first batch may begin below the log start
+    // offset, and if a crash tears that batch, recovery must not take it for synced data.
     const syncedOffset = flushedOffset > logStartOffset ? flushedOffset : 0;
     const body = encodeBody(log, syncedOffset);
     const header = headerOf(body);
     if (header === this.#header || (this.#header === undefined && flushedOffset === 0)) return;
-    // A log with a manifest has an entry there, so that recovery notices if both copies of the log start offset are lost.
+    // Save the log start offset in `log-start-offset-checkpoint` first. Every log with a manifest then has an
+    // entry there, so recovery notices if both copies of the offset are lost.
     await this.#context.saveLogStart(name, logStartOffset);
     this.#header = '';
     await replaceFile(this.#context.disk, this.#directory, MANIFEST_FILE, encodeUtf8(header + body));

@@ -89,7 +89,11 @@ export interface RecoveredLog {
   readonly epochs: LeaderEpochCache;
   readonly producers: ProducerState;
   readonly manifest: ManifestFile;
-  /** Size of the batches at the end of the last segment that no checkpoint covers. Undefined if the other files lack more than these. */
+  /**
+   * Size of the batches at the end of the last segment that the saved indexes, epochs and producer state do
+   * not cover. Undefined if these files are outdated in another way, which forces the next checkpoint to save
+   * them.
+   */
   readonly unsavedBytes: number | undefined;
   /** Files were removed after the directory was last synced. */
   readonly isDirectoryDirty: boolean;
@@ -112,7 +116,7 @@ class Recovery {
   #flushedOffset = 0;
   /** Segments whose files continue after the last valid batch. */
   readonly #torn = new Set<Segment>();
-  /** The names that were in the directory once the swaps were finished. */
+  /** The names of the files in the directory, after interrupted compaction swaps were completed. */
   #files: readonly string[] = [];
   /** Something below the recovery point had to be rebuilt from the log, or was lost. */
   #isRepaired = false;
@@ -175,7 +179,8 @@ class Recovery {
     );
     this.#epochs.truncateFromStart(start);
     const { active } = this.#segments;
-    // A scan from the beginning has seen the first batch.
+    // The first timestamp is already known if the scan began at the start of the segment. Otherwise read it
+    // from the first batch.
     if (active.firstTimestamp < 0) active.firstTimestamp = await readFirstTimestamp(this.#context, active);
     active.createdMs = estimateSegmentCreationMs(
       this.#segments.at(this.#segments.count - 2)?.writtenMs,
@@ -243,7 +248,11 @@ class Recovery {
     return manifest?.segments ?? [];
   }
 
-  /** The first leader epoch begins after the first batch only if it was moved there with the log start offset. */
+  /**
+   * Derives the log start offset from the leader epochs, if neither the checkpoint nor the manifest has it.
+   * The first epoch begins after the first batch only if it was moved there together with the log start
+   * offset. Returns 0 otherwise.
+   */
   async #startByEpochs(
     first: Segment | undefined,
     epochs: readonly EpochEntry[] | undefined,
@@ -298,8 +307,10 @@ class Recovery {
   }
 
   /**
-   * Throws if the base offset of the last batch was raised. No CRC covers it and no later batch contradicts it, so it looks like a gap left by
-   * compaction. But a batch ends at the flushed offset, unless that is the log start offset, and the cleaner keeps that batch.
+   * Throws if corruption has raised the base offset of the last batch. The CRC does not cover that field and
+   * no later batch contradicts it, so the damage looks like a gap left by compaction. But in an intact log, a
+   * batch ends exactly at the flushed offset, unless that is the log start offset, and the cleaner keeps that
+   * batch. So the gap and the last batch together must not span the flushed offset.
    */
   #checkLastBatch(endOffset: number): void {
     const [gap, flushed] = [this.#lastGapOffset, this.#flushedOffset];
@@ -338,7 +349,8 @@ class Recovery {
     const hasIndexes = await loadTrustedIndexes(this.#context, segment, from);
     const firstOffset = Math.max(this.#segments.first.baseOffset, logStartOffset);
     this.#epochs = new LeaderEpochCache(entries);
-    // For the unchecked part, the epochs in the batches are more reliable than the file.
+    // Drop the file's epochs for the part that is about to be scanned. The scan takes them from the batches,
+    // which are more reliable.
     this.#epochs.truncateFromEnd(from);
     if (entries === undefined && from > firstOffset) {
       this.#warn('has no readable leader-epoch-checkpoint; the epochs are read from its batches');
@@ -369,7 +381,7 @@ class Recovery {
         this.#fault = `a segment begins at ${segment.baseOffset}, where ${endOffset} follows`;
         break;
       }
-      // The scan finds all of its markers again.
+      // Later segments are scanned from their start, which rebuilds their index of aborted transactions.
       if (at > index) segment.aborted.reset();
       const scan = await scanSegment(this.#context, segment, {
         recoveryPoint,
@@ -395,11 +407,15 @@ class Recovery {
     return { endOffset, last };
   }
 
-  /** Removes what the scan has not accepted. */
+  /**
+   * Removes the segments after `last` and truncates torn writes. `index` is the first segment that was
+   * scanned.
+   */
   async #cutAfter(index: number, last: number): Promise<void> {
     const removed = this.#segments.removeAfter(last);
     for (const segment of removed) await this.#removeSegment(segment);
-    // Records will be appended to this segment.
+    // Records will be appended to the active segment, so a search index of that segment would become
+    // outdated.
     await removeSearchIndex(this.#context.disk, this.#segments.active);
     if (!this.#options.isClean || this.#truncatedBytes > 0) await this.#settle(index);
   }
@@ -495,7 +511,10 @@ class Recovery {
   }
 }
 
-/** The entry of a rolled segment whose indexes are verified when they are first used. */
+/**
+ * Returns a manifest entry without checksums for a rolled segment. The segment's indexes are then verified
+ * when they are first used.
+ */
 function unverified({ baseOffset, sizeBytes }: Segment, endOffset: number): StoredSegment {
   return { baseOffset, endOffset, sizeBytes, indexes: undefined, aborted: undefined };
 }

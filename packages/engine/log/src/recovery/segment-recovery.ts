@@ -138,7 +138,8 @@ async function scanBatches(
       if (aborted !== undefined) segment.aborted.add(aborted);
       scan.replayedBytes += scanner.sizeBytes;
     }
-    // The index has confirmed the offsets of the batch at which the scan begins.
+    // If the scan begins in the middle of the segment, its first batch does not count as following a gap. The
+    // index has confirmed the offsets of that batch.
     const isIndexed = scan.scannedBytes === 0 && scanner.position > 0;
     scan.lastGapOffset = baseOffset > scan.endOffset && !isIndexed ? scan.endOffset : Infinity;
     scan.endOffset = lastOffset + 1;

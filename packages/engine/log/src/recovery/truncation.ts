@@ -57,10 +57,12 @@ async function cutAt(context: LogContext, state: LogState, cut: Cut): Promise<vo
   await loadAbortedTransactions(context, state, segment, cut.offset);
   segment.stored = undefined;
   await removeSegmentFiles(context, segments.removeAfter(cut.index));
-  // Before anything is appended to the segment: the index would hide these records.
+  // Remove the search index before anything is appended to the segment. The outdated index would hide the new
+  // records from searches.
   await removeSearchIndex(context.disk, segment);
   await cutSegment(context, segment, cut);
-  // Before the sync: a snapshot that a crash brings back would describe other records once the log has grown again.
+  // Remove the producer snapshots above the cut before the directory is synced. If a crash brought one back,
+  // it would describe the wrong records once the log has grown past its offset again.
   await removeSnapshots(context.disk, state.directory, (snapshot) => snapshot > cut.offset);
   await context.disk.syncDirectory(state.directory);
   state.isDirectoryDirty = false;
@@ -113,8 +115,8 @@ async function beginAt(
 }
 
 /**
- * Readers wait during the truncation. A partial truncation leaves memory and disk inconsistent, so the folder cannot be used until it is
- * reopened.
+ * Runs `work`, which truncates files, and makes readers wait until it ends. A disk error takes the folder
+ * offline, because a partial truncation leaves memory and disk inconsistent until the folder is reopened.
  */
 async function whileTruncating(
   context: LogContext,

@@ -17,7 +17,7 @@ import { isExpired, type RetentionLimits } from './retention.ts';
 
 export interface ExpiredSegments {
   readonly sizeBytes: number;
-  /** The offset after the last one; 0 if there are none. */
+  /** The end offset of the last expired segment; 0 if no segment has expired. */
   readonly endOffset: number;
 }
 
@@ -45,7 +45,11 @@ export class LogRetention {
     return (await this.#countExpired(nowMs, highWatermark)) === segments.count;
   }
 
-  /** `limits` replace those of the log. A segment is then old only if both its records and its last write are. */
+  /**
+   * Returns the size and end of the expired segments, without removing them. `limits` overrides the log's
+   * retention settings. With `limits`, a segment expires by age only if both its newest record and its last
+   * write are old enough.
+   */
   async expiredSegments(
     nowMs: number,
     highWatermark: number,
@@ -73,7 +77,9 @@ export class LogRetention {
   ): Promise<number> {
     const { segments } = this.#state;
     const expired = await this.#countExpired(nowMs, highWatermark);
-    // Evaluated after the last await. Appends queued from then on can only be reverted to the segment that is active then.
+    // This count is computed again after each await, so that it is current when the segments are removed. A
+    // failed append that is queued later can revert the log only to the segment that is active at that time,
+    // which is kept.
     const countRemovable = (endOffset: number): number => {
       const last = revertible() ?? segments.active;
       return Math.min(expired, segments.floorIndex(Math.min(last.baseOffset, keptFrom(), endOffset)));
@@ -97,7 +103,8 @@ export class LogRetention {
       return;
     }
     const bases = [segments.at(segments.floorIndex(offset))!.baseOffset];
-    // At the log end, the next append may begin a segment.
+    // If the log will start at its current end, save a producer snapshot there, too, because the next append
+    // may begin a new segment at that offset.
     if (offset === this.#state.writtenOffset) bases.push(offset);
     for (const base of bases) {
       if ((await this.#files.saveProducersBelow(base)) < base)
@@ -110,11 +117,12 @@ export class LogRetention {
       count += 1;
     }
     const isDurable = await this.#remove(count, offset);
-    // Rejects so that the caller knows the change may not survive a crash, and retries once there is free space.
+    // The disk was too full to save the log start offset, so try again. If this rejects, the caller knows
+    // that the change may not survive a crash, and retries once there is free space.
     if (!isDurable) await this.#saveStart();
   }
 
-  /** Remaining files are removed when the log is opened again. */
+  /** Cancels the delayed removal of renamed files. Recovery removes them when the log is opened again. */
   cancel(): void {
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();
@@ -146,7 +154,10 @@ export class LogRetention {
     return count;
   }
 
-  /** Returns whether the new log start offset itself was saved. */
+  /**
+   * Advances the log start offset and removes the first `count` segments. Returns false if the disk was too
+   * full to save the new log start offset.
+   */
   async #remove(count: number, logStartOffset: number): Promise<boolean> {
     const { segments, epochs, tail } = this.#state;
     const { name, writtenOffset } = this.#state;
@@ -162,7 +173,8 @@ export class LogRetention {
       await this.#saveStart();
     } catch (error) {
       if (!isDiskFull(error)) throw error;
-      // Retention must be able to free space on a full disk.
+      // Continue without a saved log start offset, because retention must be able to free space on a full
+      // disk.
       isDurable = false;
     }
     if (isDurable) await this.#rename(segments.removeFirst(count));
@@ -173,10 +185,15 @@ export class LogRetention {
     return isDurable;
   }
 
-  /** Without a durable log start offset, a crash can leave any of the segments as the first one. */
+  /**
+   * Removes segments when the new log start offset could not be saved. A crash can then leave any of them as
+   * the first segment, so a producer snapshot is saved at each base offset before the preceding segment is
+   * removed.
+   */
   async #removeOneByOne(count: number): Promise<void> {
     const { segments, manifest } = this.#state;
-    // Recovery would miss the segments that the manifest lists.
+    // Delete the manifest first. Otherwise recovery would report the removed segments that it lists as data
+    // loss.
     await manifest.withdraw();
     for (let removed = 0; removed < count; removed++) {
       const { baseOffset } = segments.at(1)!;

@@ -1,9 +1,9 @@
-// Thinning is retention behind a record that has to stay: it removes the other expired records, and leaves
-// gaps.
+// Ordinary retention only moves the log start offset, so it stops at the first record that must be kept.
+// Thinning removes the expired records after that record that are no longer needed, and leaves offset gaps.
 //
-// Contract: it changes only closed segments below the last stable offset and the durable recovery point. A
-// compacted log loses only replaced records, because an old value that stays could otherwise become the latest
-// one of its key again.
+// Contract: thinning changes only closed segments below the last stable offset and the durable recovery
+// point. In a compacted log, it removes only records that a later record has replaced. Otherwise an old value
+// that is kept could become the latest value of its key again.
 
 import type { Offset } from '@tidemark/core';
 import type { LogWriter } from '../append/log-writer.ts';
@@ -22,12 +22,18 @@ export interface ThinningRequest extends ThinningSets {
   /** The wall clock. */
   readonly nowMs: number;
   readonly highWatermark: Offset;
-  /** The records below this offset are not deleted, because they stay in the object store. Default: 0. */
+  /**
+   * Records below this offset remain in the object store, so thinning removes only their local copy. Default:
+   * 0.
+   */
   readonly offloadedEnd?: number;
 }
 
 export interface CompactionRequest extends Pick<ThinningRequest, 'highWatermark' | 'needed' | 'nowMs'> {
-  /** From the previous result, or 0. */
+  /**
+   * The `visitedEnd` that the previous call of `compact` has returned, or 0. Segments below it do not trigger
+   * another pass.
+   */
   readonly visitedEnd: number;
 }
 
@@ -62,19 +68,20 @@ export class LogThinning {
   }
 
   /**
-   * Below this offset, a gap can stand for records that are only in the object store. It is durable before
-   * the log gets such a gap, because the metadata of a broker can be older than its disk.
+   * Below this offset, a gap in the log can stand for records that exist only in the object store. The offset
+   * is persisted locally before such a gap is created, because the broker's cluster metadata can be older
+   * than the log on its disk.
    */
   get offloadedEnd(): number {
     return this.#offloadedEnd;
   }
 
-  /** Rejects if the disk is full or fails. */
+  /** Durably raises {@link offloadedEnd} to `offset`. Rejects if the disk is full or fails. */
   async raiseOffloadedEnd(offset: number): Promise<void> {
     const { name, isReleased } = this.#state;
     if (offset <= this.#offloadedEnd || isReleased) return;
     await this.#context.raiseOffloadedEnd(name, offset);
-    // The offset may have been cleared during the write.
+    // Read the stored offset again, because `clearOffloadedEnd` may have been called during the write.
     this.#offloadedEnd = Math.max(this.#offloadedEnd, Math.min(offset, this.#context.offloadedEnd(name)));
   }
 
@@ -84,7 +91,10 @@ export class LogThinning {
     this.#offloadedEnd = 0;
   }
 
-  /** The passes since the log was opened, for callers that cache what they have read below `endOffset`. */
+  /**
+   * The number of passes since the log was opened, and the highest offset up to which any of them may have
+   * removed records. Callers use it to invalidate what they have cached of the log below `endOffset`.
+   */
   get passes(): { readonly count: number; readonly endOffset: number } {
     return this.#passes;
   }
@@ -111,8 +121,10 @@ export class LogThinning {
   }
 
   /**
-   * Resolves with the offset up to which the log was thinned, or with 0. Calls must not overlap, and `needed`
-   * must be from the same turn of the event loop. Rejects with KAFKA_STORAGE_ERROR if the disk fails.
+   * Removes the expired records that are not in `request.needed`, if that frees enough space. Resolves with
+   * the offset up to which the log was thinned, or with 0. Calls must not overlap, and `needed` must be
+   * computed in the same turn of the event loop as this call. Rejects with KAFKA_STORAGE_ERROR if the disk
+   * fails.
    */
   async run(request: ThinningRequest, isWanted = (): boolean => true): Promise<number> {
     if (this.#isBusy || isCompacted(this.#state.config)) return 0;
@@ -134,7 +146,10 @@ export class LogThinning {
     return typeof outcome === 'number' ? outcome : 0;
   }
 
-  /** Like `run`, for a compacted log. Resolves with undefined unless a pass was due and is complete. */
+  /**
+   * The counterpart of `run` for a compacted log: compacts the log, but keeps the records in
+   * `request.needed`. Resolves with undefined if no pass was due or the pass did not complete.
+   */
   async compact(
     request: CompactionRequest,
     isWanted = (): boolean => true,
@@ -143,7 +158,8 @@ export class LogThinning {
     this.#current = request;
     const { needed, nowMs, highWatermark, visitedEnd } = request;
     const isAllowed = (): boolean => this.#current === request && isWanted();
-    // A backup needs all records from its cut on, and those must not replace earlier ones.
+    // Stop at the offset from which all records are needed. A backup needs all records from its cut offset
+    // on, and they must not cause the removal of earlier values with the same keys.
     const limit = Math.min(highWatermark, needed.completeFrom) as Offset;
     const part = await this.#parts.cleanablePart(nowMs, limit, visitedEnd);
     if (part?.isDue !== true || needed.complement().next(needed.first) >= part.endOffset || !isAllowed())

@@ -28,7 +28,10 @@ export class ThinningPass {
   readonly #state: LogState;
   readonly #needed: OffsetSet;
   readonly #rewriter: SegmentRewriter;
-  /** Sees only the batches that stay. */
+  /**
+   * Tracks transactions. Only data batches that are kept are passed to it, so a marker becomes unneeded when
+   * all batches of its transaction are removed.
+   */
   readonly #transactions = new CleanedTransactions();
   #groupEnd = 0;
   /** The end of the last control batch that was removed from the current group. */
@@ -64,7 +67,8 @@ export class ThinningPass {
   #thin(batch: Uint8Array, into: Segment): CleanedBatch | Promise<CleanedBatch> {
     const header = readBatchHeader(batch);
     const { baseOffset, lastOffset, isControl, partitionLeaderEpoch } = header;
-    // A replica that copies this log learns from the first batch of each leader epoch where that begins.
+    // Keep the last batch of the new segment and the first batch of each leader epoch, if only as an empty
+    // batch. A replica that copies this log learns from that first batch where the epoch begins.
     const isBoundary = lastOffset === this.#groupEnd - 1 || partitionLeaderEpoch !== this.#lastEpoch;
     this.#lastEpoch = partitionLeaderEpoch;
     const neededCount = this.#needed.count(baseOffset, lastOffset + 1);
@@ -79,7 +83,11 @@ export class ThinningPass {
     return header.recordCount === 0 && header.producerId < 0 ? batch : toBlankBatch(batch);
   }
 
-  /** False for other control batches. */
+  /**
+   * Whether the batch is a transaction marker that must be kept, because its transaction still has batches or
+   * it carries the producer's latest epoch. Also indexes a kept aborted transaction in `into`. Returns false
+   * for other control batches.
+   */
   #keepsMarker(batch: Uint8Array, header: BatchHeader, into: Segment): boolean {
     const marker = batchEndTxnMarker(batch);
     if (marker === undefined) return false;

@@ -1,8 +1,9 @@
-// Decides how much of the expired part of a log is worth thinning, on a disk or in the object store.
+// Decides how much of the expired part of a log is worth thinning (rewriting without the records that are no
+// longer needed), on a disk or in the object store.
 //
 // Contract: a pass begins at the start of the log. At least half of the bytes that it reads are expected to
-// go, or have never been thinned. So the work is proportional to what was written, however long a backlog
-// stays.
+// be removed, or have never been thinned. So the total work is proportional to the bytes written, no matter
+// how long a backlog remains.
 
 import type { OffsetSet } from '@tidemark/core';
 
@@ -14,7 +15,9 @@ export interface ExpiredRange {
 
 export interface ThinningSets {
   readonly needed: OffsetSet;
-  /** Earlier passes have removed all other records. */
+  /**
+   * The offsets that may still have a record. Earlier passes have removed the records at all other offsets.
+   */
   readonly present: OffsetSet;
 }
 
@@ -23,7 +26,8 @@ export function countWorthThinning(
   expired: readonly ExpiredRange[],
   { needed, present }: ThinningSets,
 ): number {
-  // If no record after the first needed one can go, it is enough that retention moves the start of the log.
+  // If no expired record after the first needed one can be removed, thinning is unnecessary. Ordinary
+  // retention handles the earlier records by moving the log start offset.
   if (needed.complement().next(needed.first) >= (expired.at(-1)?.endOffset ?? 0)) return 0;
   const kept = needed.intersection(present);
   let [count, readBytes, dirtyBytes] = [0, 0, 0];
@@ -32,8 +36,9 @@ export function countWorthThinning(
     const removed = before - kept.count(baseOffset, endOffset);
     readBytes += sizeBytes;
     if (removed === 0) continue;
-    // The sizes of the records are not known, and a few large finished ones can be among many small needed
-    // ones. So a range counts fully for its first pass, unless it has the beginning of an unread backlog.
+    // The sizes of individual records are unknown, and a few large removable records can lie among many small
+    // needed ones. So a range that was never thinned counts with its full size, unless it reaches into the
+    // unread backlog (`needed.completeFrom`). Other ranges count in proportion to their removable records.
     const isFirstPass = before === endOffset - baseOffset && endOffset <= needed.completeFrom;
     dirtyBytes += isFirstPass ? sizeBytes : (sizeBytes * removed) / before;
     if (2 * dirtyBytes >= readBytes) count = index + 1;

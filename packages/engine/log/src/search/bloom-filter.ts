@@ -1,12 +1,13 @@
-// Bloom filters whose size is a power of two. Terms are collected in a large filter, which is then folded to the size that they need, so that
-// they need not be counted or kept. A filter up to half full finds about 1 % of the terms that it does not contain, or less.
+// Bloom filters whose size is a power of two. Terms are collected in a large filter, which is then folded
+// down to the required size, so that the terms need not be counted or kept. A filter that is at most half
+// full has a false positive rate of about 1% or less.
 
 import type { TermHash } from './term-hash.ts';
 
 const BITS_PER_TERM = 7;
 const COLLECTED_BITS = 2 ** 20;
 const MIN_BYTES = 64;
-/** Above this part of set bits, more than 13 % of other terms would be found. */
+/** Maximum fraction of set bits in a usable filter. Above it, the false positive rate exceeds 13%. */
 const MAX_FILL = 0.75;
 
 /** Whether the filter in `bytes` from `at` on, with `length` bytes, may contain the term. */
@@ -35,7 +36,10 @@ export class BloomFilterBuilder {
   readonly #bytes = new Uint8Array(COLLECTED_BITS / 8);
   #setBits = 0;
 
-  /** Further terms would make the filter less precise. */
+  /**
+   * Whether half of the bits are set, so that further terms would raise the false positive rate above about
+   * 1%.
+   */
   get isFull(): boolean {
     return this.#setBits >= COLLECTED_BITS / 2;
   }
@@ -54,7 +58,10 @@ export class BloomFilterBuilder {
     }
   }
 
-  /** Returns the filter and starts a new one. Undefined if a filter of up to `maxBytes` would find too many other terms. */
+  /**
+   * Returns the filter and starts a new one. Returns undefined if a filter of up to `maxBytes` would have too
+   * many false positives.
+   */
   take(maxBytes: number): Uint8Array | undefined {
     // The number of bits that would be set without collisions.
     const bits = -COLLECTED_BITS * Math.log(1 - Math.min(this.#setBits, COLLECTED_BITS - 1) / COLLECTED_BITS);
@@ -75,7 +82,10 @@ export class BloomFilterBuilder {
   }
 }
 
-/** The part of a filter that is set by this number of random bits. */
+/**
+ * Returns the expected fraction of set bits in a filter of `sizeBytes`, after `bits` random positions were
+ * set.
+ */
 function fill(bits: number, sizeBytes: number): number {
   return 1 - Math.exp(-bits / (sizeBytes * 8));
 }

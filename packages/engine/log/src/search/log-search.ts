@@ -20,7 +20,10 @@ export interface SearchRange extends CandidateRange {
 
 export type SearchPlan =
   | ({ readonly isIndexed: true } & SearchCandidates)
-  /** All batches must be read. `indexable`: the base offset of the segment if `index` would help later searches. */
+  /**
+   * The segment has no usable index, so all its batches must be read. `indexable` is its base offset if
+   * calling `LogSearch.index` would speed up later searches.
+   */
   | { readonly isIndexed: false; readonly indexable: Offset | undefined };
 
 export interface SearchHost {
@@ -72,7 +75,8 @@ export class LogSearch {
     const isCurrent = this.#watch(segment);
     let isInterrupted = false;
     const isWanted = (): boolean => {
-      // Stays interrupted, even if a truncation fails before it changes anything. Otherwise the segment would seem unreadable.
+      // An interruption is permanent, even if its cause goes away, as when a truncation fails before it
+      // changes anything. Otherwise the aborted build would be mistaken for an unreadable segment.
       isInterrupted ||= !isCurrent() || this.#host.isClosed() || this.#state.config.searchIndex === false;
       return !isInterrupted;
     };
@@ -82,7 +86,8 @@ export class LogSearch {
       segment.searchIndexFile = 'impossible';
       return true;
     }
-    // Otherwise a truncation or compaction at the same time could miss the file.
+    // Write the file under the maintenance mutex. Otherwise a concurrent truncation or compaction could fail
+    // to remove it.
     return this.#host.exclusively(async () => {
       if (!isWanted()) return true;
       this.#context.searchIndexes.put(segment, index);
@@ -90,7 +95,10 @@ export class LogSearch {
     });
   }
 
-  /** Undefined if the segment may still change, because its last batches are not on disk yet. */
+  /**
+   * Returns the segment that contains `offset`, if it can have a search index. Returns undefined if indexing
+   * is disabled, or if the segment is empty or may still change.
+   */
   #closedAt(offset: number): ClosedSegment | undefined {
     const { segments, config, nextOffset, flushedOffset, truncation, isReleased } = this.#state;
     if (config.searchIndex === false || isReleased || truncation !== undefined) return undefined;
@@ -98,7 +106,8 @@ export class LogSearch {
     const segment = segments.at(index);
     if (segment === undefined || segment === segments.active || segment.sizeBytes === 0) return undefined;
     const endOffset = segments.endOffsetOf(index, nextOffset);
-    // Strictly below: a failed write can still revert the roll of an empty segment.
+    // A segment is final only once a record after it is synced. Until then, a failed write can revert the
+    // roll and make the segment active again.
     return endOffset < flushedOffset ? { segment, endOffset } : undefined;
   }
 
@@ -159,7 +168,7 @@ export class LogSearch {
         await held.release();
       }
     } catch (error) {
-      // Searches report it when they read the log.
+      // A disk error only means that no index is built. Searches report the error when they read the segment.
       if (error instanceof DiskError) return undefined;
       throw error;
     }
@@ -186,7 +195,10 @@ export class LogSearch {
 const pathOf = ({ directory, baseOffset }: Segment): string =>
   `${directory}/${segmentFileName(baseOffset, 'searchindex')}`;
 
-/** Leaves no incomplete file on a full disk, because the log needs the space. */
+/**
+ * Replaces the file, and removes the temporary file if that fails, because on a full disk the log needs the
+ * space.
+ */
 async function replaceOrRemove(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
   try {
     await replaceUnsynced(disk, path, bytes);

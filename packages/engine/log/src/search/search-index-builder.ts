@@ -27,7 +27,10 @@ export interface IndexingOptions {
   };
 }
 
-/** Smaller blocks need less reading to find a record, and larger ones less time to look through the filters. */
+/**
+ * Target size of the batches that share one Bloom filter. With smaller blocks, a search reads less of the log
+ * to find a record. With larger blocks, it has fewer filters to check.
+ */
 const BLOCK_BYTES = 256 * 1024;
 const RECORDS_PER_STEP = 2_000;
 
@@ -72,29 +75,35 @@ class BlockBuilder {
   readonly #cursor: RecordCursor;
   /** Bytes of filters per byte of the log. */
   readonly #density: number;
-  /** Of the current block. */
+  /** The total size of the batches in the current block. */
   #sizeBytes = 0;
   #endOffset = 0;
   #isUnknown = false;
 
   constructor(segmentBytes: number, { codecs }: IndexingOptions) {
-    // The scanner has checked the batches.
+    // The scanner has already verified the CRC of each batch.
     this.#cursor = new RecordCursor({ codecs, checkCrcs: false });
     this.#density = Math.min(1, maxFilterBytes(segmentBytes) / segmentBytes);
   }
 
-  /** The caller must then add its records. */
+  /**
+   * Adds a batch to the current block, or starts a new block with it. The caller must then call `addRecords`
+   * until that returns false.
+   */
   begin(batch: Uint8Array): void {
     const hasManyTerms = this.#filter.isFull && this.#blocks.length < MAX_BLOCKS / 2;
     const isFull = hasManyTerms || this.#sizeBytes + batch.length > BLOCK_BYTES;
     if (isFull && this.#sizeBytes > 0) this.#endBlock(this.#endOffset);
     this.#sizeBytes += batch.length;
     this.#endOffset = batchLastOffset(batch) + 1;
-    // Searches skip markers of transactions.
+    // Control batches, such as transaction markers, add no terms, because searches skip them.
     this.#cursor.load(batchIsControl(batch) ? batch.subarray(0, 0) : batch);
   }
 
-  /** Returns whether there are more records in the batch. */
+  /**
+   * Adds the keys and headers of up to `count` records of the current batch to the filter. Returns false at
+   * the end of the batch.
+   */
   addRecords(count: number): boolean {
     for (let left = count; left > 0; left--) {
       if (!this.#cursor.next()) {

@@ -21,7 +21,10 @@ export class SearchIndexCache {
     return index;
   }
 
-  /** The new index stays, even if it alone exceeds the limit. */
+  /**
+   * Caches the index and evicts older ones as necessary. The new index is kept even if it alone exceeds the
+   * limit.
+   */
   put(segment: Segment, index: SearchIndex): void {
     this.drop(segment);
     this.#indexes.set(segment, index);

@@ -15,17 +15,23 @@ const HEADER_BYTES = 4 + 4 + 8 + 8 + 4 + 4 + BATCH_HEADER_BYTES + 4;
 const BLOCK_BYTES = 8 + 4 + 4;
 const CRC_BYTES = 4;
 
-/** Limits the memory, and how long the CRC of an index keeps the event loop busy: about 15 ms. */
+/**
+ * Upper limit for all filters of one index. It bounds the memory, and the time for which computing the CRC
+ * blocks the event loop (about 15 ms).
+ */
 const MAX_FILTER_BYTES = 16 * 1024 * 1024;
 const MIN_FILTER_BYTES = 64 * 1024;
 const MAX_SHARE = 1 / 12;
-/** Limits the blocks of an index to twice as many as a segment of 2 GiB has, unless its records have very many terms. */
+/**
+ * Maximum number of blocks in an index. A segment of 2 GiB needs at most half as many. The other half allows
+ * smaller blocks for records with very many terms.
+ */
 export const MAX_BLOCKS = 32 * 1024;
 export const MAX_INDEX_BYTES = HEADER_BYTES + MAX_BLOCKS * BLOCK_BYTES + MAX_FILTER_BYTES + CRC_BYTES;
 
 /**
- * Maximum size of all filters of a segment. They usually need about 1 % of the log, and more for small or compressed records. If this is too
- * little, they find more records that do not match.
+ * Returns the maximum total size of a segment's filters. They usually need about 1% of the segment's size,
+ * and more for small or compressed records. Filters that are limited by this size have more false positives.
  */
 export function maxFilterBytes(segmentBytes: number): number {
   return Math.min(MAX_FILTER_BYTES, Math.max(MIN_FILTER_BYTES, segmentBytes * MAX_SHARE));
@@ -50,12 +56,12 @@ export interface IndexedBlock {
   readonly endOffset: number;
   /** The size of the block in the log. */
   readonly sizeBytes: number;
-  /** Undefined: it may contain anything. */
+  /** The Bloom filter of the block's terms. If undefined, searches must always read the block. */
   readonly filter: Uint8Array | undefined;
 }
 
 export interface CandidateRange {
-  /** In the segment. */
+  /** The offset at which the search starts. It must be within the segment. */
   readonly from: Offset;
   readonly upTo: Offset;
   /** Maximum size of the batches to read next, unless the first block is larger. */
@@ -64,7 +70,10 @@ export interface CandidateRange {
 
 /** The next part of a segment that may have matching records. */
 export interface SearchCandidates {
-  /** There are none from the requested offset up to this one, which is at most `upTo` and the end of the segment. */
+  /**
+   * The offset at which to continue reading. No record between the requested offset and this one matches. It
+   * is at most `upTo`, and at most the end of the segment.
+   */
   readonly offset: Offset;
   /** Size of the consecutive blocks from `offset` on that may match. 0 if there are none. */
   readonly sizeBytes: number;
@@ -121,7 +130,10 @@ export class SearchIndex {
     return new SearchIndex(bytes, identity, blocks.length);
   }
 
-  /** Undefined if the bytes are damaged or have another version. Keeps them. */
+  /**
+   * Parses an index file. Returns undefined if it is damaged or has another version. The index keeps a
+   * reference to `bytes`.
+   */
   static parse(bytes: Uint8Array): SearchIndex | undefined {
     const crcAt = bytes.length - CRC_BYTES;
     if (crcAt < HEADER_BYTES || readInt32(bytes, 0) !== MAGIC || readInt32(bytes, 4) !== VERSION) {

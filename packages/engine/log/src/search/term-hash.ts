@@ -5,14 +5,20 @@ import type { SearchTerm } from '@tidemark/record';
 
 export interface TermHash {
   readonly first: number;
-  /** Odd, so that the bits of a term differ whatever the size of the filter is. */
+  /**
+   * The step between the term's bit positions in a Bloom filter. It is odd, so that the positions are
+   * distinct for every filter size, which is a power of two.
+   */
   readonly second: number;
 }
 
 const KEY = 0x6b657900;
 const HEADER = 0x68647200;
 
-/** Holds the hash of one term after the other, so that hashing does not allocate. */
+/**
+ * Hashes terms into its own `first` and `second` fields, so that hashing does not allocate. Each call
+ * overwrites the previous hash.
+ */
 export class TermHasher implements TermHash {
   first = 0;
   second = 1;

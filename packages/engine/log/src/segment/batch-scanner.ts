@@ -153,7 +153,7 @@ export class BatchScanner {
     );
     this.#filled += read;
     this.#readBytes = read;
-    // The file is shorter than expected. Zeros do not form a valid batch.
+    // If the file is shorter than expected, pad the buffer with zeros, which are not a valid batch header.
     if (read < freeBytes) this.#buffer.fill(0, kept + read, kept + freeBytes);
     this.#filled = kept + freeBytes;
   }

@@ -25,7 +25,10 @@ interface IndexEntry {
   readonly position: number;
 }
 
-/** Undefined if there is no batch that matches the entry. */
+/**
+ * Scans from an index entry to the last valid batch, and returns the offset after that batch. Returns
+ * undefined if the batch at the entry's position does not match the entry.
+ */
 async function scanToEnd(
   context: LogContext,
   segment: Segment,

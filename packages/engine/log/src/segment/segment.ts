@@ -26,7 +26,7 @@ export interface SegmentMark {
   readonly abortedEntries: number;
 }
 
-/** What is known to be on disk of one segment. */
+/** A segment's entry in the manifest, which describes the parts of its files that are known to be on disk. */
 export interface StoredSegment {
   readonly baseOffset: number;
   /** The checksums cover the entries below this offset. */
@@ -51,7 +51,10 @@ export class Segment {
   writtenMs: number;
   /** A cleaning has found records with IDs in the segment. */
   hasRecordIds = false;
-  /** The `PartitionLog.version` with which this segment has replaced others; 0 if it has not. */
+  /**
+   * The `PartitionLog.version` at which compaction or thinning has swapped in this segment; 0 if it was not
+   * rewritten since the log was opened.
+   */
   rewriteVersion = 0;
   /** Whether there are batches without any record timestamp. Undefined if unknown, for segments written before the last start. */
   hasUntimed: boolean | undefined = false;
@@ -66,13 +69,17 @@ export class Segment {
   /** The aborted transactions whose markers are in this segment. */
   aborted: TransactionIndex;
   /**
-   * Whether there is a file with a search index. `invalid`: perhaps, but it cannot be used. `impossible`: also, no other can be built, because
-   * the log file cannot be read completely.
+   * The state of the segment's search index file:
+   * - `none`: there is no file.
+   * - `valid`: there is a file, and no fault has been found in it.
+   * - `invalid`: there may be a file, but it cannot be used.
+   * - `impossible`: like `invalid`, and no new index can be built, because the log file cannot be read
+   *   completely.
    */
   searchIndexFile: 'none' | 'valid' | 'invalid' | 'impossible' = 'none';
   /** The segment's entry for the manifest. Undefined until its indexes are written, and again after a truncation. */
   stored: StoredSegment | undefined;
-  /** Set while there is data to write or sync. */
+  /** The open log file. Set while the segment has data to write or sync. */
   file: FileLease | undefined;
   /** `.swap` while a cleaned segment does not have its final name yet. */
   fileSuffix = '';
@@ -105,7 +112,8 @@ export class Segment {
     if (this.sizeBytes > limit - batch.sizeBytes) return true;
     const isTimed = this.firstTimestamp >= 0 && batch.maxTimestamp >= 0;
     if (isTimed && batch.maxTimestamp - this.firstTimestamp > maxSegmentMs(config)) return true;
-    // A compacted log must clean records within a time limit, regardless of the producers' timestamps.
+    // Roll by the wall clock if timestamps are missing. Always do so in a compacted log, which must clean
+    // records within a time limit, regardless of the producers' timestamps.
     if ((!isTimed || isCompacted(config)) && this.ageMs(nowMs) > maxSegmentMs(config)) return true;
     const indexes = this.#indexes();
     return (

@@ -1,9 +1,9 @@
-// The size of the end of a log, without reading from the disk.
+// Estimates the number of bytes between an offset and the end of a log, without reading from the disk.
 
 import type { SegmentList } from './segment-list.ts';
 
 export interface SizeFrom {
-  /** Of the segments that begin at or after the offset. */
+  /** A lower bound: the total size of the segments that begin at or after the offset. */
   readonly minBytes: number;
   readonly estimatedBytes: number;
   readonly includesClosedSegment: boolean;

@@ -14,9 +14,13 @@ export class WriteTimes {
   readonly #offsets: number[] = [];
   readonly #timesMs: number[] = [];
 
-  /** A batch is written at `offset`. `previousMs` is the time of the write before it, or a later one. */
+  /**
+   * Called when a batch is appended at `offset`. Keeps at most one sample per `STEP_MS`. `previousMs` is the
+   * time of the previous write, or any later time.
+   */
   add(offset: number, previousMs: number, nowMs: number): void {
-    // Offsets are used again after a truncation or a failed write.
+    // Drop the samples above `offset`. They are outdated, because offsets are reused after a truncation or a
+    // failed write.
     while ((this.#offsets.at(-1) ?? 0) > offset) {
       this.#offsets.pop();
       this.#timesMs.pop();
@@ -29,7 +33,10 @@ export class WriteTimes {
     this.#timesMs.shift();
   }
 
-  /** Returns Infinity if nothing was written from that time on. */
+  /**
+   * Returns an offset below which all records were written before `sinceMs`, or Infinity if nothing was
+   * written since then.
+   */
   firstOffsetSince(sinceMs: number, segments: readonly Segment[]): number {
     const segment = segments.find(({ writtenMs }) => writtenMs >= sinceMs);
     const mark = this.#timesMs.findLastIndex((timeMs) => timeMs < sinceMs);

@@ -51,9 +51,12 @@ async function findStored(
     const search = await aborted.collect(context.disk, range, found);
     if (search === 'complete') break;
     if (search !== 'damaged') continue;
-    // Otherwise the file may have been removed or cut with its segment.
+    // Repair the index only if the segment list is unchanged. Otherwise the file may just have been removed
+    // or truncated with its segment, and the search is simply repeated.
     if (segments.version === version) {
-      // Without this, one read of a log that has no manifest would rebuild the indexes of all later segments.
+      // For a segment after the range, first find out whether any transaction from the range is still open at
+      // its start. If none is, the repeated search stops there. Otherwise, one read of a log without a
+      // manifest would rebuild the indexes of all later segments.
       if (baseOffset >= range.upTo && aborted.firstOpenOffset < 0)
         await producersAtBase(context, log, segment);
       else await rebuildOnce(context, log, segment);
@@ -79,7 +82,7 @@ export async function loadAbortedTransactions(
   segment.aborted.truncateTo(endOffset);
 }
 
-/** Concurrent readers share one rebuild. */
+/** Rebuilds the segment's index of aborted transactions. Concurrent readers share one rebuild. */
 function rebuildOnce(context: LogContext, log: SearchedLog, segment: Segment): Promise<void> {
   const { aborted } = segment;
   if (aborted.isLoaded) return Promise.resolve();
@@ -116,7 +119,11 @@ async function rebuildAborted(
   aborted.reset(found);
 }
 
-/** A transaction can begin in an earlier segment than its marker. */
+/**
+ * Rebuilds the producer state at the start of the segment, and records the first offset of the oldest
+ * transaction that is open there. This is needed because a transaction can begin in an earlier segment than
+ * its marker.
+ */
 async function producersAtBase(
   context: LogContext,
   log: SearchedLog,

@@ -19,14 +19,17 @@ interface Change {
   readonly currentTxnFirstOffset: number;
 }
 
-/** Above this number, the two oldest ended transactions are merged. The last stable offset then waits for the later marker. */
+/**
+ * Maximum number of entries in `#ended`. Beyond it, the two oldest are merged, so the last stable offset
+ * passes them only when the later marker is committed.
+ */
 const MAX_ENDED = 1000;
 /** The producer ID of merged transactions. */
 const SEVERAL = -1;
 
 export class PendingTransactions {
   readonly #open = new Map<number, ProducerEntry>();
-  /** In the order of their markers. */
+  /** The ended transactions whose markers may not be committed yet, in the order of their markers. */
   #ended: Omit<EndedTransaction, 'lastStableOffset'>[] = [];
   #changes: Change[] = [];
 
@@ -51,7 +54,11 @@ export class PendingTransactions {
     return first;
   }
 
-  /** The transactions with a record below the high watermark, but no marker there. Undefined if some of them were merged. */
+  /**
+   * Returns the transactions that are open as of the high watermark: they have a record below it, but no
+   * marker below it. Returns undefined if some of them were merged (see `MAX_ENDED`), which loses their
+   * producer IDs.
+   */
   openAt(highWatermark: number): readonly TransactionStart[] | undefined {
     const open = [
       ...this.#ended.filter(({ lastOffset }) => lastOffset >= highWatermark),
@@ -61,7 +68,10 @@ export class PendingTransactions {
     return open.map(({ producerId, firstOffset }) => ({ producerId, firstOffset }));
   }
 
-  /** Batches below `writtenOffset` are written and cannot be reverted. */
+  /**
+   * Opens a transaction of the producer at `offset`. Undo information below `writtenOffset` is dropped,
+   * because written batches are never reverted.
+   */
   begin(entry: ProducerEntry, offset: number, writtenOffset: number): void {
     this.#remember(entry, offset, writtenOffset);
     entry.transactionEpoch = entry.epoch;
@@ -69,7 +79,10 @@ export class PendingTransactions {
     this.#open.set(entry.producerId, entry);
   }
 
-  /** Applies a marker whose epoch `entry` already has. Returns undefined if the producer has no open transaction. */
+  /**
+   * Ends the producer's transaction with a marker at `offset`. The caller must have applied the marker's
+   * epoch to `entry`. Returns undefined if the producer has no open transaction.
+   */
   end(
     entry: ProducerEntry,
     coordinatorEpoch: number,

@@ -21,7 +21,8 @@ export function endTransaction(
 ): AbortedTransaction | undefined {
   const producerId = batchProducerId(bytes, at);
   const marker = batchEndTxnMarker(bytes, at);
-  // If compaction has removed the record, the batch still has the epoch. Other control records have no meaning here.
+  // Ignore control records that are not transaction markers. An empty control batch is still applied:
+  // compaction has removed its marker record, but its header carries the producer epoch.
   if (producerId < 0 || (marker === undefined && batchRecordCount(bytes, at) > 0)) return undefined;
   const ended = producers.end(
     {

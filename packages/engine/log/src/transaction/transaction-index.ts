@@ -45,23 +45,33 @@ export interface StoredTransactionIndex {
 export class TransactionIndex {
   readonly #directory: string;
   readonly #baseOffset: number;
-  /** Undefined if there are none, or if they are only in the file. */
+  /**
+   * The index entries in memory. Undefined if the segment has no entries, or if they are only in the file.
+   */
   #entries: IndexEntries | undefined;
   /** Number of leading entries that are in the file; -1 if the content of the file is not known. */
   #persisted = 0;
   /** The file may contain more entries, which were truncated in memory since. */
   #hasLonger = false;
   #isStored: boolean;
-  /** Of the entries that the file must have. Undefined if they are not known. */
+  /**
+   * The length and CRC of the entries that the file must begin with. Undefined if these entries are not
+   * known.
+   */
   #checksum: Checksum | undefined;
-  /** `memory`: `#entries` are complete. `file`: they are only in the file, which matched its checksum. `unverified`: it may not. */
+  /**
+   * Where the entries are:
+   * - `memory`: `#entries` is complete.
+   * - `file`: only in the file, which has matched its checksum.
+   * - `unverified`: only in the file, which has not been checked and may be missing or damaged.
+   */
   #source: 'memory' | 'file' | 'unverified';
   /** Set while the index is rebuilt from the log. */
   rebuilding: Promise<void> | undefined;
   /** First offset of the oldest transaction that is open where the segment begins; Infinity if there is none, -1 if it is not known. */
   firstOpenOffset = -1;
 
-  /** Without `found`, the segment is new. */
+  /** `found` describes the index file of an existing segment. Omit it for a new segment. */
   constructor(directory: string, baseOffset: number, found?: StoredTransactionIndex) {
     this.#directory = directory;
     this.#baseOffset = baseOffset;
@@ -70,7 +80,10 @@ export class TransactionIndex {
     this.#source = this.#checksum?.[0] === 0 && !this.#isStored ? 'memory' : 'unverified';
   }
 
-  /** Whether it is known what the file must contain. If so, a file that must be rebuilt was damaged. */
+  /**
+   * Whether the expected checksum of the file is known. If the index must be rebuilt nevertheless, the file
+   * was damaged or missing, rather than just unverified.
+   */
   get hasChecksum(): boolean {
     return this.#checksum !== undefined;
   }
@@ -90,7 +103,7 @@ export class TransactionIndex {
     return !this.isLoaded || this.count > 0;
   }
 
-  /** Whether `collect` is synchronous. */
+  /** Whether all entries are in memory, which makes `collect` synchronous. */
   get isLoaded(): boolean {
     return this.#source === 'memory';
   }
@@ -169,7 +182,8 @@ export class TransactionIndex {
       this.#persisted = -1;
       this.#isStored = true;
       await persistIndexEntries(disk, this.#path, this.#entries, persisted, count);
-      // To Kafka's tools, a missing file looks like one without entries.
+      // Make the directory entry of a new file durable. Kafka's tools would take a missing file for a segment
+      // without aborted transactions.
       if (isNew) await disk.syncDirectory(this.#directory);
       this.#persisted = count;
       this.#hasLonger = false;
@@ -197,7 +211,10 @@ export class TransactionIndex {
     return collectFrom(entries.bytes, this.#countBelow(range.from), entries.count, range, found);
   }
 
-  /** Undefined unless the file begins with the expected entries. */
+  /**
+   * Reads the index file. Returns undefined if it is missing, or if its beginning does not match a known
+   * checksum.
+   */
   async #readVerified(disk: Disk): Promise<Uint8Array | undefined> {
     const checksum = this.#checksum;
     if (checksum === undefined) return undefined;
@@ -254,7 +271,11 @@ export class TransactionIndex {
   }
 }
 
-/** Kafka's rule (TransactionIndex.collectAbortedTxns). */
+/**
+ * Adds the entries with indexes in [`from`, `to`) that overlap `range` to `found`. The search is complete at
+ * an entry whose last stable offset has reached the end of the range, because all later entries begin after
+ * the range (Kafka's TransactionIndex.collectAbortedTxns).
+ */
 function collectFrom(
   bytes: Uint8Array,
   from: number,
