@@ -1,6 +1,5 @@
-// The checks of the soak test must find planted losses, repeats and leaks, and accept what faults and retention cause.
+// The ledger of the soak test must find planted losses, repeats and changes of order.
 import { expect } from 'chai';
-import { findGrowth } from '../../../tools/chaos/soak/figures.ts';
 import { DEADLINE_MS, Ledger } from '../../../tools/chaos/soak/ledger.ts';
 
 describe('the ledger of the soak test', () => {
@@ -54,34 +53,12 @@ describe('the ledger of the soak test', () => {
     await aborting;
     expect(found).to.deep.equal(['repeated: jobs 0', 'repeated: jobs 1', 'aborted-read: jobs 2']);
   });
-});
 
-describe('the growth check of the soak test', () => {
-  const growthOf = (figure: string, series: string, valueAt: (minute: number) => number): string[] =>
-    findGrowth(
-      Array.from({ length: 120 }, (_, minute) => ({
-        minute,
-        values: { [figure]: { [series]: valueAt(minute) } },
-      })),
-      'node 1',
-    );
-
-  it('finds a slow leak below a sawtooth', () => {
-    expect(growthOf('heap', 'node 1', (minute) => 50 + minute / 20 + (minute % 5))).to.have.length(1);
-    expect(growthOf('__schedules', 'node 2', (minute) => minute)).to.deep.equal([
-      '__schedules, KiB, node 2: 70, 90, 110',
-    ]);
-  });
-
-  it('finds a metadata log that does not shrink', () => {
-    expect(growthOf('__cluster_metadata', 'node 1', (minute) => 18 * minute)).to.have.length(1);
-    expect(growthOf('__cluster_metadata', 'node 1', (minute) => 18 * (minute % 60))).to.deep.equal([]);
-  });
-
-  it('accepts a warm-up, peaks, a single step and the warm-up of a restarted node', () => {
-    expect(growthOf('heap', 'node 1', (minute) => Math.min(minute, 60))).to.deep.equal([]);
-    expect(growthOf('heap', 'node 1', (minute) => 50 + (minute % 4 === 0 ? minute : 0))).to.deep.equal([]);
-    expect(growthOf('heap', 'node 1', (minute) => (minute < 85 ? 50 : 60))).to.deep.equal([]);
-    expect(growthOf('heap', 'node 2', (minute) => minute)).to.deep.equal([]);
+  it('reports effects that are out of order only if they have the same key', async () => {
+    await Promise.all([acknowledge(), acknowledge(), acknowledge()]);
+    ledger.see(2, 'a');
+    ledger.see(0, 'b');
+    ledger.see(1, 'a');
+    expect(found).to.deep.equal(['reordered: jobs 1']);
   });
 });

@@ -42,8 +42,8 @@ export const statusName = (call: Promise<unknown>): Promise<string> =>
 export class Stubs {
   readonly #client: Client;
 
-  constructor(address: string, options: ChannelOptions = {}) {
-    this.#client = new Client(address, credentials.createInsecure(), {
+  constructor(address: string, options: ChannelOptions = {}, security = credentials.createInsecure()) {
+    this.#client = new Client(address, security, {
       'grpc.use_local_subchannel_pool': 1,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.max_reconnect_backoff_ms': 100,

@@ -1,4 +1,9 @@
-// The figures that a soak test samples and plots, and the rule for whether one of them still grows.
+// The figures that a soak test samples and plots.
+
+/** The ID of the node that is never restarted. */
+export const SPARED_NODE = 1;
+
+export const seriesOfNode = ({ id }: { readonly id: number }): string => `node ${id}`;
 
 export const INTERNAL_TOPICS = [
   '__consumer_offsets',
@@ -15,9 +20,14 @@ export interface Sample {
 
 export interface Figure {
   readonly title: string;
-  /** A rise counts as growth if it exceeds both this amount and this fraction of the value. Undefined: the trend is not judged. */
+  /** The median of a healthy figure may change by this amount or by this fraction of its value, whichever is more. Without this field, the trend is not judged. */
   readonly noise?: readonly [amount: number, fraction: number];
-  /** A higher value counts as growth. */
+  /**
+   * The memory of a healthy node rises ever more slowly for hours, as V8 compiles more code and bounded caches fill.
+   * This is the rise for each doubling of the node's age, as measured in a run of two hours.
+   */
+  readonly settling?: number;
+  /** The limit for the median of the last sixth of the run. */
   readonly max?: number;
   /** The figure starts again with the process, so it is judged only on the node that is never restarted. */
   readonly isOfProcess?: true;
@@ -25,16 +35,18 @@ export interface Figure {
 }
 
 export const FIGURES: Readonly<Record<string, Figure>> = {
-  heap: { title: 'heap without garbage and code, MiB', noise: [1, 0.02], isOfProcess: true },
+  heap: { title: 'heap without garbage and code, MiB', noise: [1, 0.02], settling: 1.8, isOfProcess: true },
   external: { title: 'buffers, MiB', noise: [2, 0.05], isOfProcess: true },
-  rss: { title: 'RSS, MiB', noise: [5, 0.05], isOfProcess: true },
+  rss: { title: 'RSS, MiB', noise: [5, 0.05], settling: 7, isOfProcess: true },
   descriptors: { title: 'file descriptors', noise: [10, 0.05], isOfProcess: true },
   timers: { title: 'timers', noise: [10, 0.05], isOfProcess: true },
   series: { title: 'series in /metrics', noise: [50, 0.1], isOfProcess: true },
   disk: { title: 'disk without metadata, KiB', noise: [100, 0.1] },
   files: { title: 'files and folders', noise: [10, 0.05] },
-  // The log shrinks by a segment of 1 MiB at a time, and LevelDB by its write buffer of 4 MiB. Both take too long for a trend.
-  __cluster_metadata: { title: '__cluster_metadata, KiB', max: 1_536 },
+  // The metadata log shrinks by a segment of 1 MiB at a time, and LevelDB compacts after 4 MiB of writes. One such
+  // cycle can take most of the run or longer, so these two figures have limits instead of a trend. The limit of the
+  // log is just above one segment, so that a log that never shrinks exceeds it within an hour.
+  __cluster_metadata: { title: '__cluster_metadata, KiB', max: 1_152 },
   snapshots: { title: 'metadata store, KiB', max: 10_240 },
   ...Object.fromEntries(
     INTERNAL_TOPICS.map((topic) => [topic, { title: `${topic}, KiB`, noise: [15, 0.1] }]),
@@ -50,29 +62,3 @@ export const FIGURES: Readonly<Record<string, Figure>> = {
 
 export const seriesNames = (samples: readonly Sample[], figure: string): string[] =>
   [...new Set(samples.flatMap(({ values }) => Object.keys(values[figure] ?? {})))].sort();
-
-const median = (values: readonly number[]): number =>
-  [...values].sort((a, b) => a - b)[values.length >> 1] ?? NaN;
-
-/**
- * Describes each series that grows in the second half of the samples. That half is divided into three parts, whose medians must rise from
- * each to the next. So neither the peaks during faults nor a single step count as growth.
- */
-export function findGrowth(samples: readonly Sample[], sparedSeries: string): string[] {
-  const sixth = (index: number): readonly Sample[] =>
-    samples.slice((index * samples.length) / 6, ((index + 1) * samples.length) / 6);
-  return Object.entries(FIGURES).flatMap(([figure, { title, noise, max = Infinity, isOfProcess }]) =>
-    (isOfProcess ? [sparedSeries] : seriesNames(samples, figure)).flatMap((series) => {
-      const medianOf = (index: number): number =>
-        median(sixth(index).flatMap(({ values }) => values[figure]?.[series] ?? []));
-      const [first, second, third] = [medianOf(3), medianOf(4), medianOf(5)];
-      if (third > max) return [`${title}, ${series}: ${third} is above ${max}`];
-      const grows =
-        noise !== undefined &&
-        first < second &&
-        second < third &&
-        third - first > Math.max(noise[0], noise[1] * first);
-      return grows ? [`${title}, ${series}: ${first}, ${second}, ${third}`] : [];
-    }),
-  );
-}

@@ -14,6 +14,8 @@ export class Ledger {
   readonly #report: (violation: string) => void;
   readonly #open = new Map<number, { state: State; sinceMs: number }>();
   readonly #latenciesMs: number[] = [];
+  /** Map from each order key to the number of its latest effect. */
+  readonly #latest = new Map<string, number>();
   #next = 0;
   #progressMs: number;
 
@@ -52,8 +54,14 @@ export class Ledger {
     }
   }
 
-  /** Reports the effect of a write. */
-  see(number: number): void {
+  /** Reports the effect of a write. Effects with the same `orderKey` must come in the order of their writes. */
+  see(number: number, orderKey?: string): void {
+    if (orderKey !== undefined) {
+      const latest = this.#latest.get(orderKey) ?? -1;
+      if (number < latest)
+        this.#report(`reordered: ${this.name} ${number} came after ${latest} (${orderKey})`);
+      this.#latest.set(orderKey, number);
+    }
     this.counts.seen++;
     this.#progressMs = this.#nowMs();
     if (!this.#open.delete(number))

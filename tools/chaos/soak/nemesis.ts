@@ -10,9 +10,15 @@ import { INTERNAL_TOPICS } from './figures.ts';
 import type { SoakCluster } from './soak-cluster.ts';
 import { EFFECTS, type WorkloadOptions } from './workload.ts';
 
-const EVERY_MS = 60_000;
 /** Faults pick the leaders and replicas of these topics. */
-const TOPICS = [EFFECTS, 'soak-records', 'soak-jobs', ...INTERNAL_TOPICS];
+const TOPICS = [
+  EFFECTS,
+  'soak-records',
+  'soak-jobs',
+  'soak-grpc-records',
+  'soak-grpc-jobs',
+  ...INTERNAL_TOPICS,
+];
 
 function storeFaults({ store }: SoakCluster): Fault[] {
   const outage = (name: string, begin: () => unknown, end: () => unknown): Fault => ({
@@ -39,10 +45,11 @@ function storeFaults({ store }: SoakCluster): Fault[] {
   ];
 }
 
-/** Starts a fault every minute until `endMs` of `performance.now()`. Returns their number. */
+/** Starts a fault every `everyMs` until `endMs` of `performance.now()`. Returns their number. */
 export async function injectFaults(
   { soak, say, report }: WorkloadOptions,
   seed: number,
+  everyMs: number,
   endMs: number,
 ): Promise<number> {
   const { cluster, admin } = soak;
@@ -55,9 +62,9 @@ export async function injectFaults(
   );
   let round: Fault[] = [];
   let count = 0;
-  for (let dueMs = performance.now() + EVERY_MS / 2; dueMs < endMs; count++) {
+  for (let dueMs = performance.now() + everyMs / 2; dueMs < endMs; count++) {
     await pause(Math.max(0, dueMs - performance.now()));
-    dueMs = performance.now() + EVERY_MS;
+    dueMs = performance.now() + everyMs;
     if (round.length === 0) round = shuffled(possible, draw);
     const fault = round.pop()!;
     try {

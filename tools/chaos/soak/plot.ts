@@ -1,5 +1,6 @@
-// Plots the samples of a soak test, with one panel for each figure. The second half, in which nothing may grow, is shaded.
+// Plots the samples of a soak test, with one panel for each figure. The time after the warm-up is shaded.
 import { FIGURES, seriesNames, type Sample } from './figures.ts';
+import { WARM_UP_MINUTES } from './growth.ts';
 
 const COLUMNS = 3;
 const COLORS = ['#0072b2', '#e69f00', '#3cb491', '#cc79a7', '#d55e00', '#56b4e9', '#666666'];
@@ -15,7 +16,7 @@ export function soakPlotScript(samples: readonly Sample[], path: string): string
     'set border 3; set tics nomirror; set grid ytics; set lmargin 8; set format x "%g min"',
     'set key below horizontal samplen 1 width -1 font ",10"',
     `set xrange [0:${samples.at(-1)!.minute}]`,
-    `set object rectangle from ${samples[samples.length >> 1]!.minute},graph 0 to graph 1,1 behind fillcolor "#f2f2f2" fillstyle solid noborder`,
+    `set object rectangle from ${Math.min(WARM_UP_MINUTES, samples.at(-1)!.minute)},graph 0 to graph 1,1 behind fillcolor "#f2f2f2" fillstyle solid noborder`,
     ...figures.flatMap(([figure, { title, isLogarithmic }]) => {
       const names = seriesNames(samples, figure);
       const lines = names.map(

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { ClusterNode } from '../../../test/integration/cluster.ts';
-import { INTERNAL_TOPICS, type Sample } from './figures.ts';
+import { INTERNAL_TOPICS, seriesOfNode, type Sample } from './figures.ts';
 import type { Workload } from './workload.ts';
 
 const KIB = 1_024;
@@ -12,14 +12,12 @@ const MIB = 2 ** 20;
 const METADATA = '__cluster_metadata';
 const SNAPSHOTS = 'metadata/';
 /** The other ledgers wait for more than one request. */
-const TIMED_LEDGERS = ['records', 'kafka', 'transactions', 'jobs', 'flows'];
+const TIMED_LEDGERS = ['records', 'kafka', 'transactions', 'jobs', 'flows', 'grpc-records', 'grpc-jobs'];
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
 type Values = Readonly<Record<string, number | undefined>>;
-
-export const seriesOfNode = ({ id }: ClusterNode): string => `node ${id}`;
 
 export class Sampler {
   readonly #load: Workload;

@@ -1,11 +1,10 @@
 // Runs all features at once for a long time, with a fault every minute. The run fails if an acknowledged write is lost, an effect is repeated,
-// or a figure still grows in the second half.
+// or a figure keeps growing.
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   defineScenario,
-  drawPlot,
   option,
   print,
   progress,
@@ -13,27 +12,31 @@ import {
   type RunContext,
   type Verdict,
 } from '@tidemark/harness';
-import { findGrowth, type Sample } from './figures.ts';
+import { judgeSamples, SAMPLES_FILE } from './judge-scenario.ts';
 import { startChurn } from './loads/churn.ts';
 import { startCompaction } from './loads/compaction.ts';
+import { startGrpcJobs } from './loads/grpc/jobs.ts';
+import { startGrpcRecords } from './loads/grpc/records.ts';
 import { startJobs } from './loads/jobs.ts';
 import { startKafka } from './loads/kafka.ts';
 import { startRecords } from './loads/records.ts';
 import { startTransactions } from './loads/transactions.ts';
 import { injectFaults } from './nemesis.ts';
-import { soakPlotScript } from './plot.ts';
 import { RunClock } from './run-clock.ts';
-import { Sampler, seriesOfNode } from './sampler.ts';
-import { RETENTION_MS, startSoakCluster, type SoakCluster } from './soak-cluster.ts';
+import { Sampler } from './sampler.ts';
+import { startSoakCluster, type SoakCluster } from './soak-cluster.ts';
 import { EFFECTS, PARTITIONS, Workload } from './workload.ts';
 
-const SAMPLE_EVERY_MS = 20_000;
-/** In a shorter run, the second half begins before the steady state. */
-const MIN_MINUTES_FOR_GROWTH = (8 * RETENTION_MS) / 60_000;
+/**
+ * Segments roll and faults strike once a minute. With an interval that divides a minute, the samples would hit the
+ * same few points of that cycle for a long time, and their median would drift with the phase.
+ */
+const SAMPLE_EVERY_MS = 16_000;
 const MAX_PRINTED_VIOLATIONS = 20;
 
 const OPTIONS = {
   minutes: option.decimal('duration').default(120),
+  faultSeconds: option.positive('the time from the start of one fault to the next').default(60),
   seed: option.nonNegative('seed of the random choices').default(1),
   output: option.text('folder', 'for the samples, the plots and the logs').default('dist/soak'),
   plant: option.choice(['loss', 'repeat'], 'a bug of the clients, to test the checks'),
@@ -49,7 +52,7 @@ async function run(values: OptionValues<typeof OPTIONS>, context: RunContext): P
   const soak = await startSoakCluster(context);
   const output = resolve(values.output);
   mkdirSync(output, { recursive: true });
-  const [writeEvent, writeSample] = [lineWriter(output, 'events.log'), lineWriter(output, 'samples.jsonl')];
+  const [writeEvent, writeSample] = [lineWriter(output, 'events.log'), lineWriter(output, SAMPLES_FILE)];
   const copyLogs = logCopier(soak, output);
   context.defer(copyLogs);
   const say = (line: string): void => {
@@ -65,29 +68,32 @@ async function run(values: OptionValues<typeof OPTIONS>, context: RunContext): P
   const load = new Workload({ soak, clock: new RunClock(), planted: values.plant, say, report });
   await soak.admin.topics.create({ name: EFFECTS, partitions: PARTITIONS.length });
   load.follow(EFFECTS);
-  for (const start of [startRecords, startKafka, startTransactions, startJobs, startCompaction])
+  for (const start of [
+    startRecords,
+    startKafka,
+    startTransactions,
+    startJobs,
+    startCompaction,
+    startGrpcRecords,
+    startGrpcJobs,
+  ])
     await start(load);
   startChurn(load);
 
-  const samples: Sample[] = [];
   const sampler = new Sampler(load);
   const endMs = performance.now() + values.minutes * 60_000;
   const watch = async (): Promise<void> => {
     do {
       await pause(SAMPLE_EVERY_MS);
-      samples.push(await sampler.sample());
-      writeSample(JSON.stringify(samples.at(-1)));
+      writeSample(JSON.stringify(await sampler.sample()));
       copyLogs();
       load.check();
     } while (performance.now() < endMs);
   };
-  const [faultCount] = await Promise.all([injectFaults(load.options, values.seed, endMs), watch()]);
-  drawPlot(soakPlotScript(samples, join(output, 'soak.svg')));
-  const measured = samples.filter(
-    (sample) => sample.values['heap']?.[seriesOfNode(soak.spared)] !== undefined,
-  );
-  if (measured.length < samples.length / 2)
-    report(`no-metrics: the spared node answered ${measured.length} of ${samples.length} scrapes`);
+  const [faultCount] = await Promise.all([
+    injectFaults(load.options, values.seed, values.faultSeconds * 1_000, endMs),
+    watch(),
+  ]);
   await load.drain();
 
   for (const { name, counts } of load.ledgers.values())
@@ -97,16 +103,16 @@ async function run(values: OptionValues<typeof OPTIONS>, context: RunContext): P
         .join(', ')}`,
     );
   for (const violation of violations.first) print(violation);
-  const isLongEnough = values.minutes >= MIN_MINUTES_FOR_GROWTH;
-  const growth = isLongEnough ? findGrowth(samples, seriesOfNode(soak.spared)) : [];
-  for (const line of growth) print(`grows: ${line}`);
+  const growth = judgeSamples(output);
   print(`samples, plots and logs: ${output}`);
-  const growing = isLongEnough
-    ? `${growth.length} figures grow`
-    : `growth is judged from ${MIN_MINUTES_FOR_GROWTH} minutes`;
+  // The ledger `tiered` follows the same writes as the ledger `records`.
+  const writes = [...load.ledgers.values()].reduce(
+    (sum, { name, counts }) => sum + (name === 'tiered' ? 0 : counts.acknowledged),
+    0,
+  );
   return {
-    passed: violations.count + growth.length === 0,
-    detail: `${faultCount} faults, ${violations.count} violations, ${growing}`,
+    passed: violations.count === 0 && growth.passed,
+    detail: `${faultCount} faults, ${writes} acknowledged writes, ${violations.count} violations, ${growth.detail}`,
   };
 }
 

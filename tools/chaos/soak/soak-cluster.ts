@@ -10,6 +10,7 @@ import { freePorts, PeerProxies } from '@tidemark/launcher';
 import { Authority } from '../../../test/integration/certificates.ts';
 import { Cluster, type ClusterNode } from '../../../test/integration/cluster.ts';
 import { hangingDiskEnvironment } from '../hanging-disk.ts';
+import { SPARED_NODE } from './figures.ts';
 
 /** How long the cluster keeps anything: records, tombstones, offsets, producer IDs, transactional IDs, job IDs and results. */
 export const RETENTION_MS = 300_000;
@@ -29,7 +30,7 @@ const STEADY_STATE = {
   'log.local.retention.ms': CHECK_MS,
   'log.remote.upload.interval.ms': CHECK_MS,
   'remote.log.cleanup.delay.ms': 60_000,
-  // Caches must be full before the second half of the run.
+  // Caches must be full by the end of the warm-up.
   'remote.log.cache.bytes': 2 ** 20,
   'log.tail.bytes': 2 ** 20,
   'producer.id.expiration.ms': RETENTION_MS,
@@ -118,7 +119,7 @@ export async function startSoakCluster({ folder, signal }: RunContext): Promise<
   await admin.security.createAcls(applicationAcls(USER.username));
   return {
     cluster,
-    spared: cluster.node(1),
+    spared: cluster.node(SPARED_NODE),
     links,
     store,
     storeFolder,

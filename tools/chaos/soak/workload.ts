@@ -10,6 +10,8 @@ import type { SoakCluster } from './soak-cluster.ts';
 export interface Effect {
   readonly ledger: string;
   readonly number: number;
+  /** Effects with the same key must come in the order of their numbers. */
+  readonly orderKey?: string;
 }
 
 /** Transactions, jobs, flows and schedules all end with a record in this topic. */
@@ -69,8 +71,8 @@ export class Workload {
     consumer.assign(PARTITIONS.map((partition) => ({ topic, partition, position: 'start' })));
     this.forever(100, async () => {
       for (const record of await consumer.poll({ timeoutMs: 5_000 })) {
-        const { ledger, number } = effectIn(record);
-        this.ledgers.get(ledger)!.see(number);
+        const { ledger, number, orderKey } = effectIn(record);
+        this.ledgers.get(ledger)!.see(number, orderKey);
       }
     });
   }

@@ -10,7 +10,7 @@ export const QUEUE_OPTIONS = {
   keepFinished: { age: RETENTION_MS },
 };
 /** On a busy machine, workers would otherwise fall behind until jobs miss their deadline. */
-const MAX_BACKLOG = 8;
+export const MAX_BACKLOG = 8;
 const OPTIONS = { ...QUEUE_OPTIONS, partitions: PARTITIONS.length };
 
 export async function startJobs(load: Workload): Promise<void> {

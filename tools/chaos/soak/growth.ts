@@ -1,0 +1,73 @@
+// Decides whether a figure of a soak test keeps growing.
+//
+// A healthy figure is not constant. It rises while caches and retention periods fill, follows the sawtooth of
+// compaction, and dips for minutes after a fault has slowed the writers. Only a leak rises by more than that
+// noise again and again. So the rules compare the medians of long periods, and need two significant rises in a row.
+import { FIGURES, seriesNames, type Figure, type Sample } from './figures.ts';
+
+/** The bucket fills last: it keeps records for 10 minutes, and rolling and deleting them take a minute each. */
+export const WARM_UP_MINUTES = 15;
+/** In a shorter run, the periods would be too short for their medians to smooth out the faults. */
+export const MIN_MINUTES = 40;
+/** The fraction of a figure's noise that counts as a rise between the long periods, whose medians vary less. */
+const LONG_PERIOD_NOISE = 0.75;
+
+type Point = readonly [minute: number, value: number];
+
+/** Describes each series that grows, or that has too few samples for a decision. */
+export function findGrowth(samples: readonly Sample[], sparedSeries: string, figures = FIGURES): string[] {
+  const endMinute = samples.at(-1)?.minute ?? 0;
+  return Object.entries(figures).flatMap(([name, figure]) => {
+    if (figure.noise === undefined && figure.max === undefined) return [];
+    const allSeries = figure.isOfProcess ? [sparedSeries] : seriesNames(samples, name);
+    if (allSeries.length === 0) return [`${figure.title}: was not measured`];
+    return allSeries.flatMap((series) => {
+      const points = samples.flatMap(({ minute, values }): Point[] => {
+        const value = values[name]?.[series];
+        return value === undefined ? [] : [[minute, value]];
+      });
+      const finding = judge(points, endMinute, figure);
+      return finding === undefined ? [] : [`${figure.title}, ${series}: ${finding}`];
+    });
+  });
+}
+
+function judge(
+  points: readonly Point[],
+  endMinute: number,
+  { noise, settling = 0, max = Infinity }: Figure,
+): string | undefined {
+  const settled = points.map(([minute, value]): Point => [
+    minute,
+    Number((value - settling * Math.log2(minute / WARM_UP_MINUTES)).toFixed(2)),
+  ]);
+  const whole = mediansOfThirds(settled, WARM_UP_MINUTES, endMinute);
+  const late = mediansOfThirds(settled, endMinute / 2, endMinute);
+  // The sampler reports 0 for a metric or folder that it does not find.
+  if ([...whole, ...late].some(Number.isNaN) || points.every(([, value]) => value === 0))
+    return 'was not measured';
+  if (late[2] > max) return `${late[2]} is above ${max}`;
+  if (noise === undefined) return undefined;
+  const allowed = Math.max(noise[0], noise[1] * whole[0]);
+  if (risesTwice(whole, LONG_PERIOD_NOISE * allowed)) return `rises after the warm-up: ${whole.join(', ')}`;
+  // A fault can start a leak late in the run. Unlike the recovery from a dip, a leak passes the earlier level.
+  if (risesTwice(late, allowed) && late[2] > whole[0] + allowed)
+    return `rises in the second half: ${late.join(', ')}`;
+  return undefined;
+}
+
+type Thirds = readonly [number, number, number];
+
+const risesTwice = ([first, second, third]: Thirds, allowed: number): boolean =>
+  second - first > allowed && third - second > allowed;
+
+/** The median of a third without samples is NaN. */
+function mediansOfThirds(points: readonly Point[], fromMinute: number, toMinute: number): Thirds {
+  const medianOf = (third: number): number => {
+    const values = points
+      .filter(([minute]) => Math.ceil((3 * (minute - fromMinute)) / (toMinute - fromMinute)) === third)
+      .map(([, value]) => value);
+    return values.sort((a, b) => a - b)[values.length >> 1] ?? NaN;
+  };
+  return [medianOf(1), medianOf(2), medianOf(3)];
+}
