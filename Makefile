@@ -1,6 +1,6 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
 .DEFAULT_GOAL := help
-.PHONY: help build format generate docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures release-check pack publish clean
+.PHONY: help build format generate docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures release-check pack release-files publish clean
 # The steps of `verify` and `test`, which run in parallel.
 .PHONY: check-format check-build check-lint check-types run-tests
 BIN := node_modules/.bin
@@ -129,6 +129,9 @@ release-check: build ## Run all release checks on a commit, or continue them, an
 pack: build ## Write the npm packages to dist/*.tgz
 	rm -rf dist
 	node tools/build/pack.js
+
+release-files: pack ## Also write the chart, compose files and protos to dist/release: ARGS='--registry ghcr.io/OWNER'
+	$(TSX) tools/release/publish/main.ts $(or $(NAME),write) $(ARGS)
 
 publish: pack ## Publish the packages that are not in the registry yet: ARGS=--dry-run
 	node tools/build/publish.js $(ARGS)

@@ -89,8 +89,10 @@ const kubernetes = ({
 
 const publish: Check = {
   name: 'publish',
-  title: '`make publish ARGS=--dry-run`',
+  title: '`make publish ARGS=--dry-run` and `make release-files`',
+  needs: programs('helm'),
   async run({ run }) {
+    await run('make', 'release-files', 'ARGS=--registry registry.example/owner');
     const output = await run('make', 'publish', 'ARGS=--dry-run');
     const packages = output.match(/(?<=^\+ )\S+@\S+$/gm);
     if (packages === null || output.includes('is published already'))
