@@ -11,6 +11,8 @@ const KIB = 1_024;
 const MIB = 2 ** 20;
 const METADATA = '__cluster_metadata';
 const SNAPSHOTS = 'metadata/';
+/** This file has a constant size, several times that of the logs, and would hide their growth. */
+const RESERVE = '.reserve';
 /** The other ledgers wait for more than one request. */
 const TIMED_LEDGERS = ['records', 'kafka', 'transactions', 'jobs', 'flows', 'grpc-records', 'grpc-jobs'];
 
@@ -100,7 +102,7 @@ function diskFigures({ server }: ClusterNode): Values {
   const sizeOf = (folder: string): number =>
     kibibytes(entries.filter(({ path }) => path.includes(`/data/${folder}`)));
   return {
-    disk: kibibytes(entries) - sizeOf(METADATA) - sizeOf(SNAPSHOTS),
+    disk: kibibytes(entries) - sizeOf(METADATA) - sizeOf(SNAPSHOTS) - sizeOf(RESERVE),
     snapshots: sizeOf(SNAPSHOTS),
     files: entries.length,
     ...Object.fromEntries([METADATA, ...INTERNAL_TOPICS].map((topic) => [topic, sizeOf(topic)])),

@@ -19,7 +19,10 @@ export async function startGrpcRecords(load: Workload): Promise<void> {
   await load.options.soak.admin.topics.create({ name: TOPIC, partitions: PARTITIONS.length });
   const ledger = load.ledger('grpc-records');
   const brokers = new Brokers(load);
-  const send = startProducer(load, brokers);
+  const produce = startProducer(load, brokers);
+  const send = async (number: number): Promise<void> => {
+    if (load.options.planted !== 'loss' || number !== 100) await produce(number);
+  };
   load.every(1_000, () => Promise.all(Array.from({ length: IN_FLIGHT }, () => ledger.write(send))));
   const progress = { processed: PARTITIONS.map(() => 0), confirmed: PARTITIONS.map(() => 0) };
   for (const breakAt of [50, Infinity])
@@ -59,7 +62,6 @@ function startProducer(
   });
   return (number) =>
     new Promise((resolve) => {
-      if (planted === 'loss' && number === 100) return resolve();
       const request = {
         write: {
           topic: TOPIC,
