@@ -63,13 +63,19 @@ export interface MetadataNodeOptions {
   readonly onActive?: ((isActive: boolean) => void) | undefined;
   /** Called on the active controller when it considers a broker dead because it refuses connections. */
   readonly onRefused?: ((broker: BrokerId) => void) | undefined;
-  /** Called on the active controller when it fences a broker because most witnesses get no response from it. */
+  /**
+   * Called on the active controller when it fences a broker because most of the nodes that probe that broker
+   * (its witnesses) get no response.
+   */
   readonly onUnreachable?: ((broker: BrokerId) => void) | undefined;
   /** Called when a periodic task of the active controller failed. It is retried. */
   readonly onTaskFailed?: ((command: ControllerCommand, cause: Failure) => void) | undefined;
-  /** A bug, a failed disk, or metadata of another cluster. The process must end. */
+  /** Called on a bug, a failed disk, or metadata of another cluster. The process must end. */
   readonly onFatal: (cause: unknown) => void;
-  /** Whether the disk has free space for metadata. Polled once a second while the disk is full. Absent: the write is retried. */
+  /**
+   * Whether the disk has free space for metadata. Polled once a second while the disk is full. If omitted,
+   * the failed write itself is retried once a second.
+   */
   readonly hasSpace?: (() => Promise<boolean>) | undefined;
   /**
    * Called when a metadata write fails, or still fails, because the disk is full. The write waits, and a leader transfers its leadership.

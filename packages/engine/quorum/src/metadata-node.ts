@@ -77,7 +77,10 @@ export class MetadataNode {
   readonly #leader: LeaderCaller;
   readonly #changes: QuorumChanges;
   readonly #toController: ControllerRequests;
-  /** Undefined on a node without the controller role, which must not vote. */
+  /**
+   * Keeps this node's directory ID and address up to date in the voter set. Undefined on a node without the
+   * controller role, which must not vote.
+   */
   readonly #updater: VoterUpdater | undefined;
   readonly #diskSpace: DiskSpaceGuard;
   #isClosing = false;
@@ -263,8 +266,8 @@ export class MetadataNode {
   }
 
   /**
-   * Defined while this controller waits for its vote: the voter with its node id has another directory, in the voters in effect or in the
-   * committed ones. The value is the reason why the vote has not moved yet.
+   * The reason why this controller cannot vote yet, as after the replacement of its disk. Defined while the
+   * current or the committed voter set lists this node ID with another directory ID.
    */
   get missingVote(): Failure | undefined {
     const isMissingIn = (voters: VoterSet): boolean =>
@@ -400,7 +403,8 @@ export class MetadataNode {
     this.reachability.end();
     this.#isClosing = true;
     if (this.#diskSpace.isFull) this.#onDiskFull();
-    // A leader without a majority resigns after a while and abandons pending commands, so this terminates.
+    // Waiting for the pending commands cannot hang: a leader without a majority resigns after the
+    // check-quorum time and abandons them.
     await this.#active.close();
     this.#requests.close();
     this.#leader.close();
@@ -415,7 +419,10 @@ export class MetadataNode {
     await this.#state.close(!this.#hasFailed);
   }
 
-  /** A closing replica does not wait for disk space, because data that is not on disk was not acknowledged. */
+  /**
+   * Handles a full disk. A closing node leaves the quorum instead of waiting for space. That is safe, because
+   * it has not acknowledged any data that is not on disk.
+   */
   #onDiskFull(): void {
     if (!this.#isClosing) {
       this.#quorum.onDiskFull();
@@ -578,7 +585,10 @@ export class MetadataNode {
     this.#periodicTasks.runSoon();
   }
 
-  /** Called repeatedly until the image shows the broker as fenced. */
+  /**
+   * Ends the session of an unreachable broker, so that the periodic tasks fence it. Called repeatedly until
+   * the image shows the broker as fenced.
+   */
   #unreachable(broker: BrokerId): void {
     if (!this.#active.sessions.end(broker, this.#options.clock.monotonicMs())) return;
     this.#options.onUnreachable?.(broker);

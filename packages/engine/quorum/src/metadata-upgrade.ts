@@ -1,7 +1,8 @@
 // Raises the cluster's `metadata.version` if every voter and every registered broker supports the new level.
 //
-// Nodes report their highest level when it is needed instead of storing it in the metadata log. A stored level would outlive a rollback,
-// because the previous version cannot withdraw it.
+// Each node is asked for its highest supported level during the upgrade, instead of storing that level in the
+// metadata log. A stored level would become wrong when the node is rolled back to an older release, which
+// cannot withdraw it.
 
 import { failure, isFailure, METADATA_VERSION, type Clock, type Failure, type NodeId } from '@tidemark/core';
 import type { MetadataNode } from './metadata-node.ts';

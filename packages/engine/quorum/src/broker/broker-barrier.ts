@@ -15,7 +15,10 @@ import {
 import type { MetadataNode } from '../metadata-node.ts';
 import { requestKinds } from '../peer/leader-requests.ts';
 
-/** Longer than it takes to fence a broker that has crashed, and shorter than clients wait for a response. */
+/**
+ * How long to wait for all brokers. It is longer than it takes to fence a crashed broker, and shorter than
+ * clients wait for a response.
+ */
 const TIMEOUT_MS = 20_000;
 const ATTEMPT_MS = 2_000;
 const RETRY_MS = 100;
@@ -29,7 +32,10 @@ export function serveBrokerBarriers(metadata: MetadataNode): void {
   });
 }
 
-/** Returns REQUEST_TIMED_OUT if a broker has not confirmed it in time, or before `call` is over. */
+/**
+ * Waits until every unfenced broker has applied the currently committed metadata. Returns REQUEST_TIMED_OUT
+ * if a broker has not confirmed that before the timeout, or before the client's `call` is closed.
+ */
 export async function waitForBrokersToApply(
   {
     self,
@@ -55,7 +61,7 @@ export async function waitForBrokersToApply(
     const message = `the change is stored, but node ${id} has not confirmed it (${result.message}): repeat the request`;
     return failure('REQUEST_TIMED_OUT', message);
   };
-  // This node is first, because it must know all brokers.
+  // Wait for this node first, so that the list of brokers in its metadata image is up to date.
   const failed = await awaitNode(self);
   if (failed !== undefined) return failed;
   const others = metadata.image.brokers().filter(({ id }) => id !== self);

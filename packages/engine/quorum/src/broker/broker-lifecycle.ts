@@ -25,24 +25,39 @@ import {
 export interface BrokerLifecycleOptions extends Omit<RegistrationOptions, 'onRetry'> {
   /** `broker.heartbeat.interval.ms`; must be below the session timeout. */
   readonly heartbeatIntervalMs: number;
-  /** Whether the broker wants to be fenced for a local reason, e.g. a full disk. Absent: never. */
+  /**
+   * Whether the broker wants to be fenced for a local reason, such as a full disk. If the callback is
+   * omitted, the answer is false.
+   */
   readonly wantsFence?: (() => boolean) | undefined;
-  /** Until when the node had relinquished its partitions because its disk hung, by the monotonic clock in ms. Absent: it never did. */
+  /**
+   * Returns the monotonic time, in ms, until which this broker had given up its partitions because its disk
+   * hung. If the callback is omitted, the broker never does that.
+   */
   readonly withdrawnUntilMs?: (() => number) | undefined;
-  /** Whether other nodes respond to this one. Absent: only responses from the controller count. */
+  /**
+   * Detects when this node is cut off from all other nodes. If omitted, only the controller's responses show
+   * whether the broker is connected.
+   */
   readonly reachability?: Pick<Reachability, 'cutOffUntilMs' | 'onReturn'> | undefined;
   /** Called when a request failed and will be retried: on the first failure, when the error changes, and every 10 s. */
   readonly onRetry: (cause: Failure, doing: 'register' | 'heartbeat') => void;
   /** Another incarnation has registered, or the broker was removed. This process must end. Called once. */
   readonly onFenced: (cause: Failure) => void;
-  /** A bug. The process must end. */
+  /** Called with an unexpected error, which is a bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
 }
 
 const RETRY_LOG_INTERVAL_MS = 10_000;
-/** Minimum delay between two heartbeats when the controller waits for news from this broker, in ms. */
+/**
+ * Minimum delay between two heartbeats when the broker has a change to report that the controller is waiting
+ * for, in ms.
+ */
 const PROMPT_HEARTBEAT_MS = 50;
-/** A broker that shuts down stops waiting after the session timeout divided by this number without a response from the controller. */
+/**
+ * A controlled shutdown gives up once the controller has not responded for `sessionTimeoutMs` divided by this
+ * number.
+ */
 const SILENT_PART_OF_SESSION = 3;
 /** Heartbeat interval while the broker waits to be unfenced or to shut down, in ms. */
 const IMPATIENT_HEARTBEAT_MS = 200;
@@ -65,7 +80,10 @@ export class BrokerLifecycle {
   #lastSentMs = -Infinity;
   #timer: Timer | undefined;
   #inFlight = false;
-  /** News for the controller that the heartbeat in flight does not include. */
+  /**
+   * Whether the broker's state has changed since the heartbeat in flight was sent, so that the next one
+   * should follow promptly.
+   */
   #hasUpdates = false;
   /** The last heartbeat failed. The next one waits for the backoff. */
   #isFailing = false;
@@ -106,7 +124,8 @@ export class BrokerLifecycle {
     if (this.#isClosed) return;
     this.#isStarted = true;
     this.#stopWatching = this.#options.metadata.onImage((image) => this.#check(image));
-    // The broker stays isolated until the controller has responded, so send a heartbeat immediately.
+    // When connectivity returns, send a heartbeat immediately, because the broker counts as isolated until
+    // the controller has responded.
     this.#stopListening = this.#options.reachability?.onReturn(() => this.#prompt(0));
     this.#schedule(0);
     this.#check(this.#options.metadata.image);
@@ -205,7 +224,8 @@ export class BrokerLifecycle {
       return;
     }
     if (this.#isUnfenced(image)) for (const { resolve } of this.#waiters.splice(0)) resolve();
-    // The controller waits for our applied offset before it unfences this broker, and before another broker may shut down.
+    // Report the new applied offset promptly if the controller is waiting for it: before it unfences this
+    // broker, and before it lets another broker shut down.
     const isAwaited = this.#isReady && shown?.fenced === true;
     if (isAwaited || image.brokers().some((broker) => broker.inControlledShutdown && !broker.fenced)) {
       this.#prompt(PROMPT_HEARTBEAT_MS);
@@ -263,7 +283,8 @@ export class BrokerLifecycle {
     const { clock, sessionTimeoutMs } = this.#options;
     const silentMs = clock.monotonicMs() - Math.max(this.#lastContactMs, this.#shutdownMs);
     if (this.#shutdown !== undefined && silentMs >= sessionTimeoutMs / SILENT_PART_OF_SESSION) {
-      // No controller responds; the controllers may be shutting down too. The next one will move this broker's leaderships.
+      // Give up the controlled shutdown, because no controller responds. The controllers may be shutting
+      // down, too. The next active controller will move this broker's leaderships.
       this.#shutdown.settle(false);
       return;
     }

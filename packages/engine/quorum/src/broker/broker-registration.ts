@@ -43,7 +43,7 @@ export interface BrokerIdentity {
   readonly hostId?: string | undefined;
   /** UUID of the broker's log directory. */
   readonly directoryId: string;
-  /** From the clean shutdown marker; -1 without one. */
+  /** The broker epoch of the previous run, from the clean shutdown marker; -1 if there is no marker. */
   readonly previousBrokerEpoch: BrokerEpoch | -1;
   /** `flush.policy` of the broker's configuration file. */
   readonly flushPolicy: 'ack' | 'os';
@@ -85,7 +85,10 @@ export class BrokerRegistration {
   readonly #shown: Promise<BrokerEpoch | Failure>;
   #grantedEpoch: BrokerEpoch | undefined;
   #duplicateSince: { readonly atMs: number; readonly term: number } | undefined;
-  /** Closed when the outcome is known. */
+  /**
+   * Waits between retries. It is closed, which ends the retries, once the registration has succeeded or
+   * failed permanently.
+   */
   readonly #sleeper: Sleeper;
 
   constructor(options: RegistrationOptions) {
@@ -153,7 +156,8 @@ export class BrokerRegistration {
       return clock.monotonicMs() - this.#duplicateSince.atMs >= SESSIONS_TO_WAIT * sessionTimeoutMs;
     }
     this.#duplicateSince = undefined;
-    // A cluster without an id is still being formed and will get one.
+    // Retry if this node's image has no cluster ID yet, because the cluster is still being formed and will
+    // get one.
     if (cause.error === 'INCONSISTENT_CLUSTER_ID') return metadata.image.clusterId !== '';
     return !errorTable[cause.error].retriable;
   }

@@ -30,7 +30,11 @@ export class ProducerIdManager {
     return this.#next++ as ProducerId;
   }
 
-  /** An ID for the broker itself. A restore recognizes its batches as work that the cluster does again. */
+  /**
+   * Allocates a producer ID for the broker's own writes, from the range that starts at
+   * `FIRST_INTERNAL_PRODUCER_ID`. By that range, a restore from a backup recognizes batches that the cluster
+   * will write again by itself.
+   */
   async nextInternal(): Promise<ProducerId | Failure> {
     const id = await this.next();
     return isFailure(id) ? id : ((FIRST_INTERNAL_PRODUCER_ID + id) as ProducerId);

@@ -70,7 +70,9 @@ export class ActiveController {
   readonly #options: ActiveControllerOptions;
   /** Term in which this node is the active controller; undefined while it is not. */
   #term: Term | undefined;
-  /** In decision order, which is also offset order. */
+  /**
+   * The commands that wait for a commit, in the order in which they were decided, which is also offset order.
+   */
   #waiting: Waiting[] = [];
   #isClosing = false;
   /** Resolvers of `close`, called when no command waits. */
@@ -161,7 +163,8 @@ export class ActiveController {
     const nowMs = clock.monotonicMs();
     const input = { image, nextOffset, prng, nowMs, wallMs: clock.wallMs(), sessions: this.sessions };
     const decided = controller.handle(command, input);
-    // A rejection such as "the topic exists" can also depend on uncommitted records.
+    // A rejection also waits for the earlier records to be committed, because a reason such as "the topic
+    // exists" can depend on uncommitted records.
     if (!decided.ok) return this.#unchanged(command, nextOffset, decided);
     const { records, response } = decided;
     if (records.length === 0) {
@@ -178,7 +181,8 @@ export class ActiveController {
   }
 
   #rejection(type: ControllerCommand['type']): Failure | undefined {
-    // Leadership may have ended before this class was notified. No command may be decided in between.
+    // Check the leadership now. It may have ended without this class being notified yet, and no command may
+    // be decided after that.
     this.update();
     if (this.#term === undefined || this.#isClosing) {
       return failure('NOT_CONTROLLER', 'This node is not the active controller.');
@@ -192,9 +196,12 @@ export class ActiveController {
   }
 
   /**
-   * A response without records reports the current state, which a replaced leader may not know. Therefore the leader first confirms its
-   * leadership with a read index. Heartbeats skip this because they are frequent: a replaced leader can respond to them for at most one
-   * check-quorum interval, and the next leader decides every change that the broker requests.
+   * Responds to a command that has produced no records, once everything below `endOffset` is applied. Such a
+   * response reports the current state, which a deposed leader may not know. So the leader also confirms its
+   * leadership with a read index.
+   *
+   * Heartbeats skip that confirmation because they are frequent. A deposed leader can respond to them for at
+   * most one check-quorum interval, and the next leader decides every change that the broker requests.
    */
   async #unchanged<R>(command: ControllerCommand, endOffset: number, result: R): Promise<R | Failure> {
     const waited = this.#wait(endOffset, result);
@@ -212,7 +219,10 @@ export class ActiveController {
     for (const resolve of this.#whenDrained.splice(0)) resolve();
   }
 
-  /** A command proves that its broker is alive, even if it changes nothing. */
+  /**
+   * Updates the sending broker's session. A heartbeat or registration proves that the broker is alive, even
+   * if it changes no metadata. A report of offline replicas is stored in the session.
+   */
   #touch(command: ControllerCommand, response: object): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (command.type === 'heartbeat') {
@@ -240,8 +250,9 @@ export class ActiveController {
 }
 
 /**
- * Commands that nodes send on their own. Their number is bounded by the number of nodes. If client load could throttle them, healthy
- * brokers would be fenced and failed ones would keep their leaderships.
+ * Commands that are exempt from `maxWaitingCommands`. Nodes send them on their own, so their number is
+ * bounded by the number of nodes. If client load could throttle them, healthy brokers would be fenced and
+ * failed ones would keep their leaderships.
  */
 const NEVER_TOO_MANY: ReadonlySet<ControllerCommand['type']> = new Set([
   'registerBroker',

@@ -133,7 +133,10 @@ export class ControllerRequests {
     });
   }
 
-  /** `here` handles the request if this node has become the leader in the meantime. */
+  /**
+   * Forwards a client's read request to the quorum leader, with retries. `here` handles the request if this
+   * node has become the leader in the meantime.
+   */
   forward(
     method: string,
     request: Uint8Array,
@@ -161,7 +164,8 @@ export class ControllerRequests {
         return this.#options.active.submit(command);
       },
       kind: requestKinds.command,
-      // Valid only for the leader of this term. A delayed command must not be executed by a later leader, after newer decisions.
+      // The request carries the current term, and only the leader of that term executes it. Otherwise a later
+      // leader could execute a delayed command after newer decisions.
       body: () => {
         sent();
         return encodeCommandRequest(this.#options.quorum.term, command);

@@ -34,7 +34,7 @@ export type DueTasksProvider = (
 export interface PeriodicTasksOptions {
   readonly periodicTasks: DueTasksProvider;
   readonly config: BrokerConfig;
-  /** Must be reset before `activate`. */
+  /** The broker sessions. The caller must reset them before it calls `activate`. */
   readonly sessions: SessionsView;
   /** The image with all decided records, committed or not. */
   readonly image: () => MetadataImage;
@@ -45,7 +45,7 @@ export interface PeriodicTasksOptions {
   readonly clock: Clock;
   readonly prng: Prng;
   readonly onFailure: (command: ControllerCommand, cause: Failure) => void;
-  /** A bug. The process must end. */
+  /** Called with an unexpected error, which is a bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
 }
 
@@ -61,7 +61,10 @@ interface ActiveState {
   isWorking: boolean;
   /** The last round failed or had no effect. The next one waits for the backoff. */
   isPausing: boolean;
-  /** Number of metadata changes and early session ends. */
+  /**
+   * Counts metadata changes and broker sessions that ended early. If it rises during a round, the next round
+   * starts as soon as possible.
+   */
   changes: number;
   requestedMs: number;
   timer: Timer | undefined;
@@ -176,8 +179,9 @@ export class PeriodicTasks {
   }
 
   /**
-   * The broker sent a heartbeat while earlier commands were being committed. After a pause of this process, heartbeats of all brokers
-   * arrive late.
+   * Whether a `fenceBroker` command is outdated, because the broker's heartbeat arrived while earlier
+   * commands of the round were being committed. This happens after a pause of this process, which delays the
+   * heartbeats of all brokers.
    */
   #isOvertaken(command: ControllerCommand): boolean {
     if (command.type !== 'fenceBroker') return false;

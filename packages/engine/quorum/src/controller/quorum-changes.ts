@@ -38,7 +38,8 @@ export class QuorumChanges {
     const { clock, quorum, barriers } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     let proposed = quorum.proposeVoters(this.#withFormerAddress(change));
-    // A new replica may still have to catch up. The sender of an update retries by itself.
+    // Retry while the new voter is still catching up. An `update` is not retried here, because its sender
+    // retries it.
     while (!proposed.ok && proposed.error === 'REPLICA_NOT_AVAILABLE' && clock.monotonicMs() < deadlineMs) {
       if (this.#sleeper.isClosed || change.type === 'update') break;
       await this.#sleeper.sleep(this.#options.retryBackoffMs);
@@ -49,7 +50,8 @@ export class QuorumChanges {
     const endOffset = (proposed.baseOffset + 1) as Offset;
     if (!(await barriers.reach(endOffset, deadlineMs - clock.monotonicMs())))
       return timeoutFailure(timeoutMs);
-    // The log is applied up to this offset. In another term, however, the entry there can be a different one.
+    // The log is applied past the proposal's offset. That proves success only if the term is unchanged,
+    // because a new leader may have put a different entry at that offset.
     if (quorum.term === proposed.term) return { ok: true };
     return failure(
       'REQUEST_TIMED_OUT',
@@ -57,7 +59,11 @@ export class QuorumChanges {
     );
   }
 
-  /** A voter that was removed can return on another host, while the other nodes' files still name the old one. */
+  /**
+   * When a voter is added at another address than the configured one, records the configured address as a
+   * former one. A removed voter can return on another host while the other nodes' configuration files still
+   * name the old host.
+   */
   #withFormerAddress(change: VoterChange | VoterUpdate): VoterChange | VoterUpdate {
     if (change.type !== 'add') return change;
     const former = this.#options.directory.outdatedAddress(change.voter.nodeId);

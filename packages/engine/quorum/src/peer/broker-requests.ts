@@ -1,5 +1,5 @@
-// Requests between brokers. Those to a broker end when the controller fences it, so that their callers turn to its
-// successors instead of waiting for a dead host.
+// Requests between brokers. Pending requests to a broker fail as soon as the metadata shows it as fenced, so
+// that callers retry with the new leaders instead of waiting for a dead host.
 
 import type { MetadataImage } from '@tidemark/controller';
 import type { NodeId } from '@tidemark/core';

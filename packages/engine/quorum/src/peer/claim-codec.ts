@@ -15,7 +15,10 @@ import { endpointCodec } from '@tidemark/raft';
 import type { ClaimRejection, NodeClaim } from './claim-rules.ts';
 import { peerChannels } from './peer-router.ts';
 
-/** A rejection repeats the directory ID of the claim, because another process may have that address by now. */
+/**
+ * A claim to a node ID, or its rejection. A rejection echoes the directory ID of the claim, so that another
+ * process that has the claimant's address by now ignores it.
+ */
 export type ClaimMessage =
   | (NodeClaim & { readonly type: 'claim' })
   | (ClaimRejection & { readonly directoryId: string });
@@ -30,7 +33,10 @@ const claimCodec = struct<NodeClaim>({
   isBroker: flag,
 });
 
-/** The result begins with the number of the channel. */
+/**
+ * Encodes a claim or rejection. The result already starts with the channel byte, so it can be passed directly
+ * to the network.
+ */
 export function encodeClaimMessage(clusterId: string, message: ClaimMessage): Uint8Array {
   const writer = new FieldWriter();
   writer.byte(peerChannels.nodeClaims);

@@ -7,11 +7,14 @@ import type { Offset, PeerEndpoint } from '@tidemark/core';
 import { isSameEndpoint } from '@tidemark/raft';
 import type { NodeHost, NodeHosts } from './node-hosts.ts';
 
-/** What a process says about itself. */
+/** The message with which a process asks other nodes to send the messages for its node ID to its address. */
 export interface NodeClaim extends NodeHost {
-  /** The end of its committed metadata. */
+  /** The offset up to which the claimant has applied the committed metadata. */
   readonly appliedOffset: Offset;
-  /** The roles that this metadata gives to its disk. A new disk has none. */
+  /**
+   * Whether the claimant's own metadata lists its directory ID as a voter, and as a broker. Both are false
+   * for a new disk.
+   */
   readonly isVoter: boolean;
   readonly isBroker: boolean;
 }
@@ -19,15 +22,21 @@ export interface NodeClaim extends NodeHost {
 /** What the receiver of a claim knows about the node ID. */
 export interface ClaimContext {
   readonly appliedOffset: Offset;
-  /** The hosts in the metadata up to `appliedOffset`. */
+  /** The voter and the broker with this node ID in the receiver's metadata, as of `appliedOffset`. */
   readonly committed: NodeHosts;
-  /** Where the messages for the ID go. Undefined if that is unknown, or a route that no claim can change. */
+  /**
+   * The address to which the receiver currently sends the messages for the node ID. Undefined if it has none,
+   * or uses a configured route, such as a proxy, which no claim can change.
+   */
   readonly address: PeerEndpoint | undefined;
-  /** The state of the process there. It is `gone` when the cluster has given up on it. */
+  /**
+   * The state of the process at `address`. `gone` means that it is not an unfenced broker, and has either
+   * been silent for a session timeout or is not being probed.
+   */
   readonly state: 'responding' | 'unknown' | 'gone';
 }
 
-/** `endpoint` is the address of the host that has the ID. */
+/** Tells a claimant that another host has its node ID. `endpoint` is the address of that host. */
 export interface ClaimRejection {
   readonly type: 'replaced' | 'duplicate';
   readonly endpoint: PeerEndpoint;
@@ -42,15 +51,17 @@ export function judgeClaim(claim: NodeClaim, context: ClaimContext): 'accept' | 
   const addresses = [address, ...hosts.map(({ endpoint }) => endpoint)];
   if (addresses.some((each) => isSameEndpoint(each, claim.endpoint))) return 'accept';
   const isKnownDisk = hosts.some(({ directoryId }) => directoryId === claim.directoryId);
-  // The receiver has missed the replacement.
+  // The claimant's metadata gives a role to a disk that the receiver does not know. So the claimant has
+  // replaced the old host, and the receiver has missed that change.
   if (!isKnownDisk && (claim.isVoter || claim.isBroker)) return 'accept';
   if (state === 'responding') return { type: 'duplicate', endpoint: address };
   return isKnownDisk || state === 'gone' ? 'accept' : 'wait';
 }
 
 /**
- * A host was replaced if newer metadata gives one of its roles to another disk at another address. At the same
- * address, an old disk may return, for example after a start without its volume.
+ * Returns the host that has replaced the claimant, if any. That is the case if the receiver's metadata is
+ * newer, and gives one of the claimant's roles to another disk at another address. At the same address, an
+ * old disk may return, for example after the node was started once without its volume.
  */
 function findSuccessor(claim: NodeClaim, { appliedOffset, committed }: ClaimContext): NodeHost | undefined {
   if (appliedOffset <= claim.appliedOffset) return undefined;

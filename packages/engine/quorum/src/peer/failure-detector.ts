@@ -45,7 +45,10 @@ export class FailureDetector {
   #rounds = 0;
   #roundMs = -Infinity;
   #wasLate = false;
-  /** Infinity: no response yet, so nothing is known about this node's own connectivity. */
+  /**
+   * The time of the latest response from any node. Infinity before the first response, so that this node does
+   * not consider itself cut off while it knows nothing about its connectivity.
+   */
   #lastResponseMs = Infinity;
   #cutOffUntilMs = -Infinity;
 
@@ -149,7 +152,8 @@ export class FailureDetector {
     this.#wasLate = isLate;
     this.#roundMs = nowMs;
     this.#rounds += 1;
-    // Responses that arrived during a pause of this process are read only after this round.
+    // After a pause of this process, count only one interval as silence. Responses that arrived during the
+    // pause are read only after this round.
     const countedMs = isLate ? this.#intervalMs : elapsedMs;
     for (const [node, peer] of this.#peers) {
       this.#count(peer, countedMs);

@@ -24,22 +24,25 @@ export interface LeaderCallerOptions {
   readonly retryBackoffMs: number;
 }
 
-/** The request of a client for which the leader is called. */
+/** The client request on whose behalf this node calls the leader. */
 export interface CallOrigin {
   /** True if the client has disconnected or stopped waiting. */
   readonly isClosed: boolean;
 }
 
 export interface LeaderCall<R> {
-  /** There are no more attempts once it is over. They could undo what the client has requested since, perhaps from another node. */
+  /**
+   * The client request behind this call. Retries stop once it is closed, because a late retry could undo a
+   * change that the client has requested since, perhaps through another node.
+   */
   readonly origin?: CallOrigin | undefined;
-  /** Timeout of one attempt in ms. Absent: all remaining time. */
+  /** Timeout of one attempt in ms. By default, an attempt may use all the remaining time. */
   readonly attemptMs?: number;
   /** Handles the request if this node is the leader. */
   readonly here: (timeoutMs: number) => Promise<R | Failure>;
   readonly kind: number;
   readonly body: () => Uint8Array;
-  /** Throws MalformedRecord. */
+  /** Decodes the leader's response. Throws MalformedRecord if it is invalid. */
   readonly read: (body: Uint8Array) => R | Failure;
   /**
    * What to do when the outcome of an attempt is unknown. 'repeat': retry, for idempotent requests. A function determines the outcome: it
@@ -57,7 +60,7 @@ const REPLACED_MS = 200;
 export class LeaderCaller {
   readonly #options: LeaderCallerOptions;
   readonly #sleeper: Sleeper;
-  /** Callbacks of calls that wait for another node. */
+  /** Callbacks that notify the calls in flight to a remote leader when the leader changes. */
   readonly #watches = new Set<() => void>();
 
   constructor(options: LeaderCallerOptions) {
@@ -69,7 +72,10 @@ export class LeaderCaller {
   async call<R extends object>(timeoutMs: number, call: LeaderCall<R>): Promise<R | Failure> {
     const { clock, retryBackoffMs } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    /** Set when the outcome of an earlier attempt is unknown. "Nothing happened" is then no longer a valid result. */
+    /**
+     * The error of an earlier attempt whose outcome is unknown. It takes precedence over later errors, which
+     * would wrongly tell the caller that the request had no effect.
+     */
     let doubt: Failure | undefined;
     for (;;) {
       const leftMs = deadlineMs - clock.monotonicMs();
@@ -124,7 +130,10 @@ export class LeaderCaller {
     }
   }
 
-  /** A replaced leader may still respond for a short time. Stop waiting for it after `REPLACED_MS`. */
+  /**
+   * Waits for the response from `leader`. If the leader changes, waits for only `REPLACED_MS` more, in which
+   * the old leader may still respond, and then resolves with REQUEST_TIMED_OUT.
+   */
   #unlessReplaced(leader: NodeId, work: Promise<PeerResponse>): Promise<PeerResponse> {
     return new Promise((resolve) => {
       let timer: Timer | undefined;

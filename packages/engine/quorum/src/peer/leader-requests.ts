@@ -23,7 +23,7 @@ import type { VoterChange, VoterUpdate } from '@tidemark/raft';
 import type { PeerRequests } from './peer-requests.ts';
 import { decodeVoter, decodeVoterChange } from './voter-change-codec.ts';
 
-/** Never reuse a number for another kind. */
+/** The wire codes of all kinds of requests between nodes. Never reuse a number for another kind. */
 export const requestKinds = {
   command: 1,
   readIndex: 2,

@@ -1,6 +1,7 @@
-// A node that gets no responses tells the others where it is, because they may send its messages to another
-// address. They follow it there, or tell it that another host has its ID, and its process then ends.
-// `claim-rules.ts` decides. A healthy cluster sends no claims.
+// Lets a node that has changed its address become reachable again. A node that gets no responses sends its
+// peers a claim with its address, because they may be sending its messages elsewhere. Each peer either
+// switches to that address, or responds that another host has the node ID, which ends the claimant's process.
+// `claim-rules.ts` makes that decision. A healthy cluster sends no claims.
 
 import { hostAndPort } from '@tidemark/config';
 import { TidemarkError, type NodeId, type Offset, type PeerEndpoint, type Timer } from '@tidemark/core';
@@ -20,14 +21,20 @@ export interface ClaimingNode {
   fail(cause: unknown): void;
 }
 
-/** A duplicate ends after this many session timeouts. Until then, the other process may be shutting down. */
+/**
+ * A process exits after its claims have been rejected as duplicates for this many session timeouts. It waits
+ * that long because the other process with its node ID may be shutting down.
+ */
 const SESSIONS_TO_WAIT = 2;
 
 export class NodeClaims {
   readonly #options: MetadataNodeOptions;
   #node: ClaimingNode | undefined;
   #timer: Timer | undefined;
-  /** The current series of rejections as a duplicate. */
+  /**
+   * The times of the first and the latest `duplicate` rejection in the current series. A whole session
+   * timeout without a rejection ends the series.
+   */
   #rejected = { firstMs: -Infinity, lastMs: -Infinity };
   #isClosed = false;
 
@@ -45,7 +52,10 @@ export class NodeClaims {
     if (this.#options.network.sendAt !== undefined) this.#announce(node);
   }
 
-  /** Called when a controller with an empty disk asks whether the quorum exists. That is its first claim. */
+  /**
+   * Called when a controller with an empty disk asks whether the quorum exists. That bootstrap message is
+   * treated as its first claim to the node ID.
+   */
   onNewDisk({ nodeId, directoryId }: ReplicaKey, endpoint: PeerEndpoint): void {
     this.#onClaim(nodeId, {
       directoryId,
@@ -67,7 +77,8 @@ export class NodeClaims {
     const committed = node.committed();
     const voters = node.hasLeader() ? [] : [...committed.voters, ...configuredVoters];
     const peers = new Set([...voters.map(({ nodeId }) => nodeId), ...node.reachability.silentNodes]);
-    // The leader may have become a voter after this node's file was written.
+    // Also send the claim to the leader that a hint has named. That leader may have become a voter after this
+    // node's configuration file was written.
     if (!node.hasLeader() && directory.hintedLeader !== undefined) peers.add(directory.hintedLeader);
     peers.delete(self.nodeId);
     if (peers.size === 0) return;
@@ -82,7 +93,8 @@ export class NodeClaims {
     });
     for (const peer of peers) {
       network.send(peer, claim);
-      // If all voters have moved back to former addresses, only the configuration has the right ones.
+      // Without a leader, also try the peer's configured address. If all voters have moved back to former
+      // addresses, only the configuration has the right ones.
       const configured = node.hasLeader() ? undefined : directory.outdatedAddress(peer);
       if (configured !== undefined) network.sendAt?.(peer, configured, claim);
     }
@@ -108,12 +120,14 @@ export class NodeClaims {
     const silentMs = node.reachability.silentMs(peer);
     if (silentMs !== undefined && !node.reachability.silentNodes.includes(peer)) return 'responding';
     if (node.committed().image.broker(peer)?.fenced === false) return 'unknown';
-    // A replacement is final, so a short pause must not allow it.
+    // `gone` lets a new disk take over the node ID, which is permanent. So require a whole session timeout of
+    // silence, not just a short pause.
     return (silentMs ?? Infinity) >= this.#options.sessionTimeoutMs ? 'gone' : 'unknown';
   }
 
   #onRejection(rejection: ClaimRejection): void {
-    // The leader reaches this process, so the sender's view is outdated.
+    // Ignore the rejection if the quorum leader reaches this process, because the sender's view is then
+    // outdated.
     if (this.#isClosed || this.#node?.hasLeader() === true) return;
     const { self, clock, sessionTimeoutMs, onFatal } = this.#options;
     if (rejection.type === 'duplicate') {

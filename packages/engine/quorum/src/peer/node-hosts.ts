@@ -15,7 +15,10 @@ export interface NodeHost {
   readonly endpoint: PeerEndpoint;
 }
 
-/** The vote and the broker registration move to a new host one after the other, so they can differ. */
+/**
+ * The host of a node ID according to the voter set, and according to its broker registration. The two can
+ * differ, because they are updated one after the other when the node moves.
+ */
 export interface NodeHosts {
   readonly voter: NodeHost | undefined;
   readonly broker: NodeHost | undefined;

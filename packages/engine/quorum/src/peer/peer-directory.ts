@@ -1,6 +1,9 @@
-// Looks up the addresses of peers. The latest news counts: a change of the metadata, or an address that the node
-// has announced. A configured address that the node has never advertised is a route to it, such as a proxy or an
-// alias, and has priority. One that it has advertised is outdated when the node moves.
+// Maps node IDs to peer addresses. The most recent information wins, whether it is a change in the metadata
+// or an address that the node has announced.
+//
+// A configured address that the node has never advertised is called a route. It is taken for a proxy or an
+// alias, and has priority over all other addresses. A configured address that the node has advertised is
+// replaced when the node moves.
 
 import type { NodeId, PeerEndpoint } from '@tidemark/core';
 import { isSameEndpoint, type ReplicaKey, type Voter } from '@tidemark/raft';
@@ -12,12 +15,15 @@ export interface VoterAddress {
   readonly endpoint: PeerEndpoint;
 }
 
-/** Limit of addresses. The oldest one is dropped first. */
+/** Maximum number of learned addresses. The least recently updated one is dropped first. */
 const MAX_ADDRESSES = 10_000;
 
 export class PeerDirectory {
   readonly #configured = new Map<NodeId, PeerEndpoint>();
-  /** The configured addresses that their nodes are not known to have advertised. */
+  /**
+   * The configured addresses that the respective node is not known to have advertised, such as proxies or
+   * aliases. They take priority over learned addresses.
+   */
   readonly #routes = new Map<NodeId, PeerEndpoint>();
   readonly #latest = new Map<NodeId, PeerEndpoint>();
   #known: KnownPeers | undefined;
@@ -36,8 +42,9 @@ export class PeerDirectory {
   }
 
   /**
-   * Called when a replica has announced its address. It could be a second process with the ID of a working node,
-   * and would cut that node off. So voters and new disks need a claim instead (`node-claims.ts`).
+   * Called when a replica has announced its address. The address is ignored if the node ID belongs to a
+   * voter, or to a broker with another directory ID. The sender could be a second process with the ID of a
+   * working node, and would cut that node off. Such senders must use a claim instead (`node-claims.ts`).
    */
   heard({ nodeId, directoryId }: ReplicaKey, endpoint: PeerEndpoint): void {
     const { voter, broker } = this.#hosts(nodeId);
@@ -45,13 +52,16 @@ export class PeerDirectory {
       this.follow({ nodeId, endpoint });
   }
 
-  /** Called when a node that follows the leader has sent its address. */
+  /** Called when another node has sent a hint with the quorum leader's address. */
   followLeader(leader: Voter): void {
     this.#hintedLeader = leader.nodeId;
     this.follow(leader);
   }
 
-  /** Sends the node's messages to this address from now on, unless it has a route. */
+  /**
+   * Uses `endpoint` as the node's address from now on, unless a configured route (see `#routes`) takes
+   * priority.
+   */
   follow({ nodeId, endpoint, formerEndpoints = [] }: Omit<Voter, 'directoryId'>): void {
     const route = this.#routes.get(nodeId);
     if ([endpoint, ...formerEndpoints].some((each) => isSameEndpoint(each, route)))
@@ -62,8 +72,9 @@ export class PeerDirectory {
   }
 
   /**
-   * Called when the voters or the image may have changed. Addresses that changed in the metadata replace earlier
-   * ones. The address of `leader` stays if it is from a hint, because this node may be replaying old entries.
+   * Called when the voters or the image may have changed. Addresses that changed in the metadata replace
+   * earlier ones. The exception is an address of `leader` that came from a leader hint, because this node may
+   * be replaying old entries with outdated addresses.
    */
   update(known: KnownPeers, leader: NodeId | undefined): void {
     const before = this.#known;
@@ -98,7 +109,11 @@ export class PeerDirectory {
     return this.#hintedLeader;
   }
 
-  /** Only voters keep their former addresses. So a broker that was removed from them is reached like any other. */
+  /**
+   * Whether the node is reached through a configured route (see `#routes`). This is false for a broker that
+   * is no longer a voter. Only voters keep the list of former addresses that distinguishes a route from an
+   * outdated address.
+   */
   hasRoute(node: NodeId): boolean {
     if (!this.#routes.has(node)) return false;
     const { voter, broker } = this.#hosts(node);

@@ -29,7 +29,10 @@ export interface RequestFrame {
   readonly sentAtMs: number;
   /** How long the caller waits after `sentAtMs`, in ms. */
   readonly timeoutMs: number;
-  /** See `PeerRequests.call`. */
+  /**
+   * A metadata offset at which the caller saw the receiver as an unfenced broker, or -1. The receiver rejects
+   * the request if it was fenced after that offset. See `PeerRequests.call`.
+   */
   readonly unfencedAtOffset: number;
   readonly body: Uint8Array;
 }

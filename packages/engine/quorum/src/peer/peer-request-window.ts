@@ -7,7 +7,7 @@ export const REORDER_WINDOW = 4096;
 const MAX_DRIFT = 0.001;
 
 export class PeerRequestWindow {
-  /** All numbers up to this one have arrived or were abandoned. */
+  /** All sequence numbers up to this one have arrived, or are too old to be accepted. */
   #floor = 0;
   #highest = 0;
   readonly #above = new Set<number>();
@@ -19,7 +19,8 @@ export class PeerRequestWindow {
     if (sequence <= this.#floor || this.#above.has(sequence)) return false;
     this.#above.add(sequence);
     this.#highest = Math.max(this.#highest, sequence);
-    // Waiting for twice the window amortizes the cost of the scan over `REORDER_WINDOW` requests.
+    // Old sequence numbers are discarded only when the tracked range exceeds twice the window. That amortizes
+    // the cost of the scan over `REORDER_WINDOW` requests.
     if (this.#highest - this.#floor > 2 * REORDER_WINDOW) this.#discardBelow(this.#highest - REORDER_WINDOW);
     while (this.#above.delete(this.#floor + 1)) this.#floor += 1;
     return true;

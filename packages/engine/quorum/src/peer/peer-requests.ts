@@ -188,9 +188,12 @@ export class PeerRequests {
   }
 
   /**
-   * Rejects the requests that their callers give up in `peerFenced`. Otherwise: 1. A write to this broker is delayed.
-   * 2. The broker is fenced, and the caller sends this write and later ones to the successor. 3. This broker takes
-   * over again. 4. The first write arrives before its deadline, and replaces the later ones.
+   * Called when this broker was fenced at `metadataOffset`. From now on, it rejects requests that were sent
+   * based on older metadata, because their callers abandon them in `peerFenced`. Otherwise this could happen:
+   * 1. A write request to this broker is delayed in the network.
+   * 2. This broker is fenced. The caller sends that write and later ones to the new leader.
+   * 3. This broker becomes the leader again.
+   * 4. The delayed request arrives before its deadline, and overwrites the later writes.
    */
   selfFenced(metadataOffset: number): void {
     this.#fencedAtOffset = metadataOffset;

@@ -16,7 +16,10 @@ export const peerChannels = {
   recoveredRaft: 40,
 } as const;
 
-/** Larger requests and responses take a lane of their own, so that Raft and probes do not wait behind them. */
+/**
+ * Requests and responses above this size are sent on the network's separate bulk lane for calls, so that Raft
+ * messages and probes do not queue behind them.
+ */
 const MAX_CONTROL_CALL_BYTES = 16 * 1024;
 
 export interface PeerChannel {
@@ -32,8 +35,9 @@ export interface PeerChannel {
   /** Like `Network.sendBulk`. The caller leaves the first byte free, as for `sendPrefixed`. */
   sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean;
   /**
-   * Sets the only receiver of this channel. Payloads are views of the Network's messages without the channel byte. Those of the
-   * `replica` channel are borrowed, all others may be kept.
+   * Sets the only receiver of this channel. Payloads are views of the Network's messages without the channel
+   * byte. Payloads of the `replica` channel are in pooled buffers, which may be reused after the callback
+   * returns. Payloads of all other channels stay valid.
    */
   onMessage(receiver: (message: NetworkMessage) => void): void;
   /** Like `Network.onArriving`, for the messages of this channel. */

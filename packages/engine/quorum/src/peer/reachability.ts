@@ -31,11 +31,14 @@ export interface ReachabilityOptions {
 }
 
 /**
- * Used if early fencing is disabled. Heartbeats still need confirmation: a broker that has not responded to a probe for this fraction of its
- * session timeout is not considered alive.
+ * The probe timeout as a fraction of the session timeout, if `broker.unreachable.timeout.ms` is 0. Probes are
+ * needed even then: a broker's heartbeats only count as a sign of life while it also responds to probes.
  */
 const PART_OF_SESSION = 1 / 3;
-/** A probe is overdue after this fraction of the timeout. */
+/**
+ * While a large message from a node is arriving, that node gets an unsolicited probe response once its last
+ * one is older than this fraction of the timeout.
+ */
 const OVERDUE_PART = 1 / 4;
 
 export class Reachability {
@@ -45,7 +48,7 @@ export class Reachability {
   readonly #unreachable: UnreachableBrokers;
   readonly #returnListeners = new Set<() => void>();
   readonly #excludedUntilMs = new Map<BrokerId, number>();
-  /** When each node that probes this one got its last response. */
+  /** Map from each node that probes this node to the time at which it was last sent a response. */
   readonly #respondedMs = new Map<NodeId, number>();
   #watched:
     | { readonly image: MetadataImage; readonly isActive: boolean; readonly leader: unknown }
@@ -101,7 +104,10 @@ export class Reachability {
     return silentMs === undefined ? isFenced : silentMs >= (isFenced ? this.#timeoutMs / 2 : this.#timeoutMs);
   }
 
-  /** The broker responds to probes, but cannot serve. A heartbeat that it sent before it knew that must not unfence it. */
+  /**
+   * Treats the broker as unreachable until `untilMs`, because it cannot serve although it responds to probes.
+   * Otherwise a heartbeat that it sent before it noticed the problem could unfence it.
+   */
   exclude(id: BrokerId, untilMs: number): void {
     this.#excludedUntilMs.set(id, untilMs);
   }
@@ -141,10 +147,12 @@ export class Reachability {
   }
 
   /**
-   * A part of a large message counts as a response to a probe, which may wait behind it. It also shows that the node
-   * receives, because TCP stops sending without acknowledgements.
+   * Called when part of a large message from `from` has arrived. The part counts as a probe response, because
+   * the real response may be queued behind the message. It also proves that the sender can receive, because
+   * TCP stops sending without acknowledgements.
    *
-   * It counts as a probe, too, because the message fills the link, on which the sender's probes are then lost.
+   * The part is also answered like a probe, because the message saturates the link, so that the sender's real
+   * probes may be lost.
    */
   messageArriving(from: NodeId): void {
     this.#failureDetector.onResponse(from);
@@ -184,8 +192,9 @@ export class Reachability {
   }
 
   /**
-   * Skipped right after a pause of this process: messages that arrived during the pause are still unread, and those read first may be
-   * outdated.
+   * On the active controller, calls `onUnreachable` for each broker that must be fenced. This is skipped
+   * right after a pause of this process: messages that arrived during the pause are still unread, and the
+   * first ones to be read may be outdated.
    */
   #evaluate(nowMs: number): void {
     const { timeoutMs, isActive, image, broker, onUnreachable } = this.#options;
@@ -224,7 +233,9 @@ export class Reachability {
     const unfenced = registered.filter(({ fenced }) => !fenced);
     const self =
       broker === undefined ? undefined : (image.broker(broker) ?? { id: broker, hostId: undefined });
-    // One of many brokers on a host may be no witness at all. It watches its own witnesses, to notice when it is cut off.
+    // A broker probes the brokers for which it is a witness. If several brokers share a host, one of them may
+    // be no broker's witness. So a broker with a host ID also probes its own witnesses, to notice when it is
+    // cut off.
     const isPeer = (other: BrokerImage): boolean =>
       self !== undefined &&
       (isWitness(self, other, unfenced) || (self.hostId !== undefined && isWitness(other, self, unfenced)));

@@ -19,7 +19,10 @@ export function serveSupportedMetadataVersion(
   });
 }
 
-/** Undefined if the other node does not respond. */
+/**
+ * Asks a node for the highest `metadata.version` that it supports. Returns undefined if there is no valid
+ * response.
+ */
 export async function fetchSupportedMetadataVersion(
   peerRequests: Pick<PeerRequests, 'call'>,
   nodeId: NodeId,

@@ -68,7 +68,8 @@ export class DiskSpaceGuard {
     const { clock, hasSpace, onFull } = this.#options;
     if (this.#isClosed) return;
     this.#timer ??= clock.setTimer(POLL_INTERVAL_MS, () => {
-      // If the check fails, retry the writes: they report the cause.
+      // If the free space check itself fails, retry the waiting writes anyway, so that they report the
+      // underlying error.
       void hasSpace()
         .catch(() => true)
         .then((hasFreeSpace) => {

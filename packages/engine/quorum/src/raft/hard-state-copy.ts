@@ -8,7 +8,10 @@ import { crc32c } from '@tidemark/record';
 
 const FILE = 'quorum-state-copy';
 const MAX_FILE_BYTES = 64 * 1024;
-/** The CRC32C of the rest, and the length of the state. A longer state may have left bytes after it. */
+/**
+ * Size of the file header: a CRC32C of the length and the state, followed by the length of the state. The
+ * length is needed because the file is overwritten in place, so bytes of an earlier, longer state may follow.
+ */
 const HEADER_BYTES = 8;
 
 export class HardStateCopy {
@@ -27,7 +30,10 @@ export class HardStateCopy {
     return isIntact ? bytes.subarray(HEADER_BYTES, end) : undefined;
   }
 
-  /** Skipped if there is no space or no file descriptor, because an election must not wait for the copy. */
+  /**
+   * Overwrites the copy. The write is skipped if there is no disk space or no file descriptor, because an
+   * election must not wait for the copy.
+   */
   async write(state: Uint8Array): Promise<void> {
     const bytes = new Uint8Array(HEADER_BYTES + state.length);
     writeInt32(bytes, 4, state.length);

@@ -109,7 +109,10 @@ export class MetadataState {
     };
   }
 
-  /** `after` is the image with the records applied, if it is already computed. */
+  /**
+   * Applies the records of one committed entry, which ends at `position`. The caller can pass the resulting
+   * image as `after` if it is already computed.
+   */
   apply(
     baseOffset: number,
     position: LogPosition,
@@ -128,7 +131,8 @@ export class MetadataState {
 
   /** Replaces the image with a snapshot. Resolves when it is stored and applied. Rejects when it cannot be read or stored. */
   install(snapshot: InstallSnapshot): Promise<void> {
-    // Serialized with image writes: a difference to the old image must not be written into the new one.
+    // The installation is serialized with the other writes to the store. Otherwise a diff against the old
+    // image could be written on top of the snapshot.
     return this.#serialize(() => this.#install(snapshot));
   }
 
@@ -194,7 +198,8 @@ export class MetadataState {
   #serialize<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#queueTail.then(work);
     this.#queueTail = done.then(() => undefined);
-    // The caller gets the error from `done`, and later callers get it from `#queueTail`.
+    // Avoid an unhandled rejection. The caller gets the error from `done`, and later callers get it from
+    // `#queueTail`.
     this.#queueTail.catch(() => undefined);
     return done;
   }

@@ -73,7 +73,10 @@ const recoveryStateCodec = struct<QuorumRecoveryState>({
 /** Size of one read when the old image is replaced, in bytes. */
 const READ_BYTES = 1024 * 1024;
 
-/** Writes wait while the disk is full. */
+/**
+ * Stores the hard state, the recovery state and the metadata image of a replica. Writes wait while the disk
+ * is full.
+ */
 export class MetadataStore {
   readonly #store: KeyValueStore;
   readonly #diskSpace: Pick<DiskSpaceGuard, 'persist'>;
@@ -107,7 +110,7 @@ export class MetadataStore {
     return (await this.#load(RECOVERY_STATE_KEY, recoveryStateCodec, 'recovery state')) ?? NEVER_RECOVERED;
   }
 
-  /** Durable. */
+  /** Saves the recovery state. Resolves when it is durable. */
   saveRecoveryState(state: QuorumRecoveryState): Promise<void> {
     return this.#write([{ key: RECOVERY_STATE_KEY, value: encoded(recoveryStateCodec, state) }], true);
   }
@@ -141,7 +144,10 @@ export class MetadataStore {
     return this.#write(writes, true);
   }
 
-  /** `sync` makes this and all earlier writes durable. */
+  /**
+   * Atomically writes changes of the image together with its new position and voters. `sync` makes this and
+   * all earlier writes durable.
+   */
   saveImage(writes: readonly KeyValueWrite[], state: StoredImageInfo, sync: boolean): Promise<void> {
     return this.#write([...writes, { key: IMAGE_STATE_KEY, value: encoded(imageStateCodec, state) }], sync);
   }

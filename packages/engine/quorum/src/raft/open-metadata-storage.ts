@@ -1,5 +1,6 @@
-// Opens the stored metadata of a node and forms the initial quorum with the other controllers. Rejects data that was lost in part or that
-// belongs to another cluster, because the votes of this node may have counted on it.
+// Opens the stored metadata of a node and forms the initial quorum with the other controllers. Rejects a data
+// directory that belongs to another cluster. Also rejects one that has lost part of its data, because the
+// quorum may rely on this node's earlier votes and acknowledgements.
 
 import type { MetadataImage } from '@tidemark/controller';
 import { failure, FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION, TidemarkError } from '@tidemark/core';
@@ -71,7 +72,8 @@ export async function openMetadataStorage(
   const mayForm = options.isController && configuredVoters.some(({ nodeId }) => nodeId === self.nodeId);
   let isFirstStart = false;
   const isNew = (await store.loadHardState()) === undefined;
-  // A controller that is not in the configuration can be a voter too, because it may have been added later.
+  // Check every controller, even one that is not in `controller.quorum.voters`, because it may have been
+  // added as a voter later.
   if (isNew && options.isController) rejectOldLog(options, mayForm);
   if (!isNew && options.isController) rejectLostLog(options);
   if (isNew && mayForm) {
@@ -86,7 +88,11 @@ export async function openMetadataStorage(
   return { store, diskSpace, opened, router, quorumBootstrap, claims, fence, isFirstStart };
 }
 
-/** Rejects if this node was excluded. Discards the metadata of a node that rejoins; a crash in between repeats that. */
+/**
+ * Loads the history of quorum recoveries. Rejects if a recovery has excluded this node. If an operator has
+ * told the node to rejoin, its metadata is discarded first. After a crash during that step, the next start
+ * repeats it.
+ */
 async function loadRecoveries(store: MetadataStore, { log }: MetadataNodeOptions): Promise<RecoveryHistory> {
   const { recoveries, membership } = await store.loadRecoveryState();
   if (membership === 'member') return recoveries;
@@ -118,8 +124,9 @@ function checkClusterId({ clusterId }: MetadataNodeOptions, image: MetadataImage
 }
 
 /**
- * Other nodes counted entries in the lost log as persisted here, and a stored image can be older. Nodes that do not vote just receive the
- * log again.
+ * Throws if a controller has its term and vote, but has lost its metadata log. Other nodes have counted the
+ * lost entries as persisted here, and the stored image may not contain them. Nodes that do not vote need no
+ * such check, because they just receive the log again.
  */
 function rejectLostLog({ isLogNew }: MetadataNodeOptions): void {
   if (isLogNew !== true) return;
@@ -131,7 +138,10 @@ function rejectLostLog({ isLogNew }: MetadataNodeOptions): void {
   );
 }
 
-/** A log without a hard state was written when this node ran alone. Its votes then did not affect other nodes. */
+/**
+ * Throws if a controller has a metadata log, but no stored term and vote. That is accepted only if the node
+ * is the sole configured voter, because its votes then did not affect other nodes.
+ */
 function rejectOldLog({ log, configuredVoters }: MetadataNodeOptions, mayForm: boolean): void {
   if (log.nextOffset === 0 || (mayForm && configuredVoters.length === 1)) return;
   throw TidemarkError.from(

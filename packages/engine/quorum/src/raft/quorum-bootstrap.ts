@@ -23,7 +23,10 @@ interface Hello {
   readonly clusterId: string;
   readonly from: ReplicaKey;
   readonly endpoint: PeerEndpoint;
-  /** Undefined while the sender is new. */
+  /**
+   * The voters that the sender knows. Undefined while the sender has a new disk and is waiting to form a
+   * quorum.
+   */
   readonly voters: VoterSet | undefined;
   readonly isReply: boolean;
 }
@@ -38,7 +41,10 @@ const helloCodec = struct<Hello>({
 });
 
 const HELLO_EVERY_MS = 200;
-/** A node that was silent for this long may have been replaced by another one, in ms. */
+/**
+ * How long a node's hello message counts towards forming the quorum, in ms. After that, the sender may have
+ * been replaced by another process.
+ */
 const FRESH_FOR_MS = 3_000;
 
 export interface QuorumBootstrapOptions {
@@ -55,11 +61,16 @@ export interface QuorumBootstrapOptions {
   readonly onPeer: (replica: ReplicaKey, endpoint: PeerEndpoint, isNew: boolean) => void;
 }
 
-/** Forms a quorum, and responds to other nodes that do. */
+/**
+ * Forms the initial quorum, and responds to the hello messages of other nodes that are trying to form one.
+ */
 export class QuorumBootstrap {
   readonly #options: QuorumBootstrapOptions;
   readonly #heard = new Map<NodeId, { readonly voter: Voter; readonly atMs: number }>();
-  /** What this node announces: nothing while that is unknown, then that it is new, or the current voters. */
+  /**
+   * What this node says in its hello messages: `nothing` while its state is undetermined, `new` while it
+   * waits to form a quorum, and afterwards the voters that the function returns.
+   */
   #announcement: 'nothing' | 'new' | (() => VoterSet) = 'nothing';
   #settle: ((voters: VoterSet) => void) | undefined;
   #timer: Timer | undefined;
@@ -103,8 +114,9 @@ export class QuorumBootstrap {
 
   #announce(to: NodeId, isReply: boolean): void {
     const { self, endpoint, clusterId, channel } = this.#options;
-    // Before its disk is read, this node must not look new, or others would form a second cluster over its data. The same applies between
-    // the decision and storing it, because the node may no longer be new when the message arrives. The other node will retry.
+    // Stay silent until the disk has been read. If this node claimed to be new, other nodes could form a
+    // second cluster over its data. Also stay silent between choosing the first voters and storing them,
+    // because the node may no longer be new when the message arrives. The other node will retry.
     if (this.#announcement === 'nothing') return;
     const voters = this.#announcement === 'new' ? undefined : this.#announcement();
     const writer = new FieldWriter();

@@ -65,7 +65,7 @@ export class RaftQuorum {
   readonly #backgroundTasks = new Set<Promise<void>>();
   /** A term or vote is being written to disk. */
   #isSavingHardState = false;
-  /** The disk hangs during that write. */
+  /** Whether the disk was reported as hanging while a term or vote is being written. */
   #isHardStateStuck = false;
   /** The disk is full, and another voter was asked to take over the leadership. */
   #isHandingOver = false;
@@ -255,7 +255,8 @@ export class RaftQuorum {
    */
   fail(cause: unknown): void {
     if (this.#hasFailed) return;
-    // A write that waited for disk space was abandoned on close. Nothing was acknowledged based on it.
+    // Ignore the error of a write that was waiting for disk space when the replica was closed. Nothing was
+    // acknowledged based on that write.
     if (this.#isClosed && isCausedByFullDisk(cause)) return;
     this.#hasFailed = true;
     this.#stop();
@@ -271,8 +272,9 @@ export class RaftQuorum {
   }
 
   /**
-   * A term or vote cannot be written because the disk is full or hangs. Until it is, this replica must not respond to anything. It also ignores
-   * messages, as if it were disconnected, because the responses would accumulate.
+   * Whether a term or vote cannot be persisted because the disk is full or hangs. Until that write completes,
+   * this replica must not send any response. It also ignores incoming messages, as if it were disconnected,
+   * because the responses would accumulate.
    */
   get #isSilenced(): boolean {
     return this.#isSavingHardState && (this.#isHardStateStuck || this.#options.diskSpace.isFull);
@@ -315,7 +317,8 @@ export class RaftQuorum {
     }
     if (message.type === 'join') this.#options.onPeer(message.from, message.endpoint);
     if (message.type === 'leaderHint' && message.leader !== undefined && this.leader === undefined) {
-      // The leader may be a voter that was added or has moved since this replica last followed the log.
+      // Pass on the leader's address from the hint. The leader may have been added as a voter, or may have
+      // moved, since this replica last followed the log.
       const leader = findVoter(message.voters, message.leader);
       if (leader !== undefined) this.#options.onLeaderHint(leader);
     }
@@ -379,7 +382,10 @@ export class RaftQuorum {
     for (const read of ready.snapshotReads) this.#readSnapshot(read);
   }
 
-  /** Steps 4 and 5 of a `Ready`; step 5 only if its entries are not applied yet. */
+  /**
+   * Called when the entries of `ready` are on disk. Notifies Raft, sends the acknowledgements, and applies
+   * the committed entries unless `isApplied` (steps 4 and 5 in raft/src/ready.ts).
+   */
   #written(ready: Ready, isApplied: boolean): void {
     if (this.#isClosed) return;
     this.#queuedReadies -= 1;
@@ -394,7 +400,9 @@ export class RaftQuorum {
   }
 
   /**
-   * Step 3 of a `Ready`. Appends need not wait for earlier ones to be synced, but only for truncations and for writes queued behind them.
+   * Persists the snapshot, truncation and entries of `ready` (step 3 in raft/src/ready.ts). An append does
+   * not wait for earlier appends to be synced. It waits only for truncations and other writes that are queued
+   * in `#line`.
    */
   #write(ready: Ready): Promise<void> | undefined {
     const { install, truncateTo, entries } = ready;
@@ -409,7 +417,7 @@ export class RaftQuorum {
       };
       work.then(finish, finish);
     } else work = this.#append(entries);
-    // Handled in `#line`.
+    // Avoid an unhandled rejection. `#serve` handles the error when `#line` reaches this write.
     work.catch(() => undefined);
     return work;
   }
@@ -436,7 +444,9 @@ export class RaftQuorum {
   }
 
   /**
-   * Runs in order, so that no other entry comes in between. A full disk has reverted all pending appends, and accepts one append at a time.
+   * Repeats an append that failed because the disk was full, and rethrows any other error. It runs in
+   * `#line`, so that no later entry is written first. The entries are appended one by one, because after a
+   * full disk the log has reverted all pending appends and accepts only one at a time.
    */
   async #appendAgain(entries: readonly Entry[], cause: unknown): Promise<void> {
     if (this.#isClosed || !isCausedByFullDisk(cause)) throw cause;
@@ -520,7 +530,8 @@ export class RaftQuorum {
     const delayMs = Math.max(0, Math.ceil(atMs - this.#now()));
     const timer = clock.setTimer(delayMs, () => {
       this.#timer = undefined;
-      // Armed again once the term or vote is on disk.
+      // Do not tick while a term or vote cannot be persisted. `#takeAll` sets the timer again once that write
+      // has completed.
       if (this.#isSilenced) return;
       this.#raft.tick(this.#now());
       this.#kick();
@@ -557,8 +568,9 @@ export async function readEntries(
  * their outcome.
  */
 function appendEntry(log: Pick<MetadataLog, 'append' | 'nextOffset'>, entry: Entry): Promise<void> {
-  // A full disk reverts pending appends, and the caller learns this slightly later. The log accepts offset gaps because compaction creates
-  // them. Without this check it would accept the following entries, and the replica could never be opened again.
+  // Reject an entry that does not continue the log. That happens when a full disk has reverted pending
+  // appends and the caller has not learned of it yet. The log itself would accept the gap, because compaction
+  // creates gaps, too, and the replica could then never be opened again.
   if (entry.baseOffset !== log.nextOffset) {
     return Promise.reject(new TidemarkError('KAFKA_STORAGE_ERROR', DISK_FULL_MESSAGE));
   }

@@ -23,7 +23,7 @@ import {
   type RecoveryHistory,
 } from './recovery-history.ts';
 
-/** The replica behind the fence. */
+/** The operations that `RecoveryFence` needs from the local Raft replica. */
 export interface FencedReplica {
   readonly logEnd: LogPosition;
   abandonLogBefore(term: Term): void;
@@ -34,7 +34,10 @@ export interface RecoveryFenceOptions {
   readonly router: PeerRouter;
   readonly store: Pick<MetadataStore, 'saveRecoveryState'>;
   readonly recoveries: RecoveryHistory;
-  /** Nodes that are notified of a recovery periodically. Two quorums without a common node would otherwise never meet. */
+  /**
+   * The nodes to which the recovery history is sent periodically. Otherwise an old and a recovered quorum
+   * without a common node would never learn of each other.
+   */
   readonly peers: readonly NodeId[];
   readonly clock: Clock;
   /** Called when this node has joined a recovered quorum. */
@@ -133,7 +136,7 @@ export class RecoveryFence {
   async #joinOrStop(replica: FencedReplica, next: RecoveryHistory): Promise<void> {
     const { store, onJoined } = this.#options;
     if (!recoveryCoversLog(next, this.#recoveries, replica.logEnd)) {
-      // Stored, so that the old voters cannot form their quorum again after a restart.
+      // Persist the exclusion, so that the old voters cannot form their quorum again after a restart.
       await store.saveRecoveryState({ recoveries: this.#recoveries, membership: 'excluded' });
       throw excludedError();
     }

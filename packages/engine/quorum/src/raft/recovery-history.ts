@@ -8,7 +8,10 @@ import { isUpToDate, type LogPosition } from '@tidemark/raft';
 export interface QuorumRecovery {
   /** A random UUID. */
   readonly id: string;
-  /** Wall-clock time in ms, above that of every recovery that the command knew of. The latest recovery wins. */
+  /**
+   * Wall-clock time of the recovery in ms, raised if necessary to exceed that of every earlier recovery known
+   * to the command. Of two competing quorums, the one with the later recovery wins.
+   */
   readonly atMs: number;
   /** The end of the log that was recovered. Later entries of that quorum are lost. */
   readonly source: LogPosition;
@@ -16,14 +19,20 @@ export interface QuorumRecovery {
   readonly term: Term;
 }
 
-/** Oldest first. Each one continues the quorum of the one before. Empty for a quorum that was never recovered. */
+/**
+ * The recoveries of a quorum, oldest first. Each recovery replaced the quorum that the previous one had
+ * created. Empty for a quorum that was never recovered.
+ */
 export type RecoveryHistory = readonly QuorumRecovery[];
 
 /** `excluded`: the node has metadata that the latest recovery lacks. `rejoining`: an operator has decided to discard that metadata. */
 export type RecoveryMembership = 'member' | 'excluded' | 'rejoining';
 
 export interface QuorumRecoveryState {
-  /** The recoveries that this node's log continues, or will continue once it has a snapshot. */
+  /**
+   * The recovery history of the quorum to which this node belongs. The node's log reflects the latest
+   * recovery only after it has received a snapshot from that quorum.
+   */
   readonly recoveries: RecoveryHistory;
   readonly membership: RecoveryMembership;
 }
@@ -48,12 +57,18 @@ export function supersedesQuorum(a: RecoveryHistory, b: RecoveryHistory): boolea
   return first.atMs === second.atMs ? first.id > second.id : first.atMs > second.atMs;
 }
 
-/** The recoveries that have reached a log that ends at `end`. */
+/**
+ * Returns the recoveries that a log ending at `end` already reflects, which are the ones whose first term it
+ * has reached.
+ */
 export function recoveriesUpTo(recoveries: RecoveryHistory, end: LogPosition): RecoveryHistory {
   return recoveries.filter((recovery) => recovery.term <= end.term);
 }
 
-/** Whether the quorum of `next` has everything that can be committed in a log that continues `own` and ends at `end`. */
+/**
+ * Whether a node can join the recovered quorum with history `next` without losing an entry that may be
+ * committed. `own` is the node's recovery history, and `end` is the end of its log.
+ */
 export function recoveryCoversLog(next: RecoveryHistory, own: RecoveryHistory, end: LogPosition): boolean {
   const reached = recoveriesUpTo(own, end);
   if (reached.some(({ id }, at) => next[at]?.id !== id)) return false;

@@ -48,24 +48,30 @@ export interface RecoveryPlan {
   readonly ok: true;
   /** The copy that the cluster continues with. */
   readonly source: MetadataCopy;
-  /** Voters of `source` without a copy. They may have committed later changes. */
+  /** The voters in `source` whose metadata was not supplied. They may have committed later changes. */
   readonly lostVoters: readonly NodeId[];
-  /** Registered brokers without a copy from their registered directory. */
+  /** The registered brokers for which no metadata copy with their registered directory ID was supplied. */
   readonly unseenBrokers: readonly BrokerId[];
   /** Partitions whose in-sync and eligible replicas are all on `unseenBrokers`, as `topic-partition`. */
   readonly partitionsAtRisk: readonly string[];
-  /** Other nodes that cannot join by themselves, because of another recovery. */
+  /**
+   * The other nodes that cannot join the new quorum automatically, because another recovery has excluded them
+   * or left them with metadata that this recovery lacks.
+   */
   readonly excluded: readonly NodeId[];
   readonly image: MetadataImage;
   readonly state: StoredImageInfo;
   readonly recoveries: RecoveryHistory;
 }
 
-/** A full disk fails the command. */
+/** Wraps the store so that a write to a full disk fails the command, instead of waiting for space. */
 const storeOf = (store: KeyValueStore): MetadataStore =>
   new MetadataStore(store, { persist: (write) => write() });
 
-/** May repair `store` and `log` as a start does. Rejects with TidemarkError if they cannot be read. */
+/**
+ * Reads the metadata of a stopped node, including uncommitted entries. Like a normal start, this may repair
+ * `store` and `log`. Rejects with TidemarkError if they cannot be read.
+ */
 export async function readMetadataCopy(
   replica: ReplicaKey,
   store: KeyValueStore,
@@ -133,7 +139,8 @@ export function planRecovery(
   const brokers = image.brokers().map((broker) => broker.id);
   const survivors = new Set(brokers.filter(isSeen));
   const recovered = recoveredImage(image, survivors, atMs);
-  // The voter reports its current address when it starts.
+  // An outdated or empty address is good enough here, because the voter reports its current address when it
+  // starts.
   const endpoint = voters.find(({ nodeId }) => nodeId === own.replica.nodeId)?.endpoint ?? {
     host: '',
     port: 0,
@@ -156,7 +163,10 @@ export function planRecovery(
   };
 }
 
-/** Atomic and durable. `store` is that of the plan's own node. */
+/**
+ * Writes the recovered metadata atomically and durably. `store` must belong to the controller that becomes
+ * the only voter.
+ */
 export function storeRecovery(
   store: KeyValueStore,
   { image, state, recoveries }: RecoveryPlan,
@@ -177,7 +187,11 @@ export async function storeRejoin(store: KeyValueStore): Promise<void> {
 
 const historyOf = ({ recoveries, end }: MetadataCopy): RecoveryHistory => recoveriesUpTo(recoveries, end);
 
-/** Within one quorum, the log that would win an election has everything that is committed in the other one (Raft, 5.4.1). */
+/**
+ * Whether copy `a` is a better source for the recovery than `b`. A copy from a more recently recovered quorum
+ * wins. Within one quorum, the more up-to-date log wins, because it contains everything that is committed in
+ * the other log (Raft, 5.4.1).
+ */
 function isBetter(a: MetadataCopy, b: MetadataCopy): boolean {
   if (supersedesQuorum(historyOf(b), historyOf(a))) return false;
   return supersedesQuorum(historyOf(a), historyOf(b)) || !isUpToDate(b.end, a.end);

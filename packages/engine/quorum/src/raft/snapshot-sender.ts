@@ -107,7 +107,10 @@ export class SnapshotSender {
     return sending.chunk;
   }
 
-  /** A write that failed for lack of disk space has invalidated the iterator. */
+  /**
+   * Drops the snapshot for `to` after a full-disk error, so that the transfer starts over. A store write that
+   * fails for lack of space invalidates the open iterators. Rethrows any other error.
+   */
   async #abandon(to: ReplicaKey, cause: unknown): Promise<undefined> {
     if (!isCausedByFullDisk(cause)) throw cause;
     const name = replicaName(to);

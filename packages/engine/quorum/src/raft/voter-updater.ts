@@ -58,7 +58,8 @@ export class VoterUpdater {
 
   async #run(): Promise<void> {
     const { send, backoffMs } = this.#options;
-    // `check` is called while entries are applied, when no proposal may be made.
+    // Defer the first request, because `check` is called while Raft's output is being processed, when no
+    // proposal may be made.
     await this.#sleeper.sleep(0);
     while (this.#isNeeded()) {
       const response = await send();
