@@ -1,7 +1,7 @@
 // Gives a server in a small container a smaller heap than Node does, so that its buffers fit beside it.
 
 const MIB = 1024 * 1024;
-/** What a server needs besides its old objects; see docs/operations/memory.md. */
+/** What a server needs besides its old objects; see docs/reference/memory.md. */
 const OTHER_MIB = 640;
 const MIN_HEAP_MIB = 256;
 const MAX_HEAP_MIB = 4096;

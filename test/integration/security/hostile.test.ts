@@ -21,7 +21,7 @@ const HEAP_MB = 96;
 /** Three semi-spaces of 16 MiB, which `--max-old-space-size` does not include. */
 const YOUNG_HEAP_MB = 48;
 /**
- * The heap, the process, and the buffers that clients can fill (docs/operations/memory.md): the log tail, three times the requests,
+ * The heap, the process, and the buffers that clients can fill (docs/reference/memory.md): the log tail, three times the requests,
  * twice the responses, twice an uncompressed batch, and pages of metrics.
  */
 const MAX_RSS_MB = HEAP_MB + YOUNG_HEAP_MB + 96 + 32 + 3 * 32 + 2 * 32 + 2 * 32 + 16;

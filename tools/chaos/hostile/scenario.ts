@@ -6,7 +6,7 @@ import { HEADER, HostileRun, line } from './run-hostile.ts';
 
 const MAX_P99_MS = 2_000;
 /**
- * The limit with default settings: the buffers that clients can fill (docs/operations/memory.md), the process, and a heap that no attack
+ * The limit with default settings: the buffers that clients can fill (docs/reference/memory.md), the process, and a heap that no attack
  * may fill.
  */
 const MAX_RSS_MB = 944 + 256;

@@ -21,7 +21,7 @@ const METRICS_PAGE_BYTES = 2 * MIB;
 const OTHER_BROKERS = 2;
 
 /**
- * The maximum size of each part, in bytes, as explained in docs/operations/memory.md. Every new buffer with a limit must be added here.
+ * The maximum size of each part, in bytes, as explained in docs/reference/memory.md. Every new buffer with a limit must be added here.
  */
 export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readonly<Record<string, number>> {
   const requests = config.get('queued.max.request.bytes');
