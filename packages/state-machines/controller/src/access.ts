@@ -71,10 +71,13 @@ export const quotaNames = [
 export type QuotaName = (typeof quotaNames)[number];
 export const quotaName = enumOf(...quotaNames);
 
-/** The only quota of IP addresses. Users and clients have the others (KIP-612). */
+/** The only quota that applies to IP addresses. All other quotas apply to users and clients (KIP-612). */
 export const IP_QUOTA = 'connection_creation_rate';
 
-/** An absent field matches any value. An empty string stands for all without their own quota (Kafka's `<default>`). */
+/**
+ * An absent field matches any value. An empty string stands for every user or client ID that has no quota of
+ * its own (Kafka's `<default>`).
+ */
 export const quotaEntityFields = { user: optional(text), clientId: optional(text) };
 /** The entity that a quota applies to: a user, a client ID or both, or an IP address. */
 export interface QuotaEntity extends FieldsOf<typeof quotaEntityFields> {
@@ -95,12 +98,15 @@ export interface ClientQuota extends QuotaEntity {
 
 export interface AccessImage {
   readonly scram: PersistentMap<string, ScramCredential>;
-  /** Uses the keys of `scram`, which has an entry for each of these. Expired credentials stay until the user's credential changes. */
+  /**
+   * The credentials that password rotations have replaced. Every key of this map is also a key of `scram`. An
+   * expired credential stays until the user's credential changes.
+   */
   readonly previousScram: PersistentMap<string, PreviousScramCredential>;
   readonly acls: PersistentMap<string, AclBinding>;
   readonly quotas: PersistentMap<string, ClientQuota>;
   readonly namespaces: PersistentMap<string, Namespace>;
-  /** By principal. */
+  /** Map from principal to the user's namespace membership. */
   readonly namespaceUsers: PersistentMap<string, NamespaceUser>;
 }
 

@@ -11,7 +11,9 @@ import { finishedThrottleRecords } from './partitions/finished-throttles.ts';
 import { withUnusedLeaderEpoch } from './unused-numbers.ts';
 
 export class Controller {
-  /** The highest level of `metadata.version` that this node supports. Tests use one that no release has. */
+  /**
+   * The highest level of `metadata.version` that this node supports. Tests pass a level that no release has.
+   */
   readonly highestLevel: number;
   readonly #config: BrokerConfig;
 
@@ -37,13 +39,15 @@ export class Controller {
       highestLevel: this.highestLevel,
     });
     if (!result.ok) return result;
-    // Many commands can elect a leader or complete a reassignment.
+    // Unused leader epochs and the removal of throttles are handled here instead of in each handler, because
+    // many commands can elect a leader or complete a reassignment.
     const records = [
       ...result.records.map((record) => withUnusedLeaderEpoch(record, input.image, input.wallMs)),
       ...finishedThrottleRecords(input.image, result.records),
     ];
     for (const record of records) {
-      // Once committed, such a record would stop every node of the previous version.
+      // A record whose format is above the cluster's `metadata.version` must not be committed, because it
+      // would stop every node of the previous version.
       const format = findUnsupportedFormat(level, recordSchemaOf(record.type), record);
       invariant(format === undefined, 'a record is allowed by metadata.version', { format, level });
     }

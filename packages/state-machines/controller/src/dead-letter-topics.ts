@@ -6,7 +6,10 @@ import { failure, type Failure, type TopicId } from '@tidemark/core';
 import type { MetadataImage } from './image/metadata-image.ts';
 import type { MetadataRecord } from './metadata-record.ts';
 
-/** The records for a command that sets the dead-letter topic of a group, also to its current value, or removes it. */
+/**
+ * Returns the records that update the owner of a group's dead-letter topic. Call it when a command sets the
+ * dead-letter topic, even to its current value, or removes the setting.
+ */
 export function deadLetterOwnerRecords(
   image: MetadataImage,
   groupId: string,
@@ -34,7 +37,11 @@ export function deadLetterOwnerRecords(
   return isSame ? [] : [{ type: 'deadLetterOwner', groupId, owner, topicId }];
 }
 
-/** A dead-letter topic that its owner creates again continues to get the dead letters. */
+/**
+ * Returns the records that point groups to the new ID of a recreated dead-letter topic, so that the topic
+ * continues to receive their dead letters. This happens only if the creator is the user who configured the
+ * dead-letter topic.
+ */
 export function deadLetterRecreationRecords(
   image: MetadataImage,
   created: ReadonlyMap<string, TopicId>,
@@ -49,7 +56,10 @@ export function deadLetterRecreationRecords(
   });
 }
 
-/** Compaction would remove all but the last dead letter of a key, and those without a key would be rejected. */
+/**
+ * Rejects compaction for a dead-letter topic. Compaction would remove all but the last dead letter of a key,
+ * and dead letters without a key would be rejected.
+ */
 export function checkCleanupPolicy(image: MetadataImage, topic: string, policy: string): Failure | undefined {
   if (!policy.includes('compact')) return undefined;
   const groupId = image.configuredGroups().find((each) => deadLetterTopicOf(image, each) === topic);

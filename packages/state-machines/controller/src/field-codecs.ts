@@ -182,5 +182,5 @@ export function resultCodec<Done extends FieldCodecs, Rejected extends FieldCode
   };
 }
 
-/** For items that are identified by their position. */
+/** A result without identifying fields, for items that are identified by their position in the request. */
 export const plainResultCodec = resultCodec({}, {});

@@ -25,7 +25,8 @@ export function parseGroupFilter(settings: {
 }): RecordFilter | undefined {
   const selector = settings.get(SELECTOR_SETTING) ?? '';
   const parsed = selector === '' ? parseTags(settings.get(TAGS_SETTING) ?? '') : parseSelector(selector);
-  // If this version accepts less than the one that checked the filter, too many records are better than lost ones.
+  // A stored filter fails to parse if this version is stricter than the version that validated it. The filter
+  // is then ignored, because delivering too many records is better than losing some.
   return parsed.ok ? parsed.filter : undefined;
 }
 

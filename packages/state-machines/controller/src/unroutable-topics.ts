@@ -10,14 +10,17 @@ import type { MetadataRecord } from './metadata-record.ts';
 /** The changes of one command. Each is checked as if the earlier ones were applied. */
 export class UnroutableTopicChanges {
   readonly #image: MetadataImage;
-  /** By topic. Empty: no target. */
+  /** Map from topic name to the target that this command gives the topic. An empty string means no target. */
   readonly #targets = new Map<string, string>();
 
   constructor(image: MetadataImage) {
     this.#image = image;
   }
 
-  /** Call this for each new topic, and if the setting is set, also to its current value, or removed. All other checks must have passed. */
+  /**
+   * Validates and notes a topic's `unroutable.topic.name`. Call this for each new topic, and whenever a
+   * command removes the setting or sets it, even to its current value. All other checks must have passed.
+   */
   set(topic: string, value: string | undefined): Failure | undefined {
     const target = value?.trim() ?? '';
     const fault = target === '' ? undefined : this.#validate(topic, target);
@@ -54,7 +57,11 @@ export class UnroutableTopicChanges {
   }
 }
 
-/** A target that the owner of the setting creates again continues to get the records. */
+/**
+ * Returns the records that point topics to the new ID of a recreated target, so that the target continues to
+ * receive their unroutable records. This happens only if the creator is the user who set
+ * `unroutable.topic.name`.
+ */
 export function unroutableRecreationRecords(
   image: MetadataImage,
   created: ReadonlyMap<string, TopicId>,

@@ -43,9 +43,11 @@ export function unusedProducerId(next: number, wallMs: number): ProducerId {
 }
 
 /**
- * Gives an unused epoch to each leader that does not take over from within the ISR. A start from older volumes looks
- * like any other restart, but each restarted broker leaves the ISR, so the first leader after it is such a leader.
- * So is the leader of a partition that is added to a topic, because a lost history may have added it, too.
+ * Gives an unused epoch to each leader that does not take over from within the ISR. This covers two cases in
+ * which a lost history may have used the next epoch:
+ * - The cluster starts from older volumes. That looks like any other restart, but each restarted broker
+ *   leaves the ISR, so the first leader afterwards comes from outside the ISR.
+ * - A partition is added to an existing topic. A lost history may have added the same partition.
  */
 export function withUnusedLeaderEpoch(
   record: MetadataRecord,
@@ -53,7 +55,7 @@ export function withUnusedLeaderEpoch(
   wallMs: number,
 ): MetadataRecord {
   if (record.type !== 'partition' && record.type !== 'partitionChange') return record;
-  // A new topic has a random ID.
+  // A new topic needs no adjustment: its ID is random, so no lost history has used its epochs.
   const topic = image.topicById(record.topicId);
   if (topic === undefined) return record;
   if (record.type === 'partition')

@@ -1,4 +1,5 @@
-// Which part of a backup each type of metadata record belongs to. The compiler asks for a new type here.
+// Assigns each type of metadata record to a part of a backup. This file does not compile until a new record
+// type is listed here.
 
 import type { KeyValueEntry } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
@@ -6,9 +7,11 @@ import { imageEntries } from '../image/stored-image.ts';
 import { decodeEntry, type MetadataRecord, type MetadataRecordType } from '../metadata-record.ts';
 
 /**
- * - `definition`: restored as it is.
- * - `credential`: the same, but stored apart, so that it can be encrypted.
- * - `own`: describes the brokers, replicas and objects of one cluster, or is only a change. A restore reads some of these, and writes its own.
+ * How a backup treats each record type:
+ * - `definition`: the record is restored unchanged.
+ * - `credential`: the record is restored unchanged, but stored separately, so that it can be encrypted.
+ * - `own`: the record describes the brokers, replicas and objects of one particular cluster, or is only an
+ *   incremental change. A restore reads some of these records, but writes new ones instead of copying them.
  */
 const parts = {
   acl: 'definition',
@@ -62,7 +65,7 @@ const parts = {
 } as const satisfies Record<MetadataRecordType, 'credential' | 'definition' | 'own'>;
 
 export interface BackedUpImage {
-  /** `imageFromEntries` accepts them. */
+  /** The metadata image without the credentials, in the format that `imageFromEntries` reads. */
   readonly entries: readonly KeyValueEntry[];
   readonly credentials: readonly KeyValueEntry[];
 }

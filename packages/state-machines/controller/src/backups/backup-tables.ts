@@ -7,11 +7,16 @@ import { ImageTable } from '../image/image-table.ts';
 import { remoteLogKey } from '../tiering/remote-tables.ts';
 
 export const backupFields = {
-  /** When it began, in ms since the Unix epoch. Above that of every earlier backup. */
+  /**
+   * When the backup began, in ms since the Unix epoch. The value is higher than that of every earlier backup.
+   */
   startedMs: int64<number>(),
   /** Whether the bucket has all that a restore needs. */
   isComplete: flag,
-  /** An offline partition has held back some parts at the moment of an earlier backup. */
+  /**
+   * Whether some parts of this backup still reflect the time of an earlier backup, because a partition was
+   * offline.
+   */
   isPartial: flag,
 };
 /** A backup that this cluster has begun and not deleted. `prefix` is `CLUSTER/backups=HISTORY/TIME-RANDOM/`. */
@@ -22,27 +27,33 @@ export const backupTable = new ImageTable<Backup>('backups', ({ prefix }) => pre
 /** The folder with all backups of one history. A cluster that starts without metadata begins a new history, even if it has the same ID. */
 export const historyOf = (prefix: string): string => `${prefix.split('/', 2).join('/')}/`;
 
-/** No topic has such a name. */
+/**
+ * Start of the name of a folder with backups. It cannot collide with a topic's folder, because topic names
+ * cannot contain "=".
+ */
 export const HISTORY_FOLDER_PREFIX = 'backups=';
 
 export const clusterRestoreFields = {
-  /** Of the backup. */
+  /** The object store prefix of the backup from which the cluster is restored. */
   prefix: text,
   /** The internal topics are still being filled, so no coordinator may load them. */
   isRunning: flag,
 };
 export type ClusterRestore = FieldsOf<typeof clusterRestoreFields>;
 
-/** Has at most one entry, with an empty key. */
+/** The state of the cluster's restore from a backup. The table has at most one entry, whose key is empty. */
 export const clusterRestoreTable = new ImageTable<ClusterRestore>('clusterRestore', () => '');
 
 const offset = int64<number>();
 
-/** A transaction by the offset of its first record in one partition. */
+/** Identifies a transaction within one partition by its producer and the offset of its first record. */
 export const openTransactionCodec = struct({ producerId: int64<number>(), firstOffset: offset });
 export type OpenTransaction = CodecValue<typeof openTransactionCodec>;
 
-/** The last batch that a producer of the brokers had written to a partition at the moment of a backup. */
+/**
+ * The last batch that one of the brokers' internal producers had written to a partition when a backup was
+ * taken.
+ */
 export const internalBatchCodec = struct({
   producerId: int64<number>(),
   producerEpoch: signedVarint,
@@ -51,15 +62,23 @@ export const internalBatchCodec = struct({
 export type InternalBatch = CodecValue<typeof internalBatchCodec>;
 
 const restoredTailCodec = struct({
-  /** Nothing below this offset is affected. */
+  /** The offset at which the tail begins. The restore does not affect records below it. */
   fromOffset: offset,
   /** The high watermark at the moment of the backup. */
   cutOffset: offset,
-  /** The end of the uploads, where the restored cluster has continued. */
+  /**
+   * The end offset of the records in the object store. The restored cluster has continued the log at this
+   * offset.
+   */
   endOffset: offset,
-  /** The transactions that had records below the cut, but were not committed at that moment. */
+  /**
+   * The transactions that had records below `cutOffset`, but were not committed when the backup was taken.
+   */
   undecided: listOf(openTransactionCodec),
-  /** The log says what became of jobs, so it must not be newer than their states. */
+  /**
+   * Whether the log records the outcomes of jobs. Such a log must not be newer than the restored states of
+   * those jobs.
+   */
   isProgress: flag,
   /** From `fromOffset` up to this offset, there can be scheduled records that `__schedules` lacked. */
   scheduledEndOffset: offset,
@@ -91,7 +110,10 @@ export const restoredCopyCodec = struct({
   takenMs: int64<number>(),
   /** The topic is restored without its cluster, and so without the states of producers and schedules. */
   isSingleTopic: flag,
-  /** Prepared transactions of a tiered partition whose records follow the markers, and take this many offsets there. */
+  /**
+   * Prepared transactions of a tiered partition whose records are moved behind the commit markers, where they
+   * occupy `offsetCount` offsets.
+   */
   moved: optional(struct({ transactions: listOf(openTransactionCodec), offsetCount: offset })),
 });
 export type RestoredCopy = CodecValue<typeof restoredCopyCodec>;
@@ -103,9 +125,12 @@ export const restoredEndOffset = ({ endOffset, committedProducerIds, moved }: Re
 export const restoredPartitionFields = {
   /** The log does not end below this offset, even if its records were lost. So no stored position points beyond its end. */
   minEndOffset: offset,
-  /** One for each restore that the records have been through, oldest first. */
+  /** One tail for each restore that the partition's records have been through, oldest first. */
   tails: listOf(restoredTailCodec),
-  /** The restored cluster may write these again, and its log has no state of their producers. */
+  /**
+   * The last batches of the brokers' internal producers. They are listed here because the restored cluster
+   * may write them again, and the restored log has no state of their producers.
+   */
   internalBatches: listOf(internalBatchCodec),
   /** The records that a replica must have before it leads. Undefined once they are committed. */
   copy: optional(restoredCopyCodec),

@@ -6,19 +6,26 @@ import { bindingKey, exceededBindingLimit, type Binding } from '@tidemark/filter
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import { bindingTable, activeBindings, isPlaceholder, type GroupBindings } from './binding-table.ts';
 
-/** The limits of a topic are those of this many groups. They include removed bindings whose records are still in the log. */
+/**
+ * The binding limits of a topic are this multiple of the limits of one group. Removed bindings count against
+ * them while their records are still in the log.
+ */
 const TOPIC_LIMIT_FACTOR = 10;
 const MIB = 1024 * 1024;
-/** Every node keeps all bindings in memory. */
+/** Limits the total size of bindings, because every node keeps all bindings in memory. */
 const MAX_BYTES = { perNamespace: 16 * MIB, outsideNamespaces: 64 * MIB };
 const REMEDY =
   'Combine bindings, or delete unused groups. A removed binding counts until its records are deleted or read.';
 
-/** About the memory that a binding takes, which is more than its metadata record. */
+/** Estimates the memory that a binding occupies, which is more than the size of its metadata record. */
 export const bindingSizeBytes = (groupId: string, { expression }: Binding, partitionCount: number): number =>
   300 + 3 * (groupId.length + expression.length) + 32 * partitionCount;
 
-/** The requested bindings that the group lacks, without duplicates. A late copy of a request must not undo a later removal. */
+/**
+ * Returns the requested bindings that the group lacks, without duplicates. A binding that the same request
+ * has already added is left out even if it was removed since, so that a delayed duplicate of the request does
+ * not undo the removal.
+ */
 export function missingBindings(
   stored: GroupBindings | undefined,
   requested: readonly Binding[],

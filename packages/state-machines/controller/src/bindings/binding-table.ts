@@ -1,5 +1,6 @@
-// The bindings of groups to topics. Each one has the part of the topic to which it applies, so every leader selects the same records, however
-// late the group reads them. See docs/internals/routing.md.
+// The bindings of groups to topics. A binding is a rule that selects the records which a group receives. Each
+// binding stores the range of the topic to which it applies, so every leader selects the same records,
+// however late the group reads them. See docs/internals/routing.md.
 
 import { listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
 import type { TopicId } from '@tidemark/core';
@@ -9,8 +10,10 @@ import { ImageTable, type ImageTables } from '../image/image-table.ts';
 import { PersistentMap } from '../image/persistent-map.ts';
 
 /**
- * The end of each partition's log at one time, by partition index. A record is after it if its offset is not lower or its leader epoch is higher:
- * a later leader may use the same offsets again. All records of a partition without an entry are after it.
+ * A position in a topic: the end of each partition's log at one time, indexed by partition. A record is after
+ * the position if its offset is at least the stored offset, or if its leader epoch is higher than the stored
+ * epoch. The epoch matters because a later leader may reuse offsets. If a partition has no entry, all of its
+ * records are after the position.
  */
 export const topicPositionCodec = struct({
   leaderEpochs: listOf(int32<number>()),
@@ -22,11 +25,18 @@ export const bindingFields = { type: enumOf(...bindingTypes), expression: text }
 
 export const storedBindingCodec = struct({
   ...bindingFields,
-  /** The ID of the request. */
+  /** The ID of the request that added the binding. */
   addedBy: text,
-  /** Undefined for the fanout binding that stands for the time before the group was bound. */
+  /**
+   * The position from which the binding applies. Undefined for the fanout binding that covers the records
+   * from before the group's first binding.
+   */
   from: optional(topicPositionCodec),
-  /** The ID of the request. Leaders then accept no record because of this binding, but it applies to all records until it has `until`. */
+  /**
+   * The ID of the request that removed the binding. After the removal, leaders no longer accept a record on
+   * account of this binding, but the binding keeps applying to all records until its end position `until` is
+   * set.
+   */
   removedBy: optional(text),
   until: optional(topicPositionCodec),
 });
@@ -34,7 +44,10 @@ export type StoredBinding = CodecValue<typeof storedBindingCodec>;
 
 const START: TopicPosition = { leaderEpochs: [], offsets: [] };
 
-/** Matches no record, but keeps its group from getting all of them. */
+/**
+ * A binding that matches no record. It exists because a group without any binding would receive all records
+ * of the topic.
+ */
 export const PLACEHOLDER_BINDING: StoredBinding = {
   type: 'fanout',
   expression: '',
@@ -46,9 +59,12 @@ export const PLACEHOLDER_BINDING: StoredBinding = {
 
 export const isPlaceholder = ({ until }: StoredBinding): boolean => until?.offsets.length === 0;
 
-/** The bindings of one group to one topic, by IDs that are never used again. Includes removed ones, and is never empty. */
+/**
+ * Map from binding ID to binding, for one group and one topic. IDs are never reused. The map includes removed
+ * bindings, and is never empty.
+ */
 export type GroupBindings = PersistentMap<string, StoredBinding>;
-/** By group. */
+/** Map from group ID to the group's bindings to one topic. */
 export type TopicBindings = PersistentMap<string, GroupBindings>;
 
 export interface BoundGroup {
@@ -61,7 +77,7 @@ export const bindingTable = new ImageTable<{ readonly topicId: TopicId; readonly
   ({ topicId }) => topicId,
 );
 
-/** Leaves out the removed ones. */
+/** Returns the bindings that have not been removed. */
 export const activeBindings = (bindings: GroupBindings | undefined): readonly StoredBinding[] =>
   [...(bindings?.values() ?? [])].filter(({ removedBy }) => removedBy === undefined);
 
@@ -77,7 +93,10 @@ export function changeGroupBindings(
   else bindingTable.put(draft, { topicId, groups });
 }
 
-/** By table, which most images share with their predecessor. */
+/**
+ * Caches the results of `boundTopicsByGroup`. The key is the binding table, because most images share that
+ * table with their predecessor.
+ */
 const indexes = new WeakMap<object, ReadonlyMap<string, readonly TopicId[]>>();
 
 export function boundTopicsByGroup(parts: {

@@ -31,7 +31,10 @@ interface Session {
   readonly heardMs: number;
   readonly deadlineMs: number;
   readonly appliedOffset: Offset | undefined;
-  /** False if `reset` created the session for an earlier incarnation of the broker in this process. */
+  /**
+   * Whether the session counts as evidence that the broker is alive. False if `reset` created the session for
+   * an earlier incarnation of the broker in this process.
+   */
   readonly isProof: boolean;
   /** First refused connection since the broker was last heard from. */
   readonly refusedSinceMs?: number;

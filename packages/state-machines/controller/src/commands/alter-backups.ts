@@ -7,16 +7,25 @@ import { backupTable, HISTORY_FOLDER_PREFIX, historyOf } from '../backups/backup
 import { clusterFolderOf } from '../tiering/tiering-rules.ts';
 import { commandResult, defineCommand } from './command.ts';
 
-/** Failed backups are deleted after `remote.log.cleanup.delay.ms`. This limit applies if the store refuses that, too. */
+/**
+ * The maximum number of incomplete backups. Failed backups are deleted after `remote.log.cleanup.delay.ms`,
+ * so this limit matters if the object store rejects deletions as well as writes.
+ */
 const MAX_INCOMPLETE = 64;
-/** Enough for a time in ms, so that the folders of a history sort by age. */
+/**
+ * The start time in a backup's folder name, in ms, is padded to this many digits, so that the folders sort by
+ * age.
+ */
 const TIME_DIGITS = 15;
 
 export const beginBackup = defineCommand({
   type: 'beginBackup',
   code: 100,
   fields: {
-    /** A copy of this cluster has stored a later backup in its history. The cluster then leaves that history, and its backups, to the copy. */
+    /**
+     * Whether a copy of this cluster has stored a later backup in the same history folder. This cluster then
+     * starts a new history, and leaves the old history and its backups to the copy.
+     */
     isShared: flag,
     isPartial: flag,
   },
@@ -43,7 +52,10 @@ export const beginBackup = defineCommand({
   },
 });
 
-/** Fails with INVALID_UPDATE_VERSION after another backup has begun, because this one may then be deleted. */
+/**
+ * Marks a backup as complete. Fails with INVALID_UPDATE_VERSION if a later backup has begun, because the
+ * earlier, incomplete backup may then be deleted.
+ */
 export const completeBackup = defineCommand({
   type: 'completeBackup',
   code: 101,

@@ -40,7 +40,9 @@ function selected(image: MetadataImage, { topicId, groupId, ids }: Selection) {
 }
 
 /**
- * `isReading`: the group already reads the topic, so its first binding leaves it all earlier records.
+ * Adds bindings of a group to a topic. `isReading` says that the group already reads the topic. Its first
+ * binding then filters only later records, and the group still receives all earlier ones.
+ *
  * Errors: UNKNOWN_TOPIC_ID, INVALID_REQUEST, INVALID_TOPIC_EXCEPTION, POLICY_VIOLATION.
  */
 export const addBindings = defineCommand({

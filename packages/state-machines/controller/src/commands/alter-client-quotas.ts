@@ -16,7 +16,7 @@ import { double, plainResultCodec } from '../field-codecs.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { defineCommand, commandResult } from './command.ts';
 
-/** All nodes keep the quotas in memory. */
+/** The number of quotas is limited because all nodes keep them in memory. */
 const MAX_QUOTAS = 100_000;
 
 const alteration = struct({

@@ -73,7 +73,9 @@ export const alterConfigs = defineCommand({
     validateOnly: flag,
   },
   /**
-   * `replaced`: resources that also lose the overrides of Kafka's settings that the command does not name. `owner`: the client, for settings that name a topic.
+   * - `replaced`: the resources whose config is replaced as a whole. They lose every override of a Kafka
+   *   setting that the command does not name.
+   * - `owner`: the requesting client, which is recorded as the owner of settings that name a topic.
    */
   optional: {
     listChanges: listOf(listChange),
@@ -252,13 +254,16 @@ function clusterWideOnly(overrides: Overrides): readonly ConfigProblem[] {
   });
 }
 
-/** Without an override, the items are those of the default value, as in Kafka. */
+/**
+ * Appends items to a list setting, or subtracts items from it. If the setting has no override, the edit
+ * starts from the default value, as in Kafka.
+ */
 function editedList(
   { table, current }: Target,
   { name, operation, value }: ListChange,
 ): ConfigChange | Failure {
   const spec = specOf(table, name);
-  // An unknown config is rejected like any other change of it.
+  // Pass an unknown setting on, so that the later validation rejects it with the usual error.
   if (spec === undefined) return { name, value };
   if (spec.type !== 'list') {
     return failure('INVALID_CONFIG', `${name} is not a list, so it has no items to add or remove.`);

@@ -30,7 +30,10 @@ import { limitFields, namespaceLimitNames, type NamespaceLimits } from '../names
 import { commandResult, defineCommand } from './command.ts';
 
 const MAX_NAMESPACES = 10_000;
-/** One batch of records locks all users of a namespace. */
+/**
+ * The number of users in a namespace is limited because closing the namespace locks all of them in one batch
+ * of metadata records.
+ */
 const MAX_USERS = 1_000;
 
 /** An undefined `value` removes the default. */
@@ -173,7 +176,8 @@ function userRecords(
         `${JSON.stringify(principal.slice(0, 255))} is not the name of a single user.`,
       );
     }
-    // The intended user would stay unconfined.
+    // With a doubled prefix, the principal would not match the intended user, who would then not be confined
+    // to the namespace.
     if (principal.startsWith('User:User:'))
       return failure('INVALID_REQUEST', 'Name the users without "User:".');
     const other = image.access.namespaceUsers.get(principal)?.namespace ?? namespace;

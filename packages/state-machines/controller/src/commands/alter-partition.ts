@@ -27,7 +27,7 @@ const proposal = struct({
   /** The epochs known to the leader. The change is applied only if both are current. */
   leaderEpoch: int32<LeaderEpoch>(),
   partitionEpoch: int32<PartitionEpoch>(),
-  /** With the broker epochs of the incarnations that caught up. */
+  /** The proposed ISR. Each member comes with the broker epoch of the incarnation that caught up. */
   newIsr: listOf(struct(brokerIncarnation)),
 });
 export type AlterPartition = CodecValue<typeof proposal>;

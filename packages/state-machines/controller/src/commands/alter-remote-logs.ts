@@ -20,9 +20,9 @@ const change = struct({
   leaderEpoch: int32<LeaderEpoch>(),
   /** The topic's prefix in the object store, as the leader knows it. */
   prefix: text,
-  /** The state with the next version. */
+  /** The new state of the remote log. Its version must be one above the current version. */
   next: optional(remoteLogStateCodec),
-  /** Deletes the records below it. */
+  /** The new start of the remote log. Records below this offset are deleted. */
   startOffset: int64<number>(),
 });
 export type RemoteLogChange = CodecValue<typeof change>;

@@ -85,7 +85,10 @@ export const alterScramCredentials = defineCommand({
   },
 });
 
-/** Created once in a cluster's life. */
+/**
+ * Returns the record of the decoy credential, which holds the secret from which salts for unknown users are
+ * derived. It is created once in a cluster's life.
+ */
 function decoyRecord(secret: Uint8Array): MetadataRecord {
   const none = new Uint8Array(0);
   const mechanism = 'SCRAM-SHA-256';

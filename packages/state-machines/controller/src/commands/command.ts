@@ -21,7 +21,10 @@ export interface CommandInput {
   readonly prng: Prng;
   /** Monotonic time in milliseconds. */
   readonly nowMs: number;
-  /** In ms since the Unix epoch. Another controller may have had another clock. */
+  /**
+   * Wall-clock time in ms since the Unix epoch. The clock of a previous controller may have differed from
+   * this one.
+   */
   readonly wallMs: number;
   readonly sessions: SessionsView;
 }
@@ -51,7 +54,10 @@ export interface CommandSchema<
   /** Must never change or be reused, because nodes of different versions exchange commands. */
   readonly code: number;
   readonly fields: F;
-  /** Later versions may append more, with an entry in `fieldFormats`. */
+  /**
+   * The optional fields of the command. Later versions may append fields here, each with an entry in
+   * `fieldFormats`.
+   */
   readonly optional?: O;
   readonly response: R;
   readonly handle: (

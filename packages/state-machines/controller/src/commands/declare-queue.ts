@@ -86,7 +86,7 @@ interface Declaration {
   readonly alterableTopics: readonly string[];
 }
 
-/** Takes over the settings that its group already has. */
+/** Returns a new queue, which inherits the settings of the group with the same name. */
 const newQueue = (name: string, { image, prng }: CommandContext): QueueImage => ({
   name,
   id: generateTopicId(prng, image),
@@ -163,7 +163,8 @@ export function topicsToAdopt(image: MetadataImage, queue: string): readonly Ado
 
 function adoptionRecords(queue: string, { topic, role }: Adoption): readonly MetadataRecord[] {
   const settings = new Map(role === 'bound' ? [] : queueTopicSettings(queue, role));
-  // Retention would also delete the records that are no dead letters of this queue.
+  // Turn off time-based retention, because it would also delete the adopted topic's records that are not dead
+  // letters of this queue.
   if (role === 'dead-letters') settings.set('retention.ms', '-1');
   if (role === 'bound' || role === 'jobs') {
     const groups = retentionGroupsOf(topic.configs.get(RETENTION_GROUPS_CONFIG));
@@ -184,10 +185,16 @@ function checkNotCompacted(
   return failure('INVALID_CONFIG', message);
 }
 
-/** Dead letters that are written elsewhere would no longer be listed, and those of another group would be deleted with the queue. */
+/**
+ * Rejects a new queue in two cases:
+ * - Its group writes dead letters to another topic. Those dead letters would no longer be listed.
+ * - Another group writes to the queue's dead-letter topic. That group's dead letters would be deleted with
+ *   the queue.
+ */
 function checkDeadLetterTopic(image: MetadataImage, queue: string): Failure | undefined {
   const own = deadLetterTopicName(queue);
-  // The setting can name only a topic that has existed.
+  // Other groups are checked only if the dead-letter topic exists, because their setting can name only a
+  // topic that has existed.
   const groups = image.topicByName(own) === undefined ? [queue] : image.configuredGroups();
   for (const groupId of groups) {
     const topic = image.groupOverrides(groupId).get(DEAD_LETTER_TOPIC_CONFIG) ?? '';

@@ -13,7 +13,7 @@ import {
 import { commandResult, defineCommand } from './command.ts';
 import { deleteTopics } from './delete-topics.ts';
 
-/** Topics or other entries that one command deletes. */
+/** The maximum number of topics or other entries that one `purgeNamespace` command deletes. */
 const MAX_PER_STEP = 200;
 
 /** Errors: RESOURCE_NOT_FOUND, TOPIC_DELETION_DISABLED. */
@@ -34,7 +34,10 @@ export const closeNamespace = defineCommand({
   },
 });
 
-/** Repeat it until `isDone`. It leaves a namespace alone that was created again in the meantime. */
+/**
+ * Deletes the next part of a closed namespace's metadata. The sender repeats the command until `isDone` is
+ * true. A namespace that was created again in the meantime is left unchanged.
+ */
 export const purgeNamespace = defineCommand({
   type: 'purgeNamespace',
   code: 72,

@@ -53,7 +53,8 @@ export const deleteQueue = defineCommand({
 function releaseRecords({ id, configs }: TopicImage, queue: string): readonly MetadataRecord[] {
   const groups = retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG));
   if (!groups.includes(queue)) return [];
-  // An empty list would mean that an operator has switched the setting off.
+  // Remove the override if no group remains, because an empty list would mean that an operator has switched
+  // the setting off.
   const value = groups.filter((group) => group !== queue).join() || null;
   return [{ type: 'topicConfig', topicId: id, name: RETENTION_GROUPS_CONFIG, value }];
 }

@@ -1,5 +1,8 @@
-// A leader sends this before it acknowledges a DeleteRecords request that a replica has missed. It can be repeated.
-// The leader epoch puts the record before the one that ends the leadership, so a replica that knows of that end also knows of the deletion.
+// ReportMissedDeletion: a leader sends this idempotent command before it acknowledges a DeleteRecords request
+// that a replica has missed.
+//
+// The command is accepted only in the current leader epoch, so its metadata record precedes the record that
+// ends the leadership. A replica that has seen the leader change has therefore also seen the deletion.
 
 import { failure, type LeaderEpoch, type Offset } from '@tidemark/core';
 import { int32, int64, partitionId } from '../field-codecs.ts';

@@ -30,16 +30,17 @@ import { checkNotOwned } from './restore-topic.ts';
 export const imageEntriesCodec = listOf(struct({ key: copiedBytes, value: copiedBytes }));
 
 const restoredTopicCodec = struct({
-  /** Of a topic in the backup. */
+  /** The ID that the topic has in the backup. */
   topicId: uuid<TopicId>(),
   replicationFactor: signedVarint,
   configs: textMap,
   /**
-   * For the event log of a queue whose jobs are not restored. Parents know their children by its ID, and then
-   * stop waiting, as after the deletion of the queue.
+   * Whether the topic is restored under a new ID. This is set for the event log of a queue whose jobs are not
+   * restored. Parent jobs refer to their children by the ID of that log, so they then stop waiting, as they
+   * do after the deletion of the queue.
    */
   hasNewId: flag,
-  /** Only for a tiered topic, whose partitions then have `remoteLog`. */
+  /** The source of a tiered topic, whose partitions then have `remoteLog`. Undefined for other topics. */
   source: optional(restoreSourceCodec),
   partitions: listOf(
     struct({ remoteLog: optional(remoteLogStateCodec), restored: optional(struct(restoredPartitionFields)) }),
@@ -52,7 +53,7 @@ export const restoreCluster = defineCommand({
   type: 'restoreCluster',
   code: 103,
   fields: {
-    /** Of the backup. */
+    /** The object store prefix of the backup. */
     prefix: text,
     /** The two parts of `backedUpImage`. */
     entries: imageEntriesCodec,
@@ -92,7 +93,10 @@ export const restoreCluster = defineCommand({
   },
 });
 
-/** A new leader epoch makes the coordinators load the internal topics. */
+/**
+ * Ends a restore. It begins a new leader epoch for the partitions of the internal topics, which makes their
+ * coordinators load the restored data.
+ */
 export const finishRestore = defineCommand({
   type: 'finishRestore',
   code: 104,
@@ -134,7 +138,10 @@ function checkVersion(image: MetadataImage, source: MetadataImage): Failure | un
   return failure('UNSUPPORTED_VERSION', message);
 }
 
-/** Users that exist keep their passwords, because the operator is logged in with one. */
+/**
+ * Returns the backup's records of ACLs, quotas, queues, credentials and other definitions. Users that already
+ * exist keep their current passwords, because the operator is logged in as one of them.
+ */
 function definitionRecords(
   image: MetadataImage,
   entries: CodecValue<typeof imageEntriesCodec>,
@@ -157,7 +164,10 @@ function definitionRecords(
   }
 }
 
-/** The settings of single brokers are left out, and so are those that the operator has already set here. */
+/**
+ * Returns the records that restore the backup's cluster-wide broker settings, except for settings that are
+ * already set in this cluster. The settings of single brokers are not restored.
+ */
 const clusterConfigRecords = (image: MetadataImage, source: MetadataImage): readonly MetadataRecord[] =>
   [...source.brokerConfigs('')]
     .filter(([name]) => !image.brokerConfigs('').has(name))
@@ -173,7 +183,8 @@ function topicRecords(
     (source && checkNotOwned(image, [...source.prefixes, ...source.borrowedPrefixes])) ??
     automaticPlacement(context, partitions.length, replicationFactor);
   if (!placement.ok) return placement;
-  // An internal topic of an empty cluster refers to no topic.
+  // An existing topic with this name can only be an internal one. Replacing it is safe, because the cluster
+  // has no other topics to which its records could refer.
   const unused = image.topicByName(name);
   const records: MetadataRecord[] = unused === undefined ? [] : [{ type: 'removeTopic', topicId: unused.id }];
   records.push({ type: 'topic', topicId, name });

@@ -17,7 +17,9 @@ export const restoreCopiedTopic = defineCommand({
     name: text,
     replicationFactor: signedVarint,
     configs: textMap,
-    /** One for each partition. Undefined if it never had a record. */
+    /**
+     * The backup's copy of each partition's log. An entry is undefined if the partition never had a record.
+     */
     copies: listOf(optional(restoredCopyCodec)),
     validateOnly: flag,
   },
@@ -53,12 +55,18 @@ export const restoreCopiedTopic = defineCommand({
   },
 });
 
-/** Can be repeated. */
+/**
+ * Records that restored logs are committed, or that their damaged beginnings are skipped. The command is
+ * idempotent.
+ */
 export const alterRestoredLogs = defineCommand({
   type: 'alterRestoredLogs',
   code: 108,
   fields: {
-    /** The replicas have these logs, so no later leader reads the backup, which may be deleted by then. */
+    /**
+     * The partitions whose restored records are now on the replicas. Later leaders of these partitions do not
+     * read the backup, which may be deleted by then.
+     */
     committed: listOf(struct(partitionId)),
     /** The operator has given up the records below `startOffset`, because an object is damaged. */
     skipped: listOf(struct({ ...partitionId, startOffset: int64<number>() })),

@@ -8,7 +8,10 @@ import { ImageTable } from './image-table.ts';
 export interface DeadLetterOwner {
   readonly groupId: string;
   readonly owner: Owner;
-  /** The topic that the owner has chosen. Another user could create a topic with the same name in order to read the dead letters. */
+  /**
+   * The ID of the topic that the owner has chosen. The name is not enough, because another user could create
+   * a topic with the same name in order to read the dead letters.
+   */
   readonly topicId: TopicId;
 }
 

@@ -19,7 +19,7 @@ type Draft<T> = { -readonly [K in keyof T]: T[K] };
 
 /** A changed topic. `partitions` and `configs` are private copies once they were modified. */
 interface TopicDraft {
-  /** Without partitions and configs if the topic is new. */
+  /** The topic before the changes. For a new topic, it has no partitions and no configs. */
   readonly before: TopicImage;
   partitions: PartitionImage[] | undefined;
   configs: Map<string, string> | undefined;

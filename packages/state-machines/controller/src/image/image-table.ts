@@ -27,7 +27,10 @@ export class ImageTable<V extends object> {
     this.#replace(draft, this.of(draft).delete(key));
   }
 
-  /** Changed values, and undefined after deleted ones. */
+  /**
+   * Returns a pair for each entry that differs between the two images: `[newValue, newValue]` if the entry
+   * was added or changed, and `[oldValue, undefined]` if it was deleted.
+   */
   changes(
     now: { readonly tables: ImageTables },
     before: { readonly tables: ImageTables },

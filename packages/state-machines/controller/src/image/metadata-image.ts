@@ -98,7 +98,7 @@ export interface ImageContents {
   readonly brokerConfigs: ReadonlyMap<BrokerId | null, ReadonlyMap<string, string>>;
   readonly nextProducerId: ProducerId;
   readonly tables: ImageTables;
-  /** Part of `tables`. */
+  /** A typed view of the access control tables in `tables`. */
   readonly access: AccessImage;
 }
 
@@ -118,7 +118,8 @@ export class MetadataImage {
 
   /** `index` is passed if it was kept up to date. Otherwise, it is computed on first access. */
   constructor(parts: ImageContents, index?: ReplicaIndex) {
-    // The result of a spread can get a new hidden class each time. Each change of the metadata would then deoptimize the code of all requests.
+    // The fields are copied one by one, because the result of a spread can get a new hidden class each time.
+    // Each change of the metadata would then deoptimize the code of all requests.
     this.parts = {
       offset: parts.offset,
       clusterId: parts.clusterId,
@@ -234,7 +235,10 @@ export class MetadataImage {
     return namespaces.size === 0 ? undefined : namespaces.get(namespacePart(name));
   }
 
-  /** The only answer to whether a topic or group is a queue. */
+  /**
+   * Returns the queue with this name, if there is one. This is the only authoritative way to tell whether a
+   * topic or group is a queue.
+   */
   queue(name: string): QueueImage | undefined {
     return queueTable.of(this.parts).get(name);
   }
@@ -244,14 +248,20 @@ export class MetadataImage {
     return queueTable.of(this.parts).values();
   }
 
-  /** The queue to which a topic with this name belongs. Bound topics belong to none. */
+  /**
+   * Returns the queue that owns the topic, and the topic's role: jobs, dead letters or event log. A queue
+   * does not own the topics to which it is merely bound.
+   */
   queueOwning(topic: string): { readonly queue: QueueImage; readonly role: QueueTopicRole } | undefined {
     const { queue: name, role } = parseQueueTopicName(topic);
     const queue = this.queue(name);
     return queue && { queue, role };
   }
 
-  /** The overrides of a group, with the defaults of its namespace, and then those of queues. The group need not exist. */
+  /**
+   * Returns the settings of a group, which need not exist. In order of precedence, they come from the group's
+   * overrides, the defaults of its namespace and, if the group is a queue, the defaults of queues.
+   */
   groupConfigs(groupId: string): ReadonlyMap<string, string> {
     const defaults = this.namespaceOf(groupId)?.groupDefaults ?? NO_CONFIGS;
     const queue = this.queue(groupId);
@@ -260,7 +270,7 @@ export class MetadataImage {
       : withGroupDefaults(withGroupDefaults(queue.settings, defaults), QUEUE_DEFAULTS);
   }
 
-  /** Only what was set for the group itself. */
+  /** Returns only the settings that were set for the group itself, without any defaults. */
   groupOverrides(groupId: string): ReadonlyMap<string, string> {
     return (
       groupConfigTable.of(this.parts).get(groupId)?.configs ?? this.queue(groupId)?.settings ?? NO_CONFIGS
@@ -277,7 +287,9 @@ export class MetadataImage {
     return bindingTable.of(this.parts).get(topicId)?.groups;
   }
 
-  /** Includes topics whose bindings were all removed. */
+  /**
+   * Returns the topics to which the group is bound, including topics for which it has only removed bindings.
+   */
   boundTopics(groupId: string): readonly TopicImage[] {
     return (
       boundTopicsByGroup(this.parts)
@@ -315,7 +327,7 @@ export class MetadataImage {
     return [...retiredPrefixTable.of(this.parts).values()];
   }
 
-  /** All prefixes that those topics owned. */
+  /** Returns all object store prefixes that the topics in {@link retiredTopics} owned. */
   retiredPrefixes(): readonly string[] {
     return this.retiredTopics().flatMap(ownedPrefixesOf);
   }
@@ -335,7 +347,7 @@ export class MetadataImage {
     return this.backups().findLast(({ isComplete }) => isComplete);
   }
 
-  /** The latest complete backup that has one moment of the whole cluster. */
+  /** The latest complete backup that is not partial, so that it captures the whole cluster at one moment. */
   get latestWholeBackup(): Backup | undefined {
     return this.backups().findLast(({ isComplete, isPartial }) => isComplete && !isPartial);
   }
@@ -345,7 +357,7 @@ export class MetadataImage {
     return clusterRestoreTable.of(this.parts).get('');
   }
 
-  /** Undefined unless the partition was restored with its cluster. */
+  /** Returns what a restore has recorded about the partition. Undefined if the partition was not restored. */
   restoredPartition(topicId: TopicId, partition: number): RestoredPartition | undefined {
     return restoredPartitionTable.of(this.parts).get(remoteLogKey(topicId, partition));
   }

@@ -1,7 +1,10 @@
 // Combines the overrides of a group with the defaults of its namespace.
 import { checkGroupOverrides, type ConfigOverrides } from '@tidemark/config';
 
-/** Callers cache parsed settings by the identity of the result. */
+/**
+ * Caches the results of `withGroupDefaults`. The same inputs must yield the same object, because callers
+ * cache parsed settings by its identity.
+ */
 const combined = new WeakMap<ConfigOverrides, { defaults: ConfigOverrides; all: ConfigOverrides }>();
 
 /** Leaves out defaults that contradict an override, such as a list of retry delays for a group that has a backoff. */

@@ -45,7 +45,11 @@ export function checkReferences(
   return undefined;
 }
 
-/** Deleted segments do not count as storage, so they must not stay on disk for long. An operator can allow more with a default. */
+/**
+ * Limits `file.delete.delay.ms` for topics in a namespace. Deleted segments do not count against the storage
+ * limit, so they must not stay on disk for long. An operator can allow a longer delay with a topic default of
+ * the namespace.
+ */
 export function checkDeleteDelay(
   image: MetadataImage,
   topic: string,
@@ -59,7 +63,7 @@ export function checkDeleteDelay(
     MAX_DELETE_DELAY_MS,
     Number(namespace.topicDefaults.get(DELETE_DELAY_CONFIG) ?? 0),
   );
-  // The validation of all settings reports an invalid value.
+  // A value that is not a number passes here, because the general validation of settings reports it.
   if (Number.isNaN(delayMs) || delayMs <= limitMs) return undefined;
   return failure(
     'INVALID_CONFIG',
@@ -67,7 +71,11 @@ export function checkDeleteDelay(
   );
 }
 
-/** `shop_orders` would keep the namespace `shop` from creating `shop.orders`, and the error would reveal it. */
+/**
+ * Rejects a topic outside of a namespace whose name could collide with a topic inside. For example,
+ * `shop_orders` would keep the namespace `shop` from creating `shop.orders`, and the error would reveal the
+ * outside topic to the namespace's users.
+ */
 export function checkReservedPrefix(image: MetadataImage, topic: string): Failure | undefined {
   const namespace = image.namespaceOf(topicCollisionKey(topic).replace('_', '.'))?.name;
   if (namespace === undefined || isInNamespace(namespace, topic)) return undefined;

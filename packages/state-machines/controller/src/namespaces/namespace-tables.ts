@@ -5,7 +5,7 @@ import { ImageTable } from '../image/image-table.ts';
 
 export const limitFields = (value: FieldCodec<number>) => ({
   maxPartitions: optional(value),
-  /** One replica of each partition counts. */
+  /** The limit for the stored bytes of the namespace. Only one replica of each partition is counted. */
   maxStorageBytes: optional(value),
   maxGroups: optional(value),
   maxTransactionalIds: optional(value),
@@ -21,9 +21,9 @@ export const namespaceLimitNames = Object.keys(limitFields(int64())) as readonly
 
 export const namespaceFields = {
   limits,
-  /** Copied to new topics. */
+  /** Settings that are copied to each new topic in the namespace. */
   topicDefaults: textMap,
-  /** Apply to groups without their own override. */
+  /** Settings that apply to each group in the namespace, unless the group overrides them. */
   groupDefaults: textMap,
   /** The deletion of the namespace has begun and cannot be undone. It has no users. */
   isDeleting: flag,
@@ -36,8 +36,9 @@ export interface Namespace extends FieldsOf<typeof namespaceFields> {
 export interface NamespaceUser {
   readonly principal: string;
   /**
-   * Null for a former user, who is locked. Its certificate or token may still be valid, and without ACLs a user outside of namespaces has access to
-   * everything.
+   * The user's namespace, or null for a former member, who is locked out. The lock is needed because the
+   * user's certificate or token may still be valid, and without ACLs a user outside of namespaces has access
+   * to everything.
    */
   readonly namespace: string | null;
 }

@@ -44,8 +44,11 @@ function shortenedLists(topic: TopicImage, changes: readonly PartitionChangeReco
 }
 
 /**
- * A list can have thousands of entries, so completed moves are removed together, with the last one of their topic. A move that has not begun
- * keeps its entries, because a client sets them first. A cancelled move would look the same later, so it is removed at once.
+ * Returns the partitions to remove from the topic's lists of throttled replicas.
+ * - Completed reassignments are removed together when the topic's last one ends, because a list can have
+ *   thousands of entries.
+ * - A reassignment that has not begun keeps its entries, because clients set the throttle first.
+ * - A cancelled reassignment is removed at once, because it would later look like one that has not begun.
  */
 function finishedPartitions(
   topic: TopicImage,

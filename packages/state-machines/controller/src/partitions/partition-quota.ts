@@ -13,7 +13,7 @@ export class PartitionQuota {
   readonly #ofCluster: number;
   readonly #existing: number;
   readonly #image: MetadataImage;
-  /** Existing and accepted partitions. */
+  /** Map from namespace to its number of partitions, including those accepted so far in this request. */
   readonly #ofNamespaces = new Map<string, number>();
   #taken = 0;
 

@@ -1,4 +1,4 @@
-// The rules with which other commands leave a queue intact.
+// Checks and helpers that keep a queue intact when commands change or delete its topics.
 
 import {
   eventLogRetention,
@@ -13,7 +13,10 @@ import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import type { QueueImage } from './queue-table.ts';
 
-/** The settings of the group apply to the event log as they are when the queue is changed, including the defaults of its namespace. */
+/**
+ * Returns the retention settings of a queue's event log. They are derived from the queue's settings and the
+ * group defaults of its namespace, as these are at the time when the queue is changed.
+ */
 export const eventLogSettings = (image: MetadataImage, { name, settings }: QueueImage): ConfigOverrides =>
   eventLogRetention(new Map([...(image.namespaceOf(name)?.groupDefaults ?? []), ...settings]));
 
@@ -28,7 +31,10 @@ export function queueRecords(image: MetadataImage, queue: QueueImage): readonly 
   return [...changed, { type: 'queue', ...queue }];
 }
 
-/** `overrides` with the missing settings of a queue's topic, or INVALID_CONFIG if they would lose jobs. Other topics keep `overrides`. */
+/**
+ * If the topic belongs to a queue, returns `overrides` plus the settings that the queue requires, or
+ * INVALID_CONFIG if the overrides could lose jobs. For other topics, returns `overrides` unchanged.
+ */
 export function withQueueTopicSettings(
   image: MetadataImage,
   topic: string,
@@ -68,7 +74,11 @@ export function checkTopicDeletion(image: MetadataImage, topic: string): Failure
   );
 }
 
-/** With more partitions, a new job would overtake an unfinished one with the same key, which is in another partition. */
+/**
+ * Rejects new partitions for a queue's event log, and for a topic from which a queue runs jobs in key order.
+ * With more partitions, a new job could overtake an unfinished job with the same key, which is in another
+ * partition.
+ */
 export function checkAddedPartitions(image: MetadataImage, topic: TopicImage): Failure | undefined {
   const { name } = topic;
   if (image.queueOwning(name)?.role === 'job-events')

@@ -7,9 +7,12 @@ import { ImageTable } from '../image/image-table.ts';
 /** Who has changed an option and when, in ms since the Unix epoch by the clock of the controller; 0 for never. See `queue-changes.ts`. */
 const optionHistory = struct({
   option: text,
-  /** The value in the newest code that has declared the option, in a form that is only compared. */
+  /**
+   * The value that the newest application code has declared for the option. The text is only compared, never
+   * parsed.
+   */
   declared: text,
-  /** When the first process with that value has started. */
+  /** The start time of the first process that declared the value in `declared`. */
   declaredAtMs: int64<number>(),
   /** When an operator or a call has last changed the option. */
   alteredAtMs: int64<number>(),
@@ -17,9 +20,9 @@ const optionHistory = struct({
 export type OptionHistory = CodecValue<typeof optionHistory>;
 
 export const queueFields = {
-  /** Differs from that of earlier queues with the same name. */
+  /** The ID that distinguishes the queue from earlier queues with the same name. */
   id: uuid<string>(),
-  /** The overrides of its share group, which hold its options. */
+  /** The config overrides of the queue's share group, which store the queue's options. */
   settings: textMap,
   history: listOf(optionHistory),
 };

@@ -13,7 +13,10 @@ export const hasTieredJobs = (image: MetadataImage, queue: string): boolean => {
   return jobs !== undefined && image.remoteTopic(jobs.id) !== undefined;
 };
 
-/** Switches tiered storage on for those other topics of a queue that exist. */
+/**
+ * Returns the records that switch tiered storage on for the queue's dead-letter topic and event log, if these
+ * exist.
+ */
 export function queueTieringRecords(context: CommandContext, queue: string): readonly MetadataRecord[] {
   const { image } = context;
   return [deadLetterTopicName(queue), jobEventsTopicName(queue)].flatMap((name): MetadataRecord[] => {
@@ -26,7 +29,11 @@ export function queueTieringRecords(context: CommandContext, queue: string): rea
   });
 }
 
-/** `records` switch tiered storage on or off for `topic`, or are empty. Adds what that means for its queue, or returns INVALID_CONFIG. */
+/**
+ * Applies the tiering rules of queues to `records`, which switch tiered storage on or off for `topic`, or are
+ * empty. Switching it on for a queue's jobs also switches it on for the queue's other topics. Switching it
+ * off for one of the other topics fails with INVALID_CONFIG while the jobs are tiered.
+ */
 export function withQueueTiering(
   context: CommandContext,
   topic: string,
@@ -45,7 +52,10 @@ export function withQueueTiering(
   );
 }
 
-/** Returns INVALID_CONFIG for a new value of `backup.enable` that would be ignored, because the queue decides. */
+/**
+ * Returns INVALID_CONFIG for a new value of `backup.enable` on a queue's dead-letter topic or event log. The
+ * value would be ignored, because these topics follow the setting of the topic with the jobs.
+ */
 export function checkQueueBackup(
   image: MetadataImage,
   topic: string,

@@ -37,7 +37,7 @@ export const removeBinding = defineRecord({
   apply: ({ parts }, record) => changeGroupBindings(parts, record, (all) => all.delete(record.id)),
 });
 
-/** The group then gets all records of the topic again. */
+/** Removes all bindings of a group to a topic. The group then receives all records of the topic again. */
 export const removeGroupBindings = defineRecord({
   type: 'removeGroupBindings',
   code: 52,

@@ -13,7 +13,7 @@ export const snapshotHeader = defineRecord({
   fields: {
     /** Offset of the last record that the image includes. */
     lastOffset: int64(),
-    /** Detects missing partitions. */
+    /** The number of partitions in the image, with which the loader detects missing partitions. */
     partitionCount: int32(),
   },
   apply: (draft: ImageDraft, { lastOffset }) => {

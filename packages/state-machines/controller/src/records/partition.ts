@@ -39,7 +39,7 @@ export const partition = defineRecord({
     leaderEpoch: int32<LeaderEpoch>(),
     partitionEpoch: int32<PartitionEpoch>(),
   },
-  /** `isr`: by default, all replicas. The others are only in stored images. */
+  /** If `isr` is absent, all replicas are in sync. The other optional fields occur only in stored images. */
   optional: { isr: brokerIds, ...state },
   apply: (draft: ImageDraft, added) => {
     const { topicId, partition: index, replicas, leader, leaderEpoch, partitionEpoch } = added;

@@ -25,7 +25,10 @@ export const remoteTopic = defineRecord({
     remoteTopicTable.changes(now, before).map(([{ topicId }, after]) => [{ topicId }, after]),
 });
 
-/** Also removes the remote logs of its partitions. Precedes `removeTopic`. */
+/**
+ * Removes the tiering state of a topic, including the remote logs of its partitions. When the topic is
+ * deleted, this record precedes `removeTopic`.
+ */
 export const removeRemoteTopic = defineRecord({
   type: 'removeRemoteTopic',
   code: 81,

@@ -64,7 +64,10 @@ export const removeTopic = defineRecord({
   },
 });
 
-/** Stays when the name is used again, because replicas and partitions of the new topic can be created much later. */
+/**
+ * Remembers that a topic with this name was deleted. The entry stays when the name is used again, because
+ * replicas and partitions of the new topic can be created much later.
+ */
 export const deletedTopic = defineRecord({
   type: 'deletedTopic',
   code: 24,

@@ -6,20 +6,28 @@ import { int32, int64 } from '../field-codecs.ts';
 import { ImageTable } from '../image/image-table.ts';
 
 export const restoreSourceCodec = struct({
-  /** The prefix of the source, and then its adopted ones. */
+  /**
+   * The prefixes that the source topic owned: first its own prefix, then the prefixes that it had adopted.
+   */
   prefixes: listOf(text),
   /** The prefixes that the source read without owning them. */
   borrowedPrefixes: listOf(text),
-  /** A checksum of the keys of its newest manifests. */
+  /** A checksum of the keys of the source topic's newest manifests. */
   fingerprint: int64<number>(),
 });
 /** The topic in the bucket from which a topic was restored, as it was at that time. */
 export type RestoreSource = CodecValue<typeof restoreSourceCodec>;
 
-/** Exists while `remote.storage.enable` is true. The cluster deletes objects only below these prefixes, which end with `/`. */
+/**
+ * The tiering state of a topic, which exists while `remote.storage.enable` is true. The cluster deletes the
+ * topic's objects only below `prefix` and `adoptedPrefixes`. All prefixes end with `/`.
+ */
 export interface RemoteTopic {
   readonly topicId: TopicId;
-  /** Where new objects go. Unique, also if tiering is switched off and on again. */
+  /**
+   * The prefix under which new objects are uploaded. It is never reused, even if tiering is switched off and
+   * on again.
+   */
   readonly prefix: string;
   /** The prefixes that a restore has taken over from another cluster. */
   readonly adoptedPrefixes: readonly string[];
@@ -49,11 +57,14 @@ export type RemoteCommit = CodecValue<typeof remoteCommitCodec>;
 
 export const remoteLogStateCodec = struct({
   ...commit,
-  /** Lists the objects. It can begin below `startOffset`, which DeleteRecords moves without the store. */
+  /**
+   * The object that lists the uploaded objects of the partition. The list can begin below `startOffset`,
+   * because DeleteRecords moves that offset without writing to the store.
+   */
   manifest: optional(struct({ key: text, sizeBytes: int32<number>() })),
-  /** Records below it are deleted, in both tiers. */
+  /** Records below this offset are deleted, both on the disks and in the object store. */
   startOffset: int64<number>(),
-  /** Records below it are uploaded or deleted, so replicas need not keep them. */
+  /** Records below this offset are uploaded or deleted, so replicas need not keep them. */
   endOffset: int64<number>(),
   sizeBytes: int64<number>(),
   /** No uploaded record has a later timestamp. */
@@ -62,7 +73,10 @@ export const remoteLogStateCodec = struct({
   epochs: listOf(struct({ epoch: int32<number>(), startOffset: int64<number>() })),
   /** Below this offset, the disks may have only the records that a queue still needs. Other readers use the store. */
   localGapsEnd: int64<number>(),
-  /** Rises whenever retention has replaced objects with thinned ones. Earlier downloads are outdated then. */
+  /**
+   * Increases whenever retention replaces objects with thinned ones, which keep only some of the records.
+   * Objects that were downloaded earlier are then outdated.
+   */
   thinningCount: int64<number>(),
 });
 export type RemoteLogState = CodecValue<typeof remoteLogStateCodec>;
@@ -95,7 +109,7 @@ export const remoteLogTable = new ImageTable<RemotePartition>('remoteLogs', ({ t
 
 /** What remains of a topic that was deleted or is no longer tiered, until the cluster has dealt with its objects. */
 export interface RetiredTopic extends Pick<RemoteTopic, 'adoptedPrefixes' | 'prefix'> {
-  /** By partition. */
+  /** The last commit of each partition's remote log, indexed by partition. */
   readonly lastCommits: readonly RemoteCommit[];
 }
 

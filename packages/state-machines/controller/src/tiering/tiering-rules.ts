@@ -53,7 +53,10 @@ function tieringProblem(context: CommandContext, name: string, overrides: Overri
   return localLimitProblem(config, overrides, 'ms') ?? localLimitProblem(config, overrides, 'bytes');
 }
 
-/** A local limit that the topic inherits from the brokers is lowered to the total one instead. */
+/**
+ * Returns an error message if the topic's own `local.retention.*` conflicts with its other settings. A local
+ * limit that is inherited from the brokers is not an error: it is lowered to the total retention instead.
+ */
 function localLimitProblem(
   config: TopicConfig,
   overrides: Overrides,
@@ -82,7 +85,11 @@ export function tieringRecords(
   return [newRemoteTopicRecord(context, topicId, name)];
 }
 
-/** Also records that the remote logs start at 0, so that recovered metadata tells lost uploads from records that expired before any upload. */
+/**
+ * Returns the tiering records of a new topic. They include an empty remote log at offset 0 for each
+ * partition, so that after a recovery of the metadata, lost uploads can be distinguished from records that
+ * expired before any upload.
+ */
 export function newTopicTieringRecords(
   context: CommandContext,
   topicId: TopicId,
