@@ -24,7 +24,8 @@ function removeAll(group: ClassicGroup, context: GroupContext): void {
   const members = [...group.members.values()];
   const [first] = members;
   if (first === undefined) {
-    // The log can still have members, for example after a failed write. The next coordinator would accept their commits.
+    // Write the empty group anyway. Its last record in the log can still list members, for example after a
+    // failed write, and the next coordinator would accept their commits.
     if (group.generation > 0) context.records.push(group.record(new Map()));
     return;
   }

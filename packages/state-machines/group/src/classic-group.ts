@@ -17,7 +17,7 @@ import type { GroupMetadataRecord, StoredGroup } from './group-record.ts';
 import type { GroupProtocol } from './group-request.ts';
 import { RebalanceHistory } from './rebalance-history.ts';
 
-/** Kafka's names. Dead means that the coordinator has resigned. */
+/** The states of a classic group, with Kafka's names. Dead means that the coordinator has resigned. */
 export type ClassicGroupStateName =
   | 'Empty'
   | 'PreparingRebalance'

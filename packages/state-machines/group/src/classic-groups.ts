@@ -50,7 +50,10 @@ export class ClassicGroups {
     return this.#metadata.hasPending;
   }
 
-  /** Without groups that only have offsets. */
+  /**
+   * Returns the IDs of the classic groups, except for groups that consist only of committed offsets. An ID
+   * can occur twice.
+   */
   groupIds(): Iterable<GroupId> {
     return [...this.#groups.keys(), ...(this.#metadata.latestOwners() as Iterable<GroupId>)];
   }
@@ -152,7 +155,7 @@ export class ClassicGroups {
       if (record.type !== 'group') continue;
       const group = this.#groups.get(record.groupId);
       if (group !== undefined && hasMoved(record.groupId)) {
-        // The group has not returned to the classic protocol after all.
+        // The downgrade to the classic protocol was not written, so the group keeps the consumer protocol.
         failPendingRequests(group, failed, context);
         this.forget(group);
         continue;

@@ -13,9 +13,9 @@ export interface Subscription {
   readonly userData: Uint8Array | undefined;
   /** v1: partitions that the member owns. Empty with the eager protocol. */
   readonly ownedPartitions: readonly TopicPartition[];
-  /** v2: the generation in which the member got them; -1 if unknown. */
+  /** v2: the generation in which the member received `ownedPartitions`; -1 if unknown. */
   readonly generation: number;
-  /** v3. */
+  /** v3: the rack of the member. */
   readonly rack: string | undefined;
 }
 

@@ -40,7 +40,7 @@ export interface DescribedMember {
 export interface DescribedConsumer {
   readonly epoch: number;
   readonly rack: string | undefined;
-  /** Without the topics that match the pattern. */
+  /** The topics to which the member subscribes by name. Matches of `pattern` are not included. */
   readonly topics: readonly string[];
   readonly pattern: string | undefined;
   readonly assigned: readonly OffsetPartition[];

@@ -1,4 +1,4 @@
-// The types of `GroupShard` as a shard, and what its rules work with.
+// The request, record and reply types of `GroupShard`, and the context that its handlers receive.
 
 import type { ShardOutput, ShardTime } from '@tidemark/core';
 import type { GroupRecord } from './group-record.ts';

@@ -85,7 +85,10 @@ export interface CommitOffsetsRequest extends PendingRequest<'commitOffsets'> {
   readonly retentionMs?: number | undefined;
   /** An operator moves the group, which may have members. See `handlers/seek.ts`. */
   readonly isSeek?: boolean | undefined;
-  /** The offsets replace no higher ones, neither committed nor pending. */
+  /**
+   * If true, the commit does not replace higher offsets, whether these are committed or pending in a
+   * transaction.
+   */
   readonly isForwardOnly?: boolean | undefined;
   /** An offset has no effect if the group already has one for its partition. */
   readonly ifAbsent?: boolean | undefined;
@@ -125,9 +128,16 @@ export type ConsumerHeartbeatRequest = PendingRequest<'consumerHeartbeat'> & Con
 /** Sent by the runtime when it changes the share states of an existing share group. */
 export interface ChangeSharesRequest extends PendingRequest<'changeShares'> {
   /**
-   * initialized: states that the group waits for were created. reset: they were replaced. deleting: they are about to be deleted. deleted:
-   * they were. subscribe: the group needs states for these partitions without a member, where `share.auto.offset.reset` says, or with
-   * subscribeFromStart, at their beginning. Only these two and `initialized` are possible while the group has members.
+   * What happens to the share states of the partitions:
+   * - `initialized`: the states that the group waits for were created.
+   * - `reset`: the states were replaced.
+   * - `deleting`: the states are about to be deleted.
+   * - `deleted`: the states were deleted.
+   * - `subscribe`: the group needs states without a member having subscribed. They start where
+   *   `share.auto.offset.reset` says.
+   * - `subscribeFromStart`: like `subscribe`, but the states start at the beginning of the partitions.
+   *
+   * While the group has members, only `initialized`, `subscribe` and `subscribeFromStart` are allowed.
    */
   readonly change: 'initialized' | 'reset' | 'deleting' | 'deleted' | 'subscribe' | 'subscribeFromStart';
   readonly partitions: readonly ShareGroupTopic[];

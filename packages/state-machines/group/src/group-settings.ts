@@ -30,9 +30,9 @@ export interface GroupSettings {
   readonly maxRecordsPerWrite: number;
   /** Number of rebalances remembered per group. */
   readonly maxRememberedRebalances: number;
-  /** Of groups with the consumer protocol (KIP-848). */
+  /** The settings of groups with the consumer protocol (KIP-848). */
   readonly consumer: ConsumerGroupSettings;
-  /** Of share groups (KIP-932). */
+  /** The settings of share groups (KIP-932). */
   readonly share: MemberSettings;
   /** Returns the settings that apply to this group only. Must be fast, because every heartbeat needs them. */
   readonly overrides?: (groupId: GroupId, isShare: boolean) => Partial<MemberSettings> | undefined;

@@ -61,7 +61,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
   readonly #pendingOffsets = new PendingOffsets();
   readonly #newTopics: NewTopicTracker;
   readonly #classic: ClassicGroups;
-  /** Groups with the consumer protocol. A group is either here or above. */
+  /** Groups with the consumer protocol, including share groups. A group is either here or in `#classic`. */
   readonly #consumers: ConsumerGroups;
   readonly #conversion: ProtocolConversion;
   #serving: Serving = 'loading';
@@ -338,7 +338,10 @@ export class GroupShard implements Shard<GroupShardTypes> {
     return { ok: true, offsets };
   }
 
-  /** Whether members commit offsets in transactions. False after a restart, if compaction has removed all traces, until they do so again. */
+  /**
+   * Whether members of the group commit offsets in transactions. If compaction has removed all records of
+   * such commits, this is false after a restart until the next transactional commit.
+   */
   usesTransactions(groupId: GroupId): boolean {
     return this.#pendingOffsets.isUsedBy(groupId);
   }
@@ -382,7 +385,10 @@ export class GroupShard implements Shard<GroupShardTypes> {
     return this.#serving === 'active' ? this.#consumers.uninitializedShares(groupId) : [];
   }
 
-  /** See `membersByTopic`. Empty if the group does not exist. */
+  /**
+   * Returns a map from each topic that the group reads to its number of subscribed members. The map is empty
+   * if the group does not exist.
+   */
   membersByTopic(groupId: GroupId): ReadonlyMap<string, number> {
     const group =
       this.#consumers.find(groupId)?.state ?? this.#classic.find(groupId, { nowMs: 0, timestampMs: 0 });

@@ -20,7 +20,10 @@ type OffsetsOf = (groupId: GroupId) => ReadonlyMap<string, CommittedOffset> | un
 export class NewTopicTracker {
   readonly #offsetsOf: OffsetsOf;
   #topics = NO_TOPICS;
-  /** The topics that not all groups were checked for. Undefined stands for all: the coordinator has just started, or a write has failed. */
+  /**
+   * The newly created topics for which some groups have not been checked yet. Undefined means that any topic
+   * may be new, because the coordinator has just started or a write has failed.
+   */
   #created: Set<TopicId> | undefined;
   /** The names of the topics whose start offset must be written. */
   readonly #pending = new Map<GroupId, Set<string>>();
@@ -54,7 +57,8 @@ export class NewTopicTracker {
   /** Consumer protocol: a topic can be new if `assign` adds it to the group's target. Its start offset becomes part of the same write. */
   checkAssignment(group: ConsumerGroup, context: GroupContext, assign: () => void): void {
     const { groupId, isShare, epoch, targetEpoch, members } = group;
-    // Otherwise, a member has subscribed and has no assignment yet.
+    // If the two epochs differ, a member has subscribed and has no assignment yet, so a newly assigned topic
+    // need not be a newly created one.
     const isAssigned = !isShare && members.size > 0 && epoch === targetEpoch;
     const before = isAssigned && this.#created?.size !== 0 ? assignedTopics(group) : undefined;
     assign();

@@ -16,7 +16,7 @@ interface Entry {
 }
 
 export class PendingOffsets {
-  /** By group, then by producer and partition. */
+  /** The pending offsets, keyed by group, and then by producer and partition. */
   readonly #offsets = new TimelineMap<Entry>();
   readonly #groups = new Set<GroupId>();
 
@@ -83,8 +83,12 @@ export class PendingOffsets {
   }
 
   /**
-   * Ends a transaction: the records for its offsets, or for some of them if all have more than about `maxBytes`. There is always a record, so
-   * that the response waits for a commit. An earlier end may not be committed yet, and a replaced coordinator may not know the offsets.
+   * Returns the records that commit or drop the pending offsets of a transaction. If they would exceed about
+   * `maxBytes`, only some are returned, and `isDone` is false.
+   *
+   * There is always at least one record, so that the response waits for a commit in the log. Finding no
+   * pending offsets proves nothing: the records of an earlier attempt may not be committed yet, and a
+   * replaced coordinator may not know the offsets.
    */
   end(
     producerId: number,
@@ -107,7 +111,8 @@ export class PendingOffsets {
     for (const { groupId, producerId: id, place, value, logOffset } of all) {
       if (id !== producerId || !matches(value)) continue;
       const keyBytes = RECORD_BYTES + MAX_UNIT_BYTES * groupId.length + place.length;
-      // These come first, because a repeated call finds them only while this offset is pending.
+      // First remove the older pending offsets of other producers for this partition. If the work is split
+      // over several calls, a later call finds them only while this producer's offset is still pending.
       for (const other of others.get(`${place} ${groupId}`) ?? []) {
         if (other.logOffset > logOffset) continue;
         if (isFull(keyBytes)) return { records, isDone: false };

@@ -21,7 +21,11 @@ export class ProtocolConversion {
     this.#consumers = consumers;
   }
 
-  /** A group without members takes the protocol of the first one. A group with members can change if all of them are consumers. */
+  /**
+   * Converts a classic group when a member joins it with the consumer protocol. An empty group takes the
+   * protocol of its first member. A group with members can be converted if all of them are consumers. Returns
+   * false if the request was rejected.
+   */
   toConsumerProtocol(request: ConsumerHeartbeatRequest, context: GroupContext): boolean {
     const { groupId, requestId, type, memberEpoch, isShare } = request;
     const group = this.#consumers.has(groupId) ? undefined : this.#classic.find(groupId, context.time);

@@ -51,11 +51,11 @@ const offsetValue = new StoredFormat(
     commitTimestampMs: int64,
     v1ExpireTimestampMs: int64.or(-1).since(1).until(1),
     topicIdBytes: tag(0, rest),
-    /** Not in Kafka, which ignores unknown tags. The value is empty. */
+    /** An empty tag whose presence means `isRecreated`. Kafka does not have it, and ignores unknown tags. */
     recreated: tag(10_000, rest),
     /** Not in Kafka, which uses value version 1 for the expiry time. That version has no topic ID. */
     expireTimestampMs: tag(10_001, int64),
-    /** The value is empty. */
+    /** An empty tag whose presence means `isMoved`. */
     moved: tag(10_002, rest),
   }),
   { lastVersion: TAGGED_VALUE_VERSION, flexibleSince: TAGGED_VALUE_VERSION },
@@ -75,7 +75,7 @@ const member = struct({
   subscription: bytes,
   assignment: bytes,
 }).map<StoredMember>(
-  // Before version 1, a single timeout was used for both.
+  // Before version 1, the session timeout also served as the rebalance timeout.
   (fields) =>
     fields.rebalanceTimeoutMs < 0 ? { ...fields, rebalanceTimeoutMs: fields.sessionTimeoutMs } : fields,
   (value) => value,

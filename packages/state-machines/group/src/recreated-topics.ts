@@ -78,6 +78,6 @@ export function deletedTopicOffsetRecords(
 function withMemory(offset: CommittedOffset, deletedId: TopicId): CommittedOffset {
   const { topicId, isRecreated } = offset;
   if (topicId === undefined) return { ...offset, topicId: deletedId };
-  // Otherwise, the offset belongs to a new topic with the same name.
+  // If the IDs differ, the offset already belongs to a new topic with the same name, and only needs the flag.
   return topicId === deletedId || isRecreated === true ? offset : { ...offset, isRecreated: true };
 }

@@ -4,7 +4,10 @@
 import type { TimestampMs } from '@tidemark/core';
 import type { GroupRecord } from './group-record.ts';
 
-/** Undefined drops the record. The retention of offsets starts at `nowMs`. */
+/**
+ * Returns the record as the restored cluster stores it, or undefined to drop it. Classic groups become empty
+ * at `nowMs`, which starts the retention period of their offsets.
+ */
 export function restoredGroupRecord(record: GroupRecord, nowMs: TimestampMs): GroupRecord | undefined {
   switch (record.type) {
     case 'offset':

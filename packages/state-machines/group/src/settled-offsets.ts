@@ -7,7 +7,9 @@ type Outcomes = (producerId: number) => 'committing' | 'prepared' | 'undecided';
 
 export class SettledOffsets {
   readonly #outcome: Outcomes;
-  /** In the order in which they were sent. */
+  /**
+   * The pending offsets of transactions whose commit is decided, in the order in which the offsets were sent.
+   */
   readonly #committing = new Map<string, PendingOffsetRecord>();
 
   constructor(outcome: Outcomes) {

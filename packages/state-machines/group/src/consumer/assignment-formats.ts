@@ -19,7 +19,10 @@ export const assignedTopics = array(struct({ topicId, indexes: array(int32), epo
 
 type AssignedTopics = typeof assignedTopics.types.received;
 
-/** Only owned partitions have epochs. */
+/**
+ * Groups partitions by topic for storage. Assignment epochs are stored only for `OwnedPartitions`, because a
+ * `PartitionSet` has none.
+ */
 export const toTopics = (partitions: PartitionSet | OwnedPartitions): AssignedTopics =>
   Array.from(partitionsByTopic(partitions.keys()), ([id, indexes]) => ({
     topicId: id,

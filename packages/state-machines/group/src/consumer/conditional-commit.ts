@@ -33,8 +33,9 @@ export function checkConditionalCommit(
 }
 
 /**
- * The epoch of the member is not compared. If it has lost a partition and got it back, the offset shows whether
- * another member has processed the records meanwhile.
+ * Checks that the member owns all partitions of the commit. The member epoch is not compared: if the member
+ * has lost a partition and regained it, the check of the expected offset shows whether another member has
+ * processed the records meanwhile.
  */
 function checkOwner({ state }: LiveGroup, request: CommitOffsetsRequest): Failure | undefined {
   const { groupId, memberId, instanceId, offsets } = request;

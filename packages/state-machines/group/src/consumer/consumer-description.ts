@@ -12,7 +12,7 @@ import { assignorOf } from './group-reconciliation.ts';
 import { parsePartitionKey, type PartitionKey } from './partition-key.ts';
 import type { TopicDirectory } from './topic-directory.ts';
 
-/** Kafka's name. */
+/** The protocol type that Kafka reports for share groups. */
 const SHARE_PROTOCOL_TYPE = 'share';
 
 export function listedConsumerGroup({ groupId, isShare, state, members }: ConsumerGroup): ListedGroup {

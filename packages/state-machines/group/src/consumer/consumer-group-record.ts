@@ -32,8 +32,10 @@ export interface StoredConsumer {
 }
 
 /**
- * stable: owns everything that is free for it. unrevoked: must revoke partitions before it gets others. unreleased: waits for partitions
- * that others still own.
+ * How far a member has moved towards its target assignment:
+ * - `stable`: the member owns all partitions of its target.
+ * - `unrevoked`: the member must revoke partitions before it receives new ones.
+ * - `unreleased`: the member waits for partitions that other members still own.
  */
 export type ConsumerMemberState = 'stable' | 'unrevoked' | 'unreleased';
 
@@ -67,7 +69,10 @@ export type ConsumerGroupEpochRecord = OfGroup<
   'consumerGroup',
   {
     readonly epoch: number;
-    /** Of the subscribed topics. If it changes, the group needs a new assignment. */
+    /**
+     * A hash of the subscribed topics; see `hashOfTopics`. If the hash changes, the group needs a new
+     * assignment.
+     */
     readonly topicsHash: number;
   }
 >;

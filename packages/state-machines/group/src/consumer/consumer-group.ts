@@ -11,7 +11,7 @@ import type {
 import { NO_PARTITIONS, partitionKey, type PartitionKey, type PartitionSet } from './partition-key.ts';
 import { EMPTY_ASSIGNMENT } from './reconciliation.ts';
 
-/** Kafka's names. */
+/** The states of a consumer group, with Kafka's names. */
 export type ConsumerGroupState = 'Empty' | 'Assigning' | 'Reconciling' | 'Stable';
 
 /** The epoch of a static member that has left for a restart. */
@@ -21,7 +21,10 @@ const NOTHING_SHARED: ShareGroupPartitions = { initializing: [], initialized: []
 
 export class ConsumerGroup {
   readonly groupId: GroupId;
-  /** Whether several members can have the same partition (KIP-932). All records of a group say the same. */
+  /**
+   * Whether this is a share group, in which several members can be assigned the same partition (KIP-932). All
+   * records of a group carry the same value.
+   */
   isShare: boolean;
   epoch = 0;
   topicsHash = 0;
@@ -30,7 +33,7 @@ export class ConsumerGroup {
   targetTimestampMs = 0;
   readonly members = new Map<MemberId, StoredConsumer>();
   readonly staticMembers = new Map<InstanceId, MemberId>();
-  /** Topics by pattern. */
+  /** Map from each subscribed regular expression to the topics that match it. */
   readonly patterns = new Map<string, readonly string[]>();
   readonly #targets = new Map<MemberId, PartitionSet>();
   readonly #currents = new Map<MemberId, CurrentAssignment>();
@@ -75,7 +78,9 @@ export class ConsumerGroup {
     }
   }
 
-  /** Only share groups have any. */
+  /**
+   * The partitions that a share group reads, by the status of their share state. Empty for consumer groups.
+   */
   get shared(): ShareGroupPartitions {
     return this.#shared;
   }
@@ -125,7 +130,8 @@ export class ConsumerGroup {
 
   get state(): ConsumerGroupState {
     if (this.members.size === 0) return 'Empty';
-    // As in Kafka. Members need not revoke partitions before others get them.
+    // As in Kafka, a share group with members is always stable, because members need not revoke partitions
+    // before other members receive them.
     if (this.isShare) return 'Stable';
     if (this.epoch > this.targetEpoch) return 'Assigning';
     for (const memberId of this.members.keys()) if (!this.hasTarget(memberId)) return 'Reconciling';

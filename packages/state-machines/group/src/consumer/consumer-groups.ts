@@ -53,7 +53,10 @@ export class ConsumerGroups {
   /** Groups whose subscribed topics or permissions may have changed. */
   readonly #outdated = new Set<GroupId>();
   readonly #classicOnly = new Set<GroupId>();
-  /** Includes former share groups, until the limit is reached. */
+  /**
+   * The groups that count against `group.share.max.groups.per.partition`. Former share groups are only
+   * removed from this set when the limit is reached.
+   */
   readonly #shareGroups = new Set<GroupId>();
   readonly #subscriptions = new SubscriptionIndex((groupId) => this.find(groupId));
   #topics: TopicDirectory = NO_TOPICS;
@@ -65,7 +68,8 @@ export class ConsumerGroups {
   }
 
   get nextDeadlineMs(): number {
-    // Until their topics are up to date, also after a failed write.
+    // Ask for an immediate tick while the topics of any group are outdated, which is also the case after a
+    // failed write.
     return this.#outdated.size > 0 ? 0 : this.#deadlines.nextDeadlineMs;
   }
 
@@ -128,7 +132,10 @@ export class ConsumerGroups {
     }
   }
 
-  /** Like `activate`. No deadline becomes earlier, because a heartbeat that waits gets its response in time. */
+  /**
+   * Restarts the session of each member, like `activate`. The deadlines of waiting heartbeats stay unchanged,
+   * so that they get their responses in time.
+   */
   renewDeadlines(time: ShardTime): void {
     for (const live of this.#live.values()) {
       live.renewSessions(time.nowMs, this.#settingsOf(live.state).consumer.sessionTimeoutMs);
@@ -347,7 +354,11 @@ export class ConsumerGroups {
     this.#newTopics.onAllChecked();
   }
 
-  /** A change of the members would assign new topics, too, but without noting that they are new. */
+  /**
+   * Applies pending topic changes to the group before a request changes its members. The rebalance for that
+   * request would also assign new topics, but without recording that they are new and must be read from the
+   * beginning.
+   */
   #updateTopicsFirst(groupId: GroupId, context: GroupContext): void {
     if (this.#outdated.has(groupId)) this.#updateTopicsOf(groupId, context);
   }
@@ -394,7 +405,7 @@ export class ConsumerGroups {
     return { ...context, settings: this.#settingsOf(state), topics: this.#topics, isUncommitted };
   }
 
-  /** `consumer` contains the settings of this group. */
+  /** Returns the coordinator's settings, with `consumer` replaced by the values that apply to this group. */
   #settingsOf({ groupId, isShare }: ConsumerGroup): GroupSettings {
     const settings = isShare ? this.#shareSettings : this.#settings;
     const own = settings.overrides?.(groupId, isShare);

@@ -224,7 +224,7 @@ function leaveForRestart(live: LiveGroup, memberId: MemberId, context: ConsumerC
   session.reported = NO_PARTITIONS;
 }
 
-/** Removes a member and starts a new epoch. The caller settles the group. */
+/** Removes a member and starts a new group epoch. The caller must then call `reconcileGroup`. */
 export function removeMember(
   live: LiveGroup,
   cause: Extract<RebalanceCause, { readonly memberId: MemberId }>,

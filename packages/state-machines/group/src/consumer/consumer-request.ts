@@ -11,11 +11,17 @@ export const LEAVE_EPOCH = -1;
 export interface ConsumerHeartbeat {
   /** The member joins a share group. It owns nothing exclusively, so `owned` is empty and `rebalanceTimeoutMs` is 0. */
   readonly isShare?: boolean | undefined;
-  /** Created by the client. */
+  /** The member ID, which the client generates. */
   readonly memberId: MemberId;
-  /** A static member that joins replaces the one with its instance ID, even if that is still alive. */
+  /**
+   * If true, a joining static member replaces the member with the same instance ID, even if that member is
+   * still alive.
+   */
   readonly takesOver?: boolean | undefined;
-  /** The member that takes over still has the records of the old one, so it also takes over its revocations. */
+  /**
+   * If true, the joining member still holds the records of the member that it replaces, so it also inherits
+   * that member's pending revocations.
+   */
   readonly resumes?: boolean | undefined;
   /** With a join: replaces the group's session timeout for this member. */
   readonly sessionTimeoutMs?: number | undefined;

@@ -1,5 +1,8 @@
-// Brings a group with the consumer protocol up to date after a change: new epoch, new target, and then the next step of every member whose
-// heartbeat waits. Contract: a response never contains an assignment that is not committed. Records of the same output are, before it is sent.
+// Brings a group with the consumer protocol up to date after a change. It starts a new epoch, computes a new
+// target assignment, and then advances every member whose heartbeat is waiting.
+//
+// Contract: a response never contains an uncommitted assignment. A response may rely on records in the same
+// output, because these are committed before the response is sent.
 
 import { failure, type Failure } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE } from '../classic-group.ts';
@@ -19,12 +22,12 @@ import { allowedTopics, deniedSubscriptions } from './subscriptions.ts';
 import { hashOfTopics, type DirectoryTopic } from './topic-directory.ts';
 import { uniformAssignor } from './uniform-assignor.ts';
 
-/** The first one is the default. */
+/** The assignors that consumer groups can use. The first assignor is the default. */
 export const serverAssignors: readonly ServerAssignor[] = [uniformAssignor, rangeServerAssignor];
 
 /**
- * How soon the next heartbeat should come to wait for news, in ms. Also for members that must revoke partitions or wait for some, if their
- * heartbeats cannot wait.
+ * The heartbeat interval, in ms, for clients whose heartbeats can wait at the coordinator for a new
+ * assignment. Other clients get this interval while they must revoke partitions or wait for some.
  */
 const SHORT_INTERVAL_MS = 200;
 /** Replaces `SHORT_INTERVAL_MS` for clients whose other requests keep ending the wait. */
@@ -54,7 +57,8 @@ export function maybeBumpGroupEpoch(
 /** Computes a new target if the group has a new epoch, and then lets all members proceed whose heartbeats wait. */
 export function reconcileGroup(live: LiveGroup, context: ConsumerContext): void {
   if (live.state.epoch > live.state.targetEpoch) assign(live, context);
-  // A member that revokes partitions makes them available to members that came before it.
+  // Repeat until no more partitions are freed, because a member that revokes partitions makes them available
+  // to members that the loop has already visited.
   for (let hasFreed = true; hasFreed;) {
     hasFreed = false;
     for (const [memberId, session] of live.sessions) {
@@ -165,7 +169,8 @@ export function completeWaitingHeartbeat(
   if (waiting === undefined || !isCommitted) return;
   const { epoch, assigned, revoking } = live.state.current(memberId);
   const response = unchanged(live, memberId, waiting, context);
-  // From now on, the member can take these partitions at any time, until it reports what it has.
+  // The response grants partitions that the member has not reported. The member can start using them at any
+  // time, so its last report no longer counts.
   if (![...assigned.keys()].every((partition) => session.reported?.has(partition) === true)) {
     session.reported = undefined;
   }

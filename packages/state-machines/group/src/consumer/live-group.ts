@@ -23,7 +23,10 @@ export interface WaitingHeartbeat {
   readonly respondByMs: number;
   /** The request is a join of a member with the classic protocol. */
   readonly isJoin?: true;
-  /** The member continues the work of the one that it has replaced, and must first learn what that one owned. */
+  /**
+   * Whether the member continues the work of a static member that it has replaced. The response must then
+   * list all partitions that the replaced member owned, including those being revoked.
+   */
   readonly isResuming?: boolean;
 }
 
@@ -49,7 +52,10 @@ export interface MemberAccess {
   /** The principal and the host of the client. */
   readonly identity: string;
   readonly mayDescribe: (topic: string) => boolean;
-  /** The topics that it names or matches, but may not describe. Undefined if they must be checked again. */
+  /**
+   * The topics to which the member subscribes by name or pattern, but which it may not describe. Undefined if
+   * the permissions must be checked again.
+   */
   denied: Set<string> | undefined;
 }
 
@@ -57,7 +63,7 @@ export class LiveGroup {
   state: ConsumerGroup;
   readonly sessions = new Map<MemberId, ConsumerSession>();
   readonly history = new RebalanceHistory();
-  /** By pattern. */
+  /** Map from each subscribed regular expression to its matching topics. */
   readonly matches = new Map<string, PatternMatches>();
   /** A lower bound for the deadlines of the sessions. */
   earliestDeadlineMs = Infinity;

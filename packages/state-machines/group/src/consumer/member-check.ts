@@ -37,8 +37,12 @@ function checkStatic(
   const holder = staticMembers.get(instanceId);
   if (holder === undefined) return checkMember(live, { ...request, instanceId: undefined }, maxSize);
   if (holder === memberId) return checkEpoch(live, request) ?? ACCEPTED;
-  // 1. The join of a consumer's stream is delayed. 2. The consumer gives up, and resumes with another stream.
-  // 3. The first join arrives. It must not replace the stream that the consumer uses.
+  // `isLaterStream` covers this race:
+  // 1. The join request of a consumer's stream is delayed.
+  // 2. The consumer gives up, and resumes with another stream.
+  // 3. The first join request arrives.
+  //
+  // The late request must not replace the member of the stream that the consumer now uses.
   if (memberEpoch !== JOIN_EPOCH || isLaterStream(holder, memberId)) {
     const message = `Instance ${instanceId} of group ${groupId} now has the member ID ${holder}.`;
     return failure('FENCED_INSTANCE_ID', message);
@@ -50,7 +54,10 @@ function checkStatic(
   return failure('UNRELEASED_INSTANCE_ID', message);
 }
 
-/** A member that has not received the last response still has the previous epoch. It must not own more than it should. */
+/**
+ * Checks the member epoch of a heartbeat. A member that has missed the last response still sends the previous
+ * epoch. That epoch is accepted if the member claims only partitions that are assigned to it.
+ */
 function checkEpoch(live: LiveGroup, { memberId, memberEpoch, owned }: Identity): Failure | undefined {
   const { epoch, previousEpoch, assigned } = live.state.current(memberId);
   if (memberEpoch <= JOIN_EPOCH || memberEpoch === epoch) return undefined;
@@ -108,6 +115,6 @@ function staleEpoch({ state }: LiveGroup, memberId: MemberId, epoch: number): Fa
   );
 }
 
-/** The message is Kafka's. */
+/** Returns the error for a request to a group of another type. The message follows Kafka's wording. */
 export const wrongGroupTypeFailure = (groupId: GroupId, wanted: 'share' | 'consumer' | 'classic'): Failure =>
   failure('GROUP_ID_NOT_FOUND', `Group ${groupId} is not a ${wanted} group. Use another group ID.`);

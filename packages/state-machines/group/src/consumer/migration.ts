@@ -97,7 +97,8 @@ export function groupUpgradeRecords(
       },
     );
   }
-  // The successor of a static member starts no epoch by itself. With a hash that does not match, it does.
+  // If the group's assignment is not settled, store a hash that does not match its topics, which forces a new
+  // epoch. Otherwise, a member that only replaces a static member would not cause a rebalance.
   const isSettled = group.state === 'Stable' && coversTopics(taken, names, topics);
   const topicsHash = isSettled ? hashOfTopics(names, topics) : 0;
   records.push({ type: 'consumerGroup', groupId, value: { epoch, topicsHash } });
@@ -125,7 +126,8 @@ export function groupDowngradeRecord(
     classicMember(group, memberId, member, topics),
   );
   const [first] = group.members.values();
-  // Members with the current epoch are asked to join again. Others would lose their partitions.
+  // Use the highest member epoch as the generation, so that members with that epoch are simply asked to
+  // rejoin. Members whose epoch differs from the generation lose their partitions.
   const generation = Math.max(
     ...[...group.members.keys()].map((memberId) => group.current(memberId).epoch),
     0,

@@ -30,7 +30,10 @@ export interface GroupOffsets {
   readonly pending: PendingOffsets;
 }
 
-/** `tombstones`: those of the group's own records, to delete it. */
+/**
+ * Handles a request for a consumer group. `tombstones` returns the tombstones of the group's own records,
+ * which are needed to delete the group.
+ */
 export function handleNonHeartbeatRequest(
   live: LiveGroup,
   request: NonHeartbeatRequest,
@@ -104,7 +107,10 @@ export function handleNonHeartbeatRequest(
   }
 }
 
-/** An operator removes an instance without knowing its member ID. */
+/**
+ * Removes one member for a LeaveGroup request. The member ID may be empty, because an operator can remove a
+ * static member by its instance ID alone.
+ */
 function removeOne(
   live: LiveGroup,
   { memberId: requested, instanceId, reason }: LeavingMember,

@@ -26,7 +26,10 @@ export interface ServerAssignor {
   ) => ReadonlyMap<MemberId, PartitionSet>;
 }
 
-/** Static members by instance ID, so that restarts do not change the order, followed by the others. */
+/**
+ * Returns a key that sorts static members first, by instance ID, so that restarts do not change their order.
+ * Dynamic members follow, by member ID.
+ */
 export const memberSortKey = ({ instanceId, memberId }: ServerAssignorMember): string =>
   instanceId === undefined ? `1${memberId}` : `0${instanceId}`;
 

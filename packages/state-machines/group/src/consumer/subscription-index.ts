@@ -5,7 +5,10 @@
 import type { GroupId } from '../group-ids.ts';
 import type { LiveGroup } from './live-group.ts';
 
-/** Stands for all topics. No topic has this name. */
+/**
+ * The index key for groups that subscribe by pattern, and which any topic can therefore affect. No topic has
+ * this name.
+ */
 const PATTERN = '*';
 
 export class SubscriptionIndex {

@@ -8,7 +8,10 @@ import type { MemberId } from '../group-ids.ts';
 import type { ConsumerContext, LiveGroup } from './live-group.ts';
 import { PatternMatches } from './pattern-matches.ts';
 
-/** Takes the first step for a pattern that is new to the group. `matchTopics` takes the others. Errors: INVALID_REGULAR_EXPRESSION. */
+/**
+ * Validates a pattern that is new to the group, and evaluates it for as many topic names as one step allows.
+ * `matchTopics` evaluates the remaining names. Errors: INVALID_REGULAR_EXPRESSION.
+ */
 export function addPattern(
   live: LiveGroup,
   pattern: string,
@@ -68,7 +71,11 @@ export function updateSubscriptions(live: LiveGroup, context: ConsumerContext): 
   }
 }
 
-/** A stored topic stays while its name or the permissions of a member are not checked yet. */
+/**
+ * Returns the topics to store for a pattern: the matches that at least one of its members may describe. A
+ * topic that is already stored stays as long as its name or the permissions of a member have not been
+ * checked.
+ */
 function patternTopics(
   live: LiveGroup,
   pattern: string,
@@ -103,7 +110,10 @@ export function allowedTopics(live: LiveGroup, memberId: MemberId): ReadonlySet<
   return new Set([...subscribed].filter((name) => !denied.has(name)));
 }
 
-/** One text for each subscribed topic that a member cannot get. Usually there are none. */
+/**
+ * Returns a "MEMBER TOPIC" string for each subscribed topic that a member may not describe. The strings go
+ * into the group's topics hash. Usually there are none.
+ */
 export function deniedSubscriptions(live: LiveGroup): readonly string[] {
   return [...live.state.members].flatMap(([memberId, member]) => {
     const denied = live.sessions.get(memberId)?.access?.denied;

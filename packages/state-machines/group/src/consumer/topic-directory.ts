@@ -36,8 +36,9 @@ export const NO_TOPICS: TopicDirectory = {
 };
 
 /**
- * Changes if one of these topics is created, deleted, recreated or gets more partitions, and with the `denials` of members. At most 2^53 - 1,
- * as records store it.
+ * Returns a hash that changes if one of the named topics is created, deleted, recreated or gets more
+ * partitions, or if `denials` (the subscriptions that members lack permission for) changes. The hash is at
+ * most 2^53 - 1, so that records can store it.
  */
 export function hashOfTopics(
   names: Iterable<string>,

@@ -14,7 +14,7 @@ import {
 } from './server-assignor.ts';
 import type { DirectoryTopic } from './topic-directory.ts';
 
-/** What a member gets. */
+/** The partitions of one member while an assignment is being computed. */
 export interface MemberAssignment {
   readonly memberId: MemberId;
   readonly rack: string | undefined;
@@ -39,7 +39,7 @@ export const indexPartitions = (topics: readonly DirectoryTopic[]): PartitionsBy
     ),
   );
 
-/** Begins with what the members have had. */
+/** Returns the starting point of an assignment, in which each member has its previous partitions. */
 export const initialAssignments = (members: readonly ServerAssignorMember[]): MemberAssignment[] =>
   [...members]
     .sort((one, other) => compareText(memberSortKey(one), memberSortKey(other)))
@@ -132,7 +132,10 @@ export function balanceAssignments(
   }
 }
 
-/** Moves one partition from the largest holding that has one for `to`, if this makes the result more even. */
+/**
+ * Moves one partition to `to` from the most loaded member that has a suitable one, if this makes the
+ * assignment more even.
+ */
 function moveTo(
   to: MemberAssignment,
   sorted: readonly MemberAssignment[],
@@ -150,7 +153,10 @@ function moveTo(
   return false;
 }
 
-/** Prefers a partition that gets nearer, and then one that was as far from `from`. */
+/**
+ * Chooses the partition to move. It prefers a partition that has a replica in the rack of `to` but not in the
+ * rack of `from`, and then a partition whose rack locality stays the same.
+ */
 function choose(
   from: MemberAssignment,
   to: MemberAssignment,
@@ -163,7 +169,7 @@ function choose(
     // Members of a share group can have the same partition.
     if (!to.topics.has(topicPartition.topic.name) || to.partitions.has(key)) continue;
     const gain = Number(isNear(to, topicPartition)) - Number(isNear(from, topicPartition));
-    // Of equal ones the last is taken, so that the first partitions stay together.
+    // Among equally good partitions, take the last, so that the first partitions stay together.
     if (gain >= bestGain) [best, bestGain] = [key, gain];
   }
   return best;

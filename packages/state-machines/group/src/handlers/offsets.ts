@@ -40,7 +40,7 @@ export function storedOffset(offsets: Offsets, partition: OffsetPartition): Comm
 export const isConditionalCommit = ({ offsets }: CommitOffsetsRequest): boolean =>
   offsets.some(({ expected }) => expected !== undefined);
 
-/** The message is Kafka's. */
+/** Returns the error for an unknown group, with the same message as Kafka. */
 export const groupNotFound = (groupId: GroupId): Failure =>
   failure('GROUP_ID_NOT_FOUND', `Group ${groupId} not found.`);
 
@@ -96,7 +96,11 @@ export function storeOffsets(
   });
 }
 
-/** An empty group accepts commits without a generation. Kafka's Java consumer sends one from `onPartitionsLost`, with its member ID. */
+/**
+ * The error for a commit from a member that a seek has removed. It needs its own check, because an empty
+ * group accepts commits without a generation, and Kafka's Java consumer sends such a commit from
+ * `onPartitionsLost`, with its member ID.
+ */
 const FENCED_BY_SEEK = failure(
   'UNKNOWN_MEMBER_ID',
   'An operator has moved the group. The member must join again before it commits.',

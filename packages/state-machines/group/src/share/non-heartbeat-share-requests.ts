@@ -8,7 +8,10 @@ import { wrongGroupTypeFailure } from '../consumer/member-check.ts';
 import type { NonHeartbeatRequest, GroupReply } from '../group-request.ts';
 import { changeSharePartitions } from './share-group-partitions.ts';
 
-/** `tombstones`: those of the group's own records, to delete it. */
+/**
+ * Handles a request for a share group. `tombstones` returns the tombstones of the group's own records, which
+ * are needed to delete the group.
+ */
 export function handleNonHeartbeatShareRequest(
   live: LiveGroup,
   request: NonHeartbeatRequest,

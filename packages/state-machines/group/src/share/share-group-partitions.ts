@@ -41,7 +41,8 @@ export function addShareGroupPartitions(live: LiveGroup, isCreated: boolean, con
     const indexes = Array.from({ length: topic.partitionCount }, (_, partition) => partition);
     const partitions = indexes.filter((partition) => !known.has(partitionKey(topic.id, partition)));
     if (partitions.length === 0) return [];
-    // This includes topics that were deleted and created again.
+    // Partitions that were created after the group subscribed are read from the beginning. This includes the
+    // partitions of a topic that was deleted and created again.
     const isLater = isCreated || readNames.has(name);
     const heardAtMs = isLater ? 0 : context.time.timestampMs;
     return [{ topicId: topic.id, topic: name, partitions, heardAtMs }];
@@ -62,7 +63,10 @@ function write(live: LiveGroup, context: ConsumerContext, value: ShareGroupParti
   live.write({ type: 'sharedPartitions', groupId: live.state.groupId, value }, context);
 }
 
-/** Undefined if there are none. Partitions of deleted topics are left out. */
+/**
+ * Returns the group's partitions that have no share state yet, or undefined if there are none. Partitions of
+ * deleted topics are left out.
+ */
 export function uninitializedShares(
   { state }: LiveGroup,
   { topics }: Pick<ConsumerContext, 'topics'>,
@@ -75,7 +79,10 @@ export function uninitializedShares(
     : { groupId: state.groupId, stateEpoch: state.epoch, partitions };
 }
 
-/** Changes what the group knows of share states, after or before the runtime changes these. */
+/**
+ * Updates the group's list of partitions with share state. The runtime sends the request before or after it
+ * changes the share states themselves; see `ChangeSharesRequest`.
+ */
 export function changeSharePartitions(
   live: LiveGroup,
   request: ChangeSharesRequest,
@@ -99,12 +106,13 @@ export function changeSharePartitions(
   };
   switch (change) {
     case 'initialized': {
-      // The topic may have been forgotten in the meantime.
+      // Ignore partitions for which the group no longer waits. It may have dropped their topic in the
+      // meantime.
       const expected = partitionsOf(initializing);
       const ready = without(partitions, new Set([...changed].filter((key) => !expected.has(key))));
       if (ready.length === 0) break;
       write(live, context, { ...rest, initialized: merged([...initialized, ...ready]), deleting });
-      // Members get them with a new epoch.
+      // Start a new group epoch, so that the initialized partitions are assigned to members.
       maybeBumpGroupEpoch(live, { type: 'partitionsInitialized' }, context);
       reconcileGroup(live, context);
       break;
@@ -148,7 +156,7 @@ function subscribe(
     initialized: initialized.filter(isCurrent),
     deleting: deleting.filter((known) => !added.some(({ topic }) => topic === known.topic)),
   });
-  // The new states get this epoch.
+  // Start a new group epoch, which becomes the epoch of the new share states.
   maybeBumpGroupEpoch(live, { type: 'partitionsInitialized' }, context);
   reconcileGroup(live, context);
 }

@@ -15,7 +15,10 @@ import {
   type MemberAssignment,
 } from '../consumer/uniform-assignor.ts';
 
-/** Kafka gives a member only one partition if there are more members than partitions. It then has nothing to do when that one is empty. */
+/**
+ * The number of partitions that each member should get. Kafka gives a member only one partition if there are
+ * more members than partitions, so the member is idle whenever that partition is empty.
+ */
 const PARTITIONS_PER_MEMBER = 4;
 
 type Sharers = Map<PartitionKey, Set<MemberAssignment>>;
@@ -42,7 +45,8 @@ export const simpleAssignor: ServerAssignor = {
       }
     }
     balanceAssignments(assignments, partitions);
-    // These members subscribe to fewer topics than others.
+    // Give one partition to each member that still has none. This can happen to members that subscribe to
+    // fewer topics than the rest of the group.
     const sharers = sharersOf(assignments, partitions.keys());
     for (const assignment of readers) {
       if (assignment.partitions.size > 0) continue;
@@ -64,7 +68,10 @@ function sharersOf(assignments: readonly MemberAssignment[], keys: Iterable<Part
   return sharers;
 }
 
-/** Members with the most partitions lose theirs first. */
+/**
+ * Takes the partition away from members until only `wanted` members share it, starting with the members that
+ * have the most partitions.
+ */
 function dropSurplus(key: PartitionKey, sharers: Set<MemberAssignment>, wanted: number): void {
   if (sharers.size <= wanted) return;
   const largestFirst = [...sharers]
