@@ -30,7 +30,7 @@ const DAY_OF_WEEK = 5;
 const MAX_LENGTH = 256;
 const DAY_MS = 86_400_000;
 const MONTH_LENGTHS = [28, 29, 30, 31];
-/** With `L-27`, every month still has the day. */
+/** The largest n in `L-n` (n days before the last day of the month). Up to 27, every month has such a day. */
 const MAX_BEFORE_LAST = 27;
 
 /** A part of a schedule. `croner` has no `L-3`, so such an expression has a part for each length of a month. */
@@ -40,7 +40,10 @@ interface Part<T> {
   readonly only?: { readonly day: number; readonly monthLength: number };
 }
 
-/** `dueMs`: the first time, in milliseconds since the Unix epoch. */
+/**
+ * The result of parsing a cron expression. `dueMs` is the first time at which it fires, in milliseconds since
+ * the Unix epoch.
+ */
 export type ParsedCron =
   | { readonly ok: true; readonly schedule: CronSchedule; readonly dueMs: TimestampMs }
   | Failure;
@@ -92,7 +95,11 @@ export class CronSchedule {
   }
 }
 
-/** Looks at two months: the day of the current one may have passed, and one of the parts applies to the next one. */
+/**
+ * Returns the next time at which one part of a schedule fires. For a part that applies only to months of one
+ * length, checking two months is enough: the day may have passed in the current month, and one of the
+ * schedule's parts applies to the next month.
+ */
 function nextOf({ cron, only }: Part<Cron>, timestampMs: TimestampMs): TimestampMs | undefined {
   const after = (fromMs: number): TimestampMs | undefined => cron.nextRun(new Date(fromMs))?.getTime();
   const applies = (atMs: number): boolean => {
@@ -176,7 +183,7 @@ function unwrapped(part: string, field: Field | undefined): string {
   return part.split(',').map(split).join(',');
 }
 
-/** NaN if it is not a value. */
+/** Parses a number or a month name in a cron field. Returns NaN if the text is neither. */
 function valueOf(text: string | undefined, { first, names = [] }: Field): number {
   const at = names.indexOf(text ?? '');
   return at < 0 ? Number(text) : at + first;

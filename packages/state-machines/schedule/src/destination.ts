@@ -1,12 +1,14 @@
-// A partition that scheduled records are delivered to, and how far its schedules have got.
+// A destination is a partition to which scheduled records are delivered. This file defines its state and
+// delivery progress.
 
 import type { LeaderEpoch, Offset, ProducerEpoch, TopicIdPartition, ProducerId } from '@tidemark/core';
 import { RecurringRecords } from './recurring-records.ts';
 import { WaitingRecords, type WaitingRecord } from './waiting-records.ts';
 
 /**
- * The unroutable records of another partition, `origin`, have a state of their own: their offsets and positions are those of the origin, and they
- * are not listed, counted or cancelled as scheduled records.
+ * A partition to which records are delivered. If `origin` is set, the records are unroutable records that are
+ * forwarded from that other partition. Each origin has a separate state, whose offsets and positions refer to
+ * the origin's log. Forwarded records are not listed, counted or cancelled as scheduled records.
  */
 export interface Destination extends TopicIdPartition {
   readonly origin?: TopicIdPartition | undefined;
@@ -14,7 +16,7 @@ export interface Destination extends TopicIdPartition {
 
 /** Where the record is in the log of its topic. Positions increase in the order of the log, also after an unclean election. */
 export interface SourcePosition {
-  /** The leader epoch of the record's batch. -1: none. */
+  /** The leader epoch of the record's batch, or -1 if there is none. */
   readonly leaderEpoch: LeaderEpoch;
   readonly offset: Offset;
 }
@@ -27,9 +29,12 @@ export interface DeliveryProgress {
   readonly nextSequence: number;
   /** Offsets of the records that are being delivered, in order. */
   readonly delivering: readonly Offset[];
-  /** The name of the recurring record that is being delivered instead. */
+  /** The name of the recurring record that is being delivered, if any. `delivering` is then empty. */
   readonly recurring?: string | undefined;
-  /** Only with an origin. The producer ID of the shard cannot have a second sequence in the same partition. */
+  /**
+   * The producer ID for deliveries to a destination with an origin. Such a destination needs its own ID,
+   * because the shard's producer ID cannot have a second series of sequence numbers in the same partition.
+   */
   readonly producerId?: ProducerId | undefined;
 }
 
@@ -44,7 +49,10 @@ export interface DestinationState {
   readonly destination: Destination;
   readonly waiting: WaitingRecords;
   readonly recurring: RecurringRecords;
-  /** Offsets of cancelled records, oldest first. See `cancellations.ts`. */
+  /**
+   * Offsets of cancelled records, oldest first. `REMEMBERED` in `schedule-decision.ts` explains which ones
+   * are kept.
+   */
   readonly cancelled: Set<Offset>;
   progress: DeliveryProgress;
   /** What `progress` says is being delivered. These records are not in `waiting`. A recurring record has offset -1. */

@@ -5,7 +5,10 @@ import type { WaitingRecord, WaitingRecords } from './waiting-records.ts';
 
 export type WaitingView = Pick<WaitingRecords, 'heldCount' | 'inDueOrder' | 'size'>;
 
-/** Records with the same time are in the order of `sources`, and then of their offsets. */
+/**
+ * Returns the `maxCount` records that are due first, each with its source. Records with the same due time are
+ * ordered by their source's position in `sources`, and then by offset.
+ */
 export function firstDue<Source extends { readonly waiting: WaitingView }>(
   sources: readonly Source[],
   maxCount: number,

@@ -6,14 +6,15 @@ import { failure, type Failure } from '@tidemark/core';
 /** The client that requests a change. */
 export interface ScheduleChangeRequester {
   readonly caller: Owner;
-  /** Whether it may delete the records of the topic. */
+  /** Whether the client may delete the records of the topic. */
   readonly mayDelete: boolean;
 }
 
 /**
- * Returns TOPIC_AUTHORIZATION_FAILED if `requester` may not change the record that `what` names. `owner` is a principal, or undefined if the
- * record was stored without one. Such a record stays open to every writer, as it was when it was stored. So do all records on brokers of the first
- * version, which send no requester.
+ * Returns TOPIC_AUTHORIZATION_FAILED if `requester` may not change the record that `what` names. `owner` is a
+ * principal, or undefined if the record was stored without one. Every writer may change a record without an
+ * owner, as was the case when it was stored. The check also passes without a requester, because brokers of
+ * the first version send none.
  */
 export function checkOwner(
   requester: ScheduleChangeRequester | undefined,

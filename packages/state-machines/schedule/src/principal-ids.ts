@@ -1,7 +1,7 @@
 // Numbers the owners of waiting records, so that each record needs only four bytes for its owner.
 
 export class PrincipalIds {
-  /** 0 stands for no owner. */
+  /** The principals, indexed by their ID. The ID 0 stands for no owner. */
   readonly #principals: (string | undefined)[] = [undefined];
   readonly #ids = new Map<string, number>();
 

@@ -18,7 +18,10 @@ const MAX_RECURRING = 1_000;
 /** Names have the same length limit as those of topics. */
 const MAX_NAME_LENGTH = 249;
 
-/** Applications declare their recurring records at every start. That must neither drop a time nor repeat one. */
+/**
+ * Adds or replaces a recurring record. Applications declare their recurring records at every start, so a
+ * repeated declaration must neither skip an occurrence nor deliver one twice.
+ */
 export function putRecurring(
   state: DestinationState,
   { name, expression, timeZone, payload, samePayloadAt, requester, owner }: ScheduleRequestOf<'repeat'>,
@@ -55,7 +58,8 @@ export function putRecurring(
     payload,
     owner,
   } as const;
-  // The last run is written again. After compaction, its earlier record would come before any record with this name, and be ignored.
+  // Write the time of the last run again. Compaction removes the old definition, so the old `occurrence`
+  // record would precede every definition with this name, and replay would ignore it.
   const lastRun = { type: 'occurrence', destination, name, dueMs, lastMs: known?.lastMs } as const;
   return {
     records: lastRun.lastMs === undefined ? [record] : [record, lastRun],
@@ -104,7 +108,7 @@ export function endOccurrence(
   const { destination, recurring } = state;
   const { expression, timeZone, dueMs } = recurring.get(name)!;
   const next = CronSchedule.parse(expression, timeZone, Math.max(timestampMs, dueMs));
-  // The expression was valid before, so it has no further times.
+  // The expression was valid when it was stored, so a failure means that it never fires again.
   if (!next.ok) return recurringTombstones(state, name);
   return [
     {

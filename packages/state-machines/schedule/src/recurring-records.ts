@@ -1,4 +1,5 @@
-// The recurring records of one partition, by name. There are few of them, so that the next one is searched after each change.
+// The recurring records of one partition, by name. There are few of them, so a linear search finds the next
+// due record after each change.
 
 import type { Owner } from '@tidemark/codec';
 import type { Failure, TimestampMs } from '@tidemark/core';
@@ -10,7 +11,7 @@ export interface RecurringRecord {
   readonly expression: string;
   /** An IANA name, such as `Europe/Berlin`. */
   readonly timeZone: string;
-  /** The next time. */
+  /** When the record is due next. */
   readonly dueMs: TimestampMs;
   /** When its last delivery ended. Undefined if none is stored. */
   readonly lastMs?: TimestampMs | undefined;
@@ -18,7 +19,7 @@ export interface RecurringRecord {
   readonly storedAt: number;
   /** Size of key, value and headers. */
   readonly sizeBytes: number;
-  /** The client that has put it. Undefined if it was stored without one. */
+  /** The client that has declared the record. Undefined if the record was stored without an owner. */
   readonly owner: Owner | undefined;
 }
 
@@ -27,7 +28,7 @@ export interface RecurringPause {
   readonly reason: Failure;
   /** `owner`: the reason applies to all records of the same owner. */
   readonly scope: 'record' | 'owner';
-  /** Time until the next attempt, in ms. Infinity: until the record is replaced. */
+  /** Time until the next attempt, in ms. Infinity pauses the record until it is replaced. */
   readonly retryMs: number;
 }
 
@@ -57,7 +58,10 @@ export class RecurringRecords {
     return this.#paused.get(name)?.reason;
   }
 
-  /** Other records go first until `retryMs` after `fromMs`. */
+  /**
+   * Postpones the record until `fromMs + retryMs`, so that other records are delivered first. With the scope
+   * `owner`, this applies to all records of the same owner.
+   */
   pause(record: RecurringRecord, { reason, scope, retryMs }: RecurringPause, fromMs: TimestampMs): void {
     const paused = { reason, untilMs: fromMs + retryMs };
     for (const each of scope === 'owner' ? this.#byName.values() : [record]) {
@@ -80,7 +84,10 @@ export class RecurringRecords {
     return [...this.#byName.values()];
   }
 
-  /** `undefined` removes the record. Ends its pause. */
+  /**
+   * Stores the record under the name, or removes it if `record` is undefined. In both cases, any pause of the
+   * record ends.
+   */
   set(name: string, record: RecurringRecord | undefined): void {
     this.#count(this.#byName.get(name)?.owner, -1);
     this.#count(record?.owner, 1);

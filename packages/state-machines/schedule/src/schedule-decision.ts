@@ -75,8 +75,10 @@ export function decideScheduleRequest(
 }
 
 /**
- * The record that begins to deliver the waiting records that are due, or else those that will be due first. Later ones would make them wait, because
- * a delivery is one batch. It ends at the time of the next recurring record.
+ * Returns the progress record that begins the next delivery. The delivery contains the waiting records that
+ * are already due or, if there are none, the records with the earliest due time within `aheadMs`. Records
+ * that are due later are left out: a delivery is one batch, so they would delay the earlier records. Records
+ * that are due after the next recurring record are also left out.
  */
 export function beginDelivery(
   state: DestinationState,
@@ -122,7 +124,8 @@ function decideFor(
       return forget(state);
     case 'delivered': {
       if (!isCurrent(state, request)) return { records: [], response: OK };
-      // The next time of a recurring record must be known first.
+      // After a recurring record, the next delivery does not begin in the same write, because it depends on
+      // the new due time of that record.
       if (state.progress.recurring !== undefined) {
         const ended = endOccurrence(state, state.progress.recurring, timestampMs);
         return { records: [...ended, progressOf(state, { recurring: undefined })], response: OK };
@@ -142,7 +145,11 @@ function decideFor(
   }
 }
 
-/** Has no limit, because the records are acknowledged already. The leader of their partition has enforced it. */
+/**
+ * Stores scheduled records as waiting, except those that were accepted before. No limit is checked here,
+ * because the records are already acknowledged to their producer. The leader of their partition has enforced
+ * the limit.
+ */
 function accept(
   { destination, waiting, progress }: DestinationState,
   request: Pick<ScheduleRequestOf<'accept'>, 'forwarded' | 'records'>,
@@ -248,7 +255,8 @@ function forget(state: DestinationState): ScheduleDecision<'forget'> {
     if (records.length >= MAX_FORGOTTEN) return { records, response: { ok: true, isDone: false } };
     records.push(removed(offset));
   }
-  // These have limits of their own.
+  // The remaining tombstones go into one write, because the numbers of records in delivery, cancellations and
+  // recurring records have their own limits.
   for (const offset of [...progress.delivering, ...cancelled]) records.push(removed(offset));
   for (const { name } of recurring.list()) records.push(...recurringTombstones(state, name));
   return { records: [...records, { type: 'forgotten', destination }], response: { ok: true, isDone: true } };
@@ -268,9 +276,10 @@ function progressOf(
 }
 
 /**
- * Which cancelled records of a partition are remembered: the latest ones, so that a repeated request has the same result, and those with the
- * highest offsets. So it is known without further state below which offset cancellations may have been forgotten.
- * This is the number of each kind.
+ * A partition remembers this many cancellations of each of two kinds:
+ * - The most recent ones, so that a repeated request gets the same result.
+ * - The ones with the highest offsets, which show without further state below which offset cancellations may
+ *   have been forgotten.
  */
 const REMEMBERED = 1_000;
 

@@ -35,14 +35,17 @@ import {
 } from '@tidemark/core';
 import type { DeliveryProgress, SourcePosition, Destination } from './destination.ts';
 
-/** Replaces a waiting record with the same offset. */
+/**
+ * The stored form of a scheduled record that waits for its due time. It replaces any waiting record with the
+ * same offset.
+ */
 export interface WaitingContents {
-  /** In the log of the topic. */
+  /** The position of the record in the log of its topic. */
   readonly source: SourcePosition;
   readonly dueMs: TimestampMs;
   /** Key, value and headers. Only the caller knows their encoding. */
   readonly payload: Uint8Array;
-  /** A principal. */
+  /** The principal of the producer. */
   readonly owner?: string | undefined;
 }
 
@@ -51,11 +54,11 @@ interface OfRecurring {
   readonly name: string;
 }
 
-/** Replaces a recurring record with the same name. */
+/** The stored definition of a recurring record. It replaces any recurring record with the same name. */
 export interface RecurringContents {
   readonly expression: string;
   readonly timeZone: string;
-  /** The first time. */
+  /** When the record is first due. Later due times are stored in `occurrence` records. */
   readonly dueMs: TimestampMs;
   readonly payload: Uint8Array;
   readonly owner?: Owner | undefined;
@@ -73,10 +76,10 @@ export type ScheduleRecord =
   | { readonly type: 'forgotten'; readonly destination: Destination }
   | ({ readonly type: 'waiting' } & OfRecord & WaitingContents)
   | ({ readonly type: 'cancelled' } & OfRecord)
-  /** A tombstone. */
+  /** The tombstone of a waiting or cancelled record. */
   | ({ readonly type: 'removed' } & OfRecord)
   | ({ readonly type: 'recurring' } & OfRecurring & RecurringContents)
-  /** A tombstone. */
+  /** The tombstone of a recurring record. */
   | ({ readonly type: 'recurringRemoved' } & OfRecurring)
   /** The next time of a recurring record. Undefined for a tombstone. `lastMs`: when its last delivery ended. */
   | ({
@@ -89,7 +92,10 @@ const MAX_INT32 = 2 ** 31 - 1;
 const keyTypes = { producer: 0, progress: 1, record: 2, recurring: 3, occurrence: 4 } as const;
 /** Begins the key of a destination with an origin. The origin and the usual key follow. */
 const ORIGIN_PREFIX = 5;
-/** Of a waiting record. All other values have version 0. */
+/**
+ * The version byte in the value of a scheduled record, which tells whether the record is waiting or
+ * cancelled. All other values have version 0.
+ */
 const valueVersions = { waiting: 0, cancelled: 1 } as const;
 
 export const destinationCodec = struct<TopicIdPartition>({
@@ -228,7 +234,7 @@ function decode(type: number, keys: FieldReader, values?: FieldReader): Schedule
 
 const encodeRecordKey = (record: OfRecord): Uint8Array => encode(keyTypes.record, recordKey, record);
 
-/** A byte, and the value if there is a codec. */
+/** Encodes the byte `first`, followed by `value` if a codec is given. */
 function encode(first: number): Uint8Array;
 function encode<T>(first: number, codec: FieldCodec<T>, value: T): Uint8Array;
 function encode<T>(first: number, codec?: FieldCodec<T>, value?: T): Uint8Array {

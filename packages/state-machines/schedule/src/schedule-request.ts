@@ -15,7 +15,7 @@ import type { ScheduleChangeRequester } from './ownership.ts';
 import type { RecurringPause, RecurringRecord } from './recurring-records.ts';
 
 export interface ScheduledRecord {
-  /** As in the receipt of the producer. */
+  /** The offset that the producer received for the record in the produce response. */
   readonly offset: Offset;
   /** The position of the control record that takes this record's place in the topic. */
   readonly source: SourcePosition;
@@ -49,25 +49,40 @@ interface RecordChange extends Change {
 interface Requests {
   /** The producer ID of all deliveries of this shard. Ignored if it already has one. */
   readonly useProducer: { readonly producerId: ProducerId };
-  /** In the order of their positions. Returns the last accepted position and the number of waiting records, also without records. */
+  /**
+   * Stores scheduled records, which must be ordered by their source positions. The response contains the last
+   * accepted position and the number of waiting records, even if the request has no records.
+   */
   readonly accept: {
     readonly destination: TopicIdPartition;
     readonly records: readonly ScheduledRecord[];
-    /** Counts as accepted, too: the last unroutable record that `forward` has accepted. */
+    /**
+     * The position of the last unroutable record that a `forward` request has accepted. The destination's
+     * accepted position advances at least to here.
+     */
     readonly forwarded?: SourcePosition | undefined;
   };
   /** Like `accept`, for a destination with an origin. Returns THROTTLING_QUOTA_EXCEEDED while `maxWaiting` records wait. */
   readonly forward: {
     readonly destination: Destination;
     readonly records: readonly Pick<ScheduledRecord, 'offset' | 'payload' | 'source'>[];
-    /** An unused ID. Ignored if the destination already has one. */
+    /**
+     * An unused producer ID for the destination's deliveries. It is ignored if the destination already has
+     * one.
+     */
     readonly producerId: ProducerId;
     readonly maxWaiting: number;
   };
   readonly cancel: RecordChange;
-  /** Changes nothing, and responds when its result is committed. */
+  /**
+   * Looks up whether a record is waiting, cancelled or delivered. The request changes nothing, but responds
+   * only when its result is committed.
+   */
   readonly locate: { readonly destination: TopicIdPartition; readonly offset: Offset };
-  /** `payload`: that of the waiting record, which the shard does not keep in memory. */
+  /**
+   * Changes the due time of a waiting record. The caller must pass the record's `payload`, because the shard
+   * does not keep payloads in memory.
+   */
   readonly reschedule: RecordChange & {
     readonly dueMs: TimestampMs;
     readonly payload: Uint8Array;
@@ -101,7 +116,10 @@ interface Requests {
   readonly restartSequence: { readonly destination: Destination } & DeliveryId;
 }
 
-/** For a record that does not wait and is not known to be cancelled. NOT_WAITING: it was either delivered or cancelled. */
+/**
+ * The result for a record that is neither waiting nor known to be cancelled. NOT_WAITING means that the
+ * record was either delivered or cancelled, and the shard no longer knows which.
+ */
 export type MissingResult = 'ALREADY_DELIVERED' | 'NOT_FOUND' | 'NOT_WAITING';
 
 interface Responses {

@@ -61,7 +61,10 @@ export interface ScheduleEvents {
   readonly onRecurringDue: (destination: TopicIdPartition, record: RecurringRecord) => void;
 }
 
-/** The wall clock may be set forward while records wait for it. */
+/**
+ * The longest time between two ticks while records wait. It is short because the wall clock may be set
+ * forward, which makes records due earlier.
+ */
 const MAX_PAUSE_MS = 1_000;
 /** Maximum number of deliveries that begin in one write. */
 const MAX_DELIVERIES = 20;
@@ -157,7 +160,10 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
     return NO_OUTPUT;
   }
 
-  /** Undefined until `useProducer` is committed or on its way. */
+  /**
+   * The producer ID of this shard's deliveries. Undefined until the record of `useProducer` is replayed,
+   * which can be before it is committed.
+   */
   get producerId(): ProducerId | undefined {
     return this.#state.producerId;
   }
@@ -237,7 +243,10 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
     return recurring.list().reduce((sum, { sizeBytes }) => sum + sizeBytes, waiting.sizeBytes);
   }
 
-  /** The records that have left `list`, and whose delivery is not confirmed yet. */
+  /**
+   * Returns the scheduled records whose delivery has begun but is not confirmed yet. `list` no longer returns
+   * them.
+   */
   delivering(destination: TopicIdPartition): readonly WaitingRecord[] {
     const { progress, delivering } = this.#state.of(destination);
     return progress.recurring === undefined ? delivering : [];
@@ -262,7 +271,8 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
   ): ScheduleDecision<'admit'> {
     const state = this.#state.of(destination);
     state.isAdmitting = false;
-    // A reverted write can have brought back a delivery.
+    // A delivery can be in progress although none was when the record became due, because the write that
+    // ended it may have been reverted.
     const isCurrent = state.recurring.get(record.name) === record && state.delivering.length === 0;
     if (isCurrent && pause === undefined) {
       return { records: [beginOccurrence(state, record.name)], response: { ok: true } };

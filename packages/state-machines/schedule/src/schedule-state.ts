@@ -44,7 +44,7 @@ export class ScheduleState {
     return this.#destinations.values();
   }
 
-  /** An empty state if no record has the destination. */
+  /** Returns the state of the destination, or a new empty state if the destination is unknown. */
   of(destination: Destination): DestinationState {
     return this.#destinations.get(nameOf(destination)) ?? newDestinationState(destination);
   }
@@ -188,7 +188,10 @@ function applyProgress(state: DestinationState, progress: DeliveryProgress): Und
   };
 }
 
-/** Whether the records that were being delivered still are: only the end of a delivery begins the next one with a later sequence. */
+/**
+ * Whether two progress values describe the same ongoing delivery. A new delivery has a later sequence in the
+ * same producer epoch, whereas a new epoch only restarts the current delivery.
+ */
 function isSameDelivery(before: DeliveryProgress, now: DeliveryProgress): boolean {
   if (deliveringCount(before) === 0 || deliveringCount(now) === 0) return false;
   return before.nextSequence === now.nextSequence || before.producerEpoch !== now.producerEpoch;

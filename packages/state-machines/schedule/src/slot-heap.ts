@@ -63,7 +63,7 @@ export class SlotHeap {
       const number = numbers[this.#slots[at]!]!;
       if (number >= 0) slots[size++] = number;
     }
-    // Without gaps, the order is still that of a heap.
+    // If no slot was dropped, the array is still a valid heap and need not be rebuilt.
     const isHeap = size === this.#size;
     this.#slots = slots;
     this.#size = size;

@@ -53,7 +53,10 @@ import type { ScheduledDelivery } from './schedule-shard.ts';
 export interface StagedBatches {
   readonly ok: true;
   readonly batches: readonly Uint8Array[];
-  /** Number of offsets before those of the producer's records. */
+  /**
+   * The number of offsets that the leading control batch occupies before the producer's records. It is 0
+   * without such a batch.
+   */
   readonly shift: number;
   /** Number of staged records. */
   readonly count: number;
@@ -63,26 +66,29 @@ export interface StagedBatches {
 
 /** A record with its schedule as the producer has set it. */
 export interface RequestedRecord extends ScheduledRecord {
-  /** If the producer has set a delay instead of a time. `dueMs` then follows the clock of the broker that appended the record. */
+  /**
+   * The delay, if the producer has set a delay instead of a time. `dueMs` then follows the clock of the
+   * broker that appended the record.
+   */
   readonly delayMs: number | undefined;
   /** The producer whose transaction contains the record. Undefined outside of a transaction. */
   readonly transactionOf: ProducerId | undefined;
-  /** Only for an unroutable record. */
+  /** The partition to which an unroutable record is forwarded. Undefined for scheduled records. */
   readonly target?: TopicIdPartition | undefined;
 }
 
 /** The unroutable records of a request that go to another topic. A scheduled record stays in its own topic until it is due. */
 export interface Forwarding {
-  /** Counted from 0 in the request. */
+  /** The positions of the unroutable records within the request, counted from 0. */
   readonly indexes: ReadonlySet<number>;
   readonly target: TopicIdPartition;
-  /** Added to each record. */
+  /** The header that is added to each forwarded record. */
   readonly header: RecordHeader;
 }
 
 interface RequestedBatch {
   readonly bytes: Uint8Array;
-  /** Whether it may contain scheduled records. */
+  /** Whether the batch may contain scheduled records. */
   readonly mayStage: boolean;
 }
 
@@ -93,7 +99,7 @@ interface Payload {
 }
 
 interface StagedRecord {
-  /** From the control record to the offset of the scheduled one. */
+  /** The offset of the scheduled record minus the offset of the control record that holds it. */
   readonly distance: number;
   readonly transactionOf: ProducerId | undefined;
   /** Whether `timeMs` is a delay, or else a time since the Unix epoch. */
@@ -120,12 +126,20 @@ const NONE_SCHEDULED: ScheduledInBatch = { staged: new Map(), hasDue: false };
  */
 export const MAX_SCHEDULED_BYTES = 8 * 1_024 * 1_024;
 
-/** After a long outage, retention would delete records with their due time as timestamp before they are read. */
+/**
+ * A record that is delivered more than this late gets the current time as its timestamp, instead of its due
+ * time. After a long outage, retention could otherwise delete the record before it is read.
+ */
 const MAX_LATE_MS = 60_000;
 
-/** Version 0 and a type that no client knows. Both librdkafka and Kafka's consumer require four bytes. */
+/**
+ * The key of a control record that holds a scheduled record: version 0 and a type that no client knows. Both
+ * librdkafka and Kafka's consumer require four bytes.
+ */
 const CONTROL_KEY = new Uint8Array([0, 0, 0x54, 0x4d]);
-/** For an unroutable record, whose value begins with its target. */
+/**
+ * The key of a control record that holds an unroutable record. Its value begins with the target partition.
+ */
 const FORWARDED_KEY = new Uint8Array([0, 0, 0x54, 0x55]);
 
 const payloadCodec = struct<Payload>({
@@ -154,14 +168,19 @@ export function stageScheduledRecords(
   forwarding?: Forwarding,
 ): StagedBatches | Failure {
   const batches: Uint8Array[] = [];
-  /** Scheduled records of batches with others. */
+  /**
+   * The staged records of batches that are not replaced as a whole. They go into one control batch in front
+   * of the request.
+   */
   const apart: StagedRecord[] = [];
   let first = 0;
   let count = 0;
   let payloadBytes = 0;
   let endsWithGap = false;
   let compression: CompressionType = 'none';
-  // Forwarded records keep their order. Those of a later batch could otherwise be in front of a batch that became a control batch.
+  // When records are forwarded, a batch is replaced by a control batch only if it is the request's only
+  // batch. Otherwise, forwarded records of a later batch could go into the leading control batch and overtake
+  // the replaced batch.
   const mayReplace = forwarding === undefined || requested.length === 1;
   for (const batch of requested) {
     const { bytes: sent, mayStage } = batch;
@@ -190,7 +209,8 @@ export function stageScheduledRecords(
       const rest = compactBatch(bytes, { codecs, isKept, deleteHorizonMs: NO_LIMIT });
       if (!rest.ok) return rest;
       batches.push(rest.kept === 'some' ? rest.bytes : toEmptyBatch(bytes));
-      // Otherwise, the control batch could be larger than a segment.
+      // Compress the control batch if the producer's batch was compressed. Uncompressed, it could be larger
+      // than a segment.
       if (header.compression !== 'none') ({ compression } = header);
       for (const [delta, record] of staged) apart.push({ ...record, distance: first + delta });
     }
@@ -258,7 +278,7 @@ export function deliveryBatch(
   payloads.forEach((bytes, at) => {
     const { key, value, headers } = decodePayload(bytes);
     const { dueMs, offset, leaderEpoch } = records[at]!;
-    // A stored recurring record can have such headers.
+    // Remove scheduling headers, which the payload of a recurring record can still contain.
     const kept = headers.filter((header) => !isScheduleHeader(header));
     // Recurring and forwarded records had no position in this partition.
     const wasDelayedJob = areJobs && offset >= 0 && destination.origin === undefined;
@@ -286,7 +306,10 @@ export function checkScheduledSize(payload: Uint8Array): Failure | undefined {
   );
 }
 
-/** `firstIndex`: that of the first record of the batch in its request. */
+/**
+ * Finds the records of a batch that must be staged. `firstIndex` is the position of the batch's first record
+ * within its request.
+ */
 function scheduledIn(
   { bytes: batch, mayStage }: RequestedBatch,
   nowMs: TimestampMs,

@@ -16,14 +16,14 @@ export class UncommittedChanges {
     return this.#changes.length === 0;
   }
 
-  /** `offset`: that of the record, not below the previous one. */
+  /** Registers how to undo the record at `offset`. Offsets must not decrease from call to call. */
   add(offset: number, undo: () => void): void {
     if (offset < this.#committedTo) return;
     invariant((this.#changes.at(-1)?.offset ?? 0) <= offset, 'a record is replayed out of order', { offset });
     this.#changes.push({ offset, undo });
   }
 
-  /** Keeps the changes below the high watermark. */
+  /** Makes the changes below the high watermark permanent by discarding their undo functions. */
   commit(highWatermark: number): void {
     this.#committedTo = highWatermark;
     const first = this.#changes.findIndex(({ offset }) => offset >= highWatermark);

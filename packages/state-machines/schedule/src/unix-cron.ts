@@ -23,7 +23,8 @@ export function toQuartz(expression: string): readonly string[] | string {
   const text = expression.trim().toUpperCase();
   const fields = text.startsWith('@') ? MACROS.get(text) : text;
   if (fields === undefined) return `is not one of ${[...MACROS.keys()].join(' ').toLowerCase()}`;
-  // It is probably a Quartz expression that lacks a field, and would fire at other times.
+  // An expression with five fields and a `?` is probably a Quartz expression that lacks a field. Read as Unix
+  // cron, it would fire at unintended times.
   if (fields.includes('?')) return 'has five fields and a ?: use * for Unix cron, or six fields for Quartz';
   const [minute, hour, dayOfMonth, month, dayOfWeek] = fields.split(/\s+/);
   const byDate = `0 ${minute} ${hour} ${dayOfMonth} ${month} ?`;
@@ -37,7 +38,10 @@ export function toQuartz(expression: string): readonly string[] | string {
 
 const isEvery = (field: string): boolean => field === '*' || field === '*/1';
 
-/** Quartz counts from 1. Undefined if the member of a list is not valid. */
+/**
+ * Translates one item of a Unix day-of-week list to Quartz, where Sunday is 1. Returns undefined if the item
+ * is invalid.
+ */
 function quartzWeekdays(member: string): string | undefined {
   const [, from, to, step, suffix = ''] =
     /^(\*|\d|[A-Z]{3})(?:(?:-(\w+))?(?:\/([1-7]))?|(L|#[1-5]))$/.exec(member) ?? [];
@@ -54,5 +58,5 @@ function quartzWeekdays(member: string): string | undefined {
   return days.join();
 }
 
-/** -1 if it is none. */
+/** Returns the Unix number of a weekday that is given as a digit or a name, or -1 if the text is invalid. */
 const weekday = (text: string): number => (/^[0-7]$/.test(text) ? Number(text) : WEEKDAYS.indexOf(text));

@@ -6,9 +6,9 @@ import { PrincipalIds } from './principal-ids.ts';
 import { SlotHeap } from './slot-heap.ts';
 
 export interface WaitingRecord {
-  /** In the log of its topic, as in the producer's receipt. */
+  /** The offset of the record in the log of its topic, as the producer received it. */
   readonly offset: number;
-  /** The leader epoch in which it was appended to that log. */
+  /** The leader epoch in which the record was appended to the log of its topic. */
   readonly leaderEpoch: number;
   /** Milliseconds since the Unix epoch. */
   readonly dueMs: number;
@@ -21,9 +21,9 @@ export interface WaitingRecord {
 }
 
 const FIRST_CAPACITY = 16;
-/** Fewer removed slots are not worth a copy. */
+/** The minimum number of removed slots that makes rebuilding the arrays worthwhile. */
 const MIN_REMOVED = 1_024;
-/** Fewer unsorted slots are not worth a copy. */
+/** The minimum number of unsorted slots that makes rebuilding the arrays worthwhile. */
 const MIN_UNSORTED = 1_024;
 
 export class WaitingRecords {
@@ -41,8 +41,9 @@ export class WaitingRecords {
   #sizeBytes = 0;
   #heldCount = 0;
   /**
-   * The last slots by offset, from the first one that is out of order. In those before it, the offsets increase. A record is out of order if it was
-   * rescheduled and `__schedules` is compacted, after an unclean election of the topic, or when its removal was undone.
+   * Map from offset to slot, for all slots from the first one that is out of offset order. The slots before
+   * it are sorted by offset. A record arrives out of order if it was rescheduled and `__schedules` is
+   * compacted, after an unclean election of the topic, or when its removal was undone.
    */
   readonly #unsorted = new Map<number, number>();
   /** Contains all records, and some removed ones. */
@@ -64,7 +65,7 @@ export class WaitingRecords {
     return this.#heldCount;
   }
 
-  /** By principal. Records without an owner are left out. */
+  /** Map from principal to its number of waiting records. Records without an owner are left out. */
   get sizeByOwner(): ReadonlyMap<string, number> {
     return this.#sizeByOwner;
   }
@@ -124,12 +125,12 @@ export class WaitingRecords {
     return due;
   }
 
-  /** In the order of their delivery. Do not change the records while iterating. */
+  /** Yields the records in the order of their delivery. Do not change the records while iterating. */
   *inDueOrder(): Generator<WaitingRecord, undefined> {
     for (const slot of this.#heap.inOrder()) if (this.#sizes[slot] !== 0) yield this.#at(slot);
   }
 
-  /** In the order of their offsets. Do not change the records while iterating. */
+  /** Yields the records from `fromOffset` on, in offset order. Do not change the records while iterating. */
   *list(fromOffset = 0): IterableIterator<WaitingRecord> {
     if (this.#unsorted.size > 0) this.#rebuild();
     for (let slot = this.#lowerBound(fromOffset); slot < this.#slotCount; slot++) {
