@@ -35,8 +35,8 @@ export const rejectWith = (...reason: Parameters<typeof failure>): TransactionDe
 });
 
 /**
- * Whether this is the producer that replaces the current one when its transaction, whose outcome is already decided, is complete. It may have
- * started its next transaction.
+ * Whether the request uses the producer ID that will replace the current one once the decided transaction is
+ * complete. The client already knows that ID, and may have started its next transaction.
  */
 export function isNextProducer(
   { nextProducerId, state }: Transaction,
@@ -52,7 +52,10 @@ export const rejectUnknownProducer = (transactionalId: string, producerId: numbe
     `producer ID ${producerId} does not belong to transactional ID ${transactionalId.slice(0, 64)}`,
   );
 
-/** For a producer that cannot continue, even if it names the epoch before the current one. */
+/**
+ * Rejects a producer that was replaced and cannot continue, even if its request has the epoch just before the
+ * current one.
+ */
 export const rejectPreviouslyFenced = ({
   producerId,
   producerEpoch,

@@ -55,7 +55,10 @@ const transaction = struct({
   previousProducerId: producerId.or(NO_PRODUCER_ID).tagged(0),
   nextProducerId: producerId.or(NO_PRODUCER_ID).tagged(1),
   clientVersion: int16.tagged(2),
-  /** Not in Kafka, which ignores it and does not recognize a repeated InitProducerId after a change of coordinator. */
+  /**
+   * A tag that Kafka does not have and ignores. Without it, a repeated InitProducerId is not recognized after
+   * a change of coordinator.
+   */
   lastProducerEpoch: producerEpoch.or(NO_PRODUCER_EPOCH).tagged(10_000),
   /** `transaction.timeout.ms` of a prepared transaction. Other readers see an ongoing transaction with the maximum timeout (KIP-939). */
   preparedTimeoutMs: tag(10_001, int32),

@@ -1,7 +1,9 @@
-// Which prepared transactions the coordinator asks live producers about. Their own producer has `transaction.timeout.ms` to end them.
-// Afterwards, the coordinator asks with increasing backoff, one producer at a time. It gives up by age, not by the number of questions.
+// Schedules check-backs, in which the coordinator asks a live producer whether a prepared transaction should
+// be committed or aborted. The transaction's own producer first has `transaction.timeout.ms` to end it.
+// Afterwards, the coordinator asks one producer at a time, with increasing backoff. It gives up when the
+// transaction is too old, regardless of the number of check-backs.
 //
-// Only in memory: a new coordinator starts with the shortest backoff.
+// The schedule is kept only in memory, so a new coordinator starts with the shortest backoff.
 
 import type { Transaction, TransactionalId } from './transaction.ts';
 
@@ -16,14 +18,14 @@ interface CheckBack {
 export class TransactionCheckBacks {
   readonly #checkBacks = new Map<TransactionalId, CheckBack>();
 
-  /** The transaction is prepared. The first question is due at `firstMs`, in monotonic time. */
+  /** Schedules the first check-back of a prepared transaction for `firstMs`, in monotonic time. */
   expect(transactionalId: TransactionalId, firstMs: number): void {
     this.#checkBacks.set(transactionalId, { nextMs: firstMs, pauseMs: INITIAL_BACKOFF_MS });
   }
 
   /**
-   * Returns prepared transactions whose question is due. The next question about each of them follows after a backoff. `latest` returns
-   * the current state of a transactional ID.
+   * Returns the prepared transactions whose check-back is due, and schedules the next check-back of each
+   * after a backoff. `latest` returns the current state of a transactional ID.
    */
   take(
     nowMs: number,

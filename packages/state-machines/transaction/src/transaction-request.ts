@@ -21,7 +21,10 @@ interface MayNeedProducerId {
 
 export interface InitProducerIdRequest extends PendingRequest<'initProducerId'>, MayNeedProducerId {
   readonly timeoutMs: number;
-  /** See `Transaction`. */
+  /**
+   * If set, an ongoing transaction is aborted after this time without a heartbeat. See
+   * `Transaction.sessionTimeoutMs`.
+   */
   readonly sessionTimeoutMs?: number | undefined;
   /** The ID and epoch with which a producer continues after an error (KIP-360). Undefined for a new producer, which fences earlier ones. */
   readonly expected: ProducerIdAndEpoch | undefined;
@@ -47,7 +50,7 @@ export interface PrepareTransactionRequest
 export interface EndTransactionRequest
   extends PendingRequest<'endTransaction'>, ProducerIdAndEpoch, MayNeedProducerId {
   readonly commit: boolean;
-  /** Replaces that of the transactional ID if this request commits the transaction. */
+  /** Replaces the stored commit metadata of the transactional ID if this request commits the transaction. */
   readonly commitMetadata?: Uint8Array | undefined;
   readonly clientVersion: ClientTransactionVersion;
 }

@@ -74,7 +74,10 @@ export interface TransactionEvents {
  */
 const MIN_PREPARED_MS = 60 * 60_000;
 
-/** An ID with a session is only needed to repeat a commit whose response was lost. Its producer can get another one. */
+/**
+ * An idle transactional ID with a session expires after this time at the latest. Such an ID is only needed to
+ * repeat a commit whose response was lost, and its producer can get another ID.
+ */
 const SESSION_ID_EXPIRATION_MS = 60 * 60_000;
 
 /** The only key in the timeline of a transactional ID. */
@@ -88,9 +91,12 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
   readonly #settings: TransactionSettings;
   readonly #events: TransactionEvents;
   readonly #transactions = new TimelineMap<Transaction>();
-  /** Of open transactions. May contain transactions that have ended. */
+  /** The deadlines of open transactions. The queue may also contain transactions that have ended. */
   readonly #deadlines = new DeadlineQueue();
-  /** When the next heartbeat is overdue. It may contain transactions that have ended, too. */
+  /**
+   * The times at which the producers' next heartbeats are overdue. The queue may also contain transactions
+   * that have ended.
+   */
   readonly #sessions = new DeadlineQueue();
   readonly #checkBacks = new TransactionCheckBacks();
   /** Uncommitted decisions, in offset order. */
@@ -160,7 +166,8 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
     if (error !== undefined) return this.#onResponse(request, error);
     const current = this.#latest(transactionalId);
     if (current !== undefined && isOpen(current) && this.#deadlines.isDue(transactionalId, time.nowMs)) {
-      // Many transactions may be overdue, and this one is not aborted yet. It must not be committed any more.
+      // The transaction has timed out, but `tick` has not aborted it yet, because many transactions may be
+      // overdue. Abort it now, so that it cannot be committed any more.
       return this.#onResponse(
         request,
         CONCURRENT_TRANSACTIONS_DECISION.response,
@@ -171,7 +178,8 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
     const { next, response } = decide(current, request, { time, ...this.#settings });
     if (next !== undefined) {
       assertTransition(current, next);
-      // Otherwise the deadline stays, even if the wall clock has changed.
+      // Set the deadline only when the state changes, so that a change of the wall clock does not move an
+      // existing deadline.
       if (next.state !== current?.state) this.#expectEnd(transactionalId, next, time);
       return this.#onResponse(request, response, next);
     }
@@ -276,8 +284,9 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
   }
 
   /**
-   * Sets the deadline of an open transaction in monotonic time, and the time of the first question if it is prepared. The wall clock only
-   * determines the age of a transaction that began at another coordinator, whose clock may differ, or whose end was not written.
+   * Sets the deadline of an open transaction in monotonic time, and the time of the first check-back if it is
+   * prepared. The wall clock only determines the age of a transaction that began at another coordinator,
+   * whose clock may differ, or whose end was not written.
    */
   #expectEnd(
     transactionalId: TransactionalId,

@@ -6,7 +6,7 @@ import type { TransactionPartitions } from './transaction-partitions.ts';
 /** `transactional.id` of a producer. */
 export type TransactionalId = Brand<string, 'TransactionalId'>;
 
-/** Kafka's names. Their positions are the codes in the log. */
+/** The states of a transaction, with Kafka's names. The index of a state is its code in the log. */
 export const transactionStates = [
   'Empty',
   'Ongoing',

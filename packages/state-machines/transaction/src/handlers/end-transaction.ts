@@ -18,7 +18,7 @@ import { completeTransaction, prepareCommitOrAbort, nextProducerIdAndEpoch } fro
 import type { EndTransactionRequest, MarkersWrittenRequest } from '../transaction-request.ts';
 import { isDecided, isEpochExhausted, isOpen, NO_PRODUCER_ID, type Transaction } from '../transaction.ts';
 
-/** Every record of the transactional ID repeats the metadata. */
+/** The commit metadata is kept small because every later record of the transactional ID repeats it. */
 const MAX_COMMIT_METADATA_BYTES = 512;
 
 export function endTransaction(
@@ -43,14 +43,17 @@ type EndingProducer = Pick<
   'clientVersion' | 'producerEpoch' | 'producerId' | 'transactionalId'
 >;
 
-/** Undefined if the request has the epoch of the current transaction, or of the one before that it repeats. */
+/**
+ * Returns the rejection for a request with the wrong producer ID or epoch. Returns undefined if the request
+ * has the current epoch, or is a retry with the previous epoch.
+ */
 export function checkProducer(
   current: Transaction | undefined,
   request: EndingProducer,
 ): TransactionDecision | undefined {
   const { transactionalId, producerId, producerEpoch } = request;
   if (current === undefined) return rejectUnknownProducer(transactionalId, producerId);
-  // Its next transaction can only begin when this one is complete.
+  // The producer's next transaction can only begin when the current transaction is complete.
   if (isNextProducer(current, request)) return CONCURRENT_TRANSACTIONS_DECISION;
   if (isEndTxnRetry(request, current)) return undefined;
   if (producerId >= 0 && producerId === current.previousProducerId) return rejectPreviouslyFenced(request);
@@ -59,8 +62,9 @@ export function checkProducer(
 }
 
 /**
- * Whether the request has the epoch before the current one: its response was lost, or the transaction timed out in the meantime. If another
- * producer raised the epoch, this one is fenced. It must not learn the new epoch, with which it would start transactions again.
+ * Whether the request has the epoch before the current one, because its response was lost or the transaction
+ * timed out in the meantime. Returns false if another producer raised the epoch. The requesting producer is
+ * then fenced, and must not learn the new epoch, with which it would start transactions again.
  */
 export function isEndTxnRetry(request: EndingProducer, current: Transaction): boolean {
   const { producerId, producerEpoch, clientVersion } = request;
@@ -113,7 +117,9 @@ const invalidState = ({ state }: Transaction, { commit }: EndTransactionRequest)
     `a transaction in state ${state} cannot be ${commit ? 'committed' : 'aborted'}`,
   );
 
-/** The outcome is written to all partitions. */
+/**
+ * Completes a decided transaction after its commit or abort markers were written to all of its partitions.
+ */
 export function onMarkersWritten(
   current: Transaction | undefined,
   { producerId, producerEpoch }: MarkersWrittenRequest,

@@ -46,7 +46,9 @@ export function initProducerId(
       return rejectPreviouslyFenced(expected);
     }
     if (current.state === 'Prepared' && keepPrepared === true) return keptPrepared(current);
-    // The client repeats the request until the markers are written. That raises the epoch again, unless the producer itself requested it.
+    // Abort the open transaction. The client retries until the markers are written. The successful retry
+    // raises the epoch once more, unless the request comes from the transaction's own producer (`expected` is
+    // set).
     return {
       next: prepareCoordinatorAbort(current, expected !== undefined, time),
       response: failure(
@@ -62,7 +64,7 @@ export function initProducerId(
     return withNewId(current, request, time.timestampMs);
   }
   const kept = { ...current };
-  // A session belongs to one producer.
+  // Drop the session timeout of the previous producer, because a session belongs to one producer.
   delete kept.sessionTimeoutMs;
   return onResponse({
     ...kept,
