@@ -294,6 +294,8 @@ describe('consumer fault handling', () => {
   });
 
   const event = fc.constantFrom('write', 'write', 'read', 'read', 'cut', 'elect', 'seek', 'pause');
+  /** The seek reaches the broker after the cut, while records are still waiting to be sent. */
+  const lateSeek = ['write', 'write', 'write', 'write', 'write', 'write', 'read', 'seek', 'cut'] as const;
 
   it('reads every record once and in order despite random faults', async () => {
     await fc.assert(
@@ -341,7 +343,7 @@ describe('consumer fault handling', () => {
           await run.stop();
         }
       }),
-      { numRuns: 40 },
+      { numRuns: 40, examples: [[[...lateSeek]]] },
     );
   });
 });
