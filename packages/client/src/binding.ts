@@ -1,4 +1,5 @@
-// Bindings as applications write them.
+// The public types of bindings, which select the records that a group receives from a topic, and their wire
+// format.
 import { TidemarkError } from '@tidemark/core';
 import type { Binding as WireBinding, BindingOutput } from '@tidemark/messages';
 
@@ -14,7 +15,7 @@ export type TypedBinding =
 
 const PROPERTIES = { direct: 'key', topic: 'pattern', headers: 'selector' } as const;
 
-/** Throws INVALID_REQUEST if the binding has another shape. */
+/** Converts a binding to its wire format. Throws INVALID_REQUEST if the value is not a `Binding`. */
 export function toWireBinding(binding: Binding): WireBinding {
   if (typeof binding === 'string') return { type: 'topic', expression: binding };
   // JavaScript callers may pass anything.

@@ -31,20 +31,23 @@ function rejectEmptied(key: string, value: unknown): unknown {
   );
 }
 
-/** Returns the name of the object's class if that keeps content where JSON does not look. */
+/**
+ * Returns a name for the object's class if the class keeps content that JSON.stringify cannot see: in
+ * internal slots, getters or private fields.
+ */
 function typeWithHiddenContent(value: object): string | undefined {
   // Built-in classes keep their content in internal slots. Unlike `instanceof`, their tag also identifies objects from
   // another realm, such as the sandbox of a test runner.
   const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
   if (tag !== 'Object') return tag;
-  // The last prototype is that of all objects.
+  // Walk the prototype chain, except for its last element, which is `Object.prototype`.
   for (
     let own = Reflect.getPrototypeOf(value);
     own && Reflect.getPrototypeOf(own);
     own = Reflect.getPrototypeOf(own)
   ) {
     const hasGetters = Object.values(Object.getOwnPropertyDescriptors(own)).some((each) => 'get' in each);
-    // Only the source of a class shows its private fields.
+    // Reflection cannot list private fields, so look for them in the source text of the class.
     if (hasGetters || String(own.constructor).includes('this.#'))
       return `instance of ${value.constructor.name || 'a class'}`;
   }

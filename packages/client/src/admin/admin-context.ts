@@ -10,6 +10,9 @@ export interface AdminContext {
   readonly settings: AdminSettings;
   readonly any: AnyBroker;
   readonly leaders: LeaderCalls;
-  /** The brokers that any node knows. Works without a quorum. */
+  /**
+   * Returns the brokers from the possibly stale metadata of one node, so it works without a controller
+   * quorum.
+   */
   readonly brokers: () => Promise<readonly BrokerInfo[]>;
 }

@@ -145,7 +145,7 @@ export interface ConfigAltered {
 /** The leader's view of a follower. */
 export interface FollowerInfo {
   readonly brokerId: number;
-  /** -1 if unknown. */
+  /** The follower's log end offset, or -1 if unknown. */
   readonly logEndOffset: number;
   /** The follower has acknowledged all records below this offset; -1 if unknown. */
   readonly acknowledgedOffset: number;
@@ -211,9 +211,9 @@ export interface ReplicaTiers {
   /** The first offset that is not uploaded. */
   readonly remoteEndOffset: number;
   readonly remoteBytes: number;
-  /** An estimate of the records that are not uploaded. */
+  /** Estimated size of the records that are not uploaded yet. */
   readonly uploadLagBytes: number;
-  /** For how long the oldest of them has waited for this leader. */
+  /** How long the oldest record that is not uploaded has been waiting under the current leader. */
   readonly uploadLagMs: number;
   /** Uploads keep failing, or are more than a minute late. `Admin.cluster.health` has the cause. */
   readonly uploadOverdue: boolean;
@@ -260,7 +260,7 @@ export interface PartitionProducers extends TopicPartition {
 }
 
 export interface RecordsToDelete extends TopicPartition {
-  /** Protects a topic that was created again under the same name. */
+  /** If set, only the topic with this ID is affected. This protects a new topic that has reused the name. */
   readonly topicId?: string | undefined;
   /** First offset to keep. 'end' deletes all records. */
   readonly beforeOffset: number | 'end';
@@ -272,7 +272,7 @@ export interface RecordsToRedeliver extends TopicPartition {
    * the name now, which may have been deleted and created again.
    */
   readonly topicId?: string | undefined;
-  /** Up to 5,000. */
+  /** Offsets of the records to deliver again, at most 5,000. */
   readonly offsets: readonly number[];
 }
 
@@ -282,8 +282,9 @@ export interface DeletedRecords extends TopicPartition {
 
 export interface TopicReadOptions {
   /**
-   * Wait for metadata that is at least as recent, up to `default.api.timeout.ms`. Any broker may respond, also one that lags behind. With
-   * the offset from `cluster.describe`, the response includes every change that was acknowledged before.
+   * Waits up to `default.api.timeout.ms` for a broker whose metadata has reached this offset of the metadata
+   * log. Without this option, the response can come from a broker that lags behind. Pass the `metadataOffset`
+   * from `cluster.describe` to see every change that was acknowledged before that call.
    */
   readonly minMetadataOffset?: number | undefined;
 }

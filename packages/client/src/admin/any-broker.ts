@@ -61,7 +61,10 @@ export class AnyBroker {
       .response;
   }
 
-  /** For work that stays on one broker over several requests. */
+  /**
+   * Returns the ID of the first unfenced broker, for operations that must send several requests to the same
+   * broker.
+   */
   async firstActiveBroker(): Promise<number> {
     const { brokers } = await this.read(clusterService.GetMetadata, {});
     const broker = brokers.find(({ fenced }) => !fenced);
@@ -141,7 +144,10 @@ export class AnyBroker {
     return untried ?? usual;
   }
 
-  /** A slow controller takes precedence over another node's NOT_CONTROLLER. */
+  /**
+   * Sends a read to `first`, and to further brokers if `first` is slow. A NOT_CONTROLLER response does not
+   * end the wait for the other requests, because the slow node may be the controller.
+   */
   #readFrom<Request, Response>(
     first: string,
     method: CallDefinition<Request, Response>,

@@ -9,18 +9,20 @@ import type { AdminContext } from './admin-context.ts';
 export interface BackupPart {
   /** The parts of the type `cluster` are definitions, passwords, offsets, job states, schedules and transactions. */
   readonly type: 'cluster' | 'queue' | 'topic';
-  /** Includes the namespace. */
+  /** The full name of the part, including its namespace. */
   readonly name: string;
   /**
-   * - `current`: the latest backup has it, and is within its goal.
-   * - `pending`: it is newer than the latest backup, and the next one is not overdue.
-   * - `excluded`: an operator has excluded its records.
-   * - `overdue`: the latest backup is older than its goal.
-   * - `held-back`: it depends on an offline partition, and keeps its state from an earlier backup.
-   * - `missing`: backups lack it until an operator changes a setting, or `verify` has found its copy damaged.
+   * How well the latest backup covers this part:
+   * - `current`: the backup contains the part and is not older than `goalMs`.
+   * - `pending`: the part is newer than the backup, and the next backup is not overdue.
+   * - `excluded`: an operator has excluded the part's records.
+   * - `overdue`: the backup is older than `goalMs`.
+   * - `held-back`: the part depends on an offline partition, so it keeps its state from an earlier backup.
+   * - `missing`: backups lack the part until an operator changes a setting, or `verify` found its copy
+   *   damaged.
    */
   readonly state: 'current' | 'excluded' | 'held-back' | 'missing' | 'overdue' | 'pending';
-  /** The age of its oldest partition in the latest backup. -1 if the backup lacks the part. */
+  /** The age of the part's oldest partition in the latest backup, or -1 if the backup lacks the part. */
   readonly ageMs: number;
   /** The cause of any state but `current`. */
   readonly detail: string;
@@ -30,7 +32,7 @@ export interface BackupPart {
 export interface BackupStatus {
   /** The ID of the latest backup. Empty if there is none. */
   readonly backup: string;
-  /** The ID of the latest backup in which nothing is held back. Empty if there is none. */
+  /** The ID of the latest backup in which no part is `held-back`. Empty if there is no such backup. */
   readonly wholeBackup: string;
   /** The intended time between two backups. */
   readonly intervalMs: number;
@@ -122,9 +124,11 @@ export class BackupCalls {
   }
 
   /**
-   * Takes a backup, and then deletes those of earlier clusters with the ID `sourceCluster`, by default that of this one.
-   * Resolves with the deleted folders. Rejects with POLICY_VIOLATION, and deletes nothing, if the new backup may lack
-   * something that they have. The message then has the IDs for `acceptedLosses`.
+   * Takes a backup, and then deletes the backups of earlier clusters that had the ID `sourceCluster`
+   * (default: the ID of this cluster). Resolves with the deleted folders.
+   *
+   * If the new backup may lack data that the old backups contain, the call deletes nothing and rejects with
+   * POLICY_VIOLATION. To delete them anyway, pass the IDs from the error message as `acceptedLosses`.
    */
   async prune(
     options: {
@@ -148,7 +152,10 @@ export class BackupCalls {
     return { requestId: randomUUID(), maxWaitMs: Math.ceil(this.#context.settings.requestTimeoutMs / 2) };
   }
 
-  /** Sends a request to the broker that takes the backups, which is usually the first one. */
+  /**
+   * Sends a request to the broker that takes the backups. It tries the first active broker, and follows the
+   * redirect if the response names a different broker.
+   */
   #call<R extends RoutedResponse>(send: (brokerId: number) => Promise<R>): Promise<R> {
     const { any, settings, wiring } = this.#context;
     const isRetriable = (error: unknown): boolean =>

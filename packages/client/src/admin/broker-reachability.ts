@@ -9,9 +9,16 @@ import { callAllBrokers } from './call-all-brokers.ts';
 import type { ClusterHealth } from './quorum-types.ts';
 
 const TIMEOUT_MS = 5_000;
-/** Without a controller, most brokers are probably dead, and are not worth a long wait. */
+/**
+ * Timeout for asking a broker whether it knows a controller. It is short because most brokers are probably
+ * down when there is no controller.
+ */
 const SEARCH_TIMEOUT_MS = 1_000;
-/** A load balancer that chooses among three brokers at random is missed once in 177,000 times. */
+/**
+ * Number of requests sent to a bootstrap address to detect a load balancer, which shows as responses from
+ * different nodes. A balancer that picks one of three brokers at random goes undetected once in 177,000
+ * checks.
+ */
 const BALANCER_CALLS = 12;
 
 export async function checkReachability(

@@ -5,9 +5,12 @@ import type { AdminContext } from './admin-context.ts';
 import type { UnreachableBroker } from './admin-types.ts';
 import { callAllBrokers } from './call-all-brokers.ts';
 
-/** Record bytes since the connection was opened. */
+/** The record bytes that a connection has written to and read from one topic since it was opened. */
 export interface ConnectionTopic {
-  /** Empty for the sum of all topics after the first 32. */
+  /**
+   * The topic name. Only the first 32 topics are listed by name; an entry with an empty name sums up the
+   * rest.
+   */
   readonly topic: string;
   readonly writtenBytes: number;
   readonly readBytes: number;
@@ -18,7 +21,7 @@ export interface ConnectionInfo {
   /** Unique in the cluster. */
   readonly id: string;
   readonly brokerId: number;
-  /** Of the latest request, such as `User:alice`. Empty if not known yet. */
+  /** The principal of the connection's latest request, such as `User:alice`. Empty if not known yet. */
   readonly principal: string;
   readonly clientId: string;
   /** `grpc` or `kafka`. */
@@ -40,10 +43,13 @@ export interface ConnectionInfo {
 export interface ListConnectionsOptions {
   readonly principal?: string | undefined;
   readonly clientId?: string | undefined;
-  /** Also selects connections that use more topics than they can list, because this may be one of them. */
+  /**
+   * Selects connections that have used this topic. Connections with more than 32 topics always match, because
+   * their list of topics is incomplete.
+   */
   readonly topic?: string | undefined;
   readonly groupId?: string | undefined;
-  /** For each request, in ms. Default: `request.timeout.ms`. */
+  /** Timeout for each request, in ms. Default: `request.timeout.ms`. */
   readonly timeoutMs?: number | undefined;
 }
 

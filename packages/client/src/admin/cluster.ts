@@ -171,7 +171,8 @@ export class ClusterCalls {
       return await this.#health(options);
     } catch (error) {
       if (!(error instanceof TidemarkError) || !error.retriable) throw error;
-      // If no node responds, this call throws: that differs from an unhealthy cluster.
+      // Fall back to the view of any single node. If no node responds at all, this call throws, so that
+      // callers can tell an unreachable cluster from an unhealthy one.
       const reported = await this.#health({ ...options, allowStale: true });
       if (reported.controllerId < 0) return reported;
       const unreachable: HealthReasonInfo = {

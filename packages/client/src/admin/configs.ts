@@ -66,7 +66,8 @@ export class ConfigCalls {
     const request = { resources: resources.map(wireResource), keys: [...keys], ...options };
     const { results } = await this.#any.read(adminService.DescribeConfigs, request);
     const failures = new Map<number, TidemarkError>();
-    // Only a broker itself knows its configuration. The others reject the resource.
+    // Only a broker itself knows its configuration, and other brokers respond with INVALID_REQUEST. In that
+    // case, ask the broker in question directly.
     await Promise.all(
       resources.map(async (resource, at) => {
         if (resource.type !== 'broker' || errorFromDetail(results[at]!.error)?.error !== 'INVALID_REQUEST')

@@ -1,4 +1,5 @@
-// A dead job stays until it is resent or discarded, but its events are deleted after `keepFinished`.
+// Reconstructs the `dead` event of a job. This is needed because a dead job stays until it is resent or
+// discarded, whereas its events are deleted after `keepFinished`.
 import { decodeUtf8 } from '@tidemark/core';
 import type { JobEventOutput } from '@tidemark/messages';
 import { DEAD_LETTER_HEADER_PREFIX, readDeadLetterHeaders } from '@tidemark/record';

@@ -1,4 +1,5 @@
-// Lists the dead letters of a share group that are still open, and resends or discards them.
+// Lists, resends and discards the dead letters of a share group. A dead letter is "open" until it is resent
+// or discarded, which "closes" it.
 import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, logService } from '@tidemark/grpc';
@@ -18,37 +19,49 @@ export interface DeadLetterPartition extends TopicPartition {
 }
 
 export interface ListDeadLettersOptions {
-  /** Default: 0. */
+  /** The offset in the dead-letter partition at which the list begins. Default: 0. */
   readonly fromOffset?: number;
-  /** Up to 1,000, which is the default. With 0, they are only counted. */
+  /** Maximum number of dead letters to list, up to 1,000 (the default). Pass 0 to get only their count. */
   readonly maxCount?: number;
-  /** Default: false. */
+  /** Also returns the records of the dead letters, not just their offsets. Default: false. */
   readonly includeContent?: boolean;
 }
 
 /**
- * - `discard` only closes the dead letters. It needs the permission `delete` on the dead-letter topic, and the others need `read`.
- * - `redeliver` delivers the original records again, only to this group. They must still be in their topics, which the caller must be allowed to
- *   read. If a broker fails meanwhile, a record can be delivered twice.
- * - `copy` appends the records to `topic`, exactly once and to the partitions of their keys. All groups of that topic get them. The topic with the
- *   name of the group takes the dead letters of all topics. Any other topic takes only those of its own records.
+ * What to do with dead letters. `discard` needs the permission `delete` on the dead-letter topic, and the
+ * other modes need `read`.
+ * - `discard` closes the dead letters without resending anything.
+ * - `redeliver` delivers the original records again, only to this group. The records must still be in their
+ *   topics, which the caller must be allowed to read. If a broker fails meanwhile, a record can be delivered
+ *   twice.
+ * - `copy` appends each record exactly once to `topic`, in the partition of its key, where all groups of that
+ *   topic receive it. If `topic` is named like the group, it accepts dead letters that came from any topic.
+ *   Otherwise it accepts only dead letters that came from `topic` itself.
  */
 export type DeadLetterAction =
   | { readonly mode: 'discard' }
   | { readonly mode: 'redeliver' }
   | { readonly mode: 'copy'; readonly topic: string };
 
-/** A record in the dead-letter topic, or the original record of one. `topicId` and `leaderEpoch` apply only to the former. */
+/**
+ * Identifies a dead letter, either by its position in the dead-letter topic or by the position of the
+ * original record. `topicId` and `leaderEpoch` apply only to a position in the dead-letter topic.
+ */
 export interface DeadLetterReference extends RecordReference {
   readonly topicId?: string | undefined;
-  /** Without it, the offset can name another dead letter after a restore or an unclean election. */
+  /**
+   * The leader epoch of the dead letter. If it is omitted, the offset can refer to a different dead letter
+   * after a restore or an unclean election.
+   */
   readonly leaderEpoch?: number | undefined;
 }
 
 export interface ClosedDeadLetters {
   /** The number of dead letters that this call has closed. */
   readonly count: number;
-  /** The named records that had no open dead letter, for example because another process was first. */
+  /**
+   * The requested records that had no open dead letter, for example because another process closed it first.
+   */
   readonly notOpen: readonly DeadLetterReference[];
 }
 
@@ -59,10 +72,13 @@ const WIRE_MODES = {
   redeliver: 'DEAD_LETTER_CLOSE_MODE_REDELIVER',
 } as const;
 
-/** The progress of one call. */
+/** The state of one call of `DeadLetters.close`. */
 interface Closing {
   readonly action: DeadLetterAction;
-  /** Whether a job whose ID a later revision has stays dead without an error. */
+  /**
+   * Whether to ignore DUPLICATE_RESOURCE, which means that a later revision has taken the ID of a dead job.
+   * That job stays dead either way.
+   */
   readonly skipsCorrected: boolean;
   count: number;
   rejection: TidemarkError | undefined;
@@ -100,7 +116,7 @@ export class DeadLetters {
     );
   }
 
-  /** Empty if the dead-letter topic does not exist. */
+  /** Returns the partitions of a dead-letter topic, or an empty list if the topic does not exist. */
   async partitions(groupId: string, topic: string): Promise<readonly DeadLetterPartition[]> {
     const [described] = await this.#topics.describeMany([topic]);
     const { error, partitions } = described!;
@@ -150,7 +166,10 @@ export class DeadLetters {
     throw new TidemarkError(rejection.error, text, { cause: rejection });
   }
 
-  /** Ends at the current end of each partition, because resent records can fail again at once. */
+  /**
+   * Closes the dead letters that exist when the call begins. Resent records can fail again at once, so the
+   * loop might never finish without fixed end offsets.
+   */
   async #closeAll(closing: Closing, partitions: readonly DeadLetterPartition[]): Promise<void> {
     const ends = await Promise.all(partitions.map((each) => this.listOpen(each, { maxCount: 0 })));
     for (const [at, { topicId, endOffset }] of ends.entries()) {
@@ -164,7 +183,10 @@ export class DeadLetters {
     }
   }
 
-  /** Returns the records whose dead letters it has not closed. */
+  /**
+   * Closes the dead letters of the given records, and returns the records for which no dead letter was
+   * closed.
+   */
   async #closeNamed(
     closing: Closing,
     partitions: readonly DeadLetterPartition[],
@@ -187,8 +209,9 @@ export class DeadLetters {
   }
 
   /**
-   * The dead letters of these records in one partition. They are then closed by their own offsets, so that a repeated request cannot close a later
-   * dead letter of the same record.
+   * Finds the offsets of the records' dead letters in one partition of the dead-letter topic. The caller
+   * closes the dead letters by these offsets, so that a retried request cannot close a later dead letter of
+   * the same record.
    */
   async #locate(letters: DeadLetterPartition, records: readonly DeadLetterReference[]) {
     const located = records

@@ -1,5 +1,5 @@
-// Finds the dead jobs whose ID a later revision has taken. The ID no longer leads to them, so this reads the
-// list of dead jobs.
+// Finds the dead jobs whose ID has been taken over by a later revision. A lookup by ID returns only the later
+// revision, so the whole list of dead jobs has to be scanned.
 import type { Admin } from './admin.ts';
 import type { StoredJob } from './job-types.ts';
 

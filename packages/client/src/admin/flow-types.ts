@@ -1,20 +1,28 @@
-// The children of a job, as applications get them.
+// Public types that describe the children of a job in a flow (a tree of jobs in which parents wait for their
+// children).
 import type { StoredJobState } from './job-types.ts';
 
 /** A child and its outcome. `R` is the type of its result. */
 export interface ChildJob<R = unknown> {
   readonly queue: string;
   readonly id: string;
-  /** As in the flow. */
+  /**
+   * Whether the child was added as optional, so that its parent can run even if the child is cancelled or
+   * dead.
+   */
   readonly optional: boolean;
   /**
-   * When its parent runs, a child is `completed`, or also `cancelled` or `dead` if it is optional. Only a parent that was resent can have others.
-   * `dead` means that it has been dead; it may have been resent since.
+   * The outcome of the child. When the parent runs, a required child is `completed`, and an optional child
+   * can also be `cancelled` or `dead`. Only a parent that was resent can see its children in other states. A
+   * child that is reported as `dead` may have been resent since it died.
    */
   readonly state: 'completed' | 'cancelled' | 'dead' | 'pending';
-  /** Undefined unless it is completed. */
+  /** The result of the child. Undefined unless `state` is `completed`. */
   readonly result: R;
-  /** For a cancelled child: `cancelled`, `drained`, `discarded`, `replaced`, or `deleted` with its queue. For a dead one: its error. */
+  /**
+   * Why the child did not complete. For a cancelled child this is `cancelled`, `drained`, `discarded`,
+   * `replaced`, or `deleted` if its queue was deleted. For a dead child it is the error message.
+   */
   readonly reason: string | undefined;
 }
 
@@ -22,10 +30,13 @@ export interface ChildJob<R = unknown> {
 export interface AwaitedChild {
   readonly queue: string;
   readonly id: string;
-  /** Its state as a job. Undefined without the permission to find it, if it has just ended, and if it is missing, which `lastError` then says. */
+  /**
+   * The state of the child in its queue. Undefined if the caller may not look the child up, if the child has
+   * just ended, or if it is missing from its queue. `lastError` reports the last case.
+   */
   readonly state: StoredJobState | undefined;
   readonly lastError: string | undefined;
-  /** What its latest attempt has reported last. Absent if that has reported nothing. */
+  /** The last progress that the child's latest attempt reported. Absent if that attempt has reported none. */
   readonly progress?: unknown;
 }
 
@@ -34,6 +45,6 @@ export interface ChildrenSummary {
   readonly total: number;
   /** The number of children that are completed, cancelled, or optional and dead. */
   readonly ended: number;
-  /** Up to 20 of the others, the dead ones first. */
+  /** Up to 20 of the children that the parent still waits for, with dead children first. */
   readonly waitingFor: readonly AwaitedChild[];
 }

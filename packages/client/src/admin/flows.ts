@@ -1,4 +1,5 @@
-// Writes and reads what the event log of a queue has about the children of its jobs.
+// Stores the list of a job's children in the event log of the job's queue, and reads the children and their
+// outcomes back.
 import { TidemarkError } from '@tidemark/core';
 import { logService, throwFromDetail } from '@tidemark/grpc';
 import type { JobEventOutput, NewParent } from '@tidemark/messages';
@@ -17,7 +18,7 @@ export interface ParentToAdd {
   readonly parent: NewParent;
 }
 
-/** A job, or only what its children need. */
+/** The fields of a parent job that are needed to look up its children. */
 export interface ParentReference {
   readonly id: string;
   /** The topic to which the job was sent. */
@@ -32,7 +33,7 @@ const TYPES = ['JOB_EVENT_TYPE_PARENT', 'JOB_EVENT_TYPE_CHILDREN'] as const;
 const MISSING = 'the job is missing from its queue; if that lasts, cancel its parent';
 const PAGE_EVENTS = 100;
 const MAX_AWAITED = 20;
-/** The limit of the list of one parent, and about the size of a request. */
+/** Maximum size of one parent's list of children. AddParents requests are also split at about this size. */
 const MAX_LIST_BYTES = 2 * 1024 * 1024;
 
 export class FlowCalls {
@@ -72,19 +73,23 @@ export class FlowCalls {
     }
   }
 
-  /** Undefined if the event log does not have them any more. */
+  /**
+   * Reads the children of a job and their outcomes. Returns undefined if the event log no longer contains the
+   * list of children.
+   */
   async #children(
     queue: string,
     { id, topic, record }: ParentReference,
     decode: ResultDecoder,
   ): Promise<ChildJob[] | undefined> {
     const token = flowTokenOf(record.headers);
-    // A bound queue gets a copy of a parent, whose children belong to the original.
+    // A job without a flow token has no children. Neither has a job that reached this queue through a
+    // binding: it is a copy, and the children belong to the original.
     if (token === undefined || topic !== queue) return [];
     let children: ChildJob[] | undefined;
     for (let fromOffset = 0; children?.every(hasEnded) !== true;) {
       const page = await this.#log.read(queue, { id, types: [...TYPES], fromOffset, maxCount: PAGE_EVENTS });
-      // Earlier jobs can have had the same ID.
+      // Earlier jobs may have used the same ID, so select this job's events by its flow token.
       for (const event of page.events.filter((each) => each.token === token)) {
         if (event.type === TYPES[0]) children ??= event.children.map(toPendingChild);
         else if (children !== undefined) addOutcomes(children, event, decode);
@@ -95,7 +100,10 @@ export class FlowCalls {
     return children;
   }
 
-  /** In the order of the flow. Empty for a job without children. Rejects with RESOURCE_NOT_FOUND if the event log does not have them any more. */
+  /**
+   * Returns the children of a job in the order in which the flow lists them, or an empty list if it has none.
+   * Rejects with RESOURCE_NOT_FOUND if the event log no longer contains the children.
+   */
   async requireChildren(
     queue: string,
     job: ParentReference,
@@ -107,7 +115,10 @@ export class FlowCalls {
     throw new TidemarkError('RESOURCE_NOT_FOUND', text);
   }
 
-  /** Undefined for a job without children, and if the event log does not have them any more. */
+  /**
+   * Summarizes which children a job still waits for. Returns undefined if the job has no children or the
+   * event log no longer contains them.
+   */
   async summary(
     queue: string,
     job: ParentReference,
@@ -139,7 +150,8 @@ export class FlowCalls {
   ): Promise<AwaitedChild> {
     try {
       const job = (await this.#ids.findUnfinished(queue, id)) ?? (await this.#ids.findDead(queue, id));
-      // A later revision has the ID of the child, but not its place in the flow.
+      // The job that was found is a later revision that reuses the dead child's ID but is not part of this
+      // flow, so the child is still reported as dead.
       if (job !== undefined && state === 'dead' && parentLinkOf(job.record.headers)?.token !== token)
         return { queue, id, state, lastError: reason };
       if (job !== undefined)
@@ -151,9 +163,10 @@ export class FlowCalls {
           ...(await this.#progress(queue, id, firstPosition(queue, job.record), job.attempts, decode)),
         };
       const { events } = await this.#log.last(queue, id, [EVENT_TYPES.completed, EVENT_TYPES.cancelled], 1);
-      // A job that is being resent can have been missed.
+      // Look again before reporting the child as missing: both lookups above can miss a job that is being
+      // resent.
       const isMissing = events.length === 0 && (await this.#ids.findUnfinished(queue, id)) === undefined;
-      // Its dead letter is not stored yet.
+      // The child has died, but its dead letter is not stored yet.
       if (isMissing && state === 'dead') return { queue, id, state, lastError: reason };
       return { queue, id, state: undefined, lastError: isMissing ? MISSING : undefined };
     } catch (error) {
@@ -164,7 +177,10 @@ export class FlowCalls {
     }
   }
 
-  /** A user who adds flows may read the events of the children's queue, but may not list its jobs. */
+  /**
+   * Reads the progress of a child without listing jobs. A user who adds flows can read the events of the
+   * child's queue, but can lack the permission to list its jobs.
+   */
   async #unlistedProgress(queue: string, id: string, decode: JsonDecoder) {
     try {
       const job = await this.#ids.locate(queue, id);
@@ -199,7 +215,9 @@ function addOutcomes(children: ChildJob[], { outcomes }: JobEventOutput, decode:
   }
 }
 
-/** Throws RECORD_LIST_TOO_LARGE. */
+/**
+ * Estimates the encoded size of a parent's list of children. Throws RECORD_LIST_TOO_LARGE above the limit.
+ */
 function listBytes({ children = [] }: NewParent): number {
   const bytes = children.reduce(
     (sum, { queue = '', id = '' }) => sum + 8 + queue.length + Buffer.byteLength(id),

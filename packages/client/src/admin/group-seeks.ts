@@ -1,4 +1,5 @@
-// Moves groups that may have members. The coordinator moves a consumer group, and the leaders of the partitions move a share group.
+// Changes the position of a group while its members may be running. The request goes to the coordinator for a
+// consumer group, and to the partition leaders for a share group.
 import { partitionName, TidemarkError, type IsolationLevel } from '@tidemark/core';
 import { groupService, logService, throwFromDetail } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
@@ -11,12 +12,18 @@ import { partitionOutcome, type PartitionOutcome } from './partition-outcome.ts'
 import type { RecordReference } from './share-records.ts';
 
 export interface GroupSeekTarget extends TopicPartition {
-  /** The next record to read. A deleted offset stands for the start, and a time after the last record for the end. */
+  /**
+   * The next record to read. An offset whose record was already deleted moves the group to the start of the
+   * partition. A timestamp after the last record moves it to the end.
+   */
   readonly to: OffsetSpec;
 }
 
 export interface GroupSeekOptions {
-  /** Leaves partitions unchanged in which the group is already further. Always applies to `'end'`. */
+  /**
+   * Never moves the group backwards: a partition stays unchanged if the group is already past the target. A
+   * seek to `'end'` always behaves this way.
+   */
   readonly forwardOnly?: boolean | undefined;
 }
 
@@ -77,7 +84,8 @@ export class GroupSeeks {
 
   async #resolve(targets: readonly GroupSeekTarget[]): Promise<readonly RecordReference[]> {
     for (const target of targets) checkPosition(target, target.to);
-    // The ends come first: a record that is written between the two lookups must not be skipped by a seek to a time.
+    // Look up the end offsets before the timestamps. A timestamp without a matching record falls back to the
+    // end offset, so in the opposite order the seek would skip a record written between the two lookups.
     const ends = await this.ends(targets);
     const lookups = targets.map(({ to, ...at }) => ({
       ...at,
@@ -114,7 +122,8 @@ export class GroupSeeks {
         const request = { groupId, ...kept, partitions: [...partitions] };
         const response = await channel.unary(logService.ShareSeek, request, { timeoutMs });
         throwFromDetail(response.error);
-        // A final error concerns only its partition, so it must not end the call.
+        // `leaders.call` would throw a non-retriable error. Such an error affects only one partition, so pass
+        // it on in `outcome` instead.
         return {
           results: response.results.map((each) => ({
             ...each,
@@ -125,7 +134,8 @@ export class GroupSeeks {
       },
       this.#context.settings.apiTimeoutMs,
     );
-    // Only the coordinator can add a partition to the group.
+    // Leaders report RESOURCE_NOT_FOUND for partitions that the group does not read yet. Only the coordinator
+    // can add those partitions to the group.
     const unread = seeks.filter(
       ({ skipFrom = 0, deadLetter = false }, at) =>
         skipFrom === 0 && !deadLetter && results[at]!.outcome.error?.error === 'RESOURCE_NOT_FOUND',
@@ -134,7 +144,10 @@ export class GroupSeeks {
     return seeks.map((seek, at) => added[unread.indexOf(seek)] ?? results[at]!.outcome);
   }
 
-  /** Returns nothing if the group has members, because their subscriptions decide what it reads. */
+  /**
+   * Adds partitions to a share group at the given offsets. If the group has members, this adds nothing and
+   * returns an empty list, because their subscriptions decide what the group reads.
+   */
   async #addShares(groupId: string, seeks: readonly Seek[]): Promise<readonly PartitionOutcome[]> {
     if (seeks.length === 0) return [];
     try {

@@ -38,19 +38,21 @@ export interface GroupList {
 /** A group that has subscribed to a topic, has a position in it, or is in its `share.retention.groups`. */
 export interface TopicGroupInfo extends Pick<GroupListing, 'groupId' | 'type' | 'protocolType'> {
   readonly topic: string;
-  /** The members that have subscribed to the topic. */
+  /** The number of members that subscribe to the topic. */
   readonly memberCount: number;
   /** The group has bindings or a filter. */
   readonly isFiltered: boolean;
-  /** Without the partitions in which the group has not started. */
+  /**
+   * The group's position in each partition. Partitions that the group has not started to read are omitted.
+   */
   readonly positions: readonly {
     readonly partition: number;
     /** The committed offset, or the start offset of a share group. */
     readonly offset: number;
-    /** The records from `offset` on that a share group has finished. */
+    /** The number of records at or after `offset` that a share group has already finished. */
     readonly finishedCount: number;
   }[];
-  /** False if they could not be read. `positions` is then empty. */
+  /** False if the group's positions could not be read. `positions` is then empty. */
   readonly arePositionsKnown: boolean;
 }
 
@@ -76,7 +78,10 @@ export interface GroupMemberInfo {
   readonly consumer?: {
     /** -2 if a static member has left for a restart. */
     readonly memberEpoch: number;
-    /** The partitions that the member will have when all others have revoked them. */
+    /**
+     * The member's target assignment: the partitions that it will own once their previous owners have revoked
+     * them.
+     */
     readonly target: readonly TopicPartition[];
   };
 }
@@ -159,6 +164,9 @@ export type { CommittedOffset, OffsetToCommit };
 export interface GroupBindings {
   readonly groupId: string;
   readonly topic: string;
-  /** In the order in which they were added. Empty after the last one was removed: the group then gets no new records of the topic. */
+  /**
+   * The bindings, in the order in which they were added. The list is empty after the last binding was
+   * removed; the group then gets no new records from the topic.
+   */
   readonly bindings: readonly TypedBinding[];
 }

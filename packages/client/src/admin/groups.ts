@@ -332,13 +332,19 @@ export class GroupCalls {
   }
 
   /**
-   * Resends or discards the open dead letters of these records, or all that are open when it is called. Each one is closed only once, and brokers
-   * complete a resend that they have begun. If some must stay open, for example because their original records were deleted, it closes the others
-   * and then rejects with that error. After REQUEST_TIMED_OUT, some may be closed. Without `options.deadLetterTopic`, it first reads the
-   * settings of the group.
+   * Resends or discards the dead letters of the given records, or with `'all'` every dead letter that is open
+   * (neither resent nor discarded) at the time of the call. Each dead letter is closed only once, and brokers
+   * complete a resend that they have begun.
+   *
+   * If some dead letters must stay open, for example because their original records were deleted, the call
+   * closes the rest and then rejects with that error. After REQUEST_TIMED_OUT, some dead letters may have
+   * been closed. Without `options.deadLetterTopic`, the call first reads the topic's name from the group's
+   * settings.
    *
    * @example
-   * await admin.groups.closeDeadLetters('mailers', { mode: 'redeliver' }, [{ topic: 'mails', partition: 0, offset: 17 }]);
+   * await admin.groups.closeDeadLetters('mailers', { mode: 'redeliver' }, [
+   *   { topic: 'mails', partition: 0, offset: 17 },
+   * ]);
    */
   closeDeadLetters(
     groupId: string,
@@ -365,7 +371,8 @@ export class GroupCalls {
   }
 
   /**
-   * Resolves with false if the group had none of these bindings. It still gets the records that have matched before. Rejects with
+   * Removes bindings of a group to a topic. The group still receives the records that matched before the
+   * removal. Resolves with false if the group had none of these bindings. Rejects with
    * UNKNOWN_TOPIC_OR_PARTITION, and with INVALID_REQUEST for an invalid binding.
    */
   async unbind(groupId: string, topic: string, binding: Binding | readonly Binding[]): Promise<boolean> {
@@ -377,7 +384,9 @@ export class GroupCalls {
     });
   }
 
-  /** Sorted by group and topic. Leaves out the groups and topics that the user may not describe. */
+  /**
+   * Lists bindings, sorted by group and topic. Groups and topics that the user may not describe are omitted.
+   */
   async listBindings({
     groupId = '',
     topic = '',
@@ -399,7 +408,8 @@ export class GroupCalls {
   async #alterBindings(change: AlterBindingsRequest & { readonly groupId: string }): Promise<boolean> {
     const request = { ...change, requestId: newMemberId(this.#context.wiring.random) };
     const response = await callCoordinator(this.#context, change.groupId, (calls, options) =>
-      // The coordinator has caught up with the controller before it reports an unknown topic.
+      // Do not retry an unknown topic: the coordinator catches up with the controller before it reports this
+      // error, so stale metadata is not the cause.
       calls.call(groupService.AlterBindings, () => request, {
         ...options,
         finalError: 'UNKNOWN_TOPIC_OR_PARTITION',

@@ -18,7 +18,7 @@ export interface ReadLimits {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Longer timers of Node.js fire at once. */
+/** The longest delay that Node.js supports. A timer with a longer delay would fire at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 const CREATION_POLL = { firstMs: 50, maxMs: 1_000 };
 
@@ -37,7 +37,10 @@ export class JobEventLog {
     });
   }
 
-  /** Workers can ask whether this client still reads. */
+  /**
+   * The random ID with which this client reads event logs. Workers use the ID to ask a broker whether the
+   * client is still connected.
+   */
   get readerId(): string {
     return (this.#readerId ??= newMemberId(this.#context.wiring.random));
   }
@@ -47,7 +50,10 @@ export class JobEventLog {
     return this.#requesters.isGone(queue, requesterId);
   }
 
-  /** Rejects with REQUEST_TIMED_OUT, with `BrokersUnreachable`, with the reason of the signal, and with RESOURCE_NOT_FOUND if the queue does not exist or is deleted. */
+  /**
+   * Runs a query on the event log of a queue. Rejects with REQUEST_TIMED_OUT, with `BrokersUnreachable`, with
+   * the reason of the aborted signal, or with RESOURCE_NOT_FOUND if the queue does not exist or is deleted.
+   */
   async read(queue: string, query: EventQuery, limits: ReadLimits = {}): Promise<EventPage> {
     const { timeoutMs = this.#context.settings.apiTimeoutMs, signal } = limits;
     signal?.throwIfAborted();
@@ -69,12 +75,18 @@ export class JobEventLog {
     }
   }
 
-  /** The last events of a job: one of each type, and up to `maxCount` failures and log lines. Without `types`, it has all. */
+  /**
+   * Reads the latest events of a job: up to `maxCount` failures and log lines, and one event of each other
+   * type. An empty `types` selects all types.
+   */
   last(queue: string, id: string, types: readonly WireType[], maxCount: number, limits?: ReadLimits) {
     return this.read(queue, { id, types: [...types], fromOffset: 0, maxCount, last: true }, limits);
   }
 
-  /** An offset that no later event precedes. Needs no request while the stream is open. */
+  /**
+   * Returns a lower bound for the offsets of all future events. While the stream to the broker is open, the
+   * value comes from an earlier response and costs no request.
+   */
   async endOffset(queue: string, limits: ReadLimits): Promise<number> {
     return this.#readers.get(queue)?.endOffset ?? (await this.read(queue, {}, limits)).nextOffset;
   }
@@ -116,11 +128,18 @@ export const positionOf = ({ topicId, partition, jobOffset }: JobEventOutput): J
   offset: jobOffset,
 });
 
-/** The events of a dead letter have the position of its original record. */
+/**
+ * Returns the position by which events refer to a job. For a dead letter, this is the position of the
+ * original record.
+ */
 export const firstPosition = (queue: string, record: JobRecord): JobPosition =>
   record.topic === deadLetterTopicName(queue) ? readDeadLetterHeaders(record.headers) : record;
 
-/** An ID can be used again, so its events can belong to several jobs. A delayed job gets a later offset in its partition when it is due. */
+/**
+ * Whether an event belongs to the job at this position. Comparing IDs is not enough, because several jobs can
+ * use one ID in turn. For a delayed job, later offsets in the partition match too, because the job gets a new
+ * offset when it is due.
+ */
 export const isEventOf = (
   event: JobEventOutput,
   job: JobPosition & { readonly isDelayed?: boolean },
@@ -132,7 +151,10 @@ export const isEventOf = (
 export const hasReason = (event: JobEventOutput, reason: 'discarded' | 'replaced'): boolean =>
   event.type === EVENT_TYPES.cancelled && event.reason === reason;
 
-/** How the latest job among these events has ended. A job can be discarded or replaced after a later one with its ID has ended. */
+/**
+ * Returns the final event of the most recent job among these events, which share one job ID. That is not
+ * always the last final event: an older job can be discarded or replaced after a newer job has ended.
+ */
 export function finalEventOf(events: readonly JobEventOutput[]): JobEventOutput | undefined {
   const final = events.filter(({ type }) => FINAL_TYPES.includes(type));
   const latest =

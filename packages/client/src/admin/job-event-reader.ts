@@ -15,7 +15,7 @@ import type { CallStream } from '../connection/transport.ts';
 import type { AdminContext } from './admin-context.ts';
 
 export interface EventPage extends JobEventResultOutput {
-  /** Of the event log. It changes if the queue is deleted and created again. */
+  /** The topic ID of the event log. It changes if the queue is deleted and created again. */
   readonly topicId: string;
 }
 
@@ -33,7 +33,10 @@ interface Pending {
 
 interface OpenStream {
   readonly stream: CallStream<JobEventStreamRequest, JobEventStreamResponseOutput>;
-  /** -1 if the stream goes to any broker, which says why the topic has no leader. */
+  /**
+   * The ID of the leader that the stream goes to, or -1 if no leader is known. The stream then goes to an
+   * arbitrary broker, whose error explains why the topic has no leader.
+   */
   readonly leaderId: number;
   readonly unsent: Set<number>;
   readonly cancelled: number[];
@@ -45,14 +48,18 @@ interface OpenStream {
 }
 
 const TICK_MS = 1_000;
-/** After how many ticks a silent broker is probed, doubted and left, and a reader without queries is closed. */
+/**
+ * Thresholds, in ticks. A silent broker is sent an empty message after `probe`, is reported to
+ * `metadata.doubt` after `doubt`, and has its stream replaced after `reconnect`. A reader without queries
+ * closes after `idle`.
+ */
 const TICKS = { probe: 2, doubt: 3, reconnect: 10, idle: 30 };
 const MAX_MESSAGE_QUERIES = 1_000;
 
 export class JobEventReader {
-  /** The end of the log in a response of the open stream. Every later event is at or after it. */
+  /** The highest `nextOffset` received on the open stream. All future events have at least this offset. */
   endOffset: number | undefined;
-  /** Why the last stream has ended, until a broker responds again. */
+  /** The error that ended the last stream. It is cleared when a broker responds again. */
   lastError: TidemarkError | undefined;
   readonly #context: AdminContext;
   readonly #queue: string;
@@ -62,13 +69,19 @@ export class JobEventReader {
   readonly #pending = new Map<number, Pending>();
   readonly #backoff: Backoff;
   readonly #stops: readonly (() => void)[];
-  /** Set if a metadata watch replaces the probes. */
+  /**
+   * Stops the metadata watch. It is set only if the connection is monitored; the reader then relies on the
+   * watch and does not probe a silent broker.
+   */
   #stopWatching: (() => void) | undefined;
   #topicId = '';
   #lastId = 0;
   #idleTicks = 0;
   #open: OpenStream | undefined;
-  /** The backoff applies before the next stream to this broker. */
+  /**
+   * The broker whose stream failed last. The reader reconnects to this broker only after the backoff, but to
+   * a new leader at once.
+   */
   #failedLeaderId: number | undefined;
   #tickTimer: Timer;
   #sendTimer: Timer | undefined;
@@ -172,7 +185,10 @@ export class JobEventReader {
       this.#sendTimer ??= this.#context.wiring.clock.setTimer(0, () => this.#send());
   }
 
-  /** A message without queries is a probe. */
+  /**
+   * Sends the unsent queries and cancellations. If there are none, the empty message probes whether the
+   * broker still responds.
+   */
   #send(): void {
     const open = this.#open!;
     this.#sendTimer = undefined;
@@ -214,7 +230,8 @@ export class JobEventReader {
   #failed(open: OpenStream, error: TidemarkError): void {
     if (this.#open !== open) return;
     const { metadata } = this.#context.wiring;
-    // The session has expired. The next stream logs in again.
+    // An authentication error on a stream that has worked before means that the session has expired. It can
+    // be retried, because the next stream logs in again.
     const isExpired = open.hasResponded && error.error === 'SASL_AUTHENTICATION_FAILED';
     if (this.#pending.size === 0 || !(error.retriable || isExpired)) {
       this.close(error);

@@ -1,32 +1,35 @@
-// The events of jobs as applications get them.
+// The public types of job events, and their conversion from the wire format.
 import { decodeUtf8 } from '@tidemark/core';
 import type { JobEventOutput, JobEventType as WireType } from '@tidemark/messages';
 
 interface EventOfJob {
   /** The ID of the job. */
   readonly id: string;
-  /** Undefined if the job has none. */
+  /** The name of the job, or undefined if it was added without a name. */
   readonly name: string | undefined;
   /** The number of the attempt, from 1. For `dead` and `cancelled`: the attempts that were used. */
   readonly attempt: number;
-  /** By the clock of a broker. */
+  /** When the event happened, according to the broker's clock. */
   readonly at: Date;
-  /** Pass it as `after` to continue behind this event, also in another process. */
+  /**
+   * The position of this event in the event log. Pass it as the option `after` to resume with the next event,
+   * even in another process.
+   */
   readonly position: string;
 }
 
 /** A failed attempt. */
 export interface JobFailure {
   readonly attempt: number;
-  /** Empty if the worker has given no reason. */
+  /** The error message. Empty if the worker gave no reason. */
   readonly error: string;
   readonly stack: string | undefined;
   /** The `client.id` and the address of the worker, or else its member ID. */
   readonly worker: string;
-  /** Undefined if the leader has changed during the attempt. */
+  /** When the attempt began. Undefined if the partition's leader changed during the attempt. */
   readonly startedAt: Date | undefined;
   readonly at: Date;
-  /** Undefined if it was the last attempt. */
+  /** When the next attempt is due. Undefined if this was the last attempt. */
   readonly retryAt: Date | undefined;
 }
 
@@ -35,7 +38,10 @@ export interface JobFailure {
  * `keepFinished` has deleted them or the queue was created again.
  */
 export type JobEvent<R = unknown> =
-  /** With `hasSuccessor`, the job has added the next revision of its ID, whose events follow. */
+  /**
+   * `hasSuccessor` means that the job has added a new job with the same ID and the next revision. The events
+   * of the new job follow.
+   */
   | (EventOfJob & { readonly type: 'completed'; readonly result: R; readonly hasSuccessor?: true })
   | (EventOfJob & { readonly type: 'failed' } & JobFailure)
   | (EventOfJob & { readonly type: 'progress'; readonly progress: unknown })
@@ -69,7 +75,7 @@ export const eventPosition = ({ topicId, nextOffset, lastEpoch }: EventPosition)
 export const positionAfter = (topicId: string, { offset, leaderEpoch }: JobEventOutput): string =>
   eventPosition({ topicId, nextOffset: offset + 1, lastEpoch: leaderEpoch });
 
-/** Undefined if the text is no position. */
+/** Parses the `position` string of an event. Returns undefined if the value is not a valid position. */
 export function parseEventPosition(position: unknown): EventPosition | undefined {
   const match =
     typeof position === 'string' ? /^(\d{1,15})\.([\w-]{1,36})(?:\.(\d{1,10}))?$/.exec(position) : null;
@@ -86,14 +92,20 @@ export function parseEventPosition(position: unknown): EventPosition | undefined
 export interface EventPosition {
   readonly topicId: string;
   readonly nextOffset: number;
-  /** The leader epoch before `nextOffset`, with which a broker recognizes events that were replaced. */
+  /**
+   * The leader epoch of the log just before `nextOffset`. A broker uses it to detect that events which the
+   * client has read were since replaced.
+   */
   readonly lastEpoch?: number | undefined;
 }
 
-/** Converts a result or a progress. */
+/** Decodes the stored bytes of a job's result or progress. */
 export type JsonDecoder = (bytes: Uint8Array) => unknown;
 
-/** A worker that is not this library can store bytes that are no JSON. They are returned as text, so that they do not stop a listener. */
+/**
+ * Parses a result or progress as JSON. Workers that do not use this library can store invalid JSON, which is
+ * returned as text so that it does not stop an event listener.
+ */
 export function decodeJson(bytes: Uint8Array): unknown {
   if (bytes.length === 0) return undefined;
   const text = decodeUtf8(bytes);
@@ -110,7 +122,10 @@ export function toJobFailure(event: JobEventOutput): JobFailure {
   return { attempt, error, stack: stack || undefined, worker, ...times };
 }
 
-/** Undefined for a type that this version does not know. */
+/**
+ * Converts an event from the wire format. Returns undefined for an event type that this version does not
+ * know.
+ */
 export function toJobEvent(
   topicId: string,
   event: JobEventOutput,

@@ -1,4 +1,5 @@
-// Combines what the leader of a job knows with its events, and lists completed jobs.
+// Builds the details of a job from its state on the partition leader and from the queue's event log. Also
+// lists completed jobs.
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { JobEventOutput, JobEventType } from '@tidemark/messages';
 import { jobIdOf, parseDerivedJobId } from '@tidemark/record';
@@ -36,7 +37,7 @@ export interface JobLogLine {
 export interface CompletedJob<R = unknown> {
   readonly id: string;
   readonly state: 'completed';
-  /** Undefined if the job has none. */
+  /** The name of the job, or undefined if it was added without a name. */
   readonly name: string | undefined;
   readonly result: R;
   readonly attempts: number;
@@ -44,14 +45,17 @@ export interface CompletedJob<R = unknown> {
   readonly completedBy: string;
   /** When the job was added, became due or was resent. */
   readonly addedAt: Date | undefined;
-  /** When its last attempt began. Undefined if the leader has changed during that attempt. */
+  /** When the job's last attempt began. Undefined if the partition's leader changed during that attempt. */
   readonly startedAt: Date | undefined;
   readonly finishedAt: Date;
-  /** The position of its final event. */
+  /** The position of the job's `completed` event in the event log, used for paging. */
   readonly position: string;
 }
 
-/** All that is known about a job. What comes from its events is limited by `keepFinished`. */
+/**
+ * Everything that is known about a job. Fields that come from the event log, such as `result`, `failures` and
+ * `logs`, are available only as long as `keepFinished` retains the events.
+ */
 export interface JobDetails<R = unknown> extends Omit<StoredJob, 'state'> {
   /** `cancelled` includes jobs that were drained, and dead ones that were discarded. */
   readonly state: StoredJobState | 'completed' | 'cancelled';
@@ -62,12 +66,12 @@ export interface JobDetails<R = unknown> extends Omit<StoredJob, 'state'> {
   readonly cancelReason: string | undefined;
   /** When the job was added, became due or was resent. Undefined for a delayed job. */
   readonly addedAt: Date | undefined;
-  /** When the last attempt that has ended began. */
+  /** The start time of the most recent finished attempt. */
   readonly startedAt: Date | undefined;
   readonly finishedAt: Date | undefined;
   /** The last 100 failed attempts, the oldest first. A resent job begins with none. */
   readonly failures: readonly JobFailure[];
-  /** What the latest attempt has reported last. */
+  /** The last progress that the job's latest attempt reported. */
   readonly progress: unknown;
   /** The last 100 lines, the oldest first. */
   readonly logs: readonly JobLogLine[];
@@ -76,19 +80,19 @@ export interface JobDetails<R = unknown> extends Omit<StoredJob, 'state'> {
 }
 
 export interface ListCompletedOptions {
-  /** Default: 100. */
+  /** Maximum number of jobs to return. Default: 100. */
   readonly limit?: number | undefined;
   /** The last job of the previous page. */
   readonly after?: { readonly position: string } | undefined;
-  /** The list ends at most about 1 MiB after this size. Default: 32 MiB. */
+  /** Soft limit on the size of the list, which can exceed it by about 1 MiB. Default: 32 MiB. */
   readonly maxBytes?: number | undefined;
-  /** Default: false. */
+  /** Lists the most recently completed jobs first. Default: false. */
   readonly newestFirst?: boolean | undefined;
 }
 
 /** What has happened in a queue within one minute. */
 export interface MinuteOfJobs {
-  /** In ms since the Unix epoch. */
+  /** The start of the minute, in ms since the Unix epoch. */
   readonly startMs: number;
   readonly completed: number;
   /** Failed attempts. */
@@ -99,10 +103,13 @@ export interface MinuteOfJobs {
 
 const MAX_HISTORY = 100;
 const MAX_PAGE = 1_000;
-/** In offsets of the event log. */
+/** Maximum number of event log offsets that `#listNewest` scans in one step. */
 const MAX_RANGE = 50_000;
 const MAX_LIST_BYTES = 32 * 1024 * 1024;
-/** A list is still useful without the last errors and the ages of parents. */
+/**
+ * Timeout for looking up a job's last error or a parent's age in the event log. It is short because a list of
+ * jobs is still useful without these details.
+ */
 const LAST_EVENT_TIMEOUT_MS = 2_000;
 
 export class JobHistory {
@@ -145,16 +152,20 @@ export class JobHistory {
 
   async #find(queue: string, id: string): Promise<JobDetails | undefined> {
     const history = async () => (await this.#log.last(queue, id, [], MAX_HISTORY)).events;
-    // No other job can have a derived ID, and only a dead job can come back.
+    // An ID that is derived from the job's position is never reused, and a completed or cancelled job never
+    // runs again. If the events show such an end, there is no need to ask the partition leader.
     const isDerived = parseDerivedJobId(id) !== undefined;
     const early = isDerived ? await history() : [];
     const hasEnded = hasEndedForGood(early);
-    // The events come last, because a job has its final event before it counts as finished.
+    // Ask the leader before reading the events. A job's final event is stored before the job counts as
+    // finished, so in this order a job that ends in between is not missed.
     const open = hasEnded ? undefined : await this.#ids.findUnfinished(queue, id);
     if (open !== undefined && open.state !== 'dead') return this.#details(open, open.record, await history());
     let events = hasEnded ? early : await history();
     if (!hasEndedForGood(events)) {
-      // A job has its event before its dead letter, which is kept longer. One that is missing has just been resent or discarded.
+      // The job may be dead. Its `dead` event is written before its dead letter, so wait for the dead letter.
+      // The dead letter outlives the events, so search for it even if there are no events. If a dead job has
+      // no dead letter, it has just been resent or discarded, so check the queue and the events again.
       const origin =
         open?.record ?? (isDerived ? undefined : await this.#locationOf(queue, finalEventOf(events)));
       const job =
@@ -204,7 +215,11 @@ export class JobHistory {
     return (await this.#log.read(queue, { activity: true })).minutes;
   }
 
-  /** The log can only be read forwards, so this reads one range after the other towards its start. A range grows while it has few completed jobs. */
+  /**
+   * Lists completed jobs, newest first. The event log can only be read forwards, so this method reads ranges
+   * of offsets, each one before the previous. If a range contains few completed jobs, the next range is
+   * larger.
+   */
   async #listNewest(
     queue: string,
     beforeOffset: number | undefined,
@@ -242,7 +257,10 @@ export class JobHistory {
     return jobs;
   }
 
-  /** Adds the ages of waiting parents, and the errors that only an earlier leader has had in memory. */
+  /**
+   * Fills in two fields from the event log: the age of parents that wait for their children, and a
+   * `lastError` that was lost because only the previous leader had it in memory.
+   */
   withEventData(queue: string, jobs: readonly StoredJob[]): Promise<StoredJob[]> {
     const completing = jobs.map(async (job) => {
       if (job.state === 'waiting-children')
@@ -257,7 +275,10 @@ export class JobHistory {
     return Promise.all(completing);
   }
 
-  /** A waiting parent is a scheduled record, which has no timestamp. Undefined for other jobs. */
+  /**
+   * Reads from the event log when a waiting parent was added. The parent is stored as a scheduled record,
+   * which has no timestamp. Returns undefined for jobs in other states.
+   */
   async #timesOfParent(queue: string, job: Pick<JobDetails, 'id' | 'record' | 'state'>) {
     if (job.state !== 'waiting-children') return undefined;
     const event = await this.#lastEvent(queue, job, 'JOB_EVENT_TYPE_PARENT');
@@ -266,7 +287,10 @@ export class JobHistory {
     );
   }
 
-  /** Also undefined if the event log does not respond. */
+  /**
+   * Returns the job's latest event of this type. Returns undefined if there is none or the event log cannot
+   * be read in time.
+   */
   async #lastEvent(queue: string, { id, record }: Pick<StoredJob, 'id' | 'record'>, type: JobEventType) {
     const page = await this.#log
       .last(queue, id, [type], 1, { timeoutMs: LAST_EVENT_TIMEOUT_MS })
@@ -276,7 +300,10 @@ export class JobHistory {
     return page?.events.find((event) => isEventOf(event, record));
   }
 
-  /** `end` is set if the job is known only from its events. */
+  /**
+   * Merges a job with its events. `end` is the final event, and is passed only if the job was found through
+   * its events alone.
+   */
   #details(
     job: StoredJob,
     position: JobPosition,
@@ -293,13 +320,15 @@ export class JobHistory {
     const progress = ofType('progress').find(({ attempt }) => attempt >= job.attempts);
     const isQueued =
       final === undefined && (job.isPostponed ?? ['waiting', 'active', 'retrying'].includes(job.state));
-    // A time that is derived from the age is late by the duration of the calls.
+    // Prefer the time from an event. A time that is computed from `ageMs` is too late by the duration of the
+    // requests.
     const addedMs =
       events.find((event) => event.addedMs > 0)?.addedMs ??
       (isQueued ? this.#clock.wallMs() - job.ageMs : undefined);
     return {
       ...job,
-      // The event of a cancellation does not know the attempts.
+      // A `cancelled` event does not carry the number of attempts, so take the highest number among the job's
+      // events.
       attempts: cancelled ? Math.max(...events.map(({ attempt }) => attempt)) : job.attempts,
       state: completed ? 'completed' : cancelled ? 'cancelled' : job.state,
       lastError: completed ? undefined : (job.lastError ?? (failures.at(-1)?.error || undefined)),
@@ -315,7 +344,9 @@ export class JobHistory {
     };
   }
 
-  /** Where the job of an event is. Undefined if its topic was deleted. */
+  /**
+   * Returns the location of the job that an event belongs to, or undefined if the job's topic was deleted.
+   */
   async #locationOf(queue: string, event: JobEventOutput | undefined): Promise<JobLocation | undefined> {
     if (event === undefined) return undefined;
     const { topics, groups } = this.#admin;
@@ -327,7 +358,10 @@ export class JobHistory {
     return topic === undefined ? undefined : { topic, ...positionOf(event) };
   }
 
-  /** The record of a finished job stays until the retention of its topic deletes it. */
+  /**
+   * Rebuilds a finished job from its final event and its record. If retention has already deleted the record,
+   * the job is returned without key, value and headers.
+   */
   async #finished(queue: string, end: JobEventOutput): Promise<StoredJob> {
     const { topics, namespaces } = this.#admin;
     const { id, topicId, partition, jobOffset: offset, attempt: attempts } = end;
@@ -342,7 +376,8 @@ export class JobHistory {
       topicId,
       partition,
     };
-    // After an unclean election, the event can have outlived its record, whose offset another job has now.
+    // Compare the job ID, because an unclean election can lose the record while its event survives. The
+    // offset may then belong to a different job.
     const record = found?.records.find((each) => jobIdOf(each.headers, { topicId, ...each }) === id) ?? {
       offset,
       leaderEpoch: -1,

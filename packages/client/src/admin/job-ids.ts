@@ -18,9 +18,13 @@ import type { JobAdmin, Jobs } from './jobs.ts';
 import { toDelayedJob } from './stored-jobs.ts';
 
 /**
- * - `cancelled`: the job will not start again or complete, and its ID is free. If a handler is running, its signal is aborted.
- * - `finished`: the job was completed or has become a dead letter. Its ID stays taken until the window has passed.
- * - `not-found`: no job has this ID. It was never added, was cancelled earlier, or is finished and its window has passed.
+ * The result of cancelling a job:
+ * - `cancelled`: the job will not start again or complete, and its ID is free. If a handler is running, its
+ *   signal is aborted.
+ * - `finished`: the job was completed or has become a dead letter. Its ID stays taken until the
+ *   `deduplicationWindow` has passed.
+ * - `not-found`: no job has this ID. The job was never added, was cancelled earlier, or is finished and its
+ *   `deduplicationWindow` has passed.
  */
 export type CancelJobOutcome = 'cancelled' | 'finished' | 'not-found';
 
@@ -30,10 +34,13 @@ const OUTCOMES: Readonly<Record<string, CancelJobOutcome>> = {
 };
 
 const DELIVERY_PAUSE_MS = 20;
-/** A dead letter that takes longer is probably paused. */
+/**
+ * How long to wait for a dead letter to be written. If it takes longer, the writing of dead letters is
+ * probably paused.
+ */
 const DEAD_LETTER_MS = 2_000;
 
-/** Throws INVALID_REQUEST. */
+/** Throws INVALID_REQUEST unless `id` is a valid job ID. */
 export function requireJobId(id: unknown, validate = validateJobId): void {
   const fault = typeof id === 'string' ? validate(id) : `is ${inspect(id)}; pass a string`;
   if (fault !== undefined) throw new TidemarkError('INVALID_REQUEST', `the job ID ${fault}`);
@@ -58,13 +65,18 @@ export class JobIds {
 
   async findUnfinished(topic: string, id: string): Promise<StoredJob | undefined> {
     const policy = { ...fixedBackoff(DELIVERY_PAUSE_MS), timeoutMs: this.#timeoutMs };
-    /** A record that the queue's filter passes over holds its ID, but is never listed. */
+    /**
+     * The offset at which the previous attempt located the job but could not list it. A second miss at this
+     * offset ends the retries, because a record that the queue's filter skips holds its ID but is never
+     * listed.
+     */
     let unlistedOffset: number | undefined;
     const outcome = await retry(new Sleeper(this.#clock), policy, async () => {
       const job = await this.locate(topic, id);
       if (job === undefined || job.isFinished) return undefined;
       if (!job.isDelayed) {
-        // If it has just ended, the next attempt waits for its final event.
+        // If the job has ended since it was located, it is not found here. The retry then locates it again,
+        // which waits for its final event.
         const found = await this.#jobs.get(topic, { record: job });
         if (found !== undefined || job.offset === unlistedOffset) return found;
         unlistedOffset = job.offset;
@@ -107,26 +119,35 @@ export class JobIds {
         },
         this.#timeoutMs,
       );
-      // The response to an earlier attempt may have been lost.
+      // After a retry, "cancelled earlier" may refer to this call's own first attempt, whose response was
+      // lost.
       const isRepeated = attempts > 1;
       if (result!.outcome === 'CANCEL_JOB_OUTCOME_CANCELLED_EARLIER')
         return isRepeated ? 'cancelled' : 'not-found';
       const outcome = OUTCOMES[result!.outcome];
       if (outcome !== 'cancelled' && (await this.#isSucceeded(topic, id, job))) continue;
       if (outcome !== undefined || !job.isDelayed) return outcome ?? 'not-found';
-      // A new leader does not know which delayed jobs were cancelled. Otherwise, the job has become due.
+      // The delayed job was not found. An earlier attempt may have cancelled it, which a new leader does not
+      // know, so check the scheduled record. Otherwise the job has become due, and the loop locates it again.
       if (isRepeated && (await this.#admin.schedules.cancel(job)) === 'CANCELLED') return 'cancelled';
     }
   }
 
-  /** Whether a job that was unfinished when it was located has passed its ID on to another one since. */
+  /**
+   * Whether `job` was unfinished when it was located, and a different unfinished job (its successor) now
+   * holds the ID.
+   */
   async #isSucceeded(queue: string, id: string, job: LocatedJob): Promise<boolean> {
     if (job.isFinished || job.isDelayed || parseDerivedJobId(id) !== undefined) return false;
     const now = await this.locate(queue, id);
     return now?.isFinished === false && (now.partition !== job.partition || now.offset !== job.offset);
   }
 
-  /** Waits until the job that has died at `record` has left its topic, which it does after its dead letter is stored. Returns it if it stays. */
+  /**
+   * Waits until the dead job at `record` is no longer listed in its original topic, which happens once its
+   * dead letter is stored, and then returns undefined. Returns the job if it is not dead or is still listed
+   * after the timeout.
+   */
   async awaitDeadLetter(queue: string, record: JobLocation): Promise<StoredJob | undefined> {
     const deadlineMs = this.#clock.monotonicMs() + DEAD_LETTER_MS;
     for (;;) {
@@ -136,7 +157,10 @@ export class JobIds {
     }
   }
 
-  /** Searches the dead-letter topic from its first open dead letter on. */
+  /**
+   * Returns the most recent dead job with this ID. Searches each partition of the dead-letter topic from the
+   * first dead letter that was neither resent nor discarded.
+   */
   async findDead(queue: string, id: string): Promise<StoredJob | undefined> {
     const selectors = [deadLetterSelector(id)];
     let latest: StoredJob | undefined;
@@ -166,7 +190,10 @@ export class JobIds {
   }
 }
 
-/** Can also match the dead letters of other jobs. */
+/**
+ * Builds a search selector for the dead letters of a job. The selector can also match other jobs, so the
+ * caller must compare the IDs.
+ */
 function deadLetterSelector(id: string): string {
   const derived = parseDerivedJobId(id);
   if (derived === undefined) return `"${JOB_ID_HEADER}" = '${id.replaceAll("'", "''")}'`;

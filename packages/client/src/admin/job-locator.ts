@@ -20,7 +20,7 @@ interface Lookups {
   readonly results: Promise<readonly FindJobResultOutput[]>;
 }
 
-/** The limit of a request. */
+/** Maximum number of job IDs in one FindJobs request. */
 const MAX_IDS = 1_000;
 
 export class JobLocator {
@@ -35,7 +35,10 @@ export class JobLocator {
     this.#clock = context.wiring.clock;
   }
 
-  /** Prefers an unfinished job to a finished one. */
+  /**
+   * Returns the location of the job with this ID. If several records have the ID, an unfinished job takes
+   * precedence over a finished one.
+   */
   async locate(queue: string, id: string): Promise<LocatedJob | undefined> {
     const derived = parseDerivedJobId(id);
     if (derived === undefined) return this.#ask(queue, { topic: queue, partition: 0 }, id);

@@ -4,11 +4,17 @@ import { JOB_TOPIC_HEADER, type RecordHeader } from '@tidemark/record';
 
 export interface JobQueue {
   readonly groupId: string;
-  /** The client's namespace. Headers have full names. */
+  /**
+   * The client's namespace. It is removed from topic names in headers, which include the namespace prefix.
+   */
   readonly namespace: string | undefined;
 }
 
-/** `topic` has the record. The header counts only in the topic of the queue, so that the producers of one bound topic cannot pose as those of another. */
+/**
+ * Returns the topic to which a job was originally sent, given the `topic` that holds its record. The job
+ * topic header is trusted only in the queue's own topic. Otherwise, a producer of one bound topic could make
+ * its records appear to come from another.
+ */
 export function jobTopic(
   { groupId, namespace }: JobQueue,
   topic: string,

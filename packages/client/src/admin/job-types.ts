@@ -25,11 +25,11 @@ export interface JobCounts extends Readonly<Record<JobState, number>> {
 }
 
 export interface JobWorker {
-  /** As in `tidemark group describe`. */
+  /** The worker's member ID in the share group, as shown by `tidemark group describe`. */
   readonly memberId: string;
   /** `client.id`. Undefined if the worker has left the group. */
   readonly clientId: string | undefined;
-  /** The address from which it connects. Undefined if the worker has left the group. */
+  /** The address from which the worker connects. Undefined if the worker has left the group. */
   readonly host: string | undefined;
 }
 
@@ -48,7 +48,10 @@ export interface JobRecord extends JobLocation {
 
 /** A job as the brokers know it, with its data as bytes. */
 export interface StoredJob {
-  /** The ID with which the job was added, or else one that is derived from its first position. */
+  /**
+   * The ID with which the job was added. A job that was added without an ID gets one derived from the
+   * position of its original record.
+   */
   readonly id: string;
   /** The option `revision` of `add`, or 0. */
   readonly revision: number;
@@ -66,16 +69,25 @@ export interface StoredJob {
   readonly routingKey: string | undefined;
   /** The number of attempts so far, including a running one. */
   readonly attempts: number;
-  /** The worker that has an active job, or that had a retrying one last. */
+  /** The worker that is running an active job, or that ran the last attempt of a retrying job. */
   readonly worker: JobWorker | undefined;
-  /** Why the last attempt has failed. In a share group that is no queue, a new leader does not know it. */
+  /**
+   * Why the last attempt failed. In a plain share group (not a queue), this information is lost when the
+   * partition's leader changes.
+   */
   readonly lastError: string | undefined;
-  /** Only present for an active job that has succeeded: the limit for which its result waits, such as a full queue. */
+  /**
+   * The limit, such as a full queue, that keeps the job's result from being committed. Only present for an
+   * active job whose handler has succeeded.
+   */
   readonly blockedBy?: string;
-  /** The time since the job was added or became due. For a job that has ended, the time since then. 0 until it is first due. */
+  /**
+   * The time since the job was added or became due, or since it ended if it has ended. 0 for a job that has
+   * not been due yet.
+   */
   readonly ageMs: number;
   /** When a delayed job is due, or the backoff of a retrying one ends. */
   readonly dueAt: Date | undefined;
-  /** For a dead job, its record in the dead-letter topic. */
+  /** The record that stores the job. For a dead job, this is the record in the dead-letter topic. */
   readonly record: JobRecord;
 }

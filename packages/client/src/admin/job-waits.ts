@@ -57,25 +57,34 @@ export class HandlerError extends Error {
 }
 
 export interface JobEventsOptions {
-  /** Follows only this job and its successors, from its first event to its final one. */
+  /**
+   * Follows only the job with this ID, from its first event to its final event. If another job takes over the
+   * ID as its successor, the iteration continues with that job.
+   */
   readonly id?: string | undefined;
-  /** The `position` of an event. Default: the moment of the call, or the first event of the job with `id`. */
+  /**
+   * Resumes after the event with this `position`. By default, the iteration begins at the time of the call,
+   * or at the job's first event if `id` is given.
+   */
   readonly after?: string | undefined;
   /** Ends the iteration without an error. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface JobEvents<R = unknown> extends AsyncIterable<JobEvent<R>> {
-  /** Resolves with the position at which the iteration begins, when it is fixed. */
+  /** Resolves with the start position of the iteration as soon as that position has been determined. */
   readonly ready: Promise<string>;
 }
 
 /** Where a listener begins. */
 interface Start extends EventPosition {
   readonly hasGap?: boolean;
-  /** Only for the events of one job. */
+  /** The position of the followed job. Set only if the listener follows a single job. */
   readonly job?: JobPosition;
-  /** Only for a dead job whose events were deleted. The listener gets no other event. */
+  /**
+   * The reconstructed final event of a dead job whose events were deleted. If set, it is the only event that
+   * the listener gets.
+   */
   readonly dead?: JobEventOutput;
 }
 
@@ -91,7 +100,10 @@ const eventsOptions = createPropertyCheck<JobEventsOptions>({ id: true, after: t
 const isTimeout = (error: unknown): boolean =>
   error instanceof TidemarkError && error.error === 'REQUEST_TIMED_OUT';
 
-/** Another job has taken the place of this one, so callers that follow the ID continue with that job. */
+/**
+ * Whether the event says that another job has taken over the ID. Callers that follow the ID then continue
+ * with the new job.
+ */
 const passesIdOn = (event: JobEventOutput): boolean => event.hasSuccessor || hasReason(event, 'replaced');
 
 export class JobWaits {
@@ -133,12 +145,18 @@ export class JobWaits {
     }
   }
 
-  /** Resolves with the final event of the job, whose `position` cannot be used. */
+  /**
+   * Resolves with the final event of the job. The event's `position` lacks the topic ID, so it cannot be used
+   * to resume.
+   */
   async waitForEnd(queue: string, id: string, signal: AbortSignal): Promise<JobEvent> {
     return toJobEvent('', await this.#end(queue, id, { timeoutMs: Infinity, signal }), this.#decode)!;
   }
 
-  /** For a job with a derived ID that was added after the log has ended at `fromOffset`. */
+  /**
+   * Waits for the result of a job that the caller has just added. The ID must be derived from the job's
+   * position, and `fromOffset` must be an end offset of the event log from before the job was added.
+   */
   async waitForNew(queue: string, id: string, fromOffset: number, timeoutMs: number): Promise<unknown> {
     const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
     const limits = () => ({ timeoutMs: Math.max(0, Math.ceil(deadlineMs - this.#clock.monotonicMs())) });
@@ -164,19 +182,20 @@ export class JobWaits {
       return BEFORE_QUEUE;
     });
     const ready = start.then(eventPosition);
-    // The iteration reports the error, too.
+    // Avoid an unhandled rejection if the caller ignores `ready`. The iterator throws the same error.
     ready.catch(() => undefined);
     const iterator = this.#follow(queue, options, start);
     return { ready, [Symbol.asyncIterator]: () => iterator };
   }
 
   async #end(queue: string, id: string, limits: ReadLimits): Promise<JobEventOutput> {
-    // Fails at once without the queue or the permission.
+    // This call fails at once if the queue does not exist or the user may not read its events.
     await this.#log.endOffset(queue, { signal: limits.signal });
     const isDerived = parseDerivedJobId(id) !== undefined;
-    // No other job has a derived ID, so its events are enough unless the job was resent or does not exist.
+    // An ID that is derived from the job's position is never reused, so the first round reads only the
+    // events. Locating the job is needed only if it was resent or does not exist.
     let looksUp = !isDerived;
-    /** The final events before this offset are not those of the job. */
+    /** Final events before this offset belong to earlier jobs with the same ID. */
     let earlierEnd = 0;
     let unfinished: JobPosition | undefined;
     let wasMissing = false;
@@ -185,7 +204,7 @@ export class JobWaits {
       const { events, nextOffset } = await this.#log.last(queue, id, FINAL_TYPES, 1, limits);
       const end = finalEventOf(events);
       if (looksUp && job?.isFinished !== false) {
-        // The job may have added its successor while the partitions were being searched.
+        // The job may have added its successor while the partitions were being searched, so search again.
         if (end?.hasSuccessor === true && end.offset >= earlierEnd) {
           earlierEnd = end.offset + 1;
           continue;
@@ -195,7 +214,8 @@ export class JobWaits {
         if (wasMissing) notFound(queue, id);
         const dead = await this.#outlast(queue, limits, () => this.#deadEvent(queue, id));
         if (dead !== undefined && (unfinished === undefined || isEventOf(dead, unfinished))) return dead;
-        // An operator may have resent the job after it was located, and before its dead letter was searched.
+        // Try once more before giving up. Both lookups miss a dead job that an operator resends after
+        // `#locate` and before the search for its dead letter.
         wasMissing = true;
         continue;
       }
@@ -217,7 +237,11 @@ export class JobWaits {
     }
   }
 
-  /** Either its dead letter is not stored yet, or an operator has had the same record delivered again. A user who may not list jobs has only the event. */
+  /**
+   * Checks a job that has a `dead` event although its leader reports it as unfinished. Either the dead letter
+   * is not stored yet (true), or an operator has redelivered the record (false). If the user may not list
+   * jobs, the event is trusted.
+   */
   async #isStillDead(queue: string, record: JobLocation): Promise<boolean> {
     try {
       return ((await this.#jobs.get(queue, { record }))?.state ?? 'dead') === 'dead';
@@ -227,7 +251,10 @@ export class JobWaits {
     }
   }
 
-  /** A user who may not list jobs finds no dead letters, and must not conclude that the job is gone. */
+  /**
+   * Reconstructs the final event of a dead job from its dead letter, if there is one. A user who may not list
+   * jobs cannot search dead letters, and gets an error which says that the job may still exist.
+   */
   async #deadEvent(queue: string, id: string): Promise<JobEventOutput | undefined> {
     const job = await this.#ids.findDead(queue, id).catch((error: unknown) => {
       if (!isDenied(error)) throw error;
@@ -244,7 +271,10 @@ export class JobWaits {
     return this.#outlast(queue, limits, () => this.#ids.locate(queue, id));
   }
 
-  /** Repeats `lookUp` during an outage of a leader. The event log reports a queue that does not exist. */
+  /**
+   * Retries `lookUp` after retriable errors, such as the outage of a leader. Between attempts it reads the
+   * event log, which throws and so ends the loop if the queue does not exist.
+   */
   async #outlast<T>(queue: string, { signal }: ReadLimits, lookUp: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
@@ -293,7 +323,8 @@ export class JobWaits {
         : { topicId, nextOffset: 0, hasGap: given.topicId !== BEFORE_QUEUE.topicId };
     if (id === undefined) return start ?? end;
     if (start !== undefined && parseDerivedJobId(id) === undefined) {
-      // The job that the listener has followed may have been succeeded while the listener was away.
+      // The job may have passed its ID to a successor since the position at which the listener resumes. In
+      // that case, begin with the remaining events of the earlier job.
       const query = { id, types: [...FINAL_TYPES], fromOffset: start.nextOffset, maxCount: 1 };
       const [next] = (await this.#log.read(queue, query, { signal })).events;
       if (next?.hasSuccessor === true) return { ...start, job: positionOf(next) };
@@ -305,14 +336,18 @@ export class JobWaits {
       return { topicId, nextOffset: 0, dead: (await this.#deadEvent(queue, id)) ?? notFound(queue, id) };
     const job = located?.isFinished === false ? located : positionOf(final!);
     const earlier = events.findLast((event) => !isEventOf(event, job) && !hasReason(event, 'discarded'));
-    // The listener has had the final event already. It gets that again, so that its iteration ends.
+    // If the listener resumes after the job's final event, deliver that event again so that the iteration
+    // ends.
     const finalOffset = job === located ? Infinity : final!.offset;
     const nextOffset = Math.min(finalOffset, start?.nextOffset ?? (earlier?.offset ?? -1) + 1);
     const lastEpoch = nextOffset === start?.nextOffset ? start.lastEpoch : undefined;
     return { ...start, topicId, nextOffset, lastEpoch, job };
   }
 
-  /** Rejects with RESOURCE_NOT_FOUND if the job is removed without an event. */
+  /**
+   * Waits for the next events of a job, and checks periodically that the job still exists. Rejects with
+   * RESOURCE_NOT_FOUND if the job was removed without an event.
+   */
   async #readWhileJobExists(
     queue: string,
     query: EventQuery & { readonly id: string },
@@ -344,7 +379,8 @@ export class JobWaits {
       const topicId = start === BEFORE_QUEUE ? await this.#log.created(queue, signal) : start.topicId;
       let { nextOffset: fromOffset, lastEpoch, job, hasGap = false } = start;
       const maxCount = id === undefined ? PAGE_EVENTS.ofQueue : PAGE_EVENTS.ofJob;
-      // Retention has usually deleted the beginning of the log, which says nothing about one job.
+      // When following one job from its start, ignore a gap on the first page. Retention has usually deleted
+      // the beginning of the log, which does not mean that events of this job are missing.
       for (let reportsGaps = id === undefined || after !== undefined; ; reportsGaps = true) {
         const query = {
           id: id ?? '',

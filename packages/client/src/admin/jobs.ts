@@ -33,16 +33,22 @@ export interface QueueStatus {
   readonly oldestWaitingAgeMs: number | undefined;
 }
 
-/** `dead` counts only the jobs whose dead letters are paused. */
+/**
+ * The number of jobs in each state in one partition. `dead` counts only the jobs that are still in this
+ * partition because the writing of their dead letters is paused.
+ */
 export interface PartitionJobCounts extends Readonly<Record<JobState, number>> {
-  /** Absent if it is 0. */
+  /** The number of parents that wait for their children. Absent if there are none. */
   readonly waitingChildren?: number;
   /** `waiting` may be too high. */
   readonly isUpperBound: boolean;
   readonly oldestWaitingTimestampMs?: number | undefined;
 }
 
-/** A job, or only where it is. Without `topicId` and `leaderEpoch`, it names the job that has this position now. */
+/**
+ * A listed job, or just the position of its record. Without `topicId` and `leaderEpoch`, the reference means
+ * whichever job is at that position now.
+ */
 export interface JobReference {
   readonly record: Omit<JobLocation, 'topicId'> & {
     readonly topicId?: string | undefined;
@@ -51,17 +57,17 @@ export interface JobReference {
 }
 
 export interface ListJobsOptions {
-  /** Default: 100. */
+  /** Maximum number of jobs to return. Default: 100. */
   readonly limit?: number | undefined;
   /** The last job of the previous page. */
   readonly after?: JobReference | undefined;
-  /** The list ends at most about 1 MiB after this size. Default: 32 MiB. */
+  /** Soft limit on the size of the list, which can exceed it by about 1 MiB. Default: 32 MiB. */
   readonly maxBytes?: number | undefined;
 }
 
 interface Page {
   readonly jobs: readonly StoredJob[];
-  /** Undefined at the end of the partition. */
+  /** The offset at which the next page begins. Undefined at the end of the partition. */
   readonly nextOffset: number | undefined;
 }
 
@@ -99,7 +105,8 @@ export class Jobs {
     let before = await countDead();
     for (let attempt = 1; ; attempt++) {
       const found = await Promise.all(partitions.map((each) => this.countIn(queue, each)));
-      // Other brokers count the dead letters. A job that dies or is resent meanwhile could be counted twice, or not at all.
+      // Jobs and dead letters are counted by separate requests, so a job that dies or is resent in between
+      // could be counted twice or not at all. Count again if the dead-letter topic has changed meanwhile.
       const after = await countDead();
       const isStable = after.every(({ endOffset }, at) => endOffset === before[at]!.endOffset);
       before = after;
@@ -127,7 +134,8 @@ export class Jobs {
 
   async list(queue: string, state: StoredJobState, options: ListJobsOptions): Promise<StoredJob[]> {
     requireJobState(state);
-    // The queue itself has dead jobs while their dead letters are paused.
+    // Dead jobs are also searched in the queue's own partitions, where they stay while the writing of dead
+    // letters is paused.
     const partitions = [
       ...(state === 'dead'
         ? await this.#admin.groups.deadLetterPartitions(queue, deadLetterTopicName(queue))
@@ -217,7 +225,8 @@ export class Jobs {
       (channel, timeoutMs) => channel.unary(logService.CountJobs, request, { timeoutMs }),
       this.#timeoutMs,
     );
-    // Bindings apply to a delayed record only when it is due.
+    // The scheduled records of a bound topic are not counted as jobs, because bindings apply to a record only
+    // when it is due.
     return topic === groupId
       ? { ...counts, delayed: counts.delayed + postponed, ...(waitingChildren > 0 && { waitingChildren }) }
       : { ...counts, delayed: postponed };
@@ -238,7 +247,8 @@ export class Jobs {
       fromOffset,
       maxCount,
     });
-    // Bindings apply to a scheduled record only when it is due, so the delayed jobs of other topics are all postponed.
+    // Delayed jobs are either postponed by a worker or scheduled records. Scheduled records count only in the
+    // queue's own topic, because bindings apply to a record only when it is due.
     if (state !== 'delayed' || partition.topic !== queue) return page;
     return mergePages([page, await this.#scheduled(state, partition, fromOffset, maxCount)], maxCount);
   }
@@ -272,7 +282,8 @@ export class Jobs {
     const { jobs: all, nextOffset } = await this.#delayed(partition, fromOffset, maxCount);
     const jobs = all.filter((job) => job.state === state);
     if (jobs.length > 0 || nextOffset === undefined) return { jobs, nextOffset };
-    // Passes over jobs of the other state without their contents.
+    // Delayed jobs and waiting parents are both scheduled records, and this page had none of the requested
+    // kind. Skip ahead to the next match with a cheaper listing that omits the contents.
     const next = await this.#admin.schedules.list(partition, {
       fromOffset: nextOffset,
       maxCount: MAX_LISTED_JOBS,
@@ -319,7 +330,10 @@ export class Jobs {
     return jobs.map((job) => ({ ...job, worker: workers.get(job.worker?.memberId ?? '') ?? job.worker }));
   }
 
-  /** Includes topics whose last binding was removed, because their earlier records remain jobs. */
+  /**
+   * Returns the other topics to which the queue is bound. This includes topics whose last binding was
+   * removed, because their earlier records remain jobs.
+   */
   async #boundTopics(queue: string): Promise<readonly string[]> {
     const bound = await this.#admin.groups.listBindings({ groupId: queue });
     return bound
@@ -348,7 +362,10 @@ export class Jobs {
   }
 }
 
-/** Merges pages that begin at the same offset. The result ends where the first of them ends, so that it skips no job. */
+/**
+ * Merges pages that begin at the same offset. The result ends at the lowest `nextOffset` of the pages, so
+ * that paging skips no job.
+ */
 function mergePages(pages: readonly Page[], maxCount: number): Page {
   const all = pages.flatMap(({ jobs }) => jobs).sort((one, other) => one.record.offset - other.record.offset);
   const end = Math.min(
@@ -361,7 +378,9 @@ function mergePages(pages: readonly Page[], maxCount: number): Page {
   };
 }
 
-/** Throws INVALID_REQUEST. */
+/**
+ * Throws INVALID_REQUEST for an unknown state. `others` are further states to suggest in the error message.
+ */
 export function requireJobState(state: StoredJobState, ...others: readonly string[]): void {
   if (storedJobStates.includes(state)) return;
   throw new TidemarkError(
@@ -370,7 +389,10 @@ export function requireJobState(state: StoredJobState, ...others: readonly strin
   );
 }
 
-/** JavaScript callers may pass anything, such as the ID of a job. Throws INVALID_REQUEST. */
+/**
+ * Returns `job.record`, or throws INVALID_REQUEST if it is malformed. JavaScript callers may pass anything,
+ * such as the ID of a job.
+ */
 function locationOf(job: JobReference, name: string): JobReference['record'] {
   const record = (job as Partial<JobReference> | null | undefined)?.record;
   if (

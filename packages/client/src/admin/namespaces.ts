@@ -13,13 +13,21 @@ import {
 } from '../settings/option-checks.ts';
 import type { AnyBroker } from './any-broker.ts';
 
-/** Whole numbers from 1. An absent limit does not apply. */
+/**
+ * The resource limits of a namespace. Each limit is an integer of at least 1; an absent field means no limit.
+ */
 export interface NamespaceLimits<Value = number> {
   /** Limits the partitions of all topics together. */
   readonly maxPartitions?: Value | undefined;
-  /** Counts one replica of each partition, and scheduled records. Above it, writes fail with POLICY_VIOLATION. */
+  /**
+   * Limits the stored bytes, counting one replica of each partition and the scheduled records. Above the
+   * limit, writes fail with POLICY_VIOLATION.
+   */
   readonly maxStorageBytes?: Value | undefined;
-  /** Of all types, also without members. Further groups fail with POLICY_VIOLATION. */
+  /**
+   * Limits the number of groups of all types, including empty groups. Creating more fails with
+   * POLICY_VIOLATION.
+   */
   readonly maxGroups?: Value | undefined;
   /** An ID counts until `transactional.id.expiration.ms` after its last use. Further IDs fail with POLICY_VIOLATION. */
   readonly maxTransactionalIds?: Value | undefined;
@@ -41,9 +49,15 @@ export interface NamespaceSettings {
 }
 
 export interface NewNamespace extends NamespaceSettings {
-  /** Names without `User:`. Give them passwords afterwards, so that they never have access to the whole cluster. */
+  /**
+   * The users of the namespace, without the prefix `User:`. Set their passwords only after creating the
+   * namespace, so that they never have access to the whole cluster.
+   */
   readonly users?: readonly string[] | undefined;
-  /** Makes existing topics, groups and transactional IDs with the prefix part of the namespace. */
+  /**
+   * Makes existing topics, groups and transactional IDs part of the namespace if their names begin with its
+   * prefix.
+   */
   readonly adopt?: boolean | undefined;
   /** Accepts that clients have access to the namespace without authentication. */
   readonly allowAnonymous?: boolean | undefined;
@@ -112,8 +126,11 @@ export class NamespaceCalls {
   }
 
   /**
-   * `name` has 1 to 63 of `a-z 0-9 -`. Rejects with DUPLICATE_RESOURCE if it exists or a user is in another namespace, with SECURITY_DISABLED if it
-   * needs `allowAnonymous`, with POLICY_VIOLATION if it needs `adopt`, and with INVALID_CONFIG for an invalid default.
+   * Creates a namespace. `name` consists of 1 to 63 characters from `a-z 0-9 -`. Rejects with:
+   * - DUPLICATE_RESOURCE if the namespace exists or one of the users is in another namespace.
+   * - SECURITY_DISABLED if the option `allowAnonymous` is required.
+   * - POLICY_VIOLATION if the option `adopt` is required.
+   * - INVALID_CONFIG for an invalid default.
    */
   async create(name: string, options: NewNamespace = {}): Promise<void> {
     requireKnownProperties('create', createOptions, options);
@@ -124,7 +141,10 @@ export class NamespaceCalls {
     );
   }
 
-  /** Changes only what is given. A lower limit removes nothing. Rejects with RESOURCE_NOT_FOUND for an unknown namespace or user. */
+  /**
+   * Changes the given settings and users of a namespace and keeps the rest. Lowering a limit does not delete
+   * existing resources. Rejects with RESOURCE_NOT_FOUND for an unknown namespace or user.
+   */
   async alter(name: string, changes: NamespaceChanges): Promise<void> {
     requireKnownProperties('alter', alterOptions, changes);
     const addUsers = listOf('addUsers', changes.addUsers);

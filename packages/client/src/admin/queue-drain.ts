@@ -37,7 +37,8 @@ export async function drainQueue(
   const described = await admin.topics.describeMany([
     ...new Set([name, ...[...read, ...bound].map(({ topic }) => topic)]),
   ]);
-  // The group remembers deleted topics for a while.
+  // The group's offsets still list a deleted topic for a while, so ignore unknown topics other than the
+  // queue's own.
   const topics = described.filter(
     (each) => each.name === name || each.error?.error !== 'UNKNOWN_TOPIC_OR_PARTITION',
   );
@@ -45,17 +46,22 @@ export async function drainQueue(
   const targets = topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partition }) => ({ topic, partition })),
   );
-  // First, so that jobs that become due in the meantime are drained, too. The delayed records of other topics also belong to other groups.
+  // Cancel delayed jobs before moving the group, so that jobs which become due in the meantime are drained
+  // too. Delayed records in bound topics are kept, because other groups receive them as well.
   if (options.delayed === true)
     await cancelDelayed(schedules, await groupSeeks.ends(targets.filter(({ topic }) => topic === name)));
-  // The jobs of an open transaction are added after this call.
+  // Stop at the last stable offset. The jobs of an open transaction count as added after the drain, so they
+  // must stay.
   const ends = await groupSeeks.ends(targets, 'read_committed');
   const seeks = ends.map(({ topic, partition, offset }) => ({ topic, partition, offset, skipFrom: 0 }));
   const kept = { keepsLocked: true, keepsPostponed: options.delayed !== true };
   throwFirstError(await groupSeeks.moveShares(name, seeks, kept));
 }
 
-/** Stops at `ends`, because producers may keep adding jobs. */
+/**
+ * Cancels the delayed jobs before the offsets in `ends`. The fixed bound lets the loop finish even if
+ * producers keep adding jobs.
+ */
 async function cancelDelayed(schedules: ScheduleCalls, ends: readonly RecordReference[]): Promise<void> {
   for (const end of ends) {
     for (let fromOffset = 0; fromOffset < end.offset;) {

@@ -33,19 +33,25 @@ export interface RateLimit {
  * the limit. See docs/reference/queues.md#bounded-queues.
  */
 export interface MaxBacklog {
-  /** From 1 to 5,000,000. */
+  /** Maximum number of waiting and retrying jobs, from 1 to 5,000,000. */
   readonly jobs?: number | undefined;
-  /** The size of the jobs' keys and serialized data, from 1. */
+  /** Maximum total size of the jobs' keys and serialized data, in bytes. At least 1. */
   readonly bytes?: number | undefined;
   /** `'reject'`, the default: `add` waits for space, and fails after the `sendTimeout` of `connect`. `'dead-letter'`: the oldest jobs become dead. */
   readonly overflow?: 'reject' | 'dead-letter' | undefined;
 }
 
-/** The oldest events of jobs are deleted at either limit, a quarter at a time. A limit that is left out has its default. */
+/**
+ * Retention of the queue's event log, which holds the results and failures of jobs. When either limit is
+ * reached, the oldest events are deleted, a quarter at a time. An omitted limit takes its default.
+ */
 export interface KeepFinished {
-  /** From 1 s. Default: `'1d'`. */
+  /** How long events are kept. At least 1 s. Default: `'1d'`. */
   readonly age?: Duration | undefined;
-  /** From 1 MiB. Default: 256 MiB. A completed job takes about 100 bytes and its result. */
+  /**
+   * Maximum size of the event log, at least 1 MiB. Default: 256 MiB. A completed job takes about 100 bytes
+   * plus the size of its result.
+   */
   readonly bytes?: number | undefined;
 }
 
@@ -71,13 +77,16 @@ export interface NewQueueOptions extends StoredQueueOptions {
 }
 
 export interface QueueChanges extends StoredQueueOptions {
-  /** Workers get no jobs. Running jobs continue, and jobs can be added. */
+  /**
+   * Pauses or resumes the queue. While it is paused, workers get no new jobs, but running jobs continue and
+   * jobs can be added.
+   */
   readonly paused?: boolean | undefined;
 }
 
 export interface QueueDescription {
   readonly name: string;
-  /** Differs from that of earlier queues with the same name. */
+  /** The unique ID of the queue. A queue that is deleted and created again gets a new ID. */
   readonly id: string;
   readonly partitions: number;
   readonly replicationFactor: number;
@@ -110,7 +119,7 @@ const storedOptions = {
 export const newQueueOptionNames = { ...storedOptions, partitions: true, replicationFactor: true } as const;
 export const queueChangeNames = { ...storedOptions, paused: true } as const;
 
-/** Has only the given options. Throws INVALID_REQUEST. */
+/** Converts the options that are set to their wire format. Throws INVALID_REQUEST for an invalid value. */
 export function toWireOptions(options: QueueChanges): WireOptions {
   const { attempts, backoff, rateLimit, maxBacklog, deduplicationWindow, paused } = options;
   requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);

@@ -108,7 +108,10 @@ export class QueueCalls {
     if (!isCreated) throw new TidemarkError('DUPLICATE_RESOURCE', `the queue ${queue} already exists`);
   }
 
-  /** Implements the first use of a `Queue`. `sinceMs`: the monotonic time from which the options are. @internal */
+  /**
+   * Ensures that the queue exists and declares its options, on the first use of a `Queue`. `sinceMs` is the
+   * monotonic time since which this process has had the options; the broker receives it as an age. @internal
+   */
   async declare(
     queue: string,
     options: NewQueueOptions,
@@ -118,7 +121,7 @@ export class QueueCalls {
     const { error, optionsError, topicId } = await any.read(adminService.EnsureQueue, {
       queue,
       ...toWireDeclaration(options),
-      // Each retry reads it again.
+      // This is a getter so that each retry of the request sends the current age.
       get processAgeMs() {
         return Math.floor(wiring.clock.monotonicMs() - sinceMs);
       },
@@ -133,8 +136,9 @@ export class QueueCalls {
   }
 
   /**
-   * Changes options, and resolves when all brokers apply them. They stay until code with other values is deployed. Rejects with RESOURCE_NOT_FOUND,
-   * and with INVALID_REQUEST or INVALID_CONFIG for an invalid option.
+   * Changes the options of a queue, and resolves when all brokers apply them. The changes last until an
+   * application is deployed whose code declares other values. Rejects with RESOURCE_NOT_FOUND for an unknown
+   * queue, and with INVALID_REQUEST or INVALID_CONFIG for an invalid option.
    */
   async alter(queue: string, changes: QueueChanges, { validateOnly = false } = {}): Promise<void> {
     requireKnownProperties('queues.alter', queueChanges, changes);
@@ -150,7 +154,10 @@ export class QueueCalls {
     throwFromDetail((await this.#context.any.change(adminService.RemoveQueue, { queue, queueId: id })).error);
   }
 
-  /** Undefined if no queue has this name. With `allowStale`, the options can be outdated, but no controller is needed for an existing queue. */
+  /**
+   * Describes a queue, or resolves with undefined if it does not exist. With `allowStale`, the options can be
+   * outdated, but no controller is needed for an existing queue.
+   */
   async find(queue: string, { allowStale = false } = {}): Promise<QueueDescription | undefined> {
     return queue === '' ? undefined : (await this.#describe(queue, allowStale))[0];
   }
@@ -174,8 +181,9 @@ export class QueueCalls {
   }
 
   /**
-   * Lists jobs by partition and offset. The list also ends after about 32 MiB, so only an empty one shows that there are no more. Rejects with
-   * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist, and with INVALID_REQUEST for an invalid `state` or `after`.
+   * Lists the jobs in one state, ordered by partition and offset. A page is also cut off after about 32 MiB,
+   * so keep paging with `after` until a page is empty. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the queue
+   * does not exist, and with INVALID_REQUEST for an invalid `state` or `after`.
    */
   async listJobs(queue: string, state: StoredJobState, options: ListJobsOptions = {}): Promise<StoredJob[]> {
     return this.#history.withEventData(queue, await this.#jobs.list(queue, state, options));
@@ -228,7 +236,7 @@ export class QueueCalls {
     return this.#history.children(queue, id);
   }
 
-  /** Like `Queue.wait`. `timeoutMs` has no default. */
+  /** Waits for the result of a job, like `Queue.wait`. Without `timeoutMs`, it waits indefinitely. */
   async waitForJob(
     queue: string,
     id: string,
@@ -243,7 +251,10 @@ export class QueueCalls {
     return this.#waits.events(queue, options);
   }
 
-  /** The job that holds the ID, which may be finished. Waits while it is in an open transaction. Undefined if the ID is free. */
+  /**
+   * Returns the location of the job that holds this ID, which may be a finished job, or undefined if the ID
+   * is free. If the job is part of an open transaction, the call waits for the transaction to end.
+   */
   locateJob(queue: string, id: string): Promise<LocatedJob | undefined> {
     return this.#jobIds.locate(queue, id);
   }
@@ -263,9 +274,11 @@ export class QueueCalls {
   }
 
   /**
-   * Resends or discards a dead job. Resolves with false if it is not open, for example because another process was first. Rejects with
-   * INVALID_REQUEST if the job is not in the dead-letter topic. A resent job goes to the partition of its key in the queue's own topic, also if it has come from a
-   * bound topic. Rejects with that topic's error if it does not accept the job.
+   * Resends or discards a dead job. Resolves with false if the job was already resent or discarded, for
+   * example by another process. Rejects with INVALID_REQUEST if the job is not in the dead-letter topic.
+   *
+   * A resent job goes to the partition of its key in the queue's own topic, even if it came from a bound
+   * topic. If the queue's topic does not accept the job, the call rejects with that error.
    */
   async closeDeadJob(queue: string, action: 'discard' | 'resend', job: JobReference): Promise<boolean> {
     return (await this.#jobs.close(queue, action, [job])) > 0;
@@ -293,7 +306,7 @@ export class QueueCalls {
    * error of a partition; others may have been drained.
    */
   async drain(queue: string, options: DrainOptions = {}): Promise<void> {
-    // For a topic that is no queue, this call would create a share group.
+    // Check that the queue exists first, because draining a plain topic would create a share group for it.
     await this.describe(queue, { allowStale: true });
     return drainQueue(this.#context, this.#admin, queue, options);
   }

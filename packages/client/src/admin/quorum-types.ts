@@ -105,7 +105,10 @@ export interface HealthReasonInfo {
 
 export interface ClusterHealth {
   readonly healthy: boolean;
-  /** Stopped nodes first, then their consequences, the critical ones first. */
+  /**
+   * The problems that were found. Stopped nodes are listed first, followed by their consequences with
+   * critical problems first.
+   */
   readonly reasons: readonly HealthReasonInfo[];
   /** What could not be checked. A note is not a problem. */
   readonly notes: readonly string[];

@@ -9,11 +9,17 @@ export interface RecordsToCount extends TopicPartition {
 }
 
 export interface RecordCount extends TopicPartition {
-  /** Without the records of open transactions, but with committed ones behind them. */
+  /**
+   * The number of committed records. Records of open transactions are excluded, but committed records after
+   * them are included.
+   */
   readonly count: number;
-  /** The leader has read only the first records, and counted each later offset as one. */
+  /**
+   * True if `count` may be too high, because the leader read only the first records and assumed one record
+   * for each later offset.
+   */
   readonly isUpperBound: boolean;
-  /** Of the first counted record, if the leader has read it. */
+  /** The offset of the first counted record. Absent if the leader did not read that record. */
   readonly firstOffset?: number | undefined;
   readonly firstTimestampMs?: number | undefined;
   readonly lastStableOffset: number;

@@ -38,7 +38,7 @@ export interface FoundRecords {
   readonly nextOffset: number;
   /** Number of records searched, whether they match or not. */
   readonly searchedRecords: number;
-  /** Size of their batches, as stored. */
+  /** The stored size of the batches that were searched. */
   readonly searchedBytes: number;
   /** Approximate size of the batches that were not read, because a search index shows that none of their records match. */
   readonly skippedBytes: number;

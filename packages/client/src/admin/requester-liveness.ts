@@ -12,7 +12,7 @@ interface Response {
 /** A response is used for this long, so that a requester with many requests costs one lookup per second. */
 const FRESH_MS = 1_000;
 const TIMEOUT_MS = 1_000;
-/** The oldest responses are forgotten. */
+/** Maximum number of cached responses. Beyond this limit, the oldest response is evicted. */
 const MAX_RESPONSES = 1_000;
 
 export class RequesterLiveness {
@@ -25,7 +25,10 @@ export class RequesterLiveness {
     this.#calls = calls;
   }
 
-  /** Never rejects. If no broker responds in time, the caller counts as connected. */
+  /**
+   * Resolves with true if the requester has disconnected. Never rejects: if no broker responds in time, the
+   * requester counts as connected.
+   */
   isGone(queue: string, requesterId: string): Promise<boolean> {
     if (requesterId === '') return Promise.resolve(false);
     const known = this.#responses.get(requesterId);

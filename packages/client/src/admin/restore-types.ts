@@ -1,4 +1,4 @@
-// The options and reports of restores and of doubtful objects.
+// Options and results of the calls that restore data from the object store or review {@link DoubtfulObjects}.
 
 /** The topics of one cluster in the bucket. */
 export interface StoredTopics {
@@ -18,19 +18,34 @@ export interface RestoreOptions {
   readonly as?: string | undefined;
   /** The last folder of the prefix `CLUSTER/TOPIC/GENERATION/`. Default: the latest. */
   readonly generation?: string | undefined;
-  /** Default: that of the source, but at most the number of active hosts. */
+  /**
+   * The replication factor of the restored topic. Default: the factor of the source topic, but at most the
+   * number of active hosts.
+   */
   readonly replicationFactor?: number | undefined;
   /** Override the settings of the source. */
   readonly configs?: Readonly<Record<string, string>> | undefined;
-  /** Lets this cluster delete the objects of the source, which must never run again. Also for a topic that is already restored. */
+  /**
+   * Makes this cluster the owner of the source topic's objects, which allows it to delete them. The source
+   * cluster must never run again. This option also works for a topic that is already restored.
+   */
   readonly takeOver?: boolean | undefined;
   /** Restores the topic although manifests or objects are missing. */
   readonly allowIncomplete?: boolean | undefined;
-  /** Instead of a restore: if the bucket is newer than the metadata of the existing topic, the topic moves its uploads to a new prefix, and keeps reading the old one. */
+  /**
+   * Detaches an existing topic instead of restoring one. If the bucket is newer than the topic's metadata,
+   * the topic uploads to a new prefix from now on, and keeps reading the objects under the old prefix.
+   */
   readonly detach?: boolean | undefined;
-  /** A take-over that can lose records throws POLICY_VIOLATION. The message names them, and has the ID with which to accept that. */
+  /**
+   * IDs of the losses that the operator accepts. A `takeOver` that could lose records throws
+   * POLICY_VIOLATION, with a message that names the records and the ID to pass here.
+   */
   readonly acceptedLosses?: readonly string[] | undefined;
-  /** First writes manifests below the prefix of the source, for its last segments that have none. Only for a source that is stopped. */
+  /**
+   * Before the restore, writes the missing manifests for the last segments that the source uploaded. This
+   * writes under the source's prefix, so the source cluster must be stopped.
+   */
   readonly finishUploads?: boolean | undefined;
   /** Restores the topic of a queue although its finished jobs can run again. */
   readonly allowRepeatedJobs?: boolean | undefined;
@@ -52,11 +67,14 @@ export interface RestoredPartition {
   readonly maxTimestampMs: number;
   /** When the source wrote the manifest, or -1. */
   readonly writtenMs: number;
-  /** Committed but not uploaded at that time. Later records are missing, too. */
+  /**
+   * The number of offsets that were committed but not uploaded when the source wrote the manifest. These
+   * records are missing, as are all records written later.
+   */
   readonly notUploadedOffsets: number;
   /** The number of offsets in missing or damaged objects. */
   readonly unreadableOffsets: number;
-  /** Already older than `retention.ms`. */
+  /** The number of offsets whose records are already older than `retention.ms`. */
   readonly expiredOffsets: number;
   /** Names the last missing or damaged object. Empty if there is none. */
   readonly damage: string;
@@ -74,13 +92,15 @@ export interface RestoredTopic {
   readonly warnings: readonly string[];
   /** Stored topics that share transactions with this one, and are not restored yet. Without them, these transactions are incomplete. */
   readonly awaitedTopics: readonly string[];
-  /** Only for `restored` and `incomplete`. */
+  /** The restored range of each partition. Filled only if `result` is `restored` or `incomplete`. */
   readonly partitions: readonly RestoredPartition[];
 }
 
-/** The doubtful objects of one partition below one prefix. */
+/** The {@link DoubtfulObjects} of one partition under one prefix of the bucket. */
 export interface DoubtfulFolder {
-  /** Changes when other records or markers become doubtful. */
+  /**
+   * The ID to pass to `deleteDoubtfulObjects`. It changes when further records or markers become doubtful.
+   */
   readonly id: string;
   /** `CLUSTER/TOPIC/GENERATION/` */
   readonly prefix: string;
@@ -92,19 +112,25 @@ export interface DoubtfulFolder {
   readonly objectCount: number;
   /** The total size of the doubtful objects. */
   readonly sizeBytes: number;
-  /** The offsets of the records in the doubtful objects, each range without its `endOffset`. The last of eight ranges can include gaps. */
+  /**
+   * The offset ranges of the records in the doubtful objects; `endOffset` is exclusive. If there are eight
+   * ranges, the last range can include gaps.
+   */
   readonly offsets: readonly { readonly baseOffset: number; readonly endOffset: number }[];
-  /** Why they cannot be deleted. Empty if they can. */
+  /** Why the objects cannot be deleted. Empty if they can be deleted. */
   readonly keepReason: string;
-  /** Whether this call has deleted them. */
+  /** Whether this call has deleted the objects. */
   readonly isDeleted: boolean;
 }
 
-/** The objects of one topic name that the cluster keeps because another history may need them. */
+/**
+ * The doubtful objects of one topic name: objects in the bucket that the cluster does not delete on its own,
+ * because they may belong to a different history of the topic than the one that the cluster knows.
+ */
 export interface DoubtfulObjects {
-  /** At most 1,000. */
+  /** The doubtful objects, grouped by prefix and partition. At most 1,000 folders are listed. */
   readonly folders: readonly DoubtfulFolder[];
-  /** Further folders are listed after these have been deleted. */
+  /** True if there are more folders. They appear once the listed folders have been deleted. */
   readonly isTruncated: boolean;
 }
 
@@ -117,13 +143,16 @@ export interface ClusterRestoreOptions extends Pick<
   readonly sourceCluster: string;
   /** The ID of a backup. Default: the latest. */
   readonly backup?: string | undefined;
-  /** Override the settings of the topics with records that belong to no queue. */
+  /**
+   * Topic settings that override those in the backup. They apply to the topics that are restored with records
+   * and are not part of a queue.
+   */
   readonly configs?: Readonly<Record<string, string>> | undefined;
   /** Restores the cluster although objects of its topics are missing, or its passwords cannot be decrypted. */
   readonly allowIncomplete?: boolean | undefined;
 }
 
-/** How much a backup restores. */
+/** The number of items of each kind that a backup restores. */
 export interface BackupContents {
   /** The users with a password. */
   readonly users: number;
@@ -135,13 +164,13 @@ export interface BackupContents {
   readonly namespaces: number;
   /** The bindings of groups and queues to topics. */
   readonly bindings: number;
-  /** Including those whose jobs are not in the bucket. */
+  /** The number of queues, including queues whose jobs are not in the bucket. */
   readonly queues: number;
-  /** One for each group and partition. */
+  /** The number of group offsets, counting one for each group and partition. */
   readonly groupOffsets: number;
-  /** Including delayed jobs and the waiting parents of flows. */
+  /** The number of scheduled records, including delayed jobs and the waiting parents of flows. */
   readonly scheduledRecords: number;
-  /** Including the cron jobs of queues. */
+  /** The number of recurring records, including the cron jobs of queues. */
   readonly recurringRecords: number;
 }
 
@@ -151,11 +180,17 @@ export interface BackedUpTopic {
   readonly topic: string;
   /** The queue that the topic belongs to, or empty. */
   readonly queue: string;
-  /** Whether the bucket has its records. Otherwise, it is restored without records, and continues its offsets. */
+  /**
+   * Whether the bucket contains the topic's records. If not, the topic is restored empty, and new records
+   * continue from its earlier offsets.
+   */
   readonly hasRecords: boolean;
-  /** The offsets that it had at the backup in the partitions that start empty. */
+  /**
+   * The number of offsets that are lost: what the partitions that are restored empty contained at the time of
+   * the backup.
+   */
   readonly lostOffsets: number;
-  /** Only with `hasRecords`. */
+  /** The restored range of each partition. Filled only if `hasRecords` is true. */
   readonly partitions: readonly RestoredPartition[];
 }
 
@@ -167,11 +202,17 @@ export interface RestoredCluster {
   readonly backup: string;
   /** The moment of the backup in ms since the Unix epoch, or -1. Definitions, offsets, schedules, the states of jobs and transactions are from then. */
   readonly takenMs: number;
-  /** Undefined, and `topics` is empty, if an earlier call has begun the restore. */
+  /**
+   * What the backup restores. If an earlier call began the restore, this field is undefined and `topics` is
+   * empty.
+   */
   readonly contents: BackupContents | undefined;
   /** Sorted by name. */
   readonly topics: readonly BackedUpTopic[];
-  /** Names in the bucket whose objects were all waiting for their deletion at the backup. They are not restored. */
+  /**
+   * Topics in the bucket that are not restored, because all their objects were awaiting deletion when the
+   * backup was taken.
+   */
   readonly deletedTopics: readonly string[];
   /** Messages for the operator, each with its next step. */
   readonly warnings: readonly string[];

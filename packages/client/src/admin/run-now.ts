@@ -4,14 +4,17 @@ import type { AdminContext } from './admin-context.ts';
 import type { StoredJob } from './job-types.ts';
 import type { JobAdmin } from './jobs.ts';
 
-/** Resolves with false for a job in another state, and for a delayed one that was cancelled meanwhile. */
+/**
+ * Makes a delayed or retrying job due at once. Resolves with false if the job is in any other state, or was
+ * delayed and has been cancelled meanwhile.
+ */
 export async function runJobNow(
   { leaders, settings }: AdminContext,
   { schedules }: JobAdmin,
   queue: string,
   { state, isPostponed, record: { topic, topicId, partition, offset } }: StoredJob,
 ): Promise<boolean> {
-  // The time 0 is in the past for every clock.
+  // Reschedule to time 0, which is in the past regardless of clock skew between the client and the broker.
   if (state === 'delayed' && !isPostponed)
     return (await schedules.reschedule({ topic, topicId, partition, offset }, 0)) !== 'CANCELLED';
   if (state !== 'retrying' && !isPostponed) return false;

@@ -1,4 +1,5 @@
-// Implements `Admin.schedules`: records that are delivered later. The leader of each partition responds, except to `listAll`.
+// Implements `Admin.schedules`, which manages records that are delivered later. Requests go to the
+// partition's leader, except that `listAll` asks all brokers.
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
@@ -30,7 +31,7 @@ export interface ScheduledRecord extends TopicPartition {
   readonly sizeBytes: number;
   /** The principal of the producer, such as `User:ann`. */
   readonly owner: string | undefined;
-  /** Only if it was requested. */
+  /** The key, value and headers. Present only if they were requested with `includeContent`. */
   readonly content?: ScheduledContent;
 }
 
@@ -41,29 +42,43 @@ export interface ScheduledContent {
 }
 
 export interface ListScheduledOptions {
-  /** Default: 0. */
+  /** The offset at which the list begins. Default: 0. */
   readonly fromOffset?: number;
-  /** Up to 1000, which is the default. */
+  /** Maximum number of records to list, up to 1000 (the default). */
   readonly maxCount?: number;
-  /** Default: false. Very large records are listed without content and can be requested alone. */
+  /**
+   * Also returns keys, values and headers. Default: false. A very large record is listed without its content;
+   * request that record alone to get it.
+   */
   readonly includeContent?: boolean;
 }
 
 export interface ScheduledRecordId extends TopicPartition {
-  /** Receipts and listed records have it. Without it, the offset can be that of a later topic with the same name. */
+  /**
+   * The topic ID from the producer's receipt or from a listed record. If it is omitted, the offset can refer
+   * to a record in a newer topic with the same name.
+   */
   readonly topicId?: string | undefined;
   readonly offset: number;
-  /** Receipts and listed records have it. Without it, the offset can name another record after a restore or an unclean election. */
+  /**
+   * The leader epoch from the producer's receipt or from a listed record. If it is omitted, the offset can
+   * refer to a different record after a restore or an unclean election.
+   */
   readonly leaderEpoch?: number | undefined;
 }
 
 /**
- * - ALREADY_DELIVERED: also for records that had no schedule.
+ * The result of cancelling a scheduled record:
+ * - CANCELLED: the record will not be delivered.
+ * - ALREADY_DELIVERED: the record was delivered, or was never scheduled.
  * - NOT_FOUND: there is no such record, its transaction was aborted, or its topic was deleted.
- * - NOT_WAITING: the record does not wait, and the broker no longer knows whether it was delivered.
+ * - NOT_WAITING: the record is not waiting, and the broker no longer knows whether it was delivered.
  */
 export type CancelOutcome = 'CANCELLED' | 'ALREADY_DELIVERED' | 'NOT_FOUND' | 'NOT_WAITING';
-/** CANCELLED: the record had been cancelled before, and stays so. */
+/**
+ * The result of rescheduling a record. Here, CANCELLED means that the record was cancelled earlier and stays
+ * cancelled.
+ */
 export type RescheduleOutcome = 'RESCHEDULED' | CancelOutcome;
 
 export interface NewRecurringRecord extends TopicPartition {
@@ -88,39 +103,48 @@ export interface RecurringRecord extends TopicPartition {
   readonly lastAtMs: number | undefined;
   /** The principal that has put the record. */
   readonly owner: string | undefined;
-  /** Why the record is not delivered, as `ERROR_NAME: message`. Undefined unless it is paused. It continues when the reason is gone. */
+  /**
+   * Why deliveries are paused, as `ERROR_NAME: message`, or undefined if they are not paused. Deliveries
+   * resume when the cause is gone.
+   */
   readonly pauseReason: string | undefined;
-  /** Only from `getRecurring`. */
+  /** The key, value and headers. Only `getRecurring` returns them. */
   readonly content?: ScheduledContent;
 }
 
 export interface ListAllSchedulesOptions {
-  /** Only records whose topic or name contains this text, in any case. */
+  /** Lists only records whose topic or name contains this text, ignoring case. */
   readonly filter?: string;
-  /** Up to 1000, which is the default. */
+  /** Maximum number of recurring records to list, up to 1000 (the default). */
   readonly maxRecurring?: number;
-  /** Up to 1000, which is the default. */
+  /** Maximum number of waiting scheduled records to list, up to 1000 (the default). */
   readonly maxWaiting?: number;
-  /** For each broker. Default: `request.timeout.ms`. */
+  /** Timeout for the request to each broker, in ms. Default: `request.timeout.ms`. */
   readonly timeoutMs?: number;
 }
 
 export interface ScheduleList {
   /** Paused records first, then by topic, partition and name. */
   readonly recurring: readonly RecurringRecord[];
-  /** The next delivery comes first. */
+  /** The scheduled records that wait for delivery, sorted by delivery time. */
   readonly waiting: readonly ScheduledRecord[];
-  /** Includes the matching records beyond `maxRecurring`. */
+  /** The total number of matching recurring records, including those cut off by `maxRecurring`. */
   readonly recurringCount: number;
-  /** Includes the matching records beyond `maxWaiting`. */
+  /** The total number of matching waiting records, including those cut off by `maxWaiting`. */
   readonly waitingCount: number;
   /** Brokers that failed to respond or reported an error. Their records may be missing. */
   readonly incomplete: readonly UnreachableBroker[];
 }
 
-/** By each broker. A longer merged list could have gaps. */
+/**
+ * Maximum number of records that one broker lists. The merged list has the same limit, because a longer list
+ * could have gaps.
+ */
 const MAX_LISTED = 1_000;
-/** Each can have 1,000 recurring records. */
+/**
+ * Number of partitions that `listRecurring` requests at once. It bounds the response size, since each
+ * partition can have 1,000 recurring records.
+ */
 const PARTITIONS_PER_CALL = 32;
 const ID_FIELDS = ['topic', 'partition', 'offset'] as const;
 
@@ -165,7 +189,8 @@ export class ScheduleCalls {
       responses.push(response);
       throwFromDetail(response.error);
     });
-    // One broker has all records of a partition, and a stable sort keeps their order.
+    // The sorts need no tie-breaker within a partition: all its records come from one broker, and a stable
+    // sort keeps their order.
     return {
       recurring: responses
         .flatMap(({ recurring }) => recurring.map((each) => recurringOf(each, each.record!)))
@@ -306,7 +331,10 @@ export class ScheduleCalls {
   }
 }
 
-/** JavaScript callers may pass anything, such as the `TOPIC:PARTITION:OFFSET` of the command line. Throws INVALID_REQUEST. */
+/**
+ * Returns `given`, or throws INVALID_REQUEST if it lacks one of the fields. JavaScript callers may pass
+ * anything, such as the `TOPIC:PARTITION:OFFSET` string of the command line.
+ */
 function withFields<T extends object>(given: T, fields: readonly (keyof T & string)[]): T {
   if (fields.every((field) => (given as T | undefined)?.[field] !== undefined)) return given;
   const text = `the argument is ${inspect(given)}; pass an object with { ${fields.join(', ')} }, such as the receipt of send()`;

@@ -33,7 +33,10 @@ export interface NewCredential {
   readonly iterations?: number | undefined;
 }
 
-/** Values are in lower case, as in the CLI. */
+/**
+ * One entry of an access control list. Types, operations and permissions are written in lower case, as in the
+ * CLI.
+ */
 export interface AclEntry {
   readonly resourceType: string;
   readonly resourceName: string;
@@ -66,7 +69,10 @@ export interface AccessExplanation {
   readonly aclsReason?: string | undefined;
 }
 
-/** A user, a client id or both, or an IP address. `''` stands for the default quota of those without their own. */
+/**
+ * The target of a quota: a user, a client ID, both, or an IP address. `''` selects the default quota, which
+ * applies to every user, client ID or address without a quota of its own.
+ */
 export interface QuotaTarget {
   readonly user?: string | undefined;
   readonly clientId?: string | undefined;

@@ -25,7 +25,7 @@ export type ShareRecordState =
 
 export interface ShareRecordInfo {
   readonly state: ShareRecordState;
-  /** 0 for finished records. */
+  /** How often the record has been delivered. 0 once the record is finished. */
   readonly deliveryCount: number;
   /** The member that has locked the record. Empty for other states than `acquired`. */
   readonly memberId: string;

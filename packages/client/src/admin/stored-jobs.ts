@@ -1,4 +1,4 @@
-// Converts what brokers list into jobs.
+// Converts the records that brokers list (unfinished, scheduled or dead letters) to `StoredJob` objects.
 import { decodeUtf8, localName } from '@tidemark/core';
 import type { JobState as WireState, ListedJobOutput } from '@tidemark/messages';
 import {
@@ -33,7 +33,7 @@ export const WIRE_JOB_STATES = {
   dead: 'JOB_STATE_DEAD',
 } as const satisfies Record<JobState, WireState>;
 
-/** What brokers put before the worker's text in the message of a dead letter. */
+/** Matches the prefix that brokers put before the worker's error text in the message of a dead letter. */
 const CAUSE = /^(?:A consumer has rejected the record|The record was delivered \d+ times without success): /;
 
 /** Converts a listed job, whose worker is known only by its member ID. */
@@ -88,7 +88,7 @@ export function toDeadJob(partition: Partition, letter: Listed, nowMs: number): 
   };
 }
 
-/** About the memory of a job. */
+/** Estimates the memory that a job takes, in bytes. */
 export const sizeOfJob = ({ record: { key, value, headers } }: StoredJob): number =>
   headers.reduce(
     (sum, header) => sum + 32 + header.key.length + (header.value?.length ?? 0),

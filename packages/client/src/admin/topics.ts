@@ -273,14 +273,19 @@ export class TopicCalls {
   }
 
   /**
-   * Creates the topic with its settings and offsets, and waits as long as the broker checks its objects. It can be repeated after any error.
-   * Throws RESOURCE_NOT_FOUND if there is nothing to restore, POLICY_VIOLATION for an unsafe take-over or a queue, and the errors of `create`.
+   * Restores a topic from the object store, with its settings and offsets, and waits until the broker has
+   * checked its objects. The call can be repeated after any error. Throws RESOURCE_NOT_FOUND if there is
+   * nothing to restore, POLICY_VIOLATION for an unsafe take-over or the topic of a queue, and the errors of
+   * `create`.
    */
   restore(storedTopic: string, options: RestoreOptions): Promise<RestoredTopic> {
     return this.#restores.restore(storedTopic, options);
   }
 
-  /** Lists the doubtful objects of a name in the folder of this cluster. The topic need not exist. */
+  /**
+   * Lists the doubtful objects under a topic name in this cluster's folder of the bucket. These are objects
+   * that the cluster keeps because a different history of the topic may need them. The topic need not exist.
+   */
   listDoubtfulObjects(storedTopic: string): Promise<DoubtfulObjects> {
     return this.#restores.deleteDoubtful(storedTopic, []);
   }

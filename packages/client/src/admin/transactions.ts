@@ -30,9 +30,14 @@ export interface TransactionListing {
   readonly transactionalId: string;
   readonly producerId: number;
   readonly state: TransactionStateName;
-  /** Only of transactions that are open or being completed. In milliseconds since the Unix epoch. */
+  /**
+   * When the transaction began, in milliseconds since the Unix epoch. Set only while it is open or being
+   * completed.
+   */
   readonly startTimestampMs?: number | undefined;
-  /** Only in state Prepared. In milliseconds since the Unix epoch. */
+  /**
+   * When the transaction was prepared, in milliseconds since the Unix epoch. Set only in the state Prepared.
+   */
   readonly preparedTimestampMs?: number | undefined;
   /** Node ID of the broker that reported the transaction. */
   readonly coordinatorId: number;
@@ -54,7 +59,7 @@ export interface TransactionInfo extends TransactionListing {
   readonly partitions: readonly TopicPartition[];
 }
 
-/** Tells a transaction from later ones of the same transactional ID. */
+/** The fields that distinguish a transaction from later transactions with the same transactional ID. */
 export type ExpectedTransaction = Pick<TransactionInfo, 'producerEpoch' | 'startTimestampMs' | 'state'>;
 
 /**
@@ -176,9 +181,10 @@ export class TransactionCalls {
     const open = { transactionalId, producerId, producerEpoch };
     const error = await endTransaction(calls, open, false, this.#untilDeadline);
     if (error !== undefined) throw error;
-    // The application of a prepared transaction finds out that it was aborted. Its producer can continue.
+    // The producer of a prepared transaction need not be fenced, because its application finds out about the
+    // abort anyway.
     if (state === 'Prepared') return;
-    // A new producer of the ID fences the old one.
+    // Fence the producer by initializing a new producer with the same transactional ID.
     const response = await calls.call(
       logService.InitProducerId,
       () => ({ transactionalId, transactionTimeoutMs: timeoutMs }),

@@ -75,15 +75,18 @@ export interface LogDirsDescription {
   readonly unreachable: readonly UnreachableBroker[];
 }
 
-/** One interval on one broker. */
+/** The activity of one broker during one sampling interval. */
 export interface ActivitySample extends TrafficRates {
   /** The end of the interval, a multiple of `intervalMs`. */
   readonly timestampMs: number;
-  /** The number of produce requests for each of `latencyBoundsMs`, and then the number of slower ones. */
+  /**
+   * Histogram of produce request latencies: one count for each bucket in `latencyBoundsMs`, followed by the
+   * count of slower requests.
+   */
   readonly produceLatencyCounts: readonly number[];
-  /** Of the consumer groups that the broker coordinates, in offsets; -1 if unknown. */
+  /** The lag of the consumer groups that the broker coordinates, in offsets; -1 if unknown. */
   readonly consumerLag: number;
-  /** In the partitions that the broker leads; -1 if unknown. */
+  /** The number of waiting jobs in the partitions that the broker leads; -1 if unknown. */
   readonly waitingJobs: number;
 }
 
@@ -97,7 +100,7 @@ export interface BrokerActivity {
   readonly intervalMs: number;
   /** The upper bounds of the latency buckets, in ascending order. */
   readonly latencyBoundsMs: readonly number[];
-  /** Oldest first. A restart of the broker deletes them. */
+  /** The samples, oldest first. They are lost when the broker restarts. */
   readonly samples: readonly ActivitySample[];
 }
 
@@ -106,7 +109,7 @@ export interface ActivityOptions {
   readonly includeSize?: boolean;
   /** Only this many of the newest samples. Default: all, which cover up to one hour. */
   readonly limit?: number;
-  /** For each broker, in ms. Default: `request.timeout.ms`. */
+  /** Timeout for the request to each broker, in ms. Default: `request.timeout.ms`. */
   readonly timeoutMs?: number;
 }
 

@@ -8,7 +8,9 @@ import type { CallStream, Connection } from './transport.ts';
 
 export interface ConnectionObserver {
   readonly clock: Clock;
-  /** The connection has its first open call. This function must not abort it synchronously. */
+  /**
+   * Called when an idle connection starts a call. The callback must not abort the connection synchronously.
+   */
   onBusy(connection: AbortableConnection): void;
   /** The last open call of the connection has ended. */
   onIdle(connection: AbortableConnection): void;
@@ -34,7 +36,10 @@ export class AbortableConnection implements Connection {
     if (connection.probe !== undefined) this.probe = () => this.#connection.probe!();
   }
 
-  /** The monotonic time of the last response, or of becoming busy if that was later. */
+  /**
+   * The monotonic time since which the broker has been silent: its last response, or the start of a call on
+   * the idle connection if that was later.
+   */
   get heardMs(): number {
     return this.#heardMs;
   }
@@ -65,7 +70,8 @@ export class AbortableConnection implements Connection {
     };
     const fail: FailCall = (error) => emit('error', error);
     const forward = (event: string) => (value?: unknown) => {
-      // After an abort, the caller has had its last event.
+      // Drop events from an aborted connection, because the abort has already ended this stream with an
+      // error.
       if (connection !== this.#connection) return;
       if (event === 'data') this.#heard();
       else this.#remove(fail);
@@ -87,7 +93,10 @@ export class AbortableConnection implements Connection {
     };
   }
 
-  /** Opens a stream that does not make the connection busy. An abort may end it without an event. */
+  /**
+   * Opens a stream that is not tracked as an open call, so the observer is not told about it. `abort` may end
+   * the stream without emitting an event.
+   */
   unobservedStream<Request, Response>(
     method: CallDefinition<Request, Response>,
   ): CallStream<Request, Response> {
