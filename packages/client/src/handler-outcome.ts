@@ -14,7 +14,10 @@ export function errorMessageOf(thrown: unknown): string {
 
 const MAX_CAUSES = 5;
 
-/** `errorMessageOf` with the causes that it does not mention. Node's network errors say little or nothing without them. Never throws. */
+/**
+ * Returns the error's message, followed by the messages of any causes that it does not already contain.
+ * Node's network errors say little or nothing without their causes. Never throws.
+ */
 export function errorMessageWithCauses(thrown: unknown): string {
   let text = errorMessageOf(thrown);
   try {

@@ -12,7 +12,10 @@ import type { CallStream, Connection, Transport } from './transport.ts';
  */
 export const SLOW_RESPONSE_MS = 1_500;
 
-/** In a larger cluster, most further connections would not be used. */
+/**
+ * Maximum number of extra bootstrap addresses that `preconnect` connects to. In a large cluster, most
+ * connections beyond this number would never be used.
+ */
 const MAX_PRECONNECTED = 4;
 
 export interface ConnectionsOptions {
@@ -23,7 +26,10 @@ export interface ConnectionsOptions {
   /** `bootstrap.timeout.ms` */
   readonly bootstrapTimeoutMs: number;
   readonly namespace?: string | undefined;
-  /** Returns the observer of all connections that their transport does not monitor. */
+  /**
+   * Returns the observer that aborts calls to dead brokers. It is used for every connection that is not
+   * `isMonitored`.
+   */
   readonly observer: () => ConnectionObserver;
 }
 
@@ -45,7 +51,7 @@ export class Connections {
       clock,
       bootstrap,
       timeoutMs: bootstrapTimeoutMs,
-      // Called only during calls on a connection that has a probe.
+      // `probe` is defined here, because `ask` uses `FirstContact` only for connections that have a probe.
       probe: (address) => this.channel(address).probe!(),
     });
   }
@@ -58,7 +64,7 @@ export class Connections {
     return this.#closed;
   }
 
-  /** Returns further connections with the same options. They are closed separately. */
+  /** Returns a new, independent set of connections with the same options, which the caller must close. */
   separate(): Connections {
     return new Connections(this.#options);
   }
@@ -73,7 +79,7 @@ export class Connections {
     return this.#responded.has(address);
   }
 
-  /** `address` is `host:port`. */
+  /** Returns the connection to `address` (`host:port`), and creates it on first use. */
   channel(address: string): Connection {
     if (this.#closed) throw new TidemarkError('NETWORK_EXCEPTION', 'the client is closed');
     let connection = this.#connections.get(address);
@@ -99,8 +105,8 @@ export class Connections {
   }
 
   /**
-   * Returns the first bootstrap address, and connects to the next ones. A leader is probably among them, and its
-   * handshakes then overlap with the request for metadata.
+   * Returns the first bootstrap address, and starts connecting to the next few. A partition leader is
+   * probably among those brokers, so the handshake with that leader overlaps with the first metadata request.
    */
   preconnect(): string {
     const [first, ...others] = this.#options.bootstrap;

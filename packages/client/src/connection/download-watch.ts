@@ -1,4 +1,5 @@
-// Tells a silent broker from a response that is still arriving, or that waits behind others on a slow link.
+// Distinguishes a silent broker from a slow link, on which a response is still arriving or is queued behind
+// other responses. It does so by watching the number of bytes that the connection has received.
 import { PROGRESS_BYTES, type Clock, type Timer } from '@tidemark/core';
 import type { CallStream } from './transport.ts';
 
@@ -17,7 +18,10 @@ export function watchDownload(stream: Stream | undefined): () => boolean {
   };
 }
 
-/** Sets a timer that starts again each time that `isArriving` returns true at its end. */
+/**
+ * Calls `onTimeout` after `timeoutMs`. If `isArriving` returns true at that moment, the timer restarts
+ * instead.
+ */
 export function setResponseTimer(
   clock: Clock,
   timeoutMs: number,

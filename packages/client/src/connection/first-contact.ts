@@ -108,7 +108,10 @@ export class FirstContact {
     return last !== undefined && last.atMs >= startedMs ? last.error : undefined;
   }
 
-  /** Returns each failure once. For consumers, whose reads are not requests. */
+  /**
+   * Returns the latest unreported failure and clears it. Consumers check this on each read, because a read
+   * sends no request of its own that could fail.
+   */
   takeFailure(): BrokersUnreachable | undefined {
     const error = this.#unreported;
     this.#unreported = undefined;

@@ -33,8 +33,9 @@ export interface Connection {
   /** `host:port`. */
   readonly address: string;
   /**
-   * True inside a broker. It ends the calls to a fenced peer itself, and metadata
-   * watches cost no messages. An idle stream then watches the metadata instead of probing its leader.
+   * True for the connections of a client that runs inside a broker. The broker itself ends calls to a fenced
+   * peer, and watching the metadata costs no network messages there. Idle streams on such a connection
+   * therefore watch the metadata instead of probing their leader.
    */
   readonly isMonitored?: boolean;
   /** Sends one request and returns its response. Rejects with REQUEST_TIMED_OUT at the deadline, and with the signal's reason on abort. */
@@ -43,7 +44,7 @@ export interface Connection {
     request: Request,
     options?: CallOptions,
   ): Promise<Response>;
-  /** Throws NETWORK_EXCEPTION if the connection is closed. */
+  /** Opens a bidirectional stream. Throws NETWORK_EXCEPTION if the connection is closed. */
   stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response>;
   /** Checks what listens at the address. Never rejects. Without a probe, first contact is limited only by the timeouts of the calls. */
   probe?(): Promise<AddressFinding>;

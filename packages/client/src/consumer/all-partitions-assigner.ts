@@ -32,7 +32,7 @@ export interface AllPartitionsAssignerOptions extends AssignAllOptions {
   /** Removes the partition and returns its position. */
   readonly remove: (at: TopicPartition) => OffsetSpec | undefined;
   readonly onError: (error: unknown) => void;
-  /** The client may not describe a topic that is requested by name. */
+  /** Called if the client lacks the permission to describe a topic that was requested by name. */
   readonly onRefused: (error: TidemarkError) => void;
 }
 

@@ -85,7 +85,8 @@ export class ConsumerBatch<K, V> {
     const { failure } = cursor;
     if (failure === undefined) return undefined;
     const at = `${partitionName(this.topic, this.partition)}@${Math.max(cursor.nextOffset, this.firstOffset)}`;
-    // The batch is intact, so skipping it would lose its records.
+    // Do not suggest skipping a batch with an unsupported compression type: the batch is intact, so skipping
+    // it would lose valid records.
     if (failure.error === 'UNSUPPORTED_COMPRESSION_TYPE')
       return new TidemarkError(failure.error, `${at}: ${failure.message}`);
     const past = `seek to ${this.lastOffset + 1} to skip the batch`;

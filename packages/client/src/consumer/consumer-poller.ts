@@ -10,11 +10,11 @@ import { ConsumerRun, type RunOptions } from './consumer-run.ts';
 import type { RecordReader } from './record-reader.ts';
 
 export interface PollOptions {
-  /** Default: `max.poll.records`. */
+  /** Maximum number of records to return. Default: `max.poll.records`. */
   readonly maxRecords?: number | undefined;
   /** How long to wait for the first record, in ms. Default 0. */
   readonly timeoutMs?: number | undefined;
-  /** Rejects with the signal's reason. */
+  /** Aborts the poll, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -84,7 +84,8 @@ export class ConsumerPoller<K, V> {
           records.push(record);
         }
         if (records.length > 0) return records;
-        // The partition's data may have been corrupt. Throw now, since nothing would wake this call.
+        // `#next` may just have found corrupt data. Throw that error now, because nothing would wake this
+        // call once it waits.
         this.#throwPartitionError();
         const leftMs = deadlineMs - clock.monotonicMs();
         if (leftMs <= 0) return records;

@@ -14,7 +14,10 @@ export interface RecordDeserializers<K, V> {
   readonly value: Deserializer<V>;
 }
 
-/** The default deserializers match the default types of consumers. */
+/**
+ * Returns the configured deserializers, with raw bytes as the default. The casts rely on `K` and `V` also
+ * defaulting to Uint8Array.
+ */
 export function deserializersOf<K, V>(options: {
   readonly keyDeserializer?: Deserializer<K> | undefined;
   readonly valueDeserializer?: Deserializer<V> | undefined;
@@ -41,7 +44,7 @@ export class ConsumerRecord<K, V> {
   /** Milliseconds since the Unix epoch; -1 if the record has no timestamp. */
   readonly timestampMs: number;
   readonly leaderEpoch: number;
-  /** In the order written. Names may repeat. */
+  /** The headers, in the order in which the producer wrote them. Names may repeat. */
   readonly headers: readonly RecordHeader[];
   /** Null if the record has no key. */
   readonly keyBytes: Uint8Array | null;
@@ -122,7 +125,7 @@ export class ConsumerRecord<K, V> {
   }
 }
 
-/** Shows the bytes if the deserializer fails. */
+/** Returns a key or value for `console.log`: deserialized if possible, and otherwise as raw bytes. */
 function shown(deserialize: () => unknown, bytes: Uint8Array | null): unknown {
   try {
     return readable(deserialize());

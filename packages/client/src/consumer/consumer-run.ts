@@ -150,7 +150,8 @@ export class ConsumerRun<K, V> {
     partition.inProcess = false;
     partition.blockedSinceMs = undefined;
     if (partition.generation === read.generation) {
-      // Deliver the unprocessed rest first next time. Its credit was already returned.
+      // Put the unprocessed rest of the batch back, so that it is delivered first next time. Its flow-control
+      // credit was already returned to the broker.
       if (next <= batch.lastOffset) partition.putBack(batch.bytes, next);
       // The partition waits until the application seeks past the corrupt data.
       if (corrupt !== undefined) fetcher.fail(partition, corrupt);

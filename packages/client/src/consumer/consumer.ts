@@ -44,7 +44,7 @@ import { RecordReader } from './record-reader.ts';
 export interface ConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientOptions {
   /** Settings by their Kafka names, e.g. `{ 'fetch.max.wait.ms': 100 }`. */
   readonly config?: ConsumerConfigOptions | undefined;
-  /** Default: raw bytes. */
+  /** Converts the key of a record from bytes. By default, keys and values are returned as raw bytes. */
   readonly keyDeserializer?: Deserializer<K> | undefined;
   readonly valueDeserializer?: Deserializer<V> | undefined;
   /**
@@ -60,8 +60,9 @@ export interface ConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientO
   /** Same as `group.id` in `config`. The consumer gets only the records that match the group's bindings and filter settings. */
   readonly groupId?: string | undefined;
   /**
-   * For a consumer without a group: brokers send only the records that match one of these bindings, and none if the list is empty. Nothing is
-   * stored. Reading fails with INVALID_REQUEST for an invalid binding. Default: all records.
+   * Filters the records of a consumer without a group. Brokers send only records that match one of these
+   * bindings, and no records if the list is empty. Unlike the bindings of a group, these are not stored in
+   * the cluster. Reading fails with INVALID_REQUEST for an invalid binding. Default: all records.
    */
   readonly bindings?: readonly Binding[] | undefined;
   /**
@@ -82,8 +83,9 @@ export interface ConsumerCloseOptions {
   /** Total time for the last commit, the rebalance callbacks and leaving the group. Default: 30 s. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Whether a static member (`group.instance.id`) leaves the group, so that others get its partitions at once (KIP-1092). By default, it keeps
-   * them until its session ends. Other members always leave.
+   * Whether a static member (`group.instance.id`) leaves the group, so that other members get its partitions
+   * at once (KIP-1092). By default, a static member keeps its partitions until its session expires. Dynamic
+   * members always leave.
    */
   readonly leaveGroup?: boolean | undefined;
 }
@@ -223,8 +225,9 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * For applications that commit explicit offsets: the positions in partitions where all delivered records are committed, and the group's
-   * bindings or filter have skipped later ones. Commit them periodically, so that the lag does not grow while no record matches.
+   * Returns offsets that move the group past records which its bindings or filter have skipped. Only
+   * partitions whose delivered records are all committed are included. An application that commits explicit
+   * offsets should also commit these periodically, or else the group's lag grows while no record matches.
    */
   filteredOffsets(): readonly OffsetToCommit[] {
     return this.#requireGroup().filteredOffsets();
@@ -249,7 +252,8 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     const { identity } = this.#group!;
     const { groupId, instanceId } = this.#settings.group!;
     const { memberId, generation } = identity;
-    // With -1, the group would accept the offsets of a member that it has removed. No member has generation 0.
+    // A member that has lost its generation reports 0, which no member has. With -1, the coordinator would
+    // accept the offsets even though it has removed the member.
     const generationId = this.#group!.isMember ? Math.max(0, generation) : generation;
     return { groupId, memberId, generationId, groupInstanceId: instanceId };
   }
@@ -517,7 +521,10 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     this.#reads.wakeReaders();
   }
 
-  /** `close` invokes `onRevoked`, which may still read positions and commit. */
+  /**
+   * Throws if the consumer is closed, except inside a rebalance callback: `close` invokes `onRevoked`, which
+   * may still read positions and commit.
+   */
   #checkUsable(): void {
     if (this.#group?.callbacks.isCaller !== true) this.#reads.checkOpen();
   }

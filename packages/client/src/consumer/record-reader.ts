@@ -16,7 +16,7 @@ export interface ReadBatch<K, V> {
   readonly generation: number;
 }
 
-/** The fetcher has already checked the CRC. */
+/** Creates a record cursor that skips the CRC check, which is the fetcher's job. */
 export function batchCursor(): RecordCursor {
   return new RecordCursor({ codecs: nodeCodecs(), checkCrcs: false });
 }
@@ -88,7 +88,8 @@ export class RecordReader<K, V> {
   #end({ partition }: ReadBatch<K, V>): void {
     this.#current = undefined;
     partition.inReading = false;
-    // The broker may have rejected the next offset in the meantime.
+    // The fetcher postpones the handling of a rejected fetch until the current batch is finished, so wake it
+    // now.
     if (partition.rejection !== undefined) this.#fetcher.schedule();
   }
 

@@ -20,7 +20,10 @@ export interface FetchedChunk {
   at: number;
   /** The prefetch window that accounts for these bytes; undefined if their credit was already returned. */
   readonly window: PrefetchWindow | undefined;
-  /** Recognizes aborted batches. Undefined if the consumer reads them, too. */
+  /**
+   * Recognizes the batches of aborted transactions. Undefined with `read_uncommitted`, which delivers those
+   * batches too.
+   */
   readonly filter?: AbortedFilter | undefined;
 }
 
@@ -49,7 +52,10 @@ export class ConsumerPartition {
   withheld = false;
   /** `run` is processing a batch of this partition. The next batch has to wait. */
   inProcess = false;
-  /** Since when its handler has kept the next batch waiting although `run` could begin one, in monotonic time. */
+  /**
+   * The monotonic time since which `run` has had a free slot for this partition's next batch, but could not
+   * start it because the handler is still busy with the previous batch.
+   */
   blockedSinceMs: number | undefined;
   /** The handler of this partition is slow, so the partition is not fetched until its batches are used up. */
   isDraining = false;
@@ -57,7 +63,10 @@ export class ConsumerPartition {
   inReading = false;
   /** Makes `run` stop after the current record. */
   interrupt: (() => void) | undefined;
-  /** If the topic is deleted, the owner of the assignment, such as the group, removes the partition. The application gets no error. */
+  /**
+   * True if the group or `assignAll` removes this partition when its topic is deleted. A missing topic is
+   * then not reported as an error.
+   */
   goesWithTopic = false;
   /** The partition was created after the group started reading. Without a committed offset, it is read from its start. */
   isNew = false;
@@ -164,7 +173,10 @@ export class ConsumerPartition {
     this.epoch = last === undefined || batchAt < 0 ? this.takenEpoch : batchLeaderEpoch(last.bytes, batchAt);
   }
 
-  /** The topic was replaced by another one of the same name. Returns the last position in the new topic, if there is one. */
+  /**
+   * Saves the position in the current topic when a different topic takes its name. Returns the position that
+   * was saved earlier for `topicId`, if the partition has read that topic before.
+   */
   leaveTopicFor(topicId: string): LeftPlace | undefined {
     this.#left.set(this.topicId, { position: this.position, epoch: this.epoch });
     const before = this.#left.get(topicId);
@@ -199,7 +211,10 @@ export class ConsumerPartition {
   }
 }
 
-/** Index of the last batch; -1 if there is none. Stops at corrupt data, which is reported when it is taken. */
+/**
+ * Returns the byte index of the last complete batch, or -1 if there is none. The scan stops silently at
+ * corrupt data, which is reported when the application reaches it.
+ */
 export function lastBatchIn(bytes: Uint8Array, from: number): number {
   let found = -1;
   for (let at = from; bytes.length - at >= BATCH_HEADER_BYTES;) {

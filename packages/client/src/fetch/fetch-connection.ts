@@ -37,7 +37,10 @@ export interface FetchConnectionOptions {
   readonly onSilent: () => void;
   /** The stream has failed and must be replaced. */
   readonly onBroken: (error: TidemarkError) => void;
-  /** Replaces the probes on a monitored connection. Returns the function that ends the watch. */
+  /**
+   * Starts watching the metadata for leader changes, and returns a function that stops the watch. It is used
+   * instead of probes if the connection `isMonitored`.
+   */
   readonly watchLeaders: () => () => void;
 }
 

@@ -3,7 +3,7 @@ import { TidemarkError } from '@tidemark/core';
 import { toWireBinding, type Binding } from '../binding.ts';
 import type { FetchFilter } from './fetch-connection.ts';
 
-/** Throws INVALID_CONFIG. */
+/** Builds the filter for fetch requests. Throws INVALID_CONFIG if both a group and bindings are given. */
 export function fetchFilterOf(
   groupId: string | undefined,
   bindings: readonly Binding[] | undefined,

@@ -55,10 +55,16 @@ export interface FetcherOptions extends StorageStallOptions {
   readonly onDeletion: (deletion: UnreadDeletion) => void;
 }
 
-/** A broker rejects a partition immediately, so it counts as accepted after this time. */
+/**
+ * A broker that cannot serve a partition rejects the fetch immediately. A fetch that was not rejected within
+ * this time therefore counts as accepted.
+ */
 const REJECTION_MS = 1_000;
 
-/** A partition whose handler takes longer than this leaves the prefetch window to the other partitions. */
+/**
+ * If a handler blocks its partition for longer than this, the partition gives up its share of the prefetch
+ * window; see `#drainIfSlow`.
+ */
 const SLOW_HANDLER_MS = 1_000;
 
 /** A complete, validated batch. */
@@ -149,7 +155,10 @@ export class Fetcher {
     this.schedule();
   }
 
-  /** Replaces the limits of the settings. It opens new streams, because a broker cannot give credit back. */
+  /**
+   * Overrides the configured fetch limits. The fetch streams are reopened, because credit that was granted to
+   * a broker cannot be taken back.
+   */
   setLimits(limits: FetchLimits): void {
     this.#limits = limits;
     for (const partition of this.#partitions.values()) partition.detach();
@@ -234,7 +243,7 @@ export class Fetcher {
     const taken = this.#nextBatch(partition, withSkipped);
     if (taken !== undefined) return taken;
     this.#ready.delete(partition);
-    // The broker may have rejected the next offset in the meantime.
+    // A rejected fetch is handled only after all fetched batches are delivered, which is now the case.
     if (partition.rejection !== undefined) this.schedule();
     return undefined;
   }
@@ -360,7 +369,11 @@ export class Fetcher {
     this.#fetch(partition, replica, info, now);
   }
 
-  /** The partitions of a broker share its window, so the batches that wait for one slow handler would stop all of them. */
+  /**
+   * Stops fetching a partition whose handler is slow, and discards all but its first chunk, if other
+   * partitions on the same broker are waiting for data. These partitions share one prefetch window, so the
+   * batches queued behind one slow handler would starve all of them.
+   */
   #drainIfSlow(partition: ConsumerPartition, blockedSinceMs: number, now: number): void {
     const { connection } = partition;
     if (connection === undefined) return;
@@ -377,7 +390,10 @@ export class Fetcher {
     partition.rewound();
   }
 
-  /** The topic was deleted and recreated. Records of the new topic must not continue the old topic's offsets. */
+  /**
+   * Returns true, and stops fetching, if the topic was deleted and recreated. The old position must not be
+   * applied to the new topic.
+   */
   #isInOtherTopic(partition: ConsumerPartition): boolean {
     const present = this.#options.metadata.topic(partition.topic)?.id ?? '';
     if (partition.topicId === '') partition.topicId = present;
@@ -431,7 +447,8 @@ export class Fetcher {
       fetchOffset: partition.fetchPosition,
       partitionMaxBytes: this.#limits.partitionMaxBytes,
       currentLeaderEpoch: leaderEpoch,
-      // Without a leader, the replica validates the position.
+      // Without a leader, the position could not be validated beforehand. Send its epoch, so that the replica
+      // checks it for truncation.
       ...(leaderId < 0 && { lastFetchedEpoch: partition.epoch }),
       positionId: partition.positionId,
     });
@@ -449,7 +466,8 @@ export class Fetcher {
       channel: connections.channel(address),
       windowBytes,
       beginsWithBytes: window.freeBytes(windowBytes),
-      // A push has space for several partitions, and the window for several pushes.
+      // Limit one message to about a quarter of the window, so that it can hold several partitions while
+      // several messages fit in the window.
       maxMessageBytes: Math.min(windowBytes, Math.max(partitionMaxBytes, Math.floor(windowBytes / 4))),
       minBytes: settings.minBytes,
       maxWaitMs: settings.maxWaitMs,

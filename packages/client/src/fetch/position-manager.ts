@@ -24,7 +24,7 @@ export interface PositionManagerOptions {
   readonly wallMs: () => number;
   /** Current id of the topic with this name; undefined if unknown. */
   readonly topicId: (topic: string) => string | undefined;
-  /** The group has its first position in the partition. */
+  /** Called when the start position was found for a partition in which the group has no committed offset. */
   readonly onGroupStart: (partition: ConsumerPartition) => void;
   /** The partition is ready to be fetched. */
   readonly onFound: (partition: ConsumerPartition) => void;
@@ -148,7 +148,8 @@ export class PositionManager {
   #resetTo(): Exclude<OffsetSpec, number> | undefined {
     const { settings, wallMs } = this.#options;
     const { reset } = settings;
-    // The duration may exceed the current time. Negative timestamps have special meanings.
+    // Clamp to 0, because the duration may reach back before 1970 and negative timestamps have special
+    // meanings.
     if (reset.kind === 'by-duration') return { timestampMs: Math.max(0, wallMs() - reset.durationMs) };
     if (reset.kind === 'none') return undefined;
     return reset.kind === 'earliest' ? 'start' : 'end';
@@ -196,7 +197,12 @@ export class PositionManager {
     }
   }
 
-  /** Starts at the group's committed offset. Without one: at its first binding, at the beginning of a new partition, or as `auto.offset.reset` says. */
+  /**
+   * Starts at the group's committed offset. If there is none, the first applicable rule decides:
+   * 1. A group that is bound to the topic starts where its first binding took effect.
+   * 2. A partition created after the group began to read is read from its start.
+   * 3. Otherwise, `auto.offset.reset` applies.
+   */
   async #findCommitted(partition: ConsumerPartition, committed: CommittedOffsetLookup): Promise<void> {
     const { generation } = partition;
     partition.busy = true;
@@ -206,10 +212,12 @@ export class PositionManager {
       if (found === undefined) {
         partition.busy = false;
         const { topicId } = partition;
-        // Also with `none`, because the leader knows whether the group is bound.
+        // Ask the leader even with `auto.offset.reset=none`, because a group that is bound to the topic has a
+        // start position anyway. `find` reports the error if the group is not bound.
         this.#options.moveTo(partition, partition.isNew ? 'start' : (this.#resetTo() ?? 'start'));
         partition.isGroupStart = true;
-        // If the topic is recreated before the position is found, the position does not apply to the new topic.
+        // Restore the topic ID, which `moveTo` has cleared, to detect a topic that is recreated during the
+        // lookup.
         partition.topicId = topicId;
         return;
       }

@@ -16,7 +16,10 @@ export class ReadReplicas {
     ConsumerPartition,
     { readonly id: number; readonly leaderEpoch: number }
   >();
-  /** Rejected fetches so far. Without a leader, each one moves the partition to the next replica. */
+  /**
+   * The number of rejected fetches per partition. While a partition has no leader, each rejection moves it on
+   * to the next replica.
+   */
   readonly #rejections = new WeakMap<ConsumerPartition, number>();
   readonly #avoidedUntilMs = new Map<number, number>();
 
@@ -26,7 +29,7 @@ export class ReadReplicas {
     this.#clock = clock;
   }
 
-  /** Undefined if no broker can serve the partition. */
+  /** Returns the broker to fetch the partition from, or undefined if no broker can serve it. */
   select(partition: ConsumerPartition, info: PartitionInfo): Leader | undefined {
     const leader = this.#metadata.leader(partition.topic, partition.partition);
     if (this.rack === undefined) return leader;

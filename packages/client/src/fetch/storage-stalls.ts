@@ -1,9 +1,13 @@
-// Finds partitions that keep failing with KAFKA_STORAGE_ERROR. The consumer retries it without end, so a lost object of a tiered topic would
-// otherwise look like a partition without new records. Contract: one report per position.
+// Reports partitions whose fetches keep failing with KAFKA_STORAGE_ERROR. The consumer retries this error
+// forever, so a lost object of a tiered topic would otherwise look like a partition without new records. A
+// stall is reported once per position.
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerPartition } from './consumer-partition.ts';
 
-/** Time for another replica to take over from a failed disk, in ms. */
+/**
+ * How long storage errors go unreported, in ms. This gives another replica time to take over from a failed
+ * disk.
+ */
 const TOLERATED_MS = 5_000;
 
 type Position = Pick<ConsumerPartition, 'name' | 'position'>;

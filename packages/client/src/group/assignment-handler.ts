@@ -12,7 +12,10 @@ export interface AssignmentHandler {
    * Rejects only if aborted before the notification; the partitions are then unchanged.
    */
   revoke(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void>;
-  /** The partitions already belong to others. Drops them and notifies the application. */
+  /**
+   * Drops all partitions without committing, because other members may already own them, and notifies the
+   * application.
+   */
   lose(reason: string): Promise<void>;
   /** Adds partitions, notifies the application, and starts delivery. */
   assign(added: readonly AssignedPartition[], generation: number): Promise<void>;
@@ -25,8 +28,9 @@ export interface AssignmentHandler {
 }
 
 /**
- * Waits for `ended`, the end of the member's other work, and revokes all partitions. After `timeoutMs` it resolves anyway, and uncommitted
- * records are read again.
+ * Waits for `ended`, which settles when the member's background loops have stopped, and then revokes all
+ * partitions. After `timeoutMs` this function resolves anyway; uncommitted records are then read again by the
+ * next owner.
  */
 export async function revokeAll(
   holder: AssignmentHandler,

@@ -25,7 +25,7 @@ export interface GroupMembership {
   readonly isClosing: boolean;
   /** Replaces the subscription. */
   resubscribe(subscription: Subscription): void;
-  /** The topics have changed. */
+  /** Makes the member report its subscription to the coordinator again, because the topics have changed. */
   requestRejoin(reason: string): void;
   /** Handles an error that the coordinator returned for a heartbeat or commit of `identity`. */
   onRejected(error: TidemarkError, identity: MemberIdentity): void;
@@ -144,8 +144,8 @@ export class ClassicMembership implements GroupMembership {
   }
 
   /**
-   * Revokes all partitions without waiting for the application to release its records, then leaves the group. Static members do not
-   * leave. Idempotent.
+   * Revokes all partitions without waiting for the application to release its records, then leaves the group.
+   * A static member leaves only with `isFinal`. Idempotent.
    */
   async close(reason: string, timeoutMs: number, isFinal = false): Promise<void> {
     const { clock, holder, settings } = this.#options;
@@ -199,7 +199,8 @@ export class ClassicMembership implements GroupMembership {
       const reason = this.#lost;
       this.#lost = undefined;
       await holder.lose(reason);
-      // Otherwise, offsets from the old generation would be committed under the new one.
+      // Wait until the application has finished with the records of the lost partitions. If the member
+      // rejoined earlier, their offsets could be committed under the new generation.
       await holder.whenReleased(signal);
     }
     if (this.#isWaitingForApplication) {
@@ -224,7 +225,8 @@ export class ClassicMembership implements GroupMembership {
         this.requestRejoin(`it has revoked ${revoked.map(topicPartitionKey).join(', ')}`);
       }
     }
-    // Only a leader marks new partitions in the assignment.
+    // The group leader normally marks newly created partitions in the assignment. Without a leader, this
+    // member must find them itself.
     if (!round.hasLeader && added.length > 0) {
       added = await unlessAborted(this.#subscription.markNew(added), signal);
     }
@@ -303,7 +305,8 @@ export class ClassicMembership implements GroupMembership {
     this.#heartbeats.stop();
     this.#isClosed = true;
     this.#lost = error.detail;
-    // A fenced instance was replaced by another process. Leaving the group would remove its replacement.
+    // Forget the identity, so that `close` sends no LeaveGroup. If this instance was fenced, that request
+    // would remove the process that replaced it.
     this.#identity = NO_MEMBER;
     this.#subscription.close();
     this.#interrupt();
@@ -322,7 +325,7 @@ export class ClassicMembership implements GroupMembership {
       onEvent({ type: 'left', reason });
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
-      // The session expires on its own, which only takes longer.
+      // A failed LeaveGroup is tolerable: the coordinator removes the member when its session expires.
       onEvent({ type: 'retrying', error });
     }
   }

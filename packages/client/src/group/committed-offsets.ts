@@ -34,7 +34,10 @@ export interface CommittedOffsetResult {
   readonly startsAtBeginning: boolean;
 }
 
-/** Waits for transactions that may replace one of the offsets: their error counts as that of the call, which is then retried. */
+/**
+ * A variant of FetchOffsets that waits for open transactions which may change one of the offsets. It turns a
+ * partition's UNSTABLE_OFFSET_COMMIT into an error of the whole response, so that the call is retried.
+ */
 const fetchStable = {
   ...groupService.FetchOffsets,
   responseDeserialize: (bytes: Buffer) => {

@@ -1,8 +1,9 @@
-// Connects a consumer to its group: assigns and revokes partitions, commits offsets and notifies the application. `ClassicMembership` decides
-// when these steps happen.
+// Connects a consumer to its group: assigns and revokes partitions, commits offsets and notifies the
+// application. A `GroupMembership` decides when these steps happen.
 //
-// Contract: once a partition's revocation starts, none of its records are delivered. After `onRevoked`, none of its offsets are
-// committed. Automatic commits only include records that the application has finished processing.
+// Contract: once a partition's revocation starts, none of its records are delivered. After `onRevoked`, none
+// of its offsets are committed. Automatic commits only include records that the application has finished
+// processing.
 import { unlessAborted } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumerPartition } from '../fetch/consumer-partition.ts';
@@ -270,14 +271,15 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
     const generation = partition?.generation;
     const { committed, topicId, startsAtBeginning } = await this.#committed.find({ ...at, topicId: present });
     if (committed !== undefined) this.#commits.learn(at, committed.offset, topicId);
-    // Without metadata of the topic, only the coordinator knows which one the offset belongs to. The topic may be recreated before the
-    // metadata arrives.
+    // The client has no metadata for the topic yet, so use the topic ID from the coordinator. Otherwise, the
+    // offset could be applied to a topic that is recreated before the metadata arrives.
     const isUnmoved = partition !== undefined && partition.generation === generation;
     if (isUnmoved && present === '' && topicId !== '') {
       partition.topicId = topicId;
       this.#partitions.checkRecreatedTopics();
     }
-    // A topic that does not exist now will be created after the partition was assigned.
+    // An empty `topicId` means that the topic does not exist yet. All its records will be newer than the
+    // assignment, so read it from the start.
     if (isUnmoved && (startsAtBeginning || topicId === '')) partition.isNew = true;
     return committed;
   }
@@ -333,7 +335,8 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
     const { fetcher } = this.#options;
     this.#transactional.seekToCommitted();
     for (const partition of [...fetcher.partitions]) {
-      // If the outcome of a transaction is unknown, the same offsets must be sent again.
+      // Forget the last known commit. It may come from a transaction with an unknown outcome, so the same
+      // offset may have to be sent again.
       this.#commits.forget(partition);
       fetcher.moveTo(partition, undefined);
     }
@@ -343,7 +346,8 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
   async unsubscribe(reason: string, timeoutMs: number, isFinal: boolean): Promise<void> {
     const membership = this.#membership;
     if (membership === undefined) return;
-    // If leaving the group has invoked the callback, leaving again would invoke it again.
+    // Do not close the membership a second time from inside a rebalance callback that the closing has
+    // invoked, because that would invoke the callback again.
     if (!this.callbacks.releaseCaller() || !membership.isClosing)
       this.#leaving = membership.close(reason, timeoutMs, isFinal);
     await this.#leaving;
@@ -432,7 +436,10 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
     this.#emit({ type: 'revoked', partitions });
   }
 
-  /** A failed commit does not delay the revocation. The next owner reads the uncommitted records again. */
+  /**
+   * Commits the processed records of these partitions. A failure is only reported, so that the revocation
+   * continues; the next owner reads the uncommitted records again.
+   */
   async #commitDone(
     partitions: readonly ConsumerPartition[],
     timeoutMs: number,

@@ -1,7 +1,9 @@
-// A group member with the consumer protocol (KIP-848): the coordinator assigns the partitions, and the member only sends heartbeats. One loop sends
-// them. Another one brings the partitions of the consumer in line with the assignment, which may have to wait for the application.
+// A group member that uses the consumer protocol (KIP-848), in which the coordinator assigns the partitions.
+// One loop sends heartbeats. A second loop revokes and adds partitions until they match the assignment, for
+// which it may have to wait for the application.
 //
-// Contract: that of `ClassicMembership`. A response can take as long as the heartbeat interval of the broker, unless the assignment changes.
+// The contract is the same as for `ClassicMembership`. Heartbeats are long polls: unless the assignment
+// changes, the broker can hold a response for up to its heartbeat interval.
 import { Backoff, Interrupted, sleep, unlessAborted } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
@@ -18,14 +20,23 @@ import type { Subscription } from './subscription.ts';
 const MAX_WAIT_MS = 5_000;
 const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
-/** A static member comes back soon, so it keeps its partitions until its session ends. */
+/**
+ * The epoch with which a static member leaves temporarily. The member keeps its partitions until its session
+ * expires.
+ */
 const RESTART_EPOCH = -2;
 
-/** For a static member that a broker runs for a remote client, which can move to another broker at any time. */
+/**
+ * Options for a hosted member: a static member that a broker runs on behalf of a remote client. The client
+ * can move to another broker at any time.
+ */
 export interface HostedMember {
   readonly memberId: string;
   readonly sessionTimeoutMs: number;
-  /** The client may still have records of the member that this one replaces. */
+  /**
+   * True if the client may still be processing records that it received through the member which this member
+   * replaces.
+   */
   readonly resumes: boolean;
   /** The coordinator has accepted a heartbeat. `assignment` is undefined if it has not changed. */
   readonly onHeartbeat: (
@@ -37,7 +48,9 @@ interface Options extends MembershipOptions {
   readonly hosted?: HostedMember;
 }
 
-/** The share of a hosted member's session for which a response may wait. */
+/**
+ * The fraction of a hosted member's session timeout for which the coordinator may hold a heartbeat response.
+ */
 const HOSTED_WAIT_SHARE = 0.6;
 
 export class ConsumerMembership implements GroupMembership {
@@ -49,8 +62,9 @@ export class ConsumerMembership implements GroupMembership {
   /** All partitions that the member should have. Undefined until the coordinator has responded. */
   #target: readonly TopicPartition[] | undefined;
   /**
-   * What the coordinator knows of this member. Undefined if the next heartbeat must contain everything. `owned` is undefined after a new assignment,
-   * which the member always confirms, because the coordinator cannot know whether it has taken the partitions.
+   * The partitions and topics last reported to the coordinator, so that heartbeats can omit unchanged fields.
+   * Undefined if the next heartbeat must contain all fields. A new assignment resets `owned` to force a
+   * confirmation, because the coordinator cannot otherwise know that the member has taken the partitions.
    */
   #reported: { readonly owned: string | undefined; readonly topics: string } | undefined;
   /** Why the member lost its partitions. Undefined once the application was notified. */
@@ -59,7 +73,7 @@ export class ConsumerMembership implements GroupMembership {
   #isClosed = false;
   /** Ends the current heartbeat, or the wait after it. */
   #beat = new AbortController();
-  /** Ends the current step of the other loop. */
+  /** Aborts the current step of the `#reconcile` loop. */
   #step = new AbortController();
   #wake: (() => void) | undefined;
   readonly #loops: Promise<unknown>;
@@ -76,7 +90,10 @@ export class ConsumerMembership implements GroupMembership {
     return this.#identity;
   }
 
-  /** Offsets are accepted while partitions move. */
+  /**
+   * Always false: this protocol has no join rounds, and the coordinator accepts commits while partitions
+   * move.
+   */
   get isInRound(): boolean {
     return false;
   }
@@ -93,7 +110,7 @@ export class ConsumerMembership implements GroupMembership {
     else this.requestRejoin();
   }
 
-  /** Reports the topics again. */
+  /** Sends a full heartbeat at once, which includes the subscribed topics. */
   requestRejoin(): void {
     this.#reported = undefined;
     this.#beat.abort(new Interrupted());
@@ -124,7 +141,8 @@ export class ConsumerMembership implements GroupMembership {
       this.#subscription.close();
     }
     await revokeAll(holder, this.#loops, clock, timeoutMs);
-    // The coordinator can still have a member that is about to rejoin, for example after the group was moved.
+    // A member that is about to rejoin, for example after an operator moved the group's offsets, can still be
+    // registered with the coordinator. On a final close, it must leave too.
     const mayBeMember = this.#epoch > JOIN_EPOCH || (isFinal && this.#identity !== NO_MEMBER);
     this.#identity = NO_MEMBER;
     if (mayBeMember) await this.#leave(reason, timeoutMs, isFinal);
@@ -155,11 +173,13 @@ export class ConsumerMembership implements GroupMembership {
   async #failed(error: unknown, backoff: Backoff): Promise<void> {
     const { clock, onEvent } = this.#options;
     const known = TidemarkError.wrap(error);
-    // A new member also gets GROUP_ID_NOT_FOUND while the group cannot change from the classic protocol. It has to try again.
+    // A joining member gets GROUP_ID_NOT_FOUND in two cases. If the ID belongs to a share group, the error is
+    // fatal. If a classic group cannot be converted to this protocol yet, the member must retry.
     const isOtherType =
       known.error === 'GROUP_ID_NOT_FOUND' && this.#epoch === JOIN_EPOCH && (await this.#isShareGroup());
     if (this.#isClosed) return;
-    // The permission may return before the session ends. Afterwards, the join fails with this error.
+    // An existing member retries after losing its permission for a topic, because the permission may be
+    // restored before the session expires. After that, the member rejoins and the error becomes fatal.
     const isRevoked = known.error === 'TOPIC_AUTHORIZATION_FAILED' && this.#epoch > JOIN_EPOCH;
     if (MEMBER_REMOVED_ERRORS.has(known.error) && !isOtherType) this.#lose(known.detail);
     else if (known.retriable || isRevoked) {
@@ -190,7 +210,10 @@ export class ConsumerMembership implements GroupMembership {
     return this.#reported?.owned !== this.#ownedNames();
   }
 
-  /** The partitions that the member has, or can take at any time. */
+  /**
+   * Returns the partitions to report as owned: those that the consumer holds, plus assigned partitions that
+   * it may start reading at any moment.
+   */
   #claimed(): readonly TopicPartition[] {
     const owned = this.#options.holder.owned();
     return [...owned, ...subtractPartitions(this.#target ?? [], owned)];
@@ -200,7 +223,7 @@ export class ConsumerMembership implements GroupMembership {
     return this.#claimed().map(topicPartitionKey).sort().join();
   }
 
-  /** Returns when to send the next heartbeat. */
+  /** Sends one heartbeat, and returns the delay until the next heartbeat in ms. */
   async #heartbeat(signal: AbortSignal): Promise<number> {
     const { calls, settings, onEvent, hosted } = this.#options;
     const epoch = this.#epoch;
@@ -209,14 +232,16 @@ export class ConsumerMembership implements GroupMembership {
     let attempts = 0;
     const response = await calls.call(
       groupService.ConsumerGroupHeartbeat,
-      // After a lost response, the coordinator must send the whole assignment again.
+      // A retry sends all fields. The previous response may have been lost, and a full request makes the
+      // coordinator send the whole assignment again.
       () => this.#request(epoch, attempts++ > 0),
       { timeoutMs: hosted?.sessionTimeoutMs ?? Math.max(settings.requestTimeoutMs, 2 * MAX_WAIT_MS), signal },
     );
     const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
     this.#received(response);
-    // After a resume, only a heartbeat with all fields tells which of the partitions must be revoked.
+    // A resumed member must follow its join with a full heartbeat, because only the response to that
+    // heartbeat says which partitions to revoke.
     if (hosted?.resumes === true && epoch === JOIN_EPOCH) this.#reported = undefined;
     hosted?.onHeartbeat(response.assignment?.partitions);
     return response.heartbeatIntervalMs;
@@ -251,7 +276,11 @@ export class ConsumerMembership implements GroupMembership {
     };
   }
 
-  /** Only the first join takes over. A later one could take the partitions back from the client's next broker. */
+  /**
+   * Returns the extra heartbeat fields of a hosted member. Only the first join replaces an existing member
+   * with the same instance ID. By the time of a rejoin, the client may have moved to another broker, whose
+   * member must keep the partitions.
+   */
   #hostedFields(epoch: number) {
     if (this.#options.hosted === undefined) return {};
     const { sessionTimeoutMs, resumes } = this.#options.hosted;
@@ -312,7 +341,8 @@ export class ConsumerMembership implements GroupMembership {
       await this.#quiet(signal);
       return;
     }
-    // Others may be waiting for what this member has revoked.
+    // Send a heartbeat at once, because other members may be waiting for the partitions that this member has
+    // revoked.
     if (this.#hasUpdates()) this.#beat.abort(new Interrupted());
   }
 
@@ -321,7 +351,8 @@ export class ConsumerMembership implements GroupMembership {
     if (this.#lost !== undefined) {
       const reason = this.#lost;
       await holder.lose(reason);
-      // Otherwise, offsets from before would be committed with the new epoch.
+      // Wait until the application has finished with the records of the lost partitions. If the member
+      // rejoined earlier, their offsets could be committed with the new epoch.
       await holder.whenReleased(signal);
     }
     if (this.#isWaitingForApplication) await holder.whenHere(signal);
@@ -363,7 +394,8 @@ export class ConsumerMembership implements GroupMembership {
 
   async #leave(reason: string, timeoutMs?: number, isFinal = false): Promise<void> {
     const { settings, calls, clock, onEvent, hosted } = this.#options;
-    // A restart would release the partitions that a hosted member is revoking, so it only renews its session.
+    // A hosted member sends its current epoch, which only renews its session. RESTART_EPOCH would release the
+    // partitions that the member is still revoking.
     const restartEpoch = hosted === undefined ? RESTART_EPOCH : this.#epoch;
     const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs ?? Infinity, settings.requestTimeoutMs);
     const request = {
@@ -378,7 +410,7 @@ export class ConsumerMembership implements GroupMembership {
       onEvent({ type: 'left', reason });
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
-      // The session expires on its own, which only takes longer.
+      // A failed leave request is tolerable: the coordinator removes the member when its session expires.
       onEvent({ type: 'retrying', error });
     }
   }

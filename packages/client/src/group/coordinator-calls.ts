@@ -16,7 +16,8 @@ export interface GroupTransport extends BrokerChoice {
     options: CallOptions,
   ): Promise<Response>;
   /**
-   * The error if the client has found since `startedMs` that it cannot reach any broker and never could. If absent, this is not detected.
+   * Returns an error if the client has never reached a broker and has concluded, at or after `startedMs`,
+   * that none is reachable. Without this method, calls just keep retrying.
    */
   unreachableSince?(startedMs: number): TidemarkError | undefined;
 }
@@ -47,7 +48,7 @@ const findGroupCoordinator: FindCoordinator = async (transport, address, groupId
 };
 
 export interface CoordinatorCallsOptions {
-  /** A transactional ID if `find` looks for the coordinators of those. */
+  /** The group ID, or the transactional ID if `find` looks up transaction coordinators. */
   readonly groupId: string;
   /** Default: finds the coordinator of a group. */
   readonly find?: FindCoordinator;
@@ -73,7 +74,7 @@ export interface CoordinatorCallOptions {
   /** Deadline in monotonic time. Default: none. */
   readonly deadlineMs?: number;
   readonly signal?: AbortSignal | undefined;
-  /** A response with this error is returned, although other requests would retry it. */
+  /** A normally retriable error that this call returns to the caller instead of retrying. */
   readonly finalError?: ErrorName;
 }
 
@@ -140,7 +141,7 @@ export class CoordinatorCalls {
     });
   }
 
-  /** Another call may already have found the new coordinator. */
+  /** Forgets the failed coordinator, unless a concurrent call has already found a new coordinator. */
   #leave(coordinator: Coordinator): void {
     if (this.#coordinator === coordinator) this.#coordinator = undefined;
   }
@@ -153,7 +154,8 @@ export class CoordinatorCalls {
     const startedMs = clock.monotonicMs();
     const isRetriable = (error: unknown): boolean => {
       if (signal?.aborted === true || !(error instanceof TidemarkError) || !error.retriable) return false;
-      // Calls of a membership have no deadline and keep retrying. The application gets this error from its next read.
+      // Only calls with a deadline fail when no broker is reachable. Joins and heartbeats have no deadline
+      // and keep retrying; the application gets the error from its next read instead.
       const unreachable = deadlineMs === Infinity ? undefined : transport.unreachableSince?.(startedMs);
       if (unreachable !== undefined) throw unreachable;
       return true;

@@ -7,8 +7,8 @@ import type { CoordinatorCalls, CoordinatorCallOptions } from './coordinator-cal
 import { fetchGroupDescription } from './group-description.ts';
 
 /**
- * Assigned partitions by topic. Undefined if the assignment is unavailable or unreadable, or if the group has moved to another
- * generation.
+ * Returns the number of assigned partitions of each topic. Undefined if the assignment is unavailable or
+ * unreadable, or if the group has moved to another generation.
  */
 export async function fetchCurrentAssignment(
   calls: CoordinatorCalls,

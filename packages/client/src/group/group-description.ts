@@ -4,7 +4,10 @@ import { groupService } from '@tidemark/grpc';
 import type { GroupDescriptionOutput } from '@tidemark/messages';
 import type { CoordinatorCalls, CoordinatorCallOptions } from './coordinator-calls.ts';
 
-/** With the error of the group, unless it is retriable. Those errors are retried, see `CoordinatorCalls.call`. */
+/**
+ * Describes one group. Retriable errors are retried by `CoordinatorCalls.call`; any other error of the group
+ * is returned in the `error` field.
+ */
 export function fetchGroupDescription(
   calls: CoordinatorCalls,
   groupId: string,

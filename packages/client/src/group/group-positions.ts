@@ -55,7 +55,10 @@ export class GroupPositions {
     return this.all(() => true).filter((each) => this.#last(each) !== each.offset);
   }
 
-  /** Positions after delivered records that neither a commit nor a transaction contains. */
+  /**
+   * Returns the positions of partitions whose delivered records are not yet covered by a commit or by offsets
+   * sent to a transaction.
+   */
   unsaved(): OffsetToCommit[] {
     return this.all(() => false).filter((each) => {
       const deliveredEnd = this.#options.fetcher.partition(each)?.deliveredEnd ?? -1;

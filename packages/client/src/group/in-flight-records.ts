@@ -19,7 +19,10 @@ export class InFlightRecords {
   readonly #held = new Map<ConsumerPartition, Held>();
   readonly #waiting = new Set<() => void>();
 
-  /** Records from `offset` on are delivered. The first unprocessed offset stays if there is one. */
+  /**
+   * Notes that the records from `offset` on were handed to the application. If the partition already has
+   * unprocessed records, their offset is kept.
+   */
   markDelivered(partition: ConsumerPartition, offset: number, nowMs: number): void {
     if (this.#held.has(partition)) return;
     const { takenEpoch: leaderEpoch, topicId } = partition;

@@ -45,7 +45,7 @@ export class NewPartitionTracker {
     this.#knowsAll = isAll;
   }
 
-  /** Remembers that `found` exist and the others of `names` do not. */
+  /** Records that the topics in `found` exist, and that the remaining topics in `names` do not. */
   seeNamed(names: readonly string[], found: readonly SeenTopic[]): void {
     this.see(found);
     if (this.#knowsAll) return;

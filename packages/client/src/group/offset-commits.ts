@@ -50,7 +50,10 @@ export interface Committer {
   readonly isInRound: boolean;
   /** The member is leaving and will not join another generation. */
   readonly isClosing: boolean;
-  /** Returns a new object each time the partition is assigned. Undefined if it is not assigned. */
+  /**
+   * Returns a token for the current assignment of the partition, or undefined if it is not assigned. The
+   * token is a different object after the partition was revoked and assigned again.
+   */
   ownershipEpoch(at: TopicPartition): object | undefined;
   /** Id of the topic that the consumer reads; empty if unknown. The coordinator rejects offsets of a deleted topic. */
   topicId(at: TopicPartition): string;
@@ -137,7 +140,10 @@ export class OffsetCommits {
     this.#last.set(topicPartitionKey(at), { offset, topicId });
   }
 
-  /** Another member may commit offsets for this partition from now on. */
+  /**
+   * Forgets the partition's last known offset, for example because another member may commit to it from now
+   * on.
+   */
   forget(at: TopicPartition): void {
     this.#last.delete(topicPartitionKey(at));
   }
@@ -169,7 +175,7 @@ export class OffsetCommits {
     return done;
   }
 
-  /** Never rejects. */
+  /** Sends the queued commits, one request at a time, until the queue is empty. Never rejects. */
   async #work(): Promise<void> {
     this.#isWorking = true;
     // Include commits that are requested in the same tick.

@@ -53,7 +53,7 @@ export class OffsetRefresh {
     this.#timer.setAt(nowMs + ms);
   }
 
-  /** Never rejects. */
+  /** Refreshes the offsets of all assigned partitions and schedules the next run. Never rejects. */
   async #run(): Promise<void> {
     const { partitions } = this.#options;
     const signal = this.#running!.signal;

@@ -25,7 +25,10 @@ export interface RebalanceCallbackOptions {
 
 export class RebalanceCallbacks {
   readonly #options: RebalanceCallbackOptions;
-  /** The latest call. Its store ends the wait for it. */
+  /**
+   * The async context of the latest callback. The stored function makes `invoke` stop waiting for that
+   * callback.
+   */
   #context: AsyncLocalStorage<() => void> | undefined;
 
   constructor(options: RebalanceCallbackOptions) {
@@ -73,7 +76,11 @@ export class RebalanceCallbacks {
     return this.#context?.getStore() !== undefined;
   }
 
-  /** Stops waiting for the running callback if it is the caller, because it is about to wait for the rebalance. Returns whether it is. */
+  /**
+   * If called from inside the running callback, makes the rebalance stop waiting for that callback and
+   * returns true. This prevents a deadlock when a callback calls `close` or `unsubscribe`, which wait for the
+   * rebalance.
+   */
   releaseCaller(): boolean {
     const end = this.#context?.getStore();
     end?.();

@@ -32,7 +32,7 @@ export interface SubscriptionOptions {
   readonly timeoutMs: number;
   /** The group's committed offsets. Absent if new partitions are read from their start anyway. */
   readonly committed?: CommittedByName | undefined;
-  /** The client may not describe a topic that it subscribes to by name. */
+  /** Called if the client lacks the permission to describe a topic that it subscribes to by name. */
   readonly onRefused: (error: TidemarkError) => void;
   /** Requests a rebalance. */
   readonly onChange: (reason: string) => void;

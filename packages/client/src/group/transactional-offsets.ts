@@ -59,7 +59,8 @@ export class TransactionalOffsets {
     const seeks = this.#seeks;
     const sent = due.map((offset) => ({ offset, partition: fetcher.partition(offset) }));
     await commits.commit(due, { timeoutMs }, producer);
-    // The consumer reads these records again, so the next transaction must contain their offsets.
+    // `seekToCommitted` was called during the request, so the consumer reads these records again. Forget
+    // their offsets, so that the next transaction sends them again.
     if (seeks !== this.#seeks) for (const offset of due) commits.forget(offset);
     return () => {
       if (seeks !== this.#seeks) return;
@@ -76,15 +77,20 @@ export class TransactionalOffsets {
     }
   }
 
-  /** The consumer reads the records again that no transaction has committed. */
+  /**
+   * Called when the consumer rewinds to its committed offsets. Offsets of earlier, uncommitted transactions
+   * no longer matter then.
+   */
   seekToCommitted(): void {
     this.#seeks += 1;
     this.#abandoned.clear();
   }
 
   /**
-   * The application may repeat the transaction with the records that it has, without `seekToCommitted`. The next transaction must then contain
-   * the offset again, or fail if other members read the records again.
+   * Handles an offset whose transaction was not committed. The application may retry the transaction with the
+   * same records, without calling `seekToCommitted`. If the consumer still owns the partition, the next
+   * transaction must send the offset again. Otherwise that transaction must fail, because another member
+   * reads the records again.
    */
   #notCommitted(offset: OffsetToCommit, partition: ConsumerPartition | undefined): void {
     const { fetcher, commits, isMember } = this.#options;

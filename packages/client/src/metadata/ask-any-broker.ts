@@ -13,16 +13,22 @@ export interface BrokerChoice {
 interface AnyBrokerRequest<T> {
   readonly clock: Clock;
   readonly brokers: BrokerChoice;
-  /** Default: any address. */
+  /** The address to ask first. Default: `brokers.anyAddress()`. */
   readonly first?: string;
   /** Addresses to try when `brokers` offers an address that has already been asked. */
   readonly fallbacks?: readonly string[];
   readonly signal?: AbortSignal | undefined;
-  /** Other responses are treated like errors. Default: all responses are final. */
+  /**
+   * Whether a response ends the call at once. Any other response is returned only if no other request is
+   * still in flight. Default: all responses are final.
+   */
   readonly isFinal?: (response: T) => boolean;
 }
 
-/** Resolves with the first final response. A slow broker keeps its chance: errors count only when no request is pending. */
+/**
+ * Resolves with the first final response. Requests to slow brokers stay in flight while further brokers are
+ * asked, and an error ends the call only if no other request is in flight.
+ */
 export function askAnyBroker<T>(
   {
     clock,

@@ -7,13 +7,14 @@ import type { BrokerInfo } from './cluster-info.ts';
 const SUSPECT_MS = 10_000;
 
 /**
- * What the clients of one `connect()` tell each other. Only the first one then waits for a dead address, and one
- * that is new or was idle finds the cluster even if all hosts that it knows have gone.
+ * Knowledge about brokers that all clients created by one `connect()` share. Only the first client then has
+ * to wait for a dead address. A new or long-idle client also finds the cluster when all hosts that it knows
+ * are gone.
  */
 export class SharedAddresses {
-  /** By address: the monotonic time until which other brokers are preferred. */
+  /** Map from an unresponsive address to the monotonic time until which other brokers are preferred. */
   readonly suspectedUntil = new Map<string, number>();
-  /** From the latest metadata that any of the clients has received. */
+  /** The brokers in the latest metadata that any of the clients has received. */
   brokers: readonly BrokerInfo[] = [];
 }
 
@@ -41,7 +42,7 @@ export class BrokerAddresses {
     return [...new Set([...unfenced(this.brokers), ...this.#bootstrap, ...unfenced(this.#shared.brokers)])];
   }
 
-  /** Without brokers that are fenced or recently failed to respond. */
+  /** All addresses except those of brokers that are fenced or recently failed to respond. */
   get trusted(): readonly string[] {
     const nowMs = this.#clock.monotonicMs();
     const fenced = fencedAddresses(this.#brokers.size > 0 ? this.brokers : this.#shared.brokers);
@@ -73,14 +74,16 @@ export class BrokerAddresses {
     this.#shared.suspectedUntil.set(address, this.#clock.monotonicMs() + SUSPECT_MS);
   }
 
-  /** Rotates with each call. */
+  /** Returns the next address in round-robin order, choosing among the trusted addresses if there are any. */
   next(): string {
     const { trusted } = this;
     const addresses = trusted.length > 0 ? trusted : this.all;
     return addresses[this.#nextIndex++ % addresses.length]!;
   }
 
-  /** All addresses. Each call starts with another one. */
+  /**
+   * Returns all addresses, with the trusted addresses first. Each call rotates the trusted addresses by one.
+   */
   roundRobin(): string[] {
     const { trusted } = this;
     const first = this.#nextIndex++ % Math.max(1, trusted.length);
@@ -93,7 +96,7 @@ type ListedBroker = Pick<BrokerInfo, 'host' | 'port' | 'fenced'>;
 
 export const brokerAddress = ({ host, port }: ListedBroker): string => hostAndPort(host, port);
 
-/** Leaves out an address that a running broker has taken over. */
+/** Returns the addresses of fenced brokers, except for addresses that an unfenced broker now uses. */
 export function fencedAddresses(brokers: readonly ListedBroker[]): ReadonlySet<string> {
   const addresses = new Set(brokers.filter(({ fenced }) => fenced).map(brokerAddress));
   for (const broker of brokers) if (!broker.fenced) addresses.delete(brokerAddress(broker));

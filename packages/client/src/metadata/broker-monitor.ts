@@ -6,13 +6,20 @@ import type { AbortableConnection, ConnectionObserver } from '../connection/abor
 import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
 import { FencingWatch, type FencingWatchOptions } from './fencing-watch.ts';
 
-/** A fenced broker may still respond, for example while it starts or shuts down. */
+/**
+ * How long a fenced broker must be silent before its calls are aborted. A fenced broker may still respond,
+ * for example while it starts or shuts down.
+ */
 const FENCED_SILENCE_MS = 500;
 
 export class BrokerMonitor implements ConnectionObserver {
   readonly clock: Clock;
   readonly #watch: FencingWatch;
-  /** Each timer adds its connection to `#waiting`, so a client that makes only short calls watches nothing. */
+  /**
+   * Map from each connection with open calls to a timer. When the timer fires, the connection joins
+   * `#waiting` and the watch for fenced brokers starts. A client that makes only short calls therefore never
+   * opens that watch.
+   */
   readonly #busy = new Map<AbortableConnection, Timer>();
   readonly #waiting = new Set<AbortableConnection>();
   readonly #timer: DeadlineTimer;

@@ -70,7 +70,10 @@ export class ClusterMetadata {
   #tracksAll = false;
   /** Settled by the next successful refresh that starts after they were added. */
   #fresh: FreshWaiter[] = [];
-  /** Topics whose first response is missing. While there are some, `#lookUpNew` runs. */
+  /**
+   * Newly tracked topics that still await their first metadata response. `#lookUpNew` runs while this set is
+   * not empty.
+   */
   readonly #newTopics = new Set<string>();
   readonly #topics = new TopicMetadataCache();
   readonly #addresses: BrokerAddresses;
@@ -114,7 +117,10 @@ export class ClusterMetadata {
     connections.firstContact.onUnreachable((error) => this.#failWaiters(error));
   }
 
-  /** It is created on first use, because the many clients inside a broker need none. */
+  /**
+   * The monitor that aborts calls to dead brokers. It is created on first use, because the many clients that
+   * run inside a broker do not need it.
+   */
   get monitor(): BrokerMonitor {
     return (this.#monitor ??= new BrokerMonitor({
       ...this.#options,
@@ -149,7 +155,10 @@ export class ClusterMetadata {
     return this.#topics.get(topic)?.partitions[partition];
   }
 
-  /** Counts new leaders of all partitions. */
+  /**
+   * A counter that increases whenever the client learns of a new leader of any partition. It serves as a
+   * logical clock for `learnedAt`.
+   */
   get leadersLearned(): number {
     return this.#topics.leadersLearned;
   }
@@ -164,7 +173,7 @@ export class ClusterMetadata {
     return this.#addresses.of(brokerId);
   }
 
-  /** Undefined if the leader or its address is unknown. */
+  /** Returns the partition's leader, or undefined if the leader or its address is unknown. */
   leader(topic: string, partition: number): Leader | undefined {
     const id = this.partition(topic, partition)?.leaderId ?? -1;
     const address = id < 0 ? undefined : this.address(id);
@@ -191,7 +200,7 @@ export class ClusterMetadata {
     return added.length > 0 && !this.#tracksAll;
   }
 
-  /** False after the topic has been idle for some minutes. */
+  /** Whether refreshes include the topic. A topic is dropped after it has been idle for some minutes. */
   isTracked(topic: string): boolean {
     return this.#tracked.has(topic);
   }
@@ -254,7 +263,8 @@ export class ClusterMetadata {
         },
       };
       this.#fresh.push(waiter);
-      // No leader is in doubt, so no watch is needed.
+      // Unlike `refreshSoon`, this does not start the metadata watch, because no leader is suspected to be
+      // wrong.
       this.#scheduleRequest();
     });
   }
@@ -340,7 +350,11 @@ export class ClusterMetadata {
     else void this.#refresh();
   }
 
-  /** A refresh would have to wait for the previous one, and cost as much as the client has topics. */
+  /**
+   * Requests the metadata of a newly tracked topic. After the first refresh, new topics get a request of
+   * their own, because a full refresh would have to wait for the previous refresh and would fetch every
+   * tracked topic.
+   */
   #requestNew(topic: string): void {
     const isFirst = !this.#refreshing && this.#refreshedMs === -Infinity;
     if (isFirst) this.#scheduleRequest();
@@ -429,7 +443,8 @@ export class ClusterMetadata {
     const idle = this.#tracked.sweep(clock.monotonicMs());
     if (idle.length > 0) this.#watch.restart();
     for (const name of idle) {
-      // With `all`, every refresh updates its metadata.
+      // When all topics are fetched, every refresh keeps an idle topic's metadata current, so only its error
+      // is dropped.
       if (all) this.#topics.forgetError(name);
       else this.#topics.forget(name);
     }
@@ -465,7 +480,10 @@ export class ClusterMetadata {
     this.#refreshIn(nextMs);
   }
 
-  /** Queries one address after another until one responds. A slow broker keeps its chance while the next one is queried. */
+  /**
+   * Queries one address after another until a broker responds. The request to a slow broker stays in flight
+   * while the next broker is queried. Resolves with undefined if all requests fail.
+   */
   #send(request: RequestOf<typeof clusterService.GetMetadata>): Promise<MetadataResponse | undefined> {
     const { connections, clock, requestTimeoutMs } = this.#options;
     const addresses = this.#addressesToQuery();
@@ -539,7 +557,8 @@ export class ClusterMetadata {
   }
 
   #received(response: MetadataResponse, all: boolean): void {
-    // The watch would not repeat what an older response replaces.
+    // Ignore a response that is older than what the watch has delivered. The watch sends each change only
+    // once, so it would not repair the overwritten metadata.
     const isOutdated = this.#watch.covers(all) && response.metadataOffset < this.#watchedOffset;
     if (isOutdated) this.#settleWaiters();
     else this.#learn(response, all);
@@ -549,7 +568,8 @@ export class ClusterMetadata {
     this.#clusterId = response.clusterId;
     this.#controllerId = response.controllerId;
     this.#addresses.learn(response.brokers);
-    // Clients inside a broker cannot outlive their bootstrap address, which is that broker.
+    // Clients that run inside a broker need no shared addresses: their bootstrap address is that broker,
+    // which they cannot outlive.
     if (!this.#options.connections.isMonitored(this.#options.bootstrap[0]!)) this.#addresses.share();
     for (const topic of response.topics) {
       // Skip topics that were forgotten during the request. They are no longer refreshed, so their leaders would become stale.
@@ -564,7 +584,10 @@ export class ClusterMetadata {
     this.#notify();
   }
 
-  /** `waiting` contains only waiters that were added before the request. */
+  /**
+   * Records for each waiter whether the response reports its topic as unknown. `waiting` must contain only
+   * waiters that were added before the request was sent.
+   */
   #noteUnknown(waiting: readonly Waiter[], { brokers, topics }: MetadataResponse): void {
     // A broker that reports no brokers has not loaded the cluster's metadata yet.
     if (brokers.length === 0) return;

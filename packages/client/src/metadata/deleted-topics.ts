@@ -1,5 +1,7 @@
-// Finds out that a topic was deleted, also if another one has its name now. The client's metadata is no proof of that, because a broker that lags
-// lacks a new topic or describes its predecessor. So a broker that has just caught up with the quorum must confirm it.
+// Detects that a topic was deleted, even if a new topic has taken its name. The client's metadata does not
+// prove a deletion, because a lagging broker may not know a new topic yet or may still describe its
+// predecessor. A broker that has just caught up with the controller quorum must therefore confirm the
+// deletion.
 import { TidemarkError } from '@tidemark/core';
 import { clusterService, errorFromDetail } from '@tidemark/grpc';
 import type { Wiring } from '../settings/client-settings.ts';
@@ -9,7 +11,7 @@ const MAX_REMEMBERED = 1_000;
 
 export class DeletedTopics {
   readonly #wiring: Pick<Wiring, 'connections' | 'metadata'>;
-  /** By topic ID, the oldest first. */
+  /** The IDs of topics whose deletion is confirmed, oldest first. */
   readonly #deleted = new Set<string>();
   readonly #checking = new Set<string>();
 
@@ -17,7 +19,10 @@ export class DeletedTopics {
     this.#wiring = wiring;
   }
 
-  /** Whether the deletion is confirmed. If the metadata only suggests it, asks a broker, so that a later call knows. */
+  /**
+   * Whether the topic's deletion is confirmed. If the metadata only suggests a deletion, this method returns
+   * false and starts a background check, whose result a later call returns.
+   */
   has({ topic, topicId }: { readonly topic: string; readonly topicId: string }): boolean {
     if (this.#wiring.metadata.topic(topic)?.id === topicId) {
       // A restore or a start from older volumes brings a topic back with its ID.
@@ -41,7 +46,7 @@ export class DeletedTopics {
       if (errorFromDetail(caughtUp.error) !== undefined) return;
       const request = { topics: [{ name }], skipTopicCreation: true };
       const { topics, metadataOffset } = await broker.unary(clusterService.GetMetadata, request, options);
-      // The address may lead to another broker this time.
+      // The second request may have reached a different, lagging broker behind the same address.
       if (metadataOffset < caughtUp.metadataOffset) return;
       const error = errorFromDetail(topics[0]!.error)?.error;
       if (error === undefined ? topics[0]!.topicId === topicId : error !== 'UNKNOWN_TOPIC_OR_PARTITION')

@@ -1,5 +1,6 @@
-// Learns which brokers the controller has fenced. It watches two brokers, because a watch on the one that fails
-// reports nothing. Unlike probes, the watches cost no messages while the list of brokers stays the same.
+// Learns which brokers the controller has fenced. It watches the metadata on two brokers, because a watched
+// broker cannot report its own failure. Unlike probes, the watches cost no messages while the list of brokers
+// stays the same.
 import type { Clock } from '@tidemark/core';
 import type { Connections } from '../connection/connections.ts';
 import { brokerAddress, fencedAddresses, type BrokerAddresses } from './broker-addresses.ts';
@@ -46,18 +47,23 @@ export class FencingWatch {
     });
   }
 
-  /** Returns false while no watch is live, because the broker may have returned unnoticed. */
+  /**
+   * Whether the broker at this address is known to be fenced. Returns false while no watch is live, because
+   * the broker may have returned unnoticed.
+   */
   isFenced(address: string): boolean {
     return this.#fenced.has(address) && this.#watches.some(({ isLive }) => isLive);
   }
 
   start(): void {
-    // The only broker cannot report its own failure.
+    // Watching is pointless in a cluster with one broker, which cannot report its own failure.
     if (this.#options.addresses.brokers.length === 1) return;
     this.#releases ??= this.#watches.map((watch) => watch.hold(false));
   }
 
-  /** The watches continue for some seconds, because the next call may go to the same failed broker. */
+  /**
+   * Stops the watches after a delay of some seconds, because the next call may go to the same failed broker.
+   */
   stopLater(): void {
     this.#releases?.forEach((release, at) => {
       this.#watches[at]!.keep();
@@ -70,10 +76,14 @@ export class FencingWatch {
     for (const watch of this.#watches) watch.close();
   }
 
-  /** Returns the addresses that are unlikely to fail together with the one that the other watch uses. */
+  /**
+   * Returns the addresses that a watch may use. They exclude `taken`, the address of the other watch, and are
+   * in a different rack if possible, so that both watches are unlikely to fail together.
+   */
   #candidates(taken?: string): readonly string[] {
     const { addresses } = this.#options;
-    // A client that has never needed the advertised addresses may be unable to reach them.
+    // Without metadata of its own, the client keeps to the addresses that it already knows. It has never used
+    // the advertised addresses and may be unable to reach them.
     if (addresses.brokers.length === 0)
       return addresses.all.filter((address) => address !== taken && !this.isFenced(address));
     const isCurrent = this.#watches.some(({ isLive }) => isLive);
@@ -91,7 +101,8 @@ export class FencingWatch {
     this.#fenced = fencedAddresses(metadata.brokers);
     for (const address of this.#fenced) if (!before.has(address)) this.#options.onFenced(address);
     this.#onChange();
-    // The reporting watch stays, or else it could circle between brokers that each report themselves as fenced.
+    // Move the other watch if its broker is no longer suitable. The watch that delivered this metadata is
+    // never moved, or else it could cycle between brokers that each report themselves as fenced.
     if (other.address !== undefined && !this.#candidates().includes(other.address)) other.restart();
   }
 }

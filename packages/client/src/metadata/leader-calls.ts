@@ -63,7 +63,8 @@ export class LeaderCalls {
       const { leadersLearned } = metadata;
       const isCutOff = deadlineMs - clock.monotonicMs() < SLOW_RESPONSE_MS;
       const error = await this.#round(open, request, responses, deadlineMs);
-      // If the deadline has ended the request, an earlier response says more.
+      // A request sent just before the deadline may time out only for lack of time. Keep the earlier error in
+      // that case, because it is more informative.
       if (!(isCutOff && error?.error === 'REQUEST_TIMED_OUT')) lastError = error ?? lastError;
       else lastError ??= error;
       if (responses.size === targets.length) return targets.map((target) => responses.get(target)!);

@@ -12,7 +12,7 @@ type WatchResponse = ResponseOf<typeof clusterService.WatchMetadata>;
 export type WatchedMetadata = NonNullable<WatchResponse['metadata']>;
 
 export interface MetadataWatchOptions {
-  /** Returns undefined if the client is closed. */
+  /** Opens the stream to a broker. Returns undefined if the client is closed. */
   readonly open: (
     address: string,
     call: typeof method,
@@ -24,7 +24,10 @@ export interface MetadataWatchOptions {
   /** Number of known addresses. */
   readonly addressCount: () => number;
   readonly topics: () => readonly string[];
-  /** `all` is true if the metadata contains all topics. Otherwise, it has those that are new or have changed. */
+  /**
+   * Receives each update. If `all` is true, the metadata contains all topics; otherwise it contains only new
+   * or changed topics.
+   */
   readonly onMetadata: (metadata: WatchedMetadata, all: boolean) => void;
 }
 
@@ -48,7 +51,10 @@ export class MetadataWatch {
   #holders = 0;
   #holdersOfAll = 0;
   #failures = 0;
-  /** For the end of the watch, the first response or the next attempt. */
+  /**
+   * The pending timer. Depending on the state, it ends the watch, limits the wait for the first response, or
+   * starts the next attempt.
+   */
   #timer: Timer | undefined;
   #live = false;
   #closed = false;
@@ -67,7 +73,10 @@ export class MetadataWatch {
     return this.#live;
   }
 
-  /** Whether all changes known to the broker arrive at once. `all`: of all topics, not only of the requested ones. */
+  /**
+   * Whether the watch is live and delivers the changes of the tracked topics, or of every topic if `all` is
+   * true.
+   */
   covers(all: boolean): boolean {
     return this.#live && (!all || this.#holdersOfAll > 0);
   }
@@ -102,7 +111,7 @@ export class MetadataWatch {
     };
   }
 
-  /** The broker sends these topics at once, and then their changes. */
+  /** Adds topics to the open stream. The broker sends their metadata at once, and then their changes. */
   add(names: readonly string[]): void {
     this.#stream?.write({ topics: names.map((name) => ({ name })) });
   }
